@@ -87,11 +87,11 @@ fn free<const N: usize, T>(
 mod tests {
     use super::*;
 
+    /// That servers can bind them is for `tests/short.rs` to show. Here a child of another test may hold them until it has started.
     #[test]
-    fn free_ports_are_all_different_and_can_be_bound() {
+    fn free_ports_are_all_different() {
         let [one, two, three] = free_tcp().unwrap();
         assert!(one != two && two != three && one != three);
-        TcpListener::bind(one).unwrap();
     }
 
     #[test]
