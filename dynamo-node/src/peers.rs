@@ -122,7 +122,8 @@ impl Peers {
             peer.is_member = members.contains_key(node);
         }
         let linked = self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node);
-        self.seeds.tell(&Reached { is_member: true, linked: linked.collect() });
+        let members = members.keys().copied().filter(|&node| node != self.me).collect();
+        self.seeds.tell(&Reached { is_member: true, members, linked: linked.collect() });
     }
 
     /// Sends if it can.

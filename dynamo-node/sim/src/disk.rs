@@ -76,6 +76,8 @@ pub struct Disk {
     pub pens: Pens,
     /// How many times slower than usual it is; 1 is usual.
     pub slowness: u64,
+    /// How long it takes to write a record, in microseconds.
+    pub record_us: u64,
     /// Whether there is no room.
     pub is_full: bool,
     /// Whether there ever was none.
@@ -163,6 +165,7 @@ impl Disk {
             is_known_copy: false,
             pens: Pens::new(),
             slowness: 1,
+            record_us: 0,
             is_full: false,
             was_full: false,
             lanes: (0..lanes.max(1)).map(|_| Lane::default()).collect(),
@@ -190,7 +193,15 @@ impl Disk {
 
     /// How long a commit takes, in microseconds: until it is written, and from then until it is synced.
     pub fn commit_us(&self, rng: &mut Rng) -> (u64, u64) {
-        (rng.between(20, 100) * self.slowness, rng.between(200, 3_000) * self.slowness)
+        let has_record = |entry: &&Entry| match &entry.rows {
+            Rows::Changes(changes) => changes.iter().any(|change| matches!(change, Change::Object { .. })),
+            Rows::Kept(_) => false,
+        };
+        let records = self.journal.iter().skip(self.written).filter(has_record).count() as u64;
+        (
+            rng.between(20, 100) * self.slowness + records * self.record_us,
+            rng.between(200, 3_000) * self.slowness,
+        )
     }
 
     /// The hint that the next operation of a lane may forget: for whom, of which row, and what it says.

@@ -56,6 +56,8 @@ pub enum Class {
     /// A node is told to leave its work to others, and later to do its share again: what comes before a planned restart. No
     /// misfortune, but it falls together with them. Its runs are picked by their seeds.
     Drain,
+    /// One machine, or all at once, come back under other addresses. Its runs are picked by their seeds.
+    Move,
 }
 
 impl Class {
@@ -106,6 +108,8 @@ pub enum Misfortune {
     Network(Class, Vec<Rule>),
     /// A node stops and is started again.
     Stop(Vec<usize>, Stop),
+    /// Nodes stop and are started again under other addresses.
+    Move(Vec<usize>),
     /// A node stops and is started again with an empty disk.
     Wipe(usize),
     /// A copy of a disk is made, as it is on the platter.
@@ -189,7 +193,14 @@ impl Schedule {
     pub fn begin(&mut self, number: usize, world: &mut World) {
         let Some(Scheduled { for_us, what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("begins: {what:?} for {} ms", for_us / 1_000));
+        world.was_disturbed = true;
         match what {
+            Misfortune::Move(machines) => {
+                for machine in machines {
+                    world.stop(machine, Stop::Killed);
+                    world.relocate(machine);
+                }
+            }
             Misfortune::Network(_, rules) => {
                 for rule in rules {
                     self.rules.push((number, world.network.add(rule)));
@@ -235,7 +246,9 @@ impl Schedule {
                     .for_each(|(_, id)| world.network.remove(*id));
                 world.look_at_links();
             }
-            Misfortune::Stop(machines, _) => machines.iter().for_each(|&machine| world.start(machine)),
+            Misfortune::Stop(machines, _) | Misfortune::Move(machines) => {
+                machines.iter().for_each(|&machine| world.start(machine))
+            }
             Misfortune::Wipe(machine) | Misfortune::Restore(machine) => world.start(machine),
             Misfortune::SlowDisk(machine, _) => {
                 world.machine_mut(machine).disk.slowness = world.setup.disk_slowness;
@@ -335,6 +348,7 @@ fn draw(class: Class, theatre: &Theatre, at_us: u64, rng: &mut Rng) -> Misfortun
             let by_ms = rng.pick(&[200, 60_000, 3_600_000, day_ms, 365 * day_ms]);
             Misfortune::ClockJump(machine, if rng.chance(500) { by_ms } else { -by_ms })
         }
+        Class::Move => Misfortune::Move(if rng.chance(300) { (0..nodes).collect() } else { vec![machine] }),
         Class::Drain => Misfortune::Drain(machine),
     }
 }

@@ -14,7 +14,7 @@ use crate::clock::Clock;
 use crate::disk::{Copied, Disk};
 use crate::event::Local;
 use crate::mutant::Mutant;
-use crate::world::Snapshot;
+use crate::world::{AddressBook, Snapshot};
 
 /// One machine.
 #[derive(Debug)]
@@ -55,6 +55,8 @@ pub struct Machine {
     pub edition: Option<Edition>,
     /// The highest start of it that another node has told it of, in this life.
     pub boot_heard: Boot,
+    /// Where its node believes the others to be.
+    pub(crate) book: AddressBook,
     /// Its clocks.
     pub clock: Clock,
     /// Until when its process is stopped (and then continued), in microseconds of the world.
@@ -91,6 +93,7 @@ impl Machine {
             was_lost: false,
             edition: None,
             boot_heard: Boot(0),
+            book: AddressBook::default(),
             clock,
             frozen_until_us: 0,
             busy_until_us: 0,
@@ -126,15 +129,20 @@ impl Machine {
 
 /// Who the node at a position is.
 pub fn me_at(position: usize, cluster: ClusterId, node: NodeId) -> Me {
-    let port = u16::try_from(position).map_or(u16::MAX, |position| 7_001 + position);
     Me {
         cluster,
         node,
         name: name(&format!("n{}", position + 1)),
-        address: SocketAddr::from((Ipv4Addr::LOCALHOST, port)),
+        address: address_at(position),
         zone: name(&format!("z{}", position + 1)),
         program: Program::this(),
     }
+}
+
+/// Where the machine at a position is at first.
+pub(crate) fn address_at(position: usize) -> SocketAddr {
+    let port = u16::try_from(position).map_or(u16::MAX, |position| 7_001 + position);
+    SocketAddr::from((Ipv4Addr::LOCALHOST, port))
 }
 
 /// A name out of a text that is one.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use dynamo_core::effect::Reply;
 use dynamo_core::flaws::Flaws;
-use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, Standing};
+use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, Standing, Transfer};
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::{leaf_of, leaf_share};
@@ -112,6 +112,10 @@ pub enum Mutant {
     StatusGrowsOld,
     /// A page of keys lacks its last.
     ListsTooFewKeys,
+    /// A member is dialled where it was declared, whatever it says.
+    IgnoresNewAddresses,
+    /// A node that has nothing to report yet calls a change of the ring stalled.
+    CallsWaitingStalled,
 }
 
 impl Mutant {
@@ -157,6 +161,8 @@ impl Mutant {
         (Self::GossipsWithoutPause, "gossips-without-pause", &[Check::Quiet]),
         (Self::StatusGrowsOld, "status-grows-old", &[Check::Belief]),
         (Self::ListsTooFewKeys, "lists-too-few-keys", &[Check::Listing]),
+        (Self::IgnoresNewAddresses, "ignores-new-addresses", &[Check::Addresses]),
+        (Self::CallsWaitingStalled, "calls-waiting-stalled", &[Check::Belief]),
     ];
 
     /// The mutant of that name.
@@ -291,6 +297,11 @@ pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
         (Mutant::LeftUnsaid, body @ Body::Farewell { .. }) => *body = Body::Ping,
         (Mutant::AbsenceAlwaysCounts, Body::Holding { standing, .. }) => *standing = Standing::Compared,
         (Mutant::DifferencesHidden, Body::Compare(Compare::Differ { partitions, .. })) => partitions.clear(),
+        (Mutant::CallsWaitingStalled, Body::Transfer(Transfer::Progress(progress)))
+            if progress.filled.is_empty() =>
+        {
+            progress.stalled = Some("nothing has arrived".to_owned());
+        }
         (Mutant::RepliesNotMerged, Body::Holding { held, .. }) => {
             if matches!(held, Held::Record(_)) {
                 *held = Held::Same;
@@ -362,7 +373,7 @@ impl Mutant {
     fn needs_administrators(self) -> bool {
         let is_of_the_ring = self != Self::NeverWaitsLonger && !self.needs_reaping();
         let moves_the_ring = self.flaws() != Flaws::default() && is_of_the_ring;
-        moves_the_ring || self == Self::LeftUnsaid
+        moves_the_ring || matches!(self, Self::LeftUnsaid | Self::CallsWaitingStalled)
     }
 
     /// Whether it shows only where what was deleted is reaped.
@@ -417,6 +428,7 @@ impl Mutant {
             | Self::OwnClockDecides
             | Self::GossipsWithoutPause
             | Self::StatusGrowsOld => options.is_thorough = true,
+            Self::IgnoresNewAddresses => options.setup.learns_addresses = true,
             Self::NeverWaitsLonger => {
                 options.setup.record_us = 60_000;
                 options.setup.config.handoff_window = 64;
@@ -487,7 +499,9 @@ impl Mutant {
             | Self::GossipsWithoutPause
             | Self::StatusGrowsOld
             | Self::ListsTooFewKeys
+            | Self::CallsWaitingStalled
             | Self::LeftUnsaid => &[],
+            Self::IgnoresNewAddresses => &[Class::Move],
             Self::BootsForgotten | Self::StartsUncounted | Self::LackStaysNoted => {
                 &[Class::Wipe, Class::Kill]
             }

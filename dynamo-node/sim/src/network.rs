@@ -100,6 +100,8 @@ pub enum Fate {
 /// The rules in force.
 #[derive(Debug, Default)]
 pub struct Network {
+    /// Whether messages with records are lost while small ones pass, as on a path that drops large packets.
+    pub loses_records: bool,
     rules: Vec<(RuleId, Rule)>,
     added: u64,
 }

@@ -56,6 +56,14 @@ impl Options {
         if rng.chance(500) {
             options.setup = options.setup.varied(&mut rng);
         }
+        if seed % 7 == 3 {
+            options.classes.push(Class::Move);
+            options.setup.learns_addresses = true;
+        }
+        if seed % 101 == 13 {
+            // More than fit into one message of a comparison, or move at once.
+            options.setup.partitions = if options.government.is_some() { 128 } else { 1_024 };
+        }
         let quorum = options.setup.quorum;
         if quorum.w() == 1 {
             // What one disk has confirmed is lost with it.

@@ -130,6 +130,7 @@ impl Run {
         let late_us = self.world.late_until_us.saturating_sub(self.world.now_us);
         self.pause(late_us.max(3_000_000))?;
         self.rest()?;
+        self.settle_addresses()?;
         self.converge()?;
         if self.options.is_thorough {
             self.world.machines.iter_mut().for_each(|machine| machine.may_lack_data = false);

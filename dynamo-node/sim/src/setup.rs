@@ -24,6 +24,7 @@ pub const LWW: BucketId = BucketId(0x1a57);
 
 /// What a cluster is made of.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is drawn by itself")]
 pub struct Setup {
     /// How many members there are at the beginning.
     pub nodes: usize,
@@ -53,6 +54,8 @@ pub struct Setup {
     pub founded: bool,
     /// Whether each start may be with another release.
     pub mixes_releases: bool,
+    /// Whether nodes have to learn where the others are.
+    pub learns_addresses: bool,
 }
 
 impl Setup {
@@ -73,6 +76,7 @@ impl Setup {
             config: quick(),
             founded: true,
             mixes_releases: false,
+            learns_addresses: false,
         }
     }
 

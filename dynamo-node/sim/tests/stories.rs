@@ -1,6 +1,7 @@
 //! Stories: what the cluster promises, told one at a time on a small stage.
 
 use dynamo_sim::Cluster;
+use dynamo_sim::setup::Setup;
 use dynamo_sim::stage::{Wish, values};
 use shared::context::Context;
 use shared::error::Failure;
@@ -231,4 +232,37 @@ fn a_frozen_node_does_not_hold_anybody_up() {
     t.pass(10_000);
     t.settle();
     assert_eq!(t.node(2).holds("cart"), ["milk"]);
+}
+
+/// Found by a seed: each record that a full disk refused doubled the wait for the peer that had sent it. One lost answer then kept the
+/// node from counting for sixteen times as long as it should.
+#[test]
+fn a_disk_that_was_full_makes_no_node_wait_longer_for_its_peers() {
+    let mut t = Cluster::made_of(Setup { record_us: 100_000, ..Setup::of(3) });
+    t.node(1).put("cart", "milk");
+    t.settle();
+    t.node(3).wipe();
+    t.world.machine_mut(2).disk.is_full = true;
+    t.node(3).start();
+    t.pass(4_000);
+    t.world.network.loses_records = true;
+    t.pass(1_000);
+    t.world.network.loses_records = false;
+    t.world.machine_mut(2).disk.is_full = false;
+    t.pass(2_500);
+    assert_eq!(t.node(3).holds("cart"), ["milk"]);
+}
+
+#[test]
+fn members_that_all_come_back_elsewhere_find_each_other_through_a_seed() {
+    let mut t = Cluster::made_of(Setup { learns_addresses: true, ..Setup::of(5) });
+    t.node(1).put("cart", "milk");
+    for number in 1..=5 {
+        t.node(number).stop();
+        t.world.relocate(number - 1);
+    }
+    t.heal();
+    t.pass(10_000);
+    assert_eq!(t.world.member_declared_elsewhere(), None);
+    (1..=5).for_each(|number| assert_eq!(t.node(number).get("cart"), ["milk"]));
 }

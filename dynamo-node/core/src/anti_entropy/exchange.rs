@@ -64,6 +64,8 @@ pub(super) struct Exchange {
     after: Option<Row>,
     /// Partitions of which what was found is no evidence: this node's own copy was set aside meanwhile, or the peer's is not whole.
     void: BTreeSet<PartitionId>,
+    /// Partitions in which the peer listed records that it did not send.
+    gaps: BTreeSet<PartitionId>,
     /// Whether the peer lacks data itself: having everything that it has then proves nothing.
     peer_lacks_data: bool,
     course: Course,
@@ -133,6 +135,7 @@ impl Exchange {
             listed: Vec::new(),
             after: None,
             void: BTreeSet::new(),
+            gaps: BTreeSet::new(),
             peer_lacks_data: false,
             course: Course::default(),
             begun: desk.now.monotonic,
@@ -192,7 +195,8 @@ impl Exchange {
             && !self.is_partial()
             && !self.void.contains(&partition);
         let epoch = self.want.map_or(0, |want| want.epoch);
-        is_proof.then_some(Equal { partition, peer: self.peer, purpose: self.purpose, epoch })
+        let has_gaps = self.gaps.contains(&partition);
+        is_proof.then_some(Equal { partition, peer: self.peer, purpose: self.purpose, epoch, has_gaps })
     }
 
     /// Our own store has answered.
@@ -318,6 +322,7 @@ impl Exchange {
         self.course.records += taken.len() as u64;
         self.course.bytes += taken.iter().map(|(_, record)| record.value_bytes() as u64).sum::<u64>();
         if taken.is_empty() {
+            self.gaps.extend(self.differing.front().filter(|_| missing > 0));
             if missing > 0 && self.purpose == Purpose::Fill {
                 // The peer lists them and cannot read them, or dropped them just now. While it is an owner, its failure to answer is
                 // heard by readers; whoever takes its place would say "not found" (invariant C4).

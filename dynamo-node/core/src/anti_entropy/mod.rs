@@ -87,7 +87,13 @@ impl AntiEntropy {
         let exchanges = self.exchanges.values();
         let stuck: Vec<OpId> =
             exchanges.filter(|exchange| is_stuck(exchange)).map(|exchange| exchange.id).collect();
-        stuck.into_iter().for_each(|id| self.give_up_on(desk, id));
+        for id in stuck {
+            // Only silence says that the peer may need longer. A failure of this node's own store does not.
+            if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records()) {
+                self.backoff.gave_up(exchange.peer);
+            }
+            self.give_up_on(desk, id);
+        }
         let peers: Vec<NodeId> = view.members.liveness.up().collect();
         for peer in peers {
             self.catch_up(desk, view, peer);
@@ -286,7 +292,7 @@ impl AntiEntropy {
         if self.exchanges.values().any(catches_up) {
             return;
         }
-        let wanting = view.members.caught_up.wanting(peer, view.state());
+        let wanting = view.members.caught_up.wanting(peer, view.state(), desk.now.monotonic);
         let partitions: Vec<PartitionId> = wanting.take(at_once(desk)).collect();
         if !partitions.is_empty() {
             let purpose = Purpose::CatchUp;
@@ -358,9 +364,6 @@ impl AntiEntropy {
     /// A comparison does not get on: whoever wants it still has to want it again.
     fn give_up_on(&mut self, desk: &mut Desk<'_>, id: OpId) {
         let Some(exchange) = self.exchanges.remove(&id) else { return };
-        if exchange.awaits_records() {
-            self.backoff.gave_up(exchange.peer);
-        }
         if exchange.purpose.is_repair() {
             let not_before = desk.now.monotonic.plus_ms(desk.config.retry_after_ms);
             self.schedule.gave_up(not_before, exchange.peer, exchange.purpose, exchange.left());

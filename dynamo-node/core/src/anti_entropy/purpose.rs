@@ -87,6 +87,8 @@ pub(crate) struct Equal {
     pub(crate) purpose: Purpose,
     /// As in [`Want`]; zero unless another room wanted it.
     pub(crate) epoch: u64,
+    /// Whether the peer listed records that are lacking here and did not send them.
+    pub(crate) has_gaps: bool,
 }
 
 /// How much a comparison has taken in.

@@ -14,6 +14,18 @@ use crate::message::Standing;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
+/// How much of what another owner holds of a partition a comparison has brought here.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Coverage {
+    /// All of it.
+    Whole,
+    /// Not the records that the owner could not read. It may have refilled them when it is asked again.
+    Gaps { again_at: Instant },
+}
+
+/// The owners that a partition was compared with.
+type Comparisons = BTreeMap<NodeId, Coverage>;
+
 /// What a start has learned of what it may have missed.
 #[derive(Debug, Default)]
 pub(crate) struct CaughtUp {
@@ -23,7 +35,7 @@ pub(crate) struct CaughtUp {
     /// Partitions in which data was lacking, and that are whole again, until somebody takes note.
     refilled: Vec<PartitionId>,
     /// Partitions owned here, with the owners they were compared with since the start; taken out when they count.
-    waiting: BTreeMap<PartitionId, BTreeSet<NodeId>>,
+    waiting: BTreeMap<PartitionId, Comparisons>,
     /// Partitions that this node answers for.
     answered: BTreeSet<PartitionId>,
     /// Members that have said, since this start, that they keep no hints for this node.
@@ -37,7 +49,7 @@ impl CaughtUp {
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.lost_data = lost_data;
         self.answered = state.answered_by(me).collect();
-        self.waiting = self.answered.iter().map(|&partition| (partition, BTreeSet::new())).collect();
+        self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).collect();
         // The others may say only now that the store is a copy, when part of it is set aside already.
         self.lost.retain(|partition| self.answered.contains(partition));
         self.hintless.clear();
@@ -48,7 +60,7 @@ impl CaughtUp {
     pub(crate) fn lose(&mut self, partition: PartitionId) -> bool {
         let is_answered = self.answered.contains(&partition);
         if is_answered {
-            self.waiting.insert(partition, BTreeSet::new());
+            self.waiting.insert(partition, Comparisons::new());
             self.lost.insert(partition);
         }
         is_answered
@@ -77,11 +89,11 @@ impl CaughtUp {
         self.waiting.retain(|partition, _| answered.contains(partition));
         for (&partition, compared) in &mut self.waiting {
             // A former owner gets no writes any more: having been compared with it says nothing.
-            compared.retain(|peer| state.placed(partition).readers().contains(peer));
+            compared.retain(|peer, _| state.placed(partition).readers().contains(peer));
         }
         for &partition in answered.difference(&self.answered) {
             if !is_filled(partition) {
-                self.waiting.insert(partition, BTreeSet::new());
+                self.waiting.insert(partition, Comparisons::new());
             }
         }
         self.answered = answered;
@@ -122,20 +134,27 @@ impl CaughtUp {
         &'a self,
         peer: NodeId,
         state: &'a ClusterState,
+        now: Instant,
     ) -> impl Iterator<Item = PartitionId> + 'a {
-        let wants = move |(partition, compared): &(&PartitionId, &BTreeSet<NodeId>)| {
+        let wants = move |(partition, compared): &(&PartitionId, &Comparisons)| {
             let readers = state.placed(**partition).readers();
-            readers.contains(&peer)
-                && !compared.contains(&peer)
-                && compared.len() < self.needed(state, **partition, readers.len())
+            let is_due = match compared.get(&peer) {
+                None => true,
+                Some(&Coverage::Gaps { again_at }) => now >= again_at,
+                Some(Coverage::Whole) => false,
+            };
+            readers.contains(&peer) && is_due && !self.is_enough(state, **partition, compared)
         };
         self.waiting.iter().filter(wants).map(|(&partition, _)| partition)
     }
 
-    /// A partition was compared with another owner, and everything it lacked is synced.
-    pub(crate) fn compared_with(&mut self, partition: PartitionId, peer: NodeId) {
+    /// A partition was compared with another owner, and everything that came of it is synced.
+    pub(crate) fn compared_with(&mut self, partition: PartitionId, peer: NodeId, coverage: Coverage) {
         if let Some(compared) = self.waiting.get_mut(&partition) {
-            compared.insert(peer);
+            let known = compared.entry(peer).or_insert(coverage);
+            if *known != Coverage::Whole {
+                *known = coverage;
+            }
         }
     }
 
@@ -178,15 +197,22 @@ impl CaughtUp {
             return false;
         }
         let mut waiting = std::mem::take(&mut self.waiting);
-        let settled = waiting.extract_if(.., |&partition, compared| {
-            compared.len() >= self.needed(state, partition, state.placed(partition).readers().len())
-        });
+        let settled =
+            waiting.extract_if(.., |&partition, compared| self.is_enough(state, partition, compared));
         let settled: Vec<PartitionId> = settled.map(|(partition, _)| partition).collect();
         // What was set aside before a restart is not known here any more: any of them may have been.
         self.refilled
             .extend(settled.into_iter().filter(|partition| self.lost.remove(partition) || self.lost_data));
         self.waiting = waiting;
         self.waiting.is_empty()
+    }
+
+    /// Whether these comparisons are enough. One with gaps proves nothing, but once every other owner has sent what it can read there is
+    /// no more to be had. To wait on would be for ever: a damaged record is refilled only from owners that are whole.
+    fn is_enough(&self, state: &ClusterState, partition: PartitionId, compared: &Comparisons) -> bool {
+        let owners = state.placed(partition).readers().len();
+        let whole = compared.values().filter(|coverage| **coverage == Coverage::Whole).count();
+        whole >= self.needed(state, partition, owners) || compared.len() + 1 >= owners
     }
 
     /// With how many others a partition of so many owners must be compared.

@@ -33,6 +33,7 @@ use crate::hint::Hints;
 use crate::ids::{CallId, Ids};
 use crate::input::Input;
 use crate::look;
+use crate::membership::caught_up::Coverage;
 use crate::membership::whereabouts::Relocating;
 use crate::membership::{CaughtUp, LivenessTable, Lives, Members, Unheard, WaitingRoom, Whereabouts};
 use crate::message::{Body, Progress};
@@ -528,8 +529,10 @@ impl Node {
             view.state().placed(equal.partition).readers().contains(&equal.peer) && !is_ahead
         };
         let evidence: Vec<Equal> = equal.into_iter().filter(is_evidence).collect();
-        for Equal { partition, peer, .. } in evidence {
-            self.members.caught_up.compared_with(partition, peer);
+        for Equal { partition, peer, has_gaps, .. } in evidence {
+            let again_at = now.monotonic.plus_ms(self.config.retry_after_ms);
+            let coverage = if has_gaps { Coverage::Gaps { again_at } } else { Coverage::Whole };
+            self.members.caught_up.compared_with(partition, peer, coverage);
         }
         self.settle(now, effects);
         self.compare(now, effects);

@@ -177,7 +177,7 @@ impl Transfers {
 
     /// A comparison has come to its end.
     pub(crate) fn compared(&mut self, desk: &mut Desk<'_>, equal: Equal) {
-        let Equal { partition, peer, purpose, epoch } = equal;
+        let Equal { partition, peer, purpose, epoch, .. } = equal;
         match purpose {
             Purpose::Fill => {
                 if let Some(fill) = self.fills.get_mut(&partition).filter(|fill| fill.epoch == epoch) {

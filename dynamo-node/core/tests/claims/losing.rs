@@ -11,6 +11,7 @@ use dynamo_core::store::query::Arc128;
 use dynamo_core::store::{Change, StoreOp};
 use dynamo_core::time::{Instant, Now, Timestamp};
 use shared::id::{Boot, ClusterId, NodeId};
+use shared::quorum::Quorum;
 use shared::wire::cluster::Program;
 
 /// The store tells of the loss until something is kept after it, so that has to say that data is lacking, and votes.
@@ -63,4 +64,39 @@ fn records_that_a_running_store_loses_are_no_absence_and_are_refilled() {
     assert_eq!(stage.object(3, &keys[7]), Some(record));
     assert_eq!(stage.lacks_data(3), Some(false));
     assert_eq!(stage.get_with(3, &keys[7], &alone).map(|got| texts(&got)), Ok(vec!["milk".to_owned()]));
+}
+
+/// Found by the simulator: a wiped node was compared with the one owner in reach, which could not read the key, and said "not found".
+#[test]
+fn a_comparison_with_an_owner_that_cannot_read_a_record_proves_no_absence() {
+    let mut stage = Stage::with(3, Quorum::new(3, 1, 3).unwrap());
+    stage.put(1, "cart", "milk");
+    let row = stage.row("cart");
+    stage.stop(2);
+    stage.stop(3);
+    stage.wipe(3);
+    stage.shelf_mut(1).damaged.insert(row);
+    stage.start(3);
+    stage.pass(8_000);
+    let read = stage.get_with(3, "cart", &How::default());
+    assert!(read.is_err(), "{read:?}");
+
+    stage.start(2);
+    stage.pass(5_000);
+    assert_eq!(stage.get(3, "cart"), ["milk"]);
+    assert_eq!(stage.lacks_data(3), Some(false));
+}
+
+#[test]
+fn a_record_that_no_owner_can_read_does_not_keep_a_wiped_node_out_for_ever() {
+    let mut stage = Stage::of(3);
+    stage.put(1, "cart", "milk");
+    let row = stage.row("cart");
+    stage.stop(3);
+    stage.wipe(3);
+    (1..=2).for_each(|node| _ = stage.shelf_mut(node).damaged.insert(row.clone()));
+    stage.start(3);
+    stage.pass(8_000);
+    assert_eq!(stage.lacks_data(3), Some(false));
+    assert!(stage.get_with(3, "cart", &How::default()).is_err(), "and the key is not called absent");
 }

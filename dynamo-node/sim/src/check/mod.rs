@@ -52,6 +52,8 @@ pub enum Check {
     Belief,
     /// A cluster in which everybody is there, and equal, and nobody asks for anything sends next to nothing.
     Quiet,
+    /// The declared state comes to say where members are that have moved.
+    Addresses,
     /// A key that lives is there for whoever asks, though one clock is wrong.
     WrongClock,
     /// Every owner that answers for a partition lists the keys in it that live, whatever its clock shows.

@@ -86,6 +86,7 @@ impl Run {
     fn take_away(&mut self, away: usize, how: Away) {
         let world = &mut self.world;
         world.trace.line(world.now_us, Some(away), || format!("goes away for good: {how:?}"));
+        world.was_disturbed = true;
         let one = Side::of([away]);
         let cut = |from, to| Rule { from, to, what: What::Cut };
         let (hears, speaks) = (cut(one.others(), one), cut(one, one.others()));

@@ -12,8 +12,14 @@ const SECONDS_MAX: usize = 30;
 /// For how many seconds in a row it has to stay quiet.
 const QUIET_SECONDS: usize = 3;
 
-/// How many bytes each member may send to each other one in an idle second: probes, gossip, and the roots of comparisons.
-const IDLE_BYTES_MAX: u64 = 20_000;
+/// How many bytes each member may send to each other one in an idle second for probes and gossip.
+const IDLE_BYTES_MAX: u64 = 19_000;
+
+/// And for the root of each partition, in comparisons.
+const ROOT_BYTES_MAX: u64 = 60;
+
+/// How long it may take until new addresses are declared, in microseconds: who has tried often rests for half a minute.
+const DECLARED_WITHIN_US: u64 = 45_000_000;
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -26,7 +32,8 @@ impl Run {
             self.pause(1_000_000)?;
             let (records, bytes) = (self.world.records_sent - records, self.world.bytes_sent - bytes);
             let members = self.world.members().len() as u64;
-            let most = IDLE_BYTES_MAX * members * members;
+            let roots = ROOT_BYTES_MAX * u64::from(self.options.setup.partitions);
+            let most = (IDLE_BYTES_MAX + roots) * members * members;
             quiet = if records == 0 && bytes <= most { quiet + 1 } else { 0 };
             if quiet == QUIET_SECONDS {
                 break;
@@ -41,6 +48,18 @@ impl Run {
         let wrong = self.world.member_that_is_wrong(None);
         if let Some(what) = self.world.member_that_distrusts_itself().or(wrong) {
             self.violations.push(self.violation(Check::Belief, what));
+        }
+        Ok(())
+    }
+
+    /// The declared state comes to say where every member is, so that clients find them.
+    pub(super) fn settle_addresses(&mut self) -> Result<(), Violation> {
+        let until_us = self.world.now_us + DECLARED_WITHIN_US;
+        while let Some(what) = self.world.member_declared_elsewhere() {
+            if self.world.now_us > until_us {
+                return Err(self.violation(Check::Addresses, what));
+            }
+            self.pause(500_000)?;
         }
         Ok(())
     }

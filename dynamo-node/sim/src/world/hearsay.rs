@@ -1,8 +1,10 @@
 //! Hearsay: what nodes tell an operator of each other and of themselves, held against what is true.
 
+use dynamo_core::message::{Body, Transfer};
 use shared::wire::look::{Liveness, NodeStatus};
 
 use super::World;
+use crate::check::Check;
 
 impl World {
     /// Somebody who says what is not: of a cluster that has been healed for a while, or one in which this member has been out of reach
@@ -13,6 +15,19 @@ impl World {
             let wrong = self.wrong_in(self.statuses.get(&member)?, away)?;
             Some(format!("{} says {wrong}", self.machine(member).me.name))
         })
+    }
+
+    /// A change of the ring is not called stalled where nothing has gone wrong.
+    pub(super) fn judge_report(&mut self, from: usize, body: &Body) {
+        let (Body::Transfer(Transfer::Progress(progress)), false) = (body, self.was_disturbed) else {
+            return;
+        };
+        self.sometimes.count("progress reported in a healthy cluster");
+        if let Some(reason) = &progress.stalled {
+            let what =
+                format!("all is well, and {} says that it is stalled: {reason}", self.machine(from).me.name);
+            self.breaks(Check::Belief, what);
+        }
     }
 
     fn wrong_in(&self, status: &NodeStatus, away: Option<usize>) -> Option<String> {

@@ -8,7 +8,7 @@ use shared::wire::cluster::Program;
 use shared::wire::look::Look;
 use shared::wire::protocol::{Protocol, encode_for};
 
-use super::{POLL, POLL_US, World};
+use super::{AddressBook, POLL, POLL_US, World};
 use crate::disk::Stop;
 use crate::event::Local;
 use crate::mutant::{self, Mutant};
@@ -35,6 +35,7 @@ impl World {
         let seed = if mutant == Some(Mutant::SeedReused) { first } else { drawn };
         machine.life += 1;
         machine.wake_us = None;
+        machine.book = AddressBook::default();
         machine.boot_heard = Boot(0);
         let durable = machine.durable(mutant);
         machine.recovery = Recovery::Intact;
@@ -145,6 +146,7 @@ impl World {
 
     /// A machine is lost for good, with its disk.
     pub fn destroy(&mut self, position: usize) {
+        self.was_disturbed = true;
         self.stop(position, Stop::PowerLost);
         let machine = self.machine_mut(position);
         machine.is_destroyed = true;
@@ -175,6 +177,9 @@ impl World {
     pub(super) fn poll(&mut self, position: usize) {
         let life = self.machine(position).life;
         self.arrange(position, life, POLL_US, Local::Poll);
+        if self.setup.learns_addresses {
+            self.ask_seed(position);
+        }
         self.tell(position, Input::Look(POLL, Look::Status));
     }
 

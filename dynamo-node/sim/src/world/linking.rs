@@ -48,8 +48,10 @@ impl World {
     }
 
     pub(super) fn tell_link(&mut self, pair: Pair, lives: Lives, input: impl Fn(NodeId) -> Input) {
+        // A machine that moved was known where the link led.
+        let is_lost = self.links.standing(pair) != Some(lives);
         for (at, life, other) in [(pair.low, lives.0, pair.high), (pair.high, lives.1, pair.low)] {
-            if self.machine(at).life == life {
+            if self.machine(at).life == life && (self.knows_address(at, other) || is_lost) {
                 let input = input(self.machine(other).me.node);
                 self.tell(at, input);
             }

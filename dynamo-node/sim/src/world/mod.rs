@@ -4,6 +4,7 @@
 //! them the time, and stops them. It knows nothing of clients and misfortunes; whoever drives it does, by
 //! [`World::step`], which hands back what concerns them.
 
+mod addressing;
 mod comparing;
 mod hearsay;
 mod life;
@@ -13,6 +14,7 @@ mod storage;
 mod telling;
 mod watching;
 
+pub(crate) use addressing::AddressBook;
 pub(crate) use comparing::Snapshot;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,6 +52,9 @@ const POLL: CallId = CallId(0);
 
 /// How often it does, in microseconds.
 pub(crate) const POLL_US: u64 = 400_000;
+
+/// How many times faster than a link a disk is.
+const DISK_TO_LINK: u64 = 10;
 
 /// What concerns whoever drives the world.
 #[derive(Debug)]
@@ -110,6 +115,8 @@ pub struct World {
     pub register: Register,
     /// Whether rows were ever made unreadable: what cannot be read cannot be compared.
     pub was_damaged: bool,
+    /// Whether any misfortune has begun.
+    pub was_disturbed: bool,
     /// Whether nobody goes back to an older release any more.
     is_upgraded: bool,
     /// Rows whose clocks were ever cut short: who has seen what of them cannot be told from clocks any more.
@@ -144,6 +151,7 @@ impl World {
             };
             let mut disk = Disk::new(setup.lanes, mutant);
             disk.slowness = setup.disk_slowness;
+            disk.record_us = setup.record_us / DISK_TO_LINK;
             machines.push(Machine::new(me, disk, clock));
         }
         let founders = machines.iter().take(setup.nodes);
@@ -181,6 +189,7 @@ impl World {
             broken: Vec::new(),
             register: Register::default(),
             was_damaged: false,
+            was_disturbed: false,
             is_upgraded: false,
             cut_rows: BTreeSet::new(),
             rerouted: BTreeSet::new(),

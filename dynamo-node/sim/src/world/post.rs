@@ -43,7 +43,11 @@ impl World {
         self.witness.proposed(&envelope, &mut self.sometimes);
         Witness::said(&envelope, &mut self.sometimes);
         self.mutate(from, &mut envelope);
+        self.judge_report(from, &envelope.body);
         let Some(life) = self.receiving_life(from, to) else { return };
+        if !self.knows_address(from, to) {
+            return self.sometimes.count("message sent to where a node is not");
+        }
         let protocol = self.machine(from).me.program.speaks.min(self.machine(to).me.program.speaks);
         let Ok(bytes) = encode_for(protocol, &envelope) else {
             return self.sometimes.count("message that an older release cannot read");
@@ -52,6 +56,9 @@ impl World {
             Body::Forward { .. } => self.now_us + FORWARD_MAX_US,
             _ => u64::MAX,
         };
+        if self.network.loses_records && records(&envelope.body) > 0 {
+            return self.sometimes.count("message lost");
+        }
         let sent_us = self.leaves_at(from, to, records(&envelope.body));
         self.bytes_sent += bytes.len() as u64;
         match self.network.fate(from, to, sent_us, &mut self.rng) {

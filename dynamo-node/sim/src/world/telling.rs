@@ -173,8 +173,8 @@ impl World {
                     self.queue.push(self.now_us + delay_us, Event::Replied(call, Box::new(reply)));
                 }
                 Effect::Publish(notice) => self.note(position, &notice),
-                // Everybody here knows where everybody is.
-                Effect::Introduce(..) | Effect::Measure(_) => {}
+                Effect::Introduce(node, address) => self.introduce(position, node, address),
+                Effect::Measure(_) => {}
             }
         }
         self.spare = effects;
@@ -187,6 +187,7 @@ impl World {
             }
             &Notice::Liveness { node, liveness } => self.observes(position, node, liveness),
             Notice::Defect(what) => self.misbehaves(position, what),
+            Notice::Adopted { .. } => self.adopt_addresses(position),
             Notice::Compared => self.says_it_is_compared(position),
             _ => {}
         }

@@ -1,0 +1,113 @@
+//! Addressing: a node reaches another only if it knows where that one is.
+//!
+//! Each machine keeps an address book as the daemon's `peers` does: from the declared state, from what the core introduces, and from one
+//! seed, whose name always leads to a member. In runs where no machine moves, everybody knows where everybody is.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use dynamo_core::input::Input;
+use dynamo_core::state::Status;
+use shared::id::NodeId;
+
+use super::World;
+use crate::event::Local;
+use crate::machine::address_at;
+use crate::mutant::Mutant;
+
+/// How many addresses there are beside those of the machines: so few that one often comes to where another was.
+const SPARE_ADDRESSES: usize = 2;
+
+/// Where a node believes the others to be.
+#[derive(Debug, Default)]
+pub(crate) struct AddressBook {
+    addresses: BTreeMap<NodeId, SocketAddr>,
+    members: Vec<NodeId>,
+}
+
+impl World {
+    /// Gives a machine whose node does not run another address.
+    pub fn relocate(&mut self, position: usize) {
+        let all = (0..self.machines.len() + SPARE_ADDRESSES).map(address_at);
+        let is_free =
+            |address: &SocketAddr| self.machines.iter().all(|machine| machine.me.address != *address);
+        let free: Vec<SocketAddr> = all.filter(is_free).collect();
+        let address = self.rng.pick(&free);
+        self.machine_mut(position).me.address = address;
+        self.sometimes.count("machine came back under another address");
+        self.trace.line(self.now_us, Some(position), || format!("moves to {address}"));
+    }
+
+    /// A member that clients would look for where it is not.
+    pub fn member_declared_elsewhere(&self) -> Option<String> {
+        self.in_force().members.iter().find_map(|(&node, member)| {
+            let address = self.machine(self.position_of(node)?).me.address;
+            (address != member.address)
+                .then(|| format!("{} is at {address}, and declared at {}", member.name, member.address))
+        })
+    }
+
+    /// Whether one machine dials another where it is. Who else answers at an address is turned away by its certificate.
+    pub(super) fn knows_address(&self, from: usize, to: usize) -> bool {
+        let other = &self.machine(to).me;
+        !self.setup.learns_addresses
+            || self.machine(from).book.addresses.get(&other.node) == Some(&other.address)
+    }
+
+    /// The core says where a node is.
+    pub(super) fn introduce(&mut self, position: usize, node: NodeId, address: SocketAddr) {
+        if self.mutant != Some(Mutant::IgnoresNewAddresses) {
+            self.note_address(position, node, Some(address));
+        }
+    }
+
+    /// A version is in force: members are dialled where the core has them, and of the others only those that wait and are linked.
+    pub(super) fn adopt_addresses(&mut self, position: usize) {
+        let Some(members) = self.machine(position).node.as_ref().map(|node| node.addresses()) else { return };
+        let book = &self.machine(position).book;
+        let waits = |node: &NodeId| !book.members.contains(node) && self.is_linked(position, *node);
+        let gone = book.addresses.keys().filter(|node| !members.contains_key(node) && !waits(node));
+        for node in gone.copied().collect::<Vec<_>>() {
+            self.note_address(position, node, None);
+        }
+        self.machine_mut(position).book.members = members.keys().copied().collect();
+        for (node, address) in members {
+            self.note_address(position, node, Some(address));
+        }
+    }
+
+    /// A node that is no member yet, or misses one, finds out who answers at its seeds.
+    pub(super) fn ask_seed(&mut self, position: usize) {
+        let machine = self.machine(position);
+        let is_reached = |&node: &NodeId| node == machine.me.node || self.is_linked(position, node);
+        if !machine.book.members.is_empty() && machine.book.members.iter().all(is_reached) {
+            return;
+        }
+        let active = self.in_force().members.iter().filter(|(_, member)| member.status != Status::Joining);
+        let mut seeds = active.filter_map(|(&node, _)| self.position_of(node));
+        let seed = seeds.find(|&seed| seed != position && !self.machine(seed).is_destroyed);
+        if let Some(seed) = seed.filter(|&seed| self.receiving_life(position, seed).is_some()) {
+            let me = &self.machine(seed).me;
+            self.note_address(position, me.node, Some(me.address));
+        }
+    }
+
+    fn is_linked(&self, from: usize, node: NodeId) -> bool {
+        let to = self.position_of(node).filter(|&to| to != from);
+        to.is_some_and(|to| self.knows_address(from, to) && self.receiving_life(from, to).is_some())
+    }
+
+    /// Changes an entry of the book; the node is told if a link rises or falls by it.
+    fn note_address(&mut self, position: usize, node: NodeId, address: Option<SocketAddr>) {
+        let was_linked = self.is_linked(position, node);
+        let addresses = &mut self.machine_mut(position).book.addresses;
+        match address {
+            Some(address) => addresses.insert(node, address),
+            None => addresses.remove(&node),
+        };
+        if self.is_linked(position, node) != was_linked {
+            let input = if was_linked { Input::Unlinked(node) } else { Input::Linked(node) };
+            self.arrange(position, self.machine(position).life, 1_000, Local::Ask(Box::new(input)));
+        }
+    }
+}
