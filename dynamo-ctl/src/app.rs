@@ -10,8 +10,8 @@ use dynamo_transport::Role;
 use shared::id::{ClusterId, Name};
 use shared::wire::Plane;
 
-use crate::cli::Global;
 use crate::exit::Exit;
+use crate::global::Global;
 use crate::interrupt::Interrupt;
 use crate::output::Output;
 use crate::problem::{Problem, Stop};
@@ -24,6 +24,8 @@ pub const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One call of the program.
 pub struct App {
+    /// Builds the parser of the whole program, from which `man` makes its pages.
+    pub parser: fn() -> clap::Command,
     /// What the command line and the environment say.
     pub global: Global,
     /// Where results and notes go.
@@ -77,7 +79,7 @@ enum Opened {
 
 impl App {
     /// A call with these settings.
-    pub fn new(global: Global, matches: &ArgMatches, output: Output) -> Self {
+    pub fn new(parser: fn() -> clap::Command, global: Global, matches: &ArgMatches, output: Output) -> Self {
         let origins = ["config", "profile", "timeout", "output", "color"]
             .map(|name| {
                 let origin = match matches.value_source(name) {
@@ -89,6 +91,7 @@ impl App {
             })
             .to_vec();
         Self {
+            parser,
             global,
             output,
             if_interrupted: None,

@@ -1,404 +1,149 @@
-//! The command tree: the only source of the manual pages and of the completions.
-//!
-//! What each verb takes is beside what it does, in [`crate::command`].
+//! The command line: builds the parser from the command tree, and finds the verb that was typed.
 
-use std::path::PathBuf;
-use std::time::Duration;
+use clap::error::ErrorKind;
+use clap::{ArgMatches, Args, Command, FromArgMatches};
 
-use clap::{ArgAction, Args, Parser, Subcommand};
-use shared::id::Name;
+use crate::app::App;
+use crate::command::COMMANDS;
+use crate::exit::Exit;
+use crate::global::Global;
+use crate::problem::Stop;
+use crate::verb::{AnyVerb, Effect, Entry, EntryKind};
+use crate::watch::{self, Watching};
 
-use crate::command::audit::AuditList;
-use crate::command::bench::Bench;
-use crate::command::bucket::{BucketDelete, BucketList, BucketSet, BucketShow};
-use crate::command::cert::{
-    CertInit, CertInspect, CertIssue, CertListRevoked, CertRenew, CertRetire, CertRevoke,
-};
-use crate::command::cluster::{ClusterInit, ClusterSet, ClusterShow};
-use crate::command::completion::Completion;
-use crate::command::config::{ConfigCheck, ConfigShow};
-use crate::command::conflict::{
-    ConflictDiff, ConflictList, ConflictResolve, ConflictShow, ConflictStats, ConflictWatch,
-};
-use crate::command::delete::Delete;
-use crate::command::doctor::Doctor;
-use crate::command::explain::Explain;
-use crate::command::export::Export;
-use crate::command::get::Get;
-use crate::command::health::Health;
-use crate::command::hint::{HintDrop, HintList, HintSend};
-use crate::command::import::Import;
-use crate::command::keys::Keys;
-use crate::command::latency::Latency;
-use crate::command::man::ManPages;
-use crate::command::node::{
-    NodeDrain, NodeJoin, NodeLeave, NodeList, NodeRemove, NodeReplace, NodeShow, NodeWeight, NodeZone,
-};
-use crate::command::op::{OpCancel, OpList, OpShow, OpWait};
-use crate::command::plan::{PlanApply, PlanClear, PlanCommit, PlanDiff, PlanExport, PlanPropose, PlanShow};
-use crate::command::profile::{ProfileAdd, ProfileList, ProfileRemove, ProfileShow, ProfileUse};
-use crate::command::put::Put;
-use crate::command::repair::{
-    QuarantineDrop, QuarantineList, QuarantineRestore, RepairStart, RepairStatus, RepairVerify,
-};
-use crate::command::ring::{RingDiff, RingHistory, RingOwners, RingShow};
-use crate::command::status::Status;
-use crate::command::trace::Trace;
-use crate::command::transfer::{TransferLimit, TransferList, TransferPause, TransferResume};
-use crate::command::upgrade::{UpgradeFinish, UpgradeShow};
-use crate::output::{Colour, Format, Shape};
-use crate::text;
-
-/// Examples first: they answer most questions.
+/// Examples come first: they answer most questions.
 const TEMPLATE: &str = "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
 
-macro_rules! examples {
-    ($($line:literal),+ $(,)?) => { concat!("Examples:", $("\n  ", $line),+) };
-}
-pub(crate) use examples;
+const ABOUT: &str = "The administrator's tool of Dynamo: data in and out, and the state of the cluster";
 
-/// The administrator's tool of Dynamo: data in and out, and the state of the cluster.
-#[derive(Debug, Parser)]
-#[command(
-    name = "dynamo-ctl",
-    version,
-    help_template = TEMPLATE,
-    subcommand_required = true,
-    disable_help_subcommand = true,
-    max_term_width = 100,
-    before_help = examples![
-        "dynamo-ctl status",
-        "dynamo-ctl put cart:42 milk",
-        "dynamo-ctl get cart:42",
-        "dynamo-ctl keys --prefix cart: -0 | xargs -0 -n1 dynamo-ctl get -o json",
-    ]
-)]
-pub struct Cli {
-    /// What every command understands.
-    #[command(flatten)]
-    pub global: Global,
-    /// What to do.
-    #[command(subcommand)]
-    pub command: Command,
+const EXAMPLES: &[&str] = &[
+    "dynamo-ctl status",
+    "dynamo-ctl put cart:42 milk",
+    "dynamo-ctl get cart:42",
+    "dynamo-ctl keys --prefix cart: -0 | xargs -0 -n1 dynamo-ctl get -o json",
+];
+
+/// The parser. It is also the only source of the manual pages and the completions.
+pub fn command() -> Command {
+    let root = Command::new("dynamo-ctl").version(env!("CARGO_PKG_VERSION")).max_term_width(100);
+    with_examples(with_entries(Global::augment_args(root), ABOUT, COMMANDS), EXAMPLES)
 }
 
-/// What every command understands.
-#[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Global options")]
-pub struct Global {
-    /// Which profile: the cluster, and as whom.
-    #[arg(long, global = true, value_name = "NAME", env = "DYNAMO_PROFILE")]
-    pub profile: Option<Name>,
-    /// Where the profiles are [default: dynamo/config.toml in the XDG configuration folder].
-    #[arg(long, global = true, value_name = "FILE", env = "DYNAMO_CONFIG")]
-    pub config: Option<PathBuf>,
-    /// How long anything that crosses the network may take [default: 10s].
-    #[arg(long, global = true, value_name = "DURATION", env = "DYNAMO_TIMEOUT", value_parser = text::duration)]
-    pub timeout: Option<Duration>,
-    /// How results are written.
-    #[arg(short, long, global = true, value_name = "FORMAT", env = "DYNAMO_OUTPUT")]
-    pub output: Option<Format>,
-    /// What of a result is shown.
-    #[command(flatten)]
-    pub shape: Shape,
-    /// Make of JSON what this filter makes of it, in the language of jq; strings come out raw. Means -o json, unless -o jsonl is
-    /// given: then it sees line after line.
-    #[arg(long, global = true, value_name = "FILTER")]
-    pub jq: Option<String>,
-    /// Whether to use colour.
-    #[arg(long, global = true, value_name = "WHEN", default_value = "auto", hide_possible_values = false)]
-    pub color: Colour,
-    /// Say more on standard error; twice and more: what the links do.
-    #[arg(short, long, global = true, action = ArgAction::Count)]
-    pub verbose: u8,
+fn subcommand(entry: &Entry) -> Command {
+    let command = Command::new(entry.name);
+    let command = match entry.kind {
+        EntryKind::Verb { effect: Effect::Monitors, arguments, .. } => with_watching(arguments(command)),
+        EntryKind::Verb { arguments, .. } => arguments(command),
+        EntryKind::Group { about, entries } => with_entries(command, about, entries),
+    };
+    with_examples(command, &examples(entry))
 }
 
-/// What `dynamo-ctl` can do.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-pub enum Command {
-    Status(Status),
-    Health(Health),
-    Doctor(Doctor),
-    Latency(Latency),
-    /// Create a cluster and look at its declared state.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Cluster(Cluster),
-    Get(Get),
-    Put(Put),
-    Delete(Delete),
-    Keys(Keys),
-    Trace(Trace),
-    Explain(Explain),
-    Import(Box<Import>),
-    Export(Export),
-    Bench(Box<Bench>),
-    /// Members, and nodes that wait to become one.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Node(Node),
-    /// Which nodes hold what.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Ring(Ring),
-    /// What the staged changes would do, and doing it.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Plan(Plan),
-    /// Data on the move, and how fast it may go.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Transfer(Transfer),
-    /// Long work, which lives in the cluster.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Op(Op),
-    /// Replicas compared and read back, and records that were set aside.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Repair(Repair),
-    /// What nodes keep for owners that were away.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Hint(Hint),
-    /// Buckets, and how each is read and written.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Bucket(Bucket),
-    /// Keys with siblings: finding them, looking at them, making one value of them.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Conflict(Conflict),
-    /// Which releases the members run, and the end of an upgrade.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Upgrade(Upgrade),
-    /// Who changed what, and who was refused.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Audit(Audit),
-    /// The cluster's certificate authority.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Cert(Cert),
-    /// Which clusters there are, and which one is meant.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Profile(Profile),
-    /// What this tool was told, and by whom.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Config(Config),
-    Completion(Completion),
-    Man(ManPages),
-}
-
-impl Command {
-    /// Whether it has so much to do that one thread would hold it up.
-    pub fn is_busy(&self) -> bool {
-        matches!(self, Self::Import(_) | Self::Export(_) | Self::Bench(_))
+/// A group shows the first example of each of its verbs.
+fn examples(entry: &Entry) -> Vec<&'static str> {
+    match entry.kind {
+        EntryKind::Verb { examples, .. } => examples.to_vec(),
+        EntryKind::Group { entries, .. } => {
+            entries.iter().filter_map(|entry| examples(entry).first().copied()).collect()
+        }
     }
 }
 
-/// The declared state.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Cluster {
-    Init(ClusterInit),
-    Show(ClusterShow),
-    Set(ClusterSet),
+fn with_entries(command: Command, about: &'static str, entries: &[Entry]) -> Command {
+    command
+        .about(about)
+        .subcommands(entries.iter().map(subcommand))
+        .subcommand_required(true)
+        .arg_required_else_help(true)
+        .disable_help_subcommand(true)
 }
 
-/// Members, and who waits.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Node {
-    List(NodeList),
-    Show(NodeShow),
-    Join(NodeJoin),
-    Leave(NodeLeave),
-    Replace(NodeReplace),
-    Remove(NodeRemove),
-    Weight(NodeWeight),
-    Zone(NodeZone),
-    Drain(NodeDrain),
+fn with_examples(command: Command, examples: &[&str]) -> Command {
+    command.help_template(TEMPLATE).before_help(format!("Examples:\n  {}", examples.join("\n  ")))
 }
 
-/// The ring.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Ring {
-    Show(RingShow),
-    Owners(RingOwners),
-    Diff(RingDiff),
-    History(RingHistory),
+fn with_watching(command: Command) -> Command {
+    // Only the arguments are taken over: the doc comment of `Watching` would replace the verb's help.
+    let watching = Watching::augment_args(Command::new("watching"));
+    command.args(watching.get_arguments())
 }
 
-/// Plans.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Plan {
-    Show(PlanShow),
-    Diff(PlanDiff),
-    Commit(PlanCommit),
-    Clear(PlanClear),
-    Export(PlanExport),
-    Apply(PlanApply),
-    Propose(PlanPropose),
+/// A parsed command line.
+pub(crate) struct Invocation {
+    pub(crate) global: Global,
+    /// The verb with its groups, such as `plan commit`.
+    pub(crate) name: String,
+    /// What the verb does with these arguments.
+    pub(crate) effect: Effect,
+    pub(crate) verb: Box<dyn AnyVerb>,
+    watching: Watching,
 }
 
-/// Transfers.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Transfer {
-    List(TransferList),
-    Limit(TransferLimit),
-    Pause(TransferPause),
-    Resume(TransferResume),
-}
+impl Invocation {
+    /// Finds the verb, and gives it its arguments.
+    pub(crate) fn new(mut matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let global = Global::from_arg_matches(matches)?;
+        let (mut names, mut level) = (Vec::new(), COMMANDS);
+        while let Some((name, below)) = matches.subcommand()
+            && let Some(entry) = level.iter().find(|entry| entry.name == name)
+        {
+            names.push(name);
+            matches = below;
+            match entry.kind {
+                EntryKind::Group { entries, .. } => level = entries,
+                EntryKind::Verb { effect, parse, .. } => {
+                    let verb = parse(matches)?;
+                    let watching = match effect {
+                        Effect::Monitors => Watching::from_arg_matches(matches)?,
+                        _ => Watching::default(),
+                    };
+                    let is_dry_run = matches!(matches.try_get_one("dry_run"), Ok(Some(true)));
+                    let effect = if is_dry_run || verb.is_read_only() { Effect::Reads } else { effect };
+                    return Ok(Self { global, name: names.join(" "), effect, verb, watching });
+                }
+            }
+        }
+        Err(clap::Error::new(ErrorKind::MissingSubcommand))
+    }
 
-/// Operations.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Op {
-    List(OpList),
-    Show(OpShow),
-    Wait(OpWait),
-    Cancel(OpCancel),
-}
+    /// Runs the verb: once, or repeatedly with `--watch` or `--until`.
+    pub(crate) async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        if self.watching.is_wanted() {
+            watch::run(&self.watching, &*self.verb, app).await
+        } else {
+            self.verb.run(app).await
+        }
+    }
 
-/// Repairs.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Repair {
-    Start(RepairStart),
-    Status(RepairStatus),
-    Verify(RepairVerify),
-    /// Records that nodes have set aside, to be put back or forgotten by hand.
-    #[command(subcommand, help_template = TEMPLATE)]
-    Quarantine(Quarantine),
+    /// Parses words that are separated by blanks.
+    #[cfg(test)]
+    pub(crate) fn parse(line: &str) -> Result<Self, clap::Error> {
+        Self::new(&command().try_get_matches_from(line.split(' '))?)
+    }
 }
-
-/// What was set aside.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Quarantine {
-    List(QuarantineList),
-    Restore(QuarantineRestore),
-    Drop(QuarantineDrop),
-}
-
-/// Hints.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Hint {
-    List(HintList),
-    Send(HintSend),
-    Drop(HintDrop),
-}
-
-/// Buckets.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Bucket {
-    List(BucketList),
-    Show(BucketShow),
-    Set(BucketSet),
-    Delete(BucketDelete),
-}
-
-/// Conflicts.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Conflict {
-    List(ConflictList),
-    Stats(ConflictStats),
-    Show(ConflictShow),
-    Diff(ConflictDiff),
-    Resolve(Box<ConflictResolve>),
-    Watch(ConflictWatch),
-}
-
-/// Upgrades.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Upgrade {
-    Show(UpgradeShow),
-    Finish(UpgradeFinish),
-}
-
-/// The audit.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Audit {
-    List(AuditList),
-}
-
-/// The certificate authority.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Cert {
-    Init(CertInit),
-    Issue(CertIssue),
-    Renew(CertRenew),
-    Retire(CertRetire),
-    Inspect(CertInspect),
-    Revoke(CertRevoke),
-    ListRevoked(CertListRevoked),
-}
-
-/// Profiles.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Profile {
-    List(ProfileList),
-    Show(ProfileShow),
-    Use(ProfileUse),
-    Add(ProfileAdd),
-    Remove(ProfileRemove),
-}
-
-/// Settings.
-#[derive(Debug, Subcommand)]
-#[expect(missing_docs, reason = "each verb says itself what it does, and its help shows that")]
-#[command(disable_help_subcommand = true)]
-pub enum Config {
-    Show(ConfigShow),
-    Check(ConfigCheck),
-}
-
-/// The template of a verb's help.
-pub(crate) const VERB_TEMPLATE: &str = TEMPLATE;
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
+    use std::time::Duration;
 
     use super::*;
-
-    fn parse(line: &str) -> Result<Cli, clap::Error> {
-        Cli::try_parse_from(line.split(' '))
-    }
+    use crate::output::Format;
 
     #[test]
     fn the_command_line_is_consistent() {
-        Cli::command().debug_assert();
+        command().debug_assert();
     }
 
     #[test]
-    fn every_verb_shows_examples_before_anything_else() {
-        fn check(command: &mut clap::Command) {
+    fn every_command_shows_examples_before_anything_else() {
+        fn check(command: &mut Command) {
             let name = command.get_name().to_owned();
-            let has_verbs = command.get_subcommands().next().is_some();
             let help = command.render_help().to_string();
-            if !has_verbs {
-                let (examples, usage) = (help.find("Examples:"), help.find("Usage:"));
-                assert!(examples.is_some() && examples < usage, "{name}:\n{help}");
-            }
+            let (examples, usage) = (help.find("Examples:"), help.find("Usage:"));
+            assert!(examples.is_some() && examples < usage, "{name}:\n{help}");
             command.get_subcommands_mut().for_each(check);
         }
-        let mut tree = Cli::command();
+        let mut tree = command();
         tree.build();
         check(&mut tree);
     }
@@ -406,7 +151,7 @@ mod tests {
     #[test]
     fn global_options_stand_anywhere() {
         for line in ["dynamo-ctl -o json --timeout 1s status", "dynamo-ctl status -o json --timeout 1s"] {
-            let cli = parse(line).unwrap();
+            let cli = Invocation::parse(line).unwrap();
             assert_eq!(cli.global.output, Some(Format::Json));
             assert_eq!(cli.global.timeout, Some(Duration::from_secs(1)));
         }
@@ -414,7 +159,7 @@ mod tests {
 
     #[test]
     fn a_mistyped_verb_is_answered_with_the_one_that_was_meant() {
-        let error = parse("dynamo-ctl statsu").unwrap_err().to_string();
+        let error = Invocation::parse("dynamo-ctl statsu").err().unwrap().to_string();
         assert!(error.contains("status"), "{error}");
     }
 
@@ -458,7 +203,7 @@ mod tests {
             "dynamo-ctl cert renew n/n.pem --dir ca --days 0",
             "dynamo-ctl cert init --dir ca --days 0",
         ] {
-            assert!(parse(line).is_err(), "{line}");
+            assert!(Invocation::parse(line).is_err(), "{line}");
         }
     }
 }

@@ -25,14 +25,15 @@
 
 pub mod app;
 pub mod called;
-pub mod change;
+mod change;
 pub mod cli;
-pub mod command;
+mod command;
 pub mod completion;
 pub mod consent;
 pub mod dump;
 pub mod exit;
 pub mod form;
+pub mod global;
 pub mod handouts;
 pub mod install;
 pub mod interrupt;
@@ -46,20 +47,21 @@ pub mod stdio;
 #[cfg(test)]
 mod tests;
 pub mod text;
+mod verb;
+mod watch;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 use std::slice;
 
+use clap::ArgMatches;
 use clap::error::ContextValue;
 use clap::parser::ValueSource;
-use clap::{ArgMatches, CommandFactory, FromArgMatches};
-
 use dynamo_handouts::environment;
 
 use crate::app::App;
 use crate::change::Change;
-use crate::cli::{Cli, Global};
+use crate::cli::Invocation;
 use crate::exit::Exit;
 use crate::output::{Colour, Filter, Format, Output};
 use crate::problem::{Problem, Stop};
@@ -74,27 +76,28 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
         return answered;
     }
     let arguments = &as_help(arguments);
-    let matches = match environment::matches(Cli::command, arguments) {
+    let matches = match environment::matches(cli::command, arguments) {
         Ok(matches) => matches,
         Err(error) => return not_understood(arguments, &error),
     };
-    let cli = match Cli::from_arg_matches(&matches) {
-        Ok(cli) => cli,
+    let invocation = match Invocation::new(&matches) {
+        Ok(invocation) => invocation,
         Err(error) => return not_understood(arguments, &error),
     };
-    let mut output = Output::of_process(cli.global.output, cli.global.color, cli.global.verbose > 0);
-    if let Err(problem) = shape(&mut output, &cli.global, &matches) {
+    let global = &invocation.global;
+    let mut output = Output::of_process(global.output, global.color, global.verbose > 0);
+    if let Err(problem) = shape(&mut output, &invocation, &matches) {
         output.problem(&problem);
         return problem.exit.code().into();
     }
-    let change = Change::of(&matches);
+    let change = Change::of(&invocation);
     if let Some(Err(problem)) = change.as_ref().map(|change| change.check(&output.shape, output.format())) {
         output.problem(&problem);
         return problem.exit.code().into();
     }
-    log_to_stderr(cli.global.verbose);
-    let mut app = App::new(cli.global, &matches, output);
-    let mut runtime = if cli.command.is_busy() {
+    log_to_stderr(global.verbose);
+    let mut app = App::new(cli::command, global.clone(), &matches, output);
+    let mut runtime = if invocation.verb.is_parallel() {
         tokio::runtime::Builder::new_multi_thread()
     } else {
         tokio::runtime::Builder::new_current_thread()
@@ -106,7 +109,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
     let interrupt = app.interrupt.clone();
     let exit = runtime.block_on(async {
         let exit = tokio::select! {
-            done = command::run(&cli.command, &mut app) => done,
+            done = invocation.run(&mut app) => done,
             () = interrupt.ends() => Ok(Exit::Interrupted),
         };
         if let (Ok(Exit::Interrupted), Some(word)) = (&exit, app.if_interrupted.take()) {
@@ -123,7 +126,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
         Ok(exit) => exit.code().into(),
         Err(Stop::ClosedPipe) => Exit::Ok.code().into(),
         Err(Stop::Problem(problem)) => {
-            let problem = change.as_ref().map_or(*problem.clone(), |change| change.told(*problem));
+            let problem = change.as_ref().map_or(*problem.clone(), |change| change.annotate(*problem));
             // What was written before belongs before it.
             let _ = app.output.flush();
             app.output.problem(&problem);
@@ -143,10 +146,11 @@ fn as_help(arguments: &[OsString]) -> Vec<OsString> {
 }
 
 /// What of results is shown, and what is made of them.
-fn shape(output: &mut Output, global: &Global, matches: &ArgMatches) -> Result<(), Problem> {
+fn shape(output: &mut Output, invocation: &Invocation, matches: &ArgMatches) -> Result<(), Problem> {
+    let global = &invocation.global;
     output.shape = global.shape.clone();
     if output.format() == Format::Csv {
-        output.fields = change::fields_of(matches);
+        output.fields = change::fields_of(invocation);
     }
     let Some(filter) = &global.jq else { return Ok(()) };
     let is_asked_for = matches.value_source("output") == Some(ValueSource::CommandLine);

@@ -22,6 +22,7 @@ use crate::app::{App, acquaintances};
 use crate::called;
 use crate::exit::Exit;
 use crate::problem::{Left, Problem, Stop};
+use crate::text::few;
 
 /// Between two looks at whether a change has reached everybody.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(50);
@@ -329,6 +330,17 @@ fn order(answered: Vec<SocketAddr>, asked: &[SocketAddr], view: &ClusterView) ->
         }
     }
     order
+}
+
+/// How long a change may take to reach the members, before those who lack it are named.
+const SPREAD_MAX: Duration = Duration::from_secs(3);
+
+/// Waits until members know of a change, so that whatever is asked next is answered in its light, whoever answers.
+pub(crate) async fn until_known(app: &mut App, members: &Members, version: u64) {
+    let behind = members.until_known(version, SPREAD_MAX).await;
+    if !behind.is_empty() {
+        app.output.note(&format!("not known yet to {}; they will hear of it", few(&behind, 8)));
+    }
 }
 
 #[cfg(test)]

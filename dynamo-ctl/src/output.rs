@@ -4,6 +4,9 @@
 //! the JSON, JSON lines, CSV and names that programs read. The table may change; the rest only grows.
 
 mod colour;
+mod column;
+mod document;
+mod format;
 mod frame;
 mod jq;
 mod machine;
@@ -11,110 +14,23 @@ mod shape;
 mod table;
 
 pub use colour::Colour;
+pub use column::{Cell, Column, Tone, cell, or_dash, or_unknown};
+pub use document::{Document, Item, NoItem};
+pub use format::Format;
 pub use frame::{Frame, terminal_columns};
 pub use jq::Filter;
 pub use shape::Shape;
 
 use std::io::{self, IsTerminal, Write};
 
-use clap::ValueEnum;
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, to_value};
 
 use crate::output::colour::is_coloured;
+use crate::output::document::Erased;
+use crate::output::table::safe;
 use crate::problem::Problem;
-use crate::text::{is_fit_for_a_terminal, json_for_a_terminal, visible};
-
-/// How results are written.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Format {
-    /// For people.
-    Table,
-    /// For people with wide terminals.
-    Wide,
-    /// One JSON document.
-    Json,
-    /// One JSON object a line.
-    Jsonl,
-    /// Comma-separated values, with a header.
-    Csv,
-    /// Only names, one a line.
-    Name,
-}
-
-impl Format {
-    /// Whether it is JSON of some kind.
-    pub fn is_json(self) -> bool {
-        matches!(self, Self::Json | Self::Jsonl)
-    }
-
-    /// Whether it is for people, and may change.
-    pub fn is_table(self) -> bool {
-        matches!(self, Self::Table | Self::Wide)
-    }
-}
-
-/// How a cell is meant. Colour never says anything that the text does not.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Tone {
-    /// As it is.
-    #[default]
-    Plain,
-    /// As it should be.
-    Good,
-    /// Worth a look.
-    Warning,
-    /// Not as it should be.
-    Bad,
-}
-
-/// One row of a table.
-pub trait Item: Serialize {
-    /// What the JSON calls one of them.
-    const KIND: &'static str;
-
-    /// The headings, narrow and wide.
-    fn headings(wide: bool) -> Vec<&'static str>;
-
-    /// What stands under them.
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)>;
-
-    /// What it is called.
-    fn name(&self) -> String;
-}
-
-/// A result: what belongs to the whole, and items.
-#[derive(Debug)]
-pub struct Document<H, T> {
-    /// What the JSON calls it.
-    pub kind: &'static str,
-    /// The fields of the whole, for programs.
-    pub head: H,
-    /// The same for people, above the table.
-    pub lines: Vec<String>,
-    /// The items.
-    pub items: Vec<T>,
-}
-
-/// An item without rows of its own: the document is all in its head.
-#[derive(Debug, Serialize)]
-pub enum NoItem {}
-
-impl Item for NoItem {
-    const KIND: &'static str = "nothing";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        Vec::new()
-    }
-
-    fn name(&self) -> String {
-        String::new()
-    }
-}
+use crate::text::json_for_a_terminal;
 
 /// Where output goes, and how.
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own about where output goes")]
@@ -164,6 +80,19 @@ impl Output {
 
     /// Writes a result in the format that was asked for.
     pub fn document<H: Serialize, T: Item>(&mut self, document: &Document<H, T>) -> io::Result<()> {
+        self.document_then(document, &[])
+    }
+
+    /// Writes a result, and for people some lines below its table.
+    pub fn document_then<H: Serialize, T: Item>(
+        &mut self,
+        document: &Document<H, T>,
+        after: &[String],
+    ) -> io::Result<()> {
+        self.print(&document.erased()?, after)
+    }
+
+    fn print(&mut self, document: &Erased<'_>, after: &[String]) -> io::Result<()> {
         if let Some(frame) = &mut self.frame {
             frame.keep(machine::whole(document, &Shape::default())?);
         }
@@ -172,14 +101,14 @@ impl Output {
         let written = self.write_document(document, &shape);
         self.shape = shape;
         written?;
+        if self.format().is_table() {
+            let text: String = after.iter().map(|line| safe(line) + "\n").collect();
+            self.write(text.as_bytes())?;
+        }
         self.flush()
     }
 
-    fn write_document<H: Serialize, T: Item>(
-        &mut self,
-        document: &Document<H, T>,
-        shape: &Shape,
-    ) -> io::Result<()> {
+    fn write_document(&mut self, document: &Erased<'_>, shape: &Shape) -> io::Result<()> {
         match self.format() {
             Format::Table => self.write(table::table(document, false, self.colour, shape)?.as_bytes()),
             Format::Wide => self.write(table::table(document, true, self.colour, shape)?.as_bytes()),
@@ -202,16 +131,17 @@ impl Output {
                 machine::each_csv_line(document, shape, &known, |line| self.write(self.fit(line).as_bytes()))
             }
             Format::Name => {
-                let order = table::order(&document.items, shape)?;
-                let mut items = order.iter().filter_map(|item| document.items.get(*item));
-                items.try_for_each(|item| self.write(self.fit(item.name() + "\n").as_bytes()))
+                let order = shape.order(document.items)?;
+                order
+                    .into_iter()
+                    .try_for_each(|row| self.write(self.fit(document.items.name(row) + "\n").as_bytes()))
             }
         }
     }
 
     /// The items in the order that was asked for.
     pub fn sorted<T: Item>(&self, items: Vec<T>) -> io::Result<Vec<T>> {
-        let order = table::order(&items, &self.shape)?;
+        let order = self.shape.order(&items)?;
         let mut items: Vec<Option<T>> = items.into_iter().map(Some).collect();
         Ok(order.into_iter().filter_map(|item| items.get_mut(item)?.take()).collect())
     }
@@ -238,20 +168,6 @@ impl Output {
         Ok(())
     }
 
-    /// The same, and for people what they should have read last.
-    pub fn document_then<H: Serialize, T: Item>(
-        &mut self,
-        document: &Document<H, T>,
-        after: &[String],
-    ) -> io::Result<()> {
-        self.document(document)?;
-        if self.format().is_table() {
-            let text: String = after.iter().map(|line| safe(line) + "\n").collect();
-            self.write(text.as_bytes())?;
-        }
-        self.flush()
-    }
-
     /// Writes a result without items; the name is what those get who want only that.
     pub fn fact<H: Serialize>(
         &mut self,
@@ -264,28 +180,28 @@ impl Output {
             self.write(self.fit(format!("{name}\n")).as_bytes())?;
             return self.flush();
         }
-        self.document(&Document::<H, NoItem> { kind, head, lines, items: Vec::new() })
+        self.document(&Document::plain(kind, head, lines))
     }
 
     /// One item of a stream, as a JSON line.
-    pub fn json_line<T: Item>(&mut self, item: &T) -> io::Result<()> {
+    pub fn json_line(&mut self, kind: &str, item: &impl Serialize) -> io::Result<()> {
         if self.shape.sort_by.is_some() {
             let refused = Problem::usage("what comes line by line cannot be sorted");
             return Err(refused.try_this("-o json waits for all of it").into_io());
         }
-        let text = self.json_text_of(machine::chosen(item, &self.shape)?)?;
+        let text = self.json_text_of(machine::chosen(kind, to_value(item)?, &self.shape)?)?;
         self.write(text.as_bytes())
     }
 
     /// What is to be said of the whole of a stream, as a JSON line: the columns are those of its items.
-    pub fn json_line_of_the_whole<T: Item>(&mut self, whole: &T) -> io::Result<()> {
-        let text = self.json_text_of(machine::object(T::KIND, whole)?)?;
+    pub fn json_line_of_the_whole(&mut self, kind: &str, whole: &impl Serialize) -> io::Result<()> {
+        let text = self.json_text_of(machine::object(kind, to_value(whole)?))?;
         self.write(text.as_bytes())
     }
 
     /// The same line as a program is given it that is run from here.
-    pub fn json_text<T: Item>(item: &T) -> io::Result<String> {
-        Ok(machine::object(T::KIND, item)?.to_string())
+    pub fn json_text(kind: &str, item: &impl Serialize) -> io::Result<String> {
+        Ok(machine::object(kind, to_value(item)?).to_string())
     }
 
     /// Writes bytes as they are.
@@ -306,7 +222,7 @@ impl Output {
     /// Has what is waited for judged by this document, because people are shown another.
     pub fn judged_by<H: Serialize, T: Item>(&mut self, document: &Document<H, T>) -> io::Result<()> {
         if let Some(frame) = &mut self.frame {
-            frame.keep(machine::whole(document, &Shape::default())?);
+            frame.keep(machine::whole(&document.erased()?, &Shape::default())?);
         }
         Ok(())
     }
@@ -343,7 +259,7 @@ impl Output {
 
     /// How far something is, as one JSON object on one line of standard error.
     pub fn tell_json(&mut self, kind: &str, fields: &impl Serialize) -> io::Result<()> {
-        let line = machine::object(kind, fields)?.to_string();
+        let line = machine::object(kind, to_value(fields)?).to_string();
         let _ = writeln!(self.err, "{}", json_for_a_terminal(&line));
         Ok(())
     }
@@ -398,12 +314,6 @@ pub fn print_help(message: &clap::Error) -> io::Result<()> {
     let printed = message.print().and_then(|()| io::stdout().flush());
     // Where nobody reads it, there is nobody to tell.
     printed.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })
-}
-
-/// What a table may hold: names come from elsewhere.
-fn safe(text: &str) -> String {
-    let is_fit = is_fit_for_a_terminal(text.as_bytes());
-    if is_fit { visible(text).into_owned() } else { text.escape_debug().to_string() }
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use clap::{CommandFactory, FromArgMatches};
 use dynamo_client::{Pair, Profile, Profiles};
 use dynamo_transport::{
     Authority, Clock, Connection, Credentials, Endpoint, Incoming, Settings, Subject, Window,
@@ -27,7 +26,7 @@ use shared::wire::{Plane, decode, encode};
 use tempfile::TempDir;
 
 use crate::app::App;
-use crate::cli::Cli;
+use crate::cli::{self, Invocation};
 use crate::exit::Exit;
 use crate::form::sample;
 use crate::output::tests::captured;
@@ -159,15 +158,15 @@ impl Stage {
         let line = line.replace("{}", &self.home.path().display().to_string());
         let config = self.path("config.toml");
         let head = ["dynamo-ctl", "--profile", "stage", "--config", path_text(&config)];
-        let matches = Cli::command().try_get_matches_from(head.into_iter().chain(line.split(' '))).unwrap();
-        let cli = Cli::from_arg_matches(&matches).unwrap();
-        let (mut output, out, err) = captured(cli.global.output, false);
-        if let Err(problem) = crate::shape(&mut output, &cli.global, &matches) {
+        let matches = cli::command().try_get_matches_from(head.into_iter().chain(line.split(' '))).unwrap();
+        let invocation = Invocation::new(&matches).unwrap();
+        let (mut output, out, err) = captured(invocation.global.output, false);
+        if let Err(problem) = crate::shape(&mut output, &invocation, &matches) {
             output.problem(&problem);
             return Ran { code: problem.exit.code(), out: out.text(), err: err.text() };
         }
-        let mut app = App::new(cli.global, &matches, output);
-        let exit = match crate::command::run(&cli.command, &mut app).await {
+        let mut app = App::new(cli::command, invocation.global.clone(), &matches, output);
+        let exit = match invocation.run(&mut app).await {
             Ok(exit) => exit,
             Err(Stop::ClosedPipe) => Exit::Ok,
             Err(Stop::Problem(problem)) => {

@@ -10,7 +10,6 @@ mod watch;
 use std::ffi::OsString;
 use std::time::Instant;
 
-use clap::{CommandFactory, Parser};
 use shared::error::Failure;
 use shared::wire::admin::{Admin, Commit};
 use shared::wire::operation::OperationState;
@@ -18,11 +17,11 @@ use shared::wire::plan::{Blocker, Change};
 
 use crate::form::sample;
 use crate::stage::Stage;
-use crate::{Cli, as_help, asks_for_json, usage, without_long_words};
+use crate::{as_help, asks_for_json, cli, usage, without_long_words};
 
 #[test]
 fn a_long_word_does_not_hide_why_it_is_refused() {
-    let (command, long) = (Cli::command(), "x".repeat(100_000));
+    let (command, long) = (cli::command(), "x".repeat(100_000));
     for line in [vec!["dynamo-ctl", "keys", "--bucket", &long], vec!["dynamo-ctl", &long]] {
         let error = command.clone().try_get_matches_from(line).unwrap_err();
         let said = without_long_words(&error).unwrap();
@@ -51,7 +50,8 @@ fn words(line: &str) -> Vec<OsString> {
 #[test]
 fn programs_are_told_all_of_what_is_wrong_with_a_command_line() {
     let told = |line: &str| {
-        let problem = usage(&Cli::try_parse_from(words(line)).unwrap_err().render().to_string());
+        let problem =
+            usage(&cli::command().try_get_matches_from(words(line)).unwrap_err().render().to_string());
         (problem.error, problem.hint.unwrap())
     };
     let (missing, hint) = told("dynamo-ctl put k");

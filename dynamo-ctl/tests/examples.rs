@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use clap::Command;
-use dynamo_ctl::handouts;
+use dynamo_ctl::{cli, handouts};
 use dynamo_handouts::manual::examples_of;
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
@@ -118,7 +118,10 @@ fn example(line: &str) -> Step {
 }
 
 fn of_the_tree(command: &Command, found: &mut Vec<Step>) {
-    found.extend(examples_of(command).iter().map(|line| example(line)));
+    // A group repeats examples of its verbs, which are typed in their own order.
+    if !command.has_subcommands() || command.get_name() == handouts::PROGRAM {
+        found.extend(examples_of(command).iter().map(|line| example(line)));
+    }
     for below in command.get_subcommands() {
         of_the_tree(below, found);
     }
@@ -136,11 +139,11 @@ fn of_a_page(page: &str) -> Vec<Step> {
 
 /// Those of the manual, each of which stands for itself.
 fn of_the_manual() -> Vec<Step> {
-    let mut tree = handouts::command();
+    let mut tree = cli::command();
     tree.build();
     let mut found = Vec::new();
     of_the_tree(&tree, &mut found);
-    for page in handouts::whole_manual() {
+    for page in handouts::whole_manual(cli::command()) {
         if page.section() == Some("1") && !page.name.starts_with(handouts::PROGRAM) {
             found.extend(of_a_page(&page.contents));
         }

@@ -8,7 +8,7 @@
 
 use std::path::{Path, PathBuf};
 
-use dynamo_ctl::handouts;
+use dynamo_ctl::{cli, handouts};
 use dynamo_testkit::handout::{check, compare};
 
 fn folder(name: &str) -> PathBuf {
@@ -19,12 +19,14 @@ fn folder(name: &str) -> PathBuf {
 fn completions_and_manual_pages_are_fresh() {
     let programs = ["dynamo-ctl", "dynamo.", "dynamo-first-cluster", "dynamo-upgrade", "dynamo-authority"];
     compare(&folder("completions"), &programs, &handouts::completions());
-    compare(&folder("man"), &programs, &handouts::manual());
+    compare(&folder("man"), &programs, &handouts::manual(cli::command()));
 }
 
 #[test]
 fn every_page_and_script_of_the_repository_is_carried_along() {
-    for (name, carried) in [("man", handouts::whole_manual()), ("completions", handouts::all_completions())] {
+    for (name, carried) in
+        [("man", handouts::whole_manual(cli::command())), ("completions", handouts::all_completions())]
+    {
         let carried: Vec<&str> = carried.iter().map(|page| page.name.as_str()).collect();
         for file in std::fs::read_dir(folder(name)).unwrap() {
             let file = file.unwrap().file_name().into_string().unwrap();
@@ -35,7 +37,7 @@ fn every_page_and_script_of_the_repository_is_carried_along() {
 
 #[test]
 fn handouts_are_understood_by_mandoc_and_the_shells() {
-    for missing in check(&handouts::manual(), &handouts::completions()) {
+    for missing in check(&handouts::manual(cli::command()), &handouts::completions()) {
         eprintln!("{missing} is not there: not checked");
     }
 }

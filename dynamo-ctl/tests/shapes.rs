@@ -9,7 +9,7 @@ mod book;
 
 use std::fs;
 
-use dynamo_ctl::handouts;
+use dynamo_ctl::cli;
 use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
 
 use crate::book::Book;
@@ -46,7 +46,7 @@ fn commands(command: &clap::Command, path: &str, found: &mut Vec<String>) {
 fn every_command_is_in_the_book() {
     let book = Book::open();
     let mut tree = Vec::new();
-    commands(&handouts::command(), "", &mut tree);
+    commands(&cli::command(), "", &mut tree);
     assert!(tree.len() > 60, "commands have got lost: {tree:?}");
     let without = |command: &String| WITHOUT.iter().any(|(known, _)| known == command);
     let missing: Vec<&String> =

@@ -6,11 +6,11 @@ use clap::{Args, ValueEnum};
 use dynamo_handouts::{Page, Shell};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
 use crate::handouts;
 use crate::install::{Install, Placed, Places};
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// Print a completion script, or install the scripts of all three programs.
 ///
@@ -18,17 +18,10 @@ use crate::problem::Stop;
 /// so that they need not be replaced with it. No file of anybody's settings is changed; what a shell still has to be told is
 /// said.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl completion --install",
-    "sudo dynamo-ctl completion --install --system",
-    "dynamo-ctl completion --uninstall",
-    "source <(dynamo-ctl completion bash)",
-])]
-pub struct Completion {
+pub(super) struct Completion {
     /// Print the script for this shell.
     #[arg(value_name = "SHELL", required_unless_present_any = ["install", "uninstall"], conflicts_with_all = ["install", "uninstall"])]
     shell: Option<ShellName>,
-    /// Where to.
     #[command(flatten)]
     install: Install,
 }
@@ -54,9 +47,16 @@ impl From<ShellName> for Shell {
     }
 }
 
-impl Completion {
-    /// Prints or installs.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Completion {
+    const EFFECT: Effect = Effect::Configures;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl completion --install",
+        "sudo dynamo-ctl completion --install --system",
+        "dynamo-ctl completion --uninstall",
+        "source <(dynamo-ctl completion bash)",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if let Some(shell) = self.shell {
             app.output.bytes(handouts::completion(shell.into()).contents.as_bytes())?;
             return Ok(Exit::Ok);

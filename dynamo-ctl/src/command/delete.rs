@@ -7,13 +7,14 @@ use clap::Args;
 use dynamo_client::{DeleteOptions, GetOptions};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::get::not_found;
 use crate::command::place::{Place, Whereabouts, WriteArgs};
 use crate::command::put::{Done, would_write};
 use crate::exit::Exit;
+use crate::output::NoItem;
 use crate::problem::Stop;
 use crate::stdio::{self, ContextFile};
+use crate::verb::{Effect, Verb};
 
 /// Delete a key.
 ///
@@ -21,19 +22,12 @@ use crate::stdio::{self, ContextFile};
 /// else writes meanwhile stays, and is said on standard error. A key that is not there is exit status 4, unless
 /// `--if-exists` is given.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl delete cart:42",
-    "dynamo-ctl delete cart:42 --if-exists",
-    "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl delete cart:42 --context-in seen",
-])]
-pub struct Delete {
+pub(super) struct Delete {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
-    /// Where it is.
     #[command(flatten)]
     place: Place,
-    /// How it counts.
     #[command(flatten)]
     write: WriteArgs,
     /// Delete what the context in this file saw, without reading; `-` for standard input.
@@ -50,9 +44,15 @@ pub struct Delete {
     dry_run: bool,
 }
 
-impl Delete {
-    /// Reads, and deletes what was read.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Delete {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl delete cart:42",
+        "dynamo-ctl delete cart:42 --if-exists",
+        "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl delete cart:42 --context-in seen",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let bucket = &self.place.bucket;
         let given = match &self.context_in {

@@ -12,14 +12,14 @@ use shared::map::ConflictPolicy;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::{Place, Strictness};
 use crate::exit::Exit;
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
-use crate::output::{Document, Item, Output, Tone};
+use crate::output::{Column, Document, Item, Output, cell};
 use crate::problem::{Problem, Stop};
 use crate::stdio::ContextFile;
-use crate::text::{JsonBytes, bytes_for_people, is_fit_for_a_terminal, moment, preview, until};
+use crate::text::{JsonBytes, bytes_for_people, is_fit_for_a_terminal, moment, name_of, preview, until};
+use crate::verb::{Effect, Verb};
 
 /// Print the value of a key.
 ///
@@ -28,24 +28,15 @@ use crate::text::{JsonBytes, bytes_for_people, is_fit_for_a_terminal, moment, pr
 /// the exit status is 5, unless `-o json`, `--sibling` or `--all` says what is wanted. Siblings with the same bytes count as one value. With
 /// `-o` a document is written instead of bytes: of every sibling, or of the one that `--sibling` names.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl get cart:42",
-    "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl put cart:42 eggs --context-in seen",
-    "dynamo-ctl get cart:42 -o json",
-    "dynamo-ctl get cart:42 --sibling 2",
-    "dynamo-ctl get photo --raw > photo.jpg",
-])]
-pub struct Get {
+pub(super) struct Get {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
-    /// Where it is.
     #[command(flatten)]
     place: Place,
     /// Answers to wait for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
-    /// Whether fallbacks count.
     #[command(flatten)]
     strictness: Strictness,
     /// Write the context to this file, for the put that replaces what was read.
@@ -65,9 +56,17 @@ pub struct Get {
     null: bool,
 }
 
-impl Get {
-    /// Reads, and prints what was found in the way that was asked for.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Get {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl get cart:42",
+        "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl put cart:42 eggs --context-in seen",
+        "dynamo-ctl get cart:42 -o json",
+        "dynamo-ctl get cart:42 --sibling 2",
+        "dynamo-ctl get photo --raw > photo.jpg",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
         let options =
@@ -83,7 +82,9 @@ impl Get {
         let found = Found::new(&self.place.bucket, &key, &got, &name_of);
         self.show(&mut app.output, &got, found)
     }
+}
 
+impl Get {
     fn show(&self, output: &mut Output, got: &Got, found: Found) -> Result<Exit, Stop> {
         let chosen = self.sibling.map(|number| chosen(got, number)).transpose()?;
         if output.format.is_some() && !self.raw {
@@ -256,34 +257,17 @@ impl Found {
 }
 
 impl Item for Shown {
-    const KIND: &'static str = "sibling";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["#", "WRITTEN", "BY", "BYTES", "VALUE"];
-        if wide {
-            headings.splice(4..4, ["ACTOR", "EXPIRES", "POLICY"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let mut cells = vec![
-            self.sibling.to_string(),
-            self.written.clone(),
-            self.dot.for_people(),
-            bytes_for_people(self.value_bytes as u64),
-            self.preview.clone(),
-        ];
-        if wide {
-            let expires = self.expires_ms.map_or_else(|| "never".to_owned(), moment);
-            let policy = match self.policy {
-                ConflictPolicy::Siblings => "siblings",
-                ConflictPolicy::Lww => "lww",
-            };
-            cells.splice(4..4, [self.dot.actor.clone(), expires, policy.to_owned()]);
-        }
-        cells.into_iter().map(|text| (text, Tone::Plain)).collect()
-    }
+    const KIND: &str = "sibling";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("#", |row| cell(row.sibling)),
+        Column::new("WRITTEN", |row| cell(&row.written)),
+        Column::new("BY", |row| cell(row.dot.for_people())),
+        Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes as u64))),
+        Column::wide("ACTOR", |row| cell(&row.dot.actor)),
+        Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),
+        Column::wide("POLICY", |row| cell(name_of(&row.policy))),
+        Column::new("VALUE", |row| cell(&row.preview)),
+    ];
 
     fn name(&self) -> String {
         self.sibling.to_string()

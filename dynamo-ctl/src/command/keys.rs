@@ -9,12 +9,12 @@ use shared::error::Failure;
 use shared::key::Key;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::{KeyLines, Place, going_on};
 use crate::exit::Exit;
-use crate::output::{Document, Format, Item, Output, Tone};
+use crate::output::{Column, Document, Format, Item, Output, cell};
 use crate::problem::{Problem, Stop};
 use crate::text::{JsonBytes, KeyEncoding};
+use crate::verb::{Effect, Verb};
 
 /// List keys, one a line.
 ///
@@ -23,15 +23,7 @@ use crate::text::{JsonBytes, KeyEncoding};
 /// listed all the same, and the exit status is 3; so it is where a key has the newline or NUL in it that is to end it: it is
 /// left out, and named on standard error.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl keys",
-    "dynamo-ctl keys --prefix cart: --limit 100",
-    "dynamo-ctl keys --prefix cart: --limit 100 --after cart:42",
-    "dynamo-ctl keys -0 | xargs -0 -n1 dynamo-ctl get -o json --",
-    "dynamo-ctl keys --key-encoding hex | sort",
-])]
-pub struct Keys {
-    /// Where they are.
+pub(super) struct Keys {
     #[command(flatten)]
     place: Place,
     /// Only keys that begin so.
@@ -68,15 +60,8 @@ fn as_json_bytes<S: Serializer>(key: &Key, serializer: S) -> Result<S::Ok, S::Er
 }
 
 impl Item for Listed {
-    const KIND: &'static str = "key";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["KEY"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        vec![(self.name(), Tone::Plain)]
-    }
+    const KIND: &str = "key";
+    const COLUMNS: &[Column<Self>] = &[Column::new("KEY", |row| cell(row.name()))];
 
     fn name(&self) -> String {
         String::from_utf8_lossy(&self.written()).into_owned()
@@ -97,9 +82,17 @@ struct Missing {
     first: Option<String>,
 }
 
-impl Keys {
-    /// Lists.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Keys {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl keys",
+        "dynamo-ctl keys --prefix cart: --limit 100",
+        "dynamo-ctl keys --prefix cart: --limit 100 --after cart:42",
+        "dynamo-ctl keys -0 | xargs -0 -n1 dynamo-ctl get -o json --",
+        "dynamo-ctl keys --key-encoding hex | sort",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let prefix = self
             .place
             .key_encoding
@@ -125,7 +118,9 @@ impl Keys {
         lines.end()?;
         Ok(Exit::Ok)
     }
+}
 
+impl Keys {
     /// Prints keys as they come, and says how to go on where --limit has ended it.
     async fn pass_on(
         &self,
@@ -140,7 +135,7 @@ impl Keys {
         {
             listed += 1;
             match output.format() {
-                Format::Jsonl => output.json_line(&self.listed(next.clone()))?,
+                Format::Jsonl => output.json_line(Listed::KIND, &self.listed(next.clone()))?,
                 _ => lines.print(output, &self.place.key_encoding.encode(next.as_bytes()))?,
             }
             last = Some(next);

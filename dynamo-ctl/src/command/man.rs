@@ -6,40 +6,40 @@ use clap::Args;
 use dynamo_handouts::Page;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
 use crate::handouts;
 use crate::install::{Install, Placed, Places};
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Print, write or install the manual pages of all three programs.
 ///
 /// Without a folder one page is printed, for `man -l`. Installed, they are found by `man dynamo`, `man dynamo-ctl-put`,
 /// `man dynamo-node.toml` and so on.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl man --install",
-    "sudo dynamo-ctl man --install --system",
-    "dynamo-ctl man --uninstall",
-    "dynamo-ctl man --page dynamo-ctl-put.1 | man -l -",
-    "dynamo-ctl man /tmp/pages",
-])]
-pub struct ManPages {
+pub(super) struct ManPages {
     /// Write every page into this folder; it is made if it is missing.
     #[arg(value_name = "DIR", conflicts_with_all = ["install", "uninstall", "page"])]
     dir: Option<PathBuf>,
     /// Which page is printed.
     #[arg(long, value_name = "PAGE", default_value = "dynamo-ctl.1", conflicts_with_all = ["install", "uninstall"])]
     page: String,
-    /// Where to.
     #[command(flatten)]
     install: Install,
 }
 
-impl ManPages {
-    /// Prints, writes or installs.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let pages = handouts::whole_manual();
+impl Verb for ManPages {
+    const EFFECT: Effect = Effect::Configures;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl man --install",
+        "sudo dynamo-ctl man --install --system",
+        "dynamo-ctl man --uninstall",
+        "dynamo-ctl man --page dynamo-ctl-put.1 | man -l -",
+        "dynamo-ctl man /tmp/pages",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let pages = handouts::whole_manual((app.parser)());
         if self.install.is_wanted() {
             let places = self.install.places()?;
             let folder = places.data.join("man");
@@ -58,7 +58,9 @@ impl ManPages {
             None => self.print(app, &pages),
         }
     }
+}
 
+impl ManPages {
     fn print(&self, app: &mut App, pages: &[Page]) -> Result<Exit, Stop> {
         let Some(page) =
             pages.iter().find(|page| page.name == self.page || page.name == format!("{}.1", self.page))

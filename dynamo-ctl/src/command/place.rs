@@ -6,10 +6,10 @@ use clap::Args;
 use dynamo_client::Client;
 use dynamo_client::shell::quoted;
 use serde::Serialize;
-use shared::id::Name;
+use shared::id::{BucketId, Name};
 use shared::key::Key;
 use shared::level::Durability;
-use shared::map::ClusterMap;
+use shared::map::{Bucket, ClusterMap};
 use shared::token::Token;
 
 use crate::exit::Exit;
@@ -22,7 +22,7 @@ const KEY_TOLD_MAX: usize = 80;
 
 /// The bucket, and how keys are written.
 #[derive(Debug, Clone, Args)]
-pub struct Place {
+pub(super) struct Place {
     /// The bucket.
     #[arg(short, long, value_name = "NAME", default_value = "default", env = "DYNAMO_BUCKET")]
     pub bucket: Name,
@@ -33,7 +33,7 @@ pub struct Place {
 
 impl Place {
     /// The key that an argument stands for.
-    pub fn key(&self, argument: &OsString) -> Result<Key, Problem> {
+    pub(super) fn key(&self, argument: &OsString) -> Result<Key, Problem> {
         self.key_encoding.key(argument).map_err(|wrong| Problem::usage("this is no key").because(wrong))
     }
 }
@@ -41,7 +41,7 @@ impl Place {
 /// Prints keys, each with a newline or a NUL after it. A terminal is not shown what it would obey; whoever reads a pipe is not
 /// given a key that they would take for two others, and perhaps delete.
 #[derive(Debug)]
-pub struct KeyLines {
+pub(super) struct KeyLines {
     encoding: KeyEncoding,
     null: bool,
     left_out: u64,
@@ -49,12 +49,12 @@ pub struct KeyLines {
 
 impl KeyLines {
     /// Keys are written in this encoding, with NULs after them or newlines.
-    pub fn new(encoding: KeyEncoding, null: bool) -> Self {
+    pub(super) fn new(encoding: KeyEncoding, null: bool) -> Self {
         Self { encoding, null, left_out: 0 }
     }
 
     /// Prints a key that is written in this encoding, or says that it is left out.
-    pub fn print(&mut self, output: &mut Output, written: &[u8]) -> std::io::Result<()> {
+    pub(super) fn print(&mut self, output: &mut Output, written: &[u8]) -> std::io::Result<()> {
         let end = if self.null { b'\0' } else { b'\n' };
         let is_utf8 = self.encoding == KeyEncoding::Utf8;
         if is_utf8 && output.is_terminal {
@@ -77,7 +77,7 @@ impl KeyLines {
     }
 
     /// Whether every key was printed.
-    pub fn end(&self) -> Result<(), Problem> {
+    pub(super) fn end(&self) -> Result<(), Problem> {
         if self.left_out == 0 {
             return Ok(());
         }
@@ -95,7 +95,7 @@ fn were(number: u64, what: &str) -> String {
 }
 
 /// How a list goes on after this key, to be pasted: whoever may write a key must not have a command run by it.
-pub fn going_on(written: &[u8]) -> String {
+pub(super) fn going_on(written: &[u8]) -> String {
     let text = std::str::from_utf8(written).ok().filter(|text| !text.contains(char::is_control));
     if let Some(text) = text {
         return format!("--after {}", quoted(text));
@@ -106,7 +106,7 @@ pub fn going_on(written: &[u8]) -> String {
 
 /// Whether fallbacks count.
 #[derive(Debug, Clone, Args)]
-pub struct Strictness {
+pub(super) struct Strictness {
     /// Only owners of the key count, never fallbacks.
     #[arg(long, conflicts_with = "sloppy")]
     pub strict: bool,
@@ -117,14 +117,14 @@ pub struct Strictness {
 
 impl Strictness {
     /// What was asked for; `None`: what the bucket says.
-    pub fn wanted(&self) -> Option<bool> {
+    pub(super) fn wanted(&self) -> Option<bool> {
         (self.strict || self.sloppy).then_some(self.strict)
     }
 }
 
 /// How a write counts.
 #[derive(Debug, Clone, Args)]
-pub struct WriteArgs {
+pub(super) struct WriteArgs {
     /// Replicas to wait for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     pub w: Option<u8>,
@@ -137,7 +137,7 @@ pub struct WriteArgs {
 }
 
 /// There is no such bucket; which ones look like it.
-pub fn unknown_bucket(map: &ClusterMap, bucket: &Name) -> Problem {
+pub(super) fn unknown_bucket(map: &ClusterMap, bucket: &Name) -> Problem {
     let near = dynamo_client::near::near(bucket.as_str(), map.buckets.values().map(|bucket| &bucket.name));
     let known = map.buckets.values().map(|bucket| bucket.name.clone()).collect();
     dynamo_client::ClientError::UnknownBucket { name: bucket.clone(), near, known }.into()
@@ -145,7 +145,7 @@ pub fn unknown_bucket(map: &ClusterMap, bucket: &Name) -> Problem {
 
 /// Where a key lies.
 #[derive(Debug, Serialize)]
-pub struct Whereabouts {
+pub(crate) struct Whereabouts {
     bucket: Name,
     key: JsonBytes,
     token: String,
@@ -155,7 +155,7 @@ pub struct Whereabouts {
 
 impl Whereabouts {
     /// Where the client's map says that it lies.
-    pub fn of(client: &Client, bucket: &Name, key: &Key) -> Result<Self, Problem> {
+    pub(crate) fn of(client: &Client, bucket: &Name, key: &Key) -> Result<Self, Problem> {
         let map = client.map();
         let Some((id, _)) = map.bucket_named(bucket) else {
             return Err(unknown_bucket(&map, bucket));
@@ -172,14 +172,19 @@ impl Whereabouts {
     }
 
     /// Who owns it.
-    pub fn owners(&self) -> &[String] {
+    pub(crate) fn owners(&self) -> &[String] {
         &self.owners
     }
 
     /// The same for people.
-    pub fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         format!("partition {} on {}", self.partition, self.owners.join(", "))
     }
+}
+
+/// The bucket of that name, and its id.
+pub(super) fn known<'a>(map: &'a ClusterMap, name: &Name) -> Result<(BucketId, &'a Bucket), Problem> {
+    map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))
 }
 
 #[cfg(test)]

@@ -14,13 +14,13 @@ use shared::level::Durability;
 use shared::wire::client::Written;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::{Place, Whereabouts, WriteArgs};
 use crate::exit::Exit;
 use crate::output::{Document, NoItem, Output};
 use crate::problem::{Problem, Stop};
 use crate::stdio::{self, ContextFile};
 use crate::text::{JsonBytes, bytes_for_people, duration_or_none, preview};
+use crate::verb::{Effect, Verb};
 
 /// Write a value.
 ///
@@ -28,14 +28,7 @@ use crate::text::{JsonBytes, bytes_for_people, duration_or_none, preview};
 /// said on standard error. With `--update` the key is read first, and what was read is replaced; with `--context-in`,
 /// what an earlier get saw.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl put cart:42 milk",
-    "dynamo-ctl put cart:42 --update eggs",
-    "dynamo-ctl put photo @photo.jpg --durability synced",
-    "date | dynamo-ctl put now - --ttl 1h",
-    "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl put cart:42 eggs --context-in seen",
-])]
-pub struct Put {
+pub(super) struct Put {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
@@ -45,10 +38,8 @@ pub struct Put {
     /// Take the value as it stands, even if it is `-` or begins with @.
     #[arg(long)]
     literal: bool,
-    /// Where it is.
     #[command(flatten)]
     place: Place,
-    /// How it counts.
     #[command(flatten)]
     write: WriteArgs,
     /// After this time the value hides, `none`: never [default: as the bucket says].
@@ -68,9 +59,17 @@ pub struct Put {
     dry_run: bool,
 }
 
-impl Put {
-    /// Writes, and says what came of it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Put {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl put cart:42 milk",
+        "dynamo-ctl put cart:42 --update eggs",
+        "dynamo-ctl put photo @photo.jpg --durability synced",
+        "date | dynamo-ctl put now - --ttl 1h",
+        "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl put cart:42 eggs --context-in seen",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if stdio::read_it_twice(&self.value, self.literal, self.context_in.as_deref()) {
             return Err(Problem::usage("value and context cannot both come from standard input").into());
         }
@@ -99,7 +98,9 @@ impl Put {
         let done = Done::new("put", &self.place.bucket, &key, &written);
         done.tell_and_keep(&mut app.output, options.context.is_some(), receipt, &written)
     }
+}
 
+impl Put {
     async fn seen(&self, client: &Client, key: &Key, app: &App) -> Result<Context, Stop> {
         let strict = self.write.strictness.wanted();
         let options = GetOptions { r: None, strict, timeout: Some(app.timeout()) };
@@ -148,7 +149,7 @@ pub(crate) fn would_write(
     let what = if verb == "put" { bytes_for_people(value_bytes as u64) } else { "a deletion".to_owned() };
     let lines = vec![format!("would write {what} to {}", whereabouts.line())];
     let head = WouldWrite { verb, value_bytes, whereabouts };
-    output.document(&Document::<_, NoItem> { kind: "dry-run", head, lines, items: Vec::new() })?;
+    output.document(&Document::plain("dry-run", head, lines))?;
     Ok(Exit::Ok)
 }
 
@@ -245,7 +246,7 @@ impl Done {
             return Ok(());
         }
         let lines = vec![format!("{}: {} sibling(s), {} replicas", self.name, self.siblings, self.replicas)];
-        output.document(&Document::<_, NoItem> { kind: "written", head: self, lines, items: Vec::new() })
+        output.document(&Document::plain("written", self, lines))
     }
 }
 

@@ -20,18 +20,17 @@ use shared::wire::look::NodeStatus;
 
 use crate::app::App;
 use crate::called;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::health::CUT_OFF;
 use crate::command::status::together::Together;
 use crate::command::status::waiting::waiting;
-use crate::command::watch::Watching;
 use crate::exit::Exit;
 use crate::form::operation::OperationForm;
 use crate::form::repair::{ReapingForm, held_up};
 use crate::members::Members;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Cell, Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
 use crate::text::{bytes_for_people, count, duration_for_people, percent};
+use crate::verb::{Effect, Verb};
 
 /// How long one node may take to answer before it counts as down, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -49,26 +48,24 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// --from all shows instead who sees whom up or down, and who has an old ring: each node says what it observes itself. Exits 10
 /// where anybody is seen suspect or down, does not answer, or is behind.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl status",
-    "dynamo-ctl status -o wide",
-    "dynamo-ctl status --from all",
-    "dynamo-ctl status --watch",
-    "dynamo-ctl status --until '.health == \"healthy\"' --timeout 5m",
-    "dynamo-ctl status --jq '.findings[]'",
-])]
-pub struct Status {
+pub(super) struct Status {
     /// How the others are seen: by this node, or by `all` of them.
     #[arg(long, value_name = "NODE|all")]
     from: Option<Name>,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
-impl Status {
-    /// Asks, prints, and judges.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Status {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl status",
+        "dynamo-ctl status -o wide",
+        "dynamo-ctl status --from all",
+        "dynamo-ctl status --watch",
+        "dynamo-ctl status --until '.health == \"healthy\"' --timeout 5m",
+        "dynamo-ctl status --jq '.findings[]'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let within = app.global.timeout.unwrap_or(PATIENCE);
         let members = match Members::find_within(app, within).await {
             Ok(members) => members,
@@ -405,72 +402,40 @@ fn notices(lines: &[Line], view: &ClusterView) -> Vec<String> {
     notices
 }
 
+impl Line {
+    /// A cell of the node's own report, or a dash if the node did not answer.
+    fn reported(&self, read: fn(&Told) -> Cell) -> Cell {
+        self.told.as_ref().map_or_else(|| cell("-"), read)
+    }
+}
+
 impl Item for Line {
-    const KIND: &'static str = "node";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec![
-            "",
-            "NODE",
-            "ADDRESS",
-            "ZONE",
-            "OWNED",
-            "TARGET",
-            "LOAD",
-            "RECORDS",
-            "HINTS",
-            "CONFLICTS",
-            "UNCOMPARED",
-            "STATE",
-        ];
-        if wide {
-            headings.extend(["ID", "BOOT", "PROGRAM", "UPTIME", "DISK USED", "DISK FREE"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let (owned, target) = (percent(self.owned_permille), percent(self.target_permille));
-        let tone = match self.code.as_str() {
-            "UD" => Tone::Warning,
-            code if code.starts_with('U') && code != "UW" => Tone::Good,
-            _ => Tone::Bad,
-        };
-        let mut cells = vec![(self.code.clone(), tone)];
-        cells.extend(
-            [&self.name, &self.address, &self.zone, &owned, &target].map(|text| (text.clone(), Tone::Plain)),
-        );
-        let told = |read: &dyn Fn(&Told) -> String| self.told.as_ref().map_or_else(|| "-".to_owned(), read);
-        let is_behind = self.told.as_ref().is_some_and(|told| told.partitions_uncompared > 0);
-        cells.extend([
-            (told(&|told| bytes_for_people(told.stored_bytes)), Tone::Plain),
-            (told(&|told| told.records.to_string()), Tone::Plain),
-            (told(&|told| told.hints.to_string()), Tone::Plain),
-            (told(&|told| told.conflicts.to_string()), Tone::Plain),
-            (
-                told(&|told| told.partitions_uncompared.to_string()),
-                if is_behind { Tone::Warning } else { Tone::Plain },
-            ),
-            (
-                told(&|told| {
-                    told.state_version.map_or_else(|| "-".to_owned(), |version| version.to_string())
-                }),
-                Tone::Plain,
-            ),
-        ]);
-        if wide {
-            cells.push((self.id.clone(), Tone::Plain));
-            let texts = [
-                told(&|told| told.boot.to_string()),
-                told(&|told| told.program.clone()),
-                told(&|told| duration_for_people(told.uptime_ms)),
-                told(&|told| bytes_for_people(told.disk_used_bytes)),
-                told(&|told| bytes_for_people(told.disk_free_bytes)),
-            ];
-            cells.extend(texts.map(|text| (text, Tone::Plain)));
-        }
-        cells
-    }
+    const KIND: &str = "node";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("", |row| match row.code.as_str() {
+            "UD" => cell("UD").warning(),
+            code => cell(code).good().bad_if(!code.starts_with('U') || code == "UW"),
+        }),
+        Column::new("NODE", |row| cell(&row.name)),
+        Column::new("ADDRESS", |row| cell(&row.address)),
+        Column::new("ZONE", |row| cell(&row.zone)),
+        Column::new("OWNED", |row| cell(percent(row.owned_permille))),
+        Column::new("TARGET", |row| cell(percent(row.target_permille))),
+        Column::new("LOAD", |row| row.reported(|node| cell(bytes_for_people(node.stored_bytes)))),
+        Column::new("RECORDS", |row| row.reported(|node| cell(node.records))),
+        Column::new("HINTS", |row| row.reported(|node| cell(node.hints))),
+        Column::new("CONFLICTS", |row| row.reported(|node| cell(node.conflicts))),
+        Column::new("UNCOMPARED", |row| {
+            row.reported(|node| cell(node.partitions_uncompared).warning_if(node.partitions_uncompared > 0))
+        }),
+        Column::new("STATE", |row| row.reported(|node| or_dash(node.state_version))),
+        Column::wide("ID", |row| cell(&row.id)),
+        Column::wide("BOOT", |row| row.reported(|node| cell(node.boot))),
+        Column::wide("PROGRAM", |row| row.reported(|node| cell(&node.program))),
+        Column::wide("UPTIME", |row| row.reported(|node| cell(duration_for_people(node.uptime_ms)))),
+        Column::wide("DISK USED", |row| row.reported(|node| cell(bytes_for_people(node.disk_used_bytes)))),
+        Column::wide("DISK FREE", |row| row.reported(|node| cell(bytes_for_people(node.disk_free_bytes)))),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()

@@ -12,16 +12,16 @@ use shared::level::Durability;
 use shared::wire::trace::{Trace as Traced, TraceStep};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::{Place, Strictness, Whereabouts};
 use crate::command::put::would_write;
 use crate::exit::Exit;
-use crate::form::trace::{LEGEND, events, time};
+use crate::form::trace::{EventForm, LEGEND, events, time};
 use crate::form::verdict::Verdict;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
 use crate::stdio;
 use crate::text::{duration_or_none, preview};
+use crate::verb::{Effect, Verb};
 
 /// Read a key, or write it, and show what happened: who was asked, when each answered and with what, where the quorum stood.
 ///
@@ -29,13 +29,7 @@ use crate::text::{duration_or_none, preview};
 /// would have been answered where nodes are slow. A read that finds nothing is told with exit status 0; one that failed, or a
 /// write that did, with the status of get and put. The value itself is not printed.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl trace cart:42",
-    "dynamo-ctl trace cart:42 --r 3 --strict",
-    "dynamo-ctl trace cart:42 --put milk --update",
-    "dynamo-ctl trace cart:42 -o jsonl | jq -c 'select(.counts == false) | {node, note}'",
-])]
-pub struct Trace {
+pub(super) struct Trace {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
@@ -45,7 +39,6 @@ pub struct Trace {
     /// With --put: take the value as it stands, even if it is `-` or begins with @.
     #[arg(long, requires = "put")]
     literal: bool,
-    /// Where it is.
     #[command(flatten)]
     place: Place,
     /// Answers that a read waits for, from 1 to N [default: the bucket's].
@@ -54,7 +47,6 @@ pub struct Trace {
     /// With --put: replicas to wait for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT", requires = "put")]
     w: Option<u8>,
-    /// Whether fallbacks count.
     #[command(flatten)]
     strictness: Strictness,
     /// With --put: what counts as written, synced or buffered [default: the bucket's].
@@ -74,9 +66,24 @@ pub struct Trace {
     dry_run: bool,
 }
 
-impl Trace {
-    /// Carries the request out, and prints how it went.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Trace {
+    const EFFECT: Effect = Effect::changes::<EventForm>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl trace cart:42",
+        "dynamo-ctl trace cart:42 --r 3 --strict",
+        "dynamo-ctl trace cart:42 --put milk --update",
+        "dynamo-ctl trace cart:42 -o jsonl | jq -c 'select(.counts == false) | {node, note}'",
+    ];
+
+    fn is_read_only(&self) -> bool {
+        self.put.is_none()
+    }
+
+    fn shape(&self) -> Option<&'static str> {
+        Some("trace --put")
+    }
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let (client, trace) = match &self.put {
             None => {
@@ -101,7 +108,9 @@ impl Trace {
             }
         }
     }
+}
 
+impl Trace {
     fn get_options(&self, app: &App) -> GetOptions {
         GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) }
     }
@@ -150,7 +159,7 @@ impl Trace {
         client: &Client,
         key: &Key,
         trace: &Traced,
-    ) -> Result<Document<Head, crate::form::trace::EventForm>, Problem> {
+    ) -> Result<Document<Head, EventForm>, Problem> {
         let (map, is_write) = (client.map(), self.put.is_some());
         let verdict = Verdict::of(trace);
         let whereabouts = Whereabouts::of(client, &self.place.bucket, key)?;

@@ -17,9 +17,9 @@ use dynamo_client::findings::thresholds::{KNOBS, Knob};
 use dynamo_handouts::{Candidate, Wanted, script};
 use shared::id::Name;
 
+use crate::cli;
 use crate::command::explain;
 use crate::completion::cache::Cache;
-use crate::handouts;
 
 /// How long the cluster may take. With the start of the program and of the shell's own subprocess, an answer is there
 /// within 150 ms.
@@ -120,7 +120,7 @@ impl Subject {
 
 /// Answers a shell, if it is one that has started the program with these arguments.
 pub fn serve(arguments: &[OsString]) -> Option<ExitCode> {
-    script::serve(arguments, handouts::command, &mut |wanted| Some(known(wanted, Kind::of(wanted)?)))
+    script::serve(arguments, cli::command, &mut |wanted| Some(known(wanted, Kind::of(wanted)?)))
 }
 
 /// What there is of a kind; nothing, where that cannot be found out.
@@ -181,7 +181,7 @@ mod tests {
     fn kinds(line: &str) -> Vec<Kind> {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
         let (begun, before) = words.split_last().unwrap();
-        let mut tree = handouts::command();
+        let mut tree = cli::command();
         tree.build();
         let mut asked = Vec::new();
         complete::answer(&tree, before, begun, &mut |wanted| {
@@ -232,7 +232,7 @@ mod tests {
     fn every_command_can_be_reached_by_completing() {
         fn walk(command: &clap::Command, line: &str) {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-            let mut tree = handouts::command();
+            let mut tree = cli::command();
             tree.build();
             let Answer::Words(words) = complete::answer(&tree, &words, "", &mut |_| None) else { return };
             for below in command.get_subcommands().filter(|below| !below.is_hide_set()) {
@@ -244,7 +244,7 @@ mod tests {
                 walk(below, &format!("{line} {}", below.get_name()));
             }
         }
-        let mut tree = handouts::command();
+        let mut tree = cli::command();
         tree.build();
         walk(&tree, "dynamo-ctl");
     }

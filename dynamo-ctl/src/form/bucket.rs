@@ -5,7 +5,7 @@ use shared::id::BucketId;
 use shared::level::Durability;
 use shared::map::{Bucket, ClusterMap, ConflictPolicy};
 
-use crate::output::{Item, Tone};
+use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{aligned, becomes, bytes_for_people, duration_for_people};
 
 /// Where a setting comes from.
@@ -134,6 +134,12 @@ impl BucketForm {
             format!("bucket {} ({})", self.bucket, self.id)
         }
     }
+
+    /// The value of a setting, with a star if the bucket overrides the default.
+    fn setting(&self, name: &str) -> Cell {
+        let setting = self.settings().into_iter().find(|(known, ..)| *known == name);
+        or_dash(setting.map(|(_, value, from)| if from == Source::Bucket { value + "*" } else { value }))
+    }
 }
 
 fn source(source: Source) -> String {
@@ -165,31 +171,23 @@ fn time_to_live(ms: Option<u64>) -> String {
 }
 
 impl Item for BucketForm {
-    const KIND: &'static str = "bucket";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings =
-            vec!["BUCKET", "R", "W", "QUORUM", "DURABILITY", "CONFLICTS", "VALUE MAX", "TTL", "SIBLINGS MAX"];
-        if wide {
-            headings.extend(["READS MEET WRITES", "ID"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let mut cells = vec![(self.bucket.clone(), Tone::Plain)];
-        cells.extend(self.settings().into_iter().map(|(name, value, from)| {
-            // Every bucket has a policy of its own.
-            let is_marked = from == Source::Bucket && name != "conflicts";
-            let tone = if matches!(name, "r" | "w") && !self.overlaps { Tone::Warning } else { Tone::Plain };
-            (if is_marked { format!("{value}*") } else { value }, tone)
-        }));
-        if wide {
-            let (meet, tone) = if self.overlaps { ("yes", Tone::Plain) } else { ("no", Tone::Warning) };
-            cells.extend([(meet.to_owned(), tone), (self.id.clone(), Tone::Plain)]);
-        }
-        cells
-    }
+    const KIND: &str = "bucket";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("BUCKET", |row| cell(&row.bucket)),
+        Column::new("R", |row| row.setting("r").warning_if(!row.overlaps)),
+        Column::new("W", |row| row.setting("w").warning_if(!row.overlaps)),
+        Column::new("QUORUM", |row| row.setting("quorum")),
+        Column::new("DURABILITY", |row| row.setting("durability")),
+        Column::new("CONFLICTS", |row| cell(policy(row.conflict_policy))),
+        Column::new("VALUE MAX", |row| row.setting("value-max")),
+        Column::new("TTL", |row| row.setting("ttl")),
+        Column::new("SIBLINGS MAX", |row| row.setting("siblings-max")),
+        Column::wide(
+            "READS MEET WRITES",
+            |row| if row.overlaps { cell("yes") } else { cell("no").warning() },
+        ),
+        Column::wide("ID", |row| cell(&row.id)),
+    ];
 
     fn name(&self) -> String {
         self.bucket.clone()

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use shared::id::Name;
 use shared::wire::plan::{Change, Staged};
 
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item, cell, or_dash};
 use crate::text::moment;
 
 /// What is to become different.
@@ -129,20 +129,14 @@ impl From<&Staged> for StagedForm {
 }
 
 impl Item for StagedForm {
-    const KIND: &'static str = "staged";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        if wide { vec!["NUMBER", "CHANGE", "BY", "STAGED", "CERTIFICATE"] } else { vec!["NUMBER", "CHANGE"] }
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let mut cells = vec![self.number.to_string(), in_words(std::slice::from_ref(&self.change))];
-        if wide {
-            let more = [&self.author, &self.staged, &self.author_serial];
-            cells.extend(more.map(|text| text.clone().unwrap_or_else(|| "-".to_owned())));
-        }
-        cells.into_iter().map(|text| (text, Tone::Plain)).collect()
-    }
+    const KIND: &str = "staged";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NUMBER", |row| cell(row.number)),
+        Column::new("CHANGE", |row| cell(in_words(std::slice::from_ref(&row.change)))),
+        Column::wide("BY", |row| or_dash(row.author.as_ref())),
+        Column::wide("STAGED", |row| or_dash(row.staged.as_ref())),
+        Column::wide("CERTIFICATE", |row| or_dash(row.author_serial.as_ref())),
+    ];
 
     fn name(&self) -> String {
         self.number.to_string()

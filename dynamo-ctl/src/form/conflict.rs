@@ -6,7 +6,7 @@ use shared::id::{BucketId, NodeId};
 use shared::map::ClusterMap;
 use shared::wire::conflict::Cause;
 
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item, cell};
 use crate::text::{JsonBytes, KeyEncoding, bytes_for_people, duration_for_people, moment, preview};
 
 /// Longest key that a table shows.
@@ -98,40 +98,23 @@ pub fn cause_for_people(cause: Cause) -> &'static str {
 }
 
 impl Item for ConflictForm {
-    const KIND: &'static str = "conflict";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["BUCKET", "KEY", "SIBLINGS", "FOR", "CAUSE", "BYTES", "KNOWN"];
-        if wide {
-            headings.extend(["DELETIONS", "SINCE", "NEWEST", "AGREED", "NODES"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let is_everywhere = self.nodes.len() >= self.owners;
-        let known = format!("{}/{}", self.nodes.len(), self.owners);
-        let plain = |text: String| (text, Tone::Plain);
-        let mut cells = vec![
-            plain(self.bucket.clone()),
-            plain(preview(&self.written, KEY_SHOWN_MAX)),
-            plain(self.siblings.to_string()),
-            plain(duration_for_people(self.age_ms)),
-            plain(cause_for_people(self.cause).to_owned()),
-            plain(bytes_for_people(self.value_bytes)),
-            (known, if is_everywhere { Tone::Plain } else { Tone::Warning }),
-        ];
-        if wide {
-            cells.extend([
-                plain(self.deletions.to_string()),
-                plain(self.since.clone()),
-                plain(self.newest.clone()),
-                plain(if self.is_agreed { "yes" } else { "no" }.to_owned()),
-                plain(self.nodes.join(",")),
-            ]);
-        }
-        cells
-    }
+    const KIND: &str = "conflict";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("BUCKET", |row| cell(&row.bucket)),
+        Column::new("KEY", |row| cell(preview(&row.written, KEY_SHOWN_MAX))),
+        Column::new("SIBLINGS", |row| cell(row.siblings)),
+        Column::new("FOR", |row| cell(duration_for_people(row.age_ms))),
+        Column::new("CAUSE", |row| cell(cause_for_people(row.cause))),
+        Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes))),
+        Column::new("KNOWN", |row| {
+            cell(format!("{}/{}", row.nodes.len(), row.owners)).warning_if(row.nodes.len() < row.owners)
+        }),
+        Column::wide("DELETIONS", |row| cell(row.deletions)),
+        Column::wide("SINCE", |row| cell(&row.since)),
+        Column::wide("NEWEST", |row| cell(&row.newest)),
+        Column::wide("AGREED", |row| cell(if row.is_agreed { "yes" } else { "no" })),
+        Column::wide("NODES", |row| cell(row.nodes.join(","))),
+    ];
 
     fn name(&self) -> String {
         String::from_utf8_lossy(&self.written).into_owned()

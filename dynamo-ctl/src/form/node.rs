@@ -5,7 +5,7 @@ use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::look::Liveness;
 
 use crate::called;
-use crate::output::{Item, Tone};
+use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{bytes_for_people, duration_for_people};
 
 /// A node, as one member sees it.
@@ -68,14 +68,14 @@ impl NodeForm {
     }
 
     /// How the answering member sees it, with for how long where it is not as it should be.
-    pub fn seen(&self) -> (String, Tone) {
+    pub fn seen(&self) -> Cell {
         let since = duration_for_people(self.since_ms);
         match self.liveness {
-            Some(Liveness::Up) if self.draining => ("up, draining".to_owned(), Tone::Warning),
-            Some(Liveness::Up) => ("up".to_owned(), Tone::Good),
-            Some(Liveness::Suspect) => (format!("suspect {since}"), Tone::Warning),
-            Some(Liveness::Down) => (format!("down {since}"), Tone::Bad),
-            None => ("-".to_owned(), Tone::Plain),
+            Some(Liveness::Up) if self.draining => cell("up, draining").warning(),
+            Some(Liveness::Up) => cell("up").good(),
+            Some(Liveness::Suspect) => cell(format!("suspect {since}")).warning(),
+            Some(Liveness::Down) => cell(format!("down {since}")).bad(),
+            None => cell("-"),
         }
     }
 
@@ -102,49 +102,24 @@ fn is_member(status: Status) -> bool {
 }
 
 impl Item for NodeForm {
-    const KIND: &'static str = "node";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec![
-            "NODE", "ADDRESS", "ZONE", "STATUS", "SEEN", "WEIGHT", "REPLICAS", "IDEAL", "STORED", "STAGED",
-        ];
-        if wide {
-            headings.extend(["FIRST", "DISK FREE", "STATE", "BOOT", "ID"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let plain = |text: String| (text, Tone::Plain);
-        let dash = || "-".to_owned();
-        let or_dash = |text: &Option<String>| plain(text.clone().unwrap_or_else(dash));
-        let is_member = is_member(self.status);
-        let of_members = |text: String| plain(if is_member { text } else { dash() });
-        let tone = if self.status == Status::Active { Tone::Plain } else { Tone::Warning };
-        let staged = if self.staged.is_empty() { dash() } else { self.staged.join(", ") };
-        let mut cells = vec![
-            plain(self.name.clone()),
-            or_dash(&self.address),
-            or_dash(&self.zone),
-            (status(self.status).to_owned(), tone),
-            self.seen(),
-            of_members(self.weight.to_string()),
-            of_members(self.replicas.to_string()),
-            of_members(self.ideal()),
-            plain(self.stored_bytes.map_or_else(dash, bytes_for_people)),
-            plain(staged),
-        ];
-        if wide {
-            cells.extend([
-                of_members(self.first_replicas.to_string()),
-                plain(self.disk_free_bytes.map_or_else(dash, bytes_for_people)),
-                plain(self.state_version.map_or_else(dash, |version| version.to_string())),
-                plain(self.boot.map_or_else(dash, |boot| boot.to_string())),
-                plain(self.id.clone()),
-            ]);
-        }
-        cells
-    }
+    const KIND: &str = "node";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.name)),
+        Column::new("ADDRESS", |row| or_dash(row.address.as_ref())),
+        Column::new("ZONE", |row| or_dash(row.zone.as_ref())),
+        Column::new("STATUS", |row| cell(status(row.status)).warning_if(row.status != Status::Active)),
+        Column::new("SEEN", Self::seen),
+        Column::new("WEIGHT", |row| cell(row.weight).dash_if(!is_member(row.status))),
+        Column::new("REPLICAS", |row| cell(row.replicas).dash_if(!is_member(row.status))),
+        Column::new("IDEAL", |row| cell(row.ideal()).dash_if(!is_member(row.status))),
+        Column::new("STORED", |row| or_dash(row.stored_bytes.map(bytes_for_people))),
+        Column::new("STAGED", |row| cell(row.staged.join(", ")).dash_if(row.staged.is_empty())),
+        Column::wide("FIRST", |row| cell(row.first_replicas).dash_if(!is_member(row.status))),
+        Column::wide("DISK FREE", |row| or_dash(row.disk_free_bytes.map(bytes_for_people))),
+        Column::wide("STATE", |row| or_dash(row.state_version)),
+        Column::wide("BOOT", |row| or_dash(row.boot)),
+        Column::wide("ID", |row| cell(&row.id)),
+    ];
 
     fn name(&self) -> String {
         self.typed.clone()

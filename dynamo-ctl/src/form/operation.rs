@@ -6,7 +6,7 @@ use shared::wire::operation::{Operation, OperationState};
 
 use crate::form::change::{ChangeForm, in_words};
 use crate::members::name_of;
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item, cell, or_dash};
 use crate::text::{count, duration_for_people, moment, percent};
 
 /// An operation, as one member tells it.
@@ -113,41 +113,31 @@ pub fn state(state: &OperationState) -> &'static str {
 }
 
 impl Item for OperationForm {
-    const KIND: &'static str = "operation";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["OPERATION", "STATE", "MOVED", "STARTED", "BY", "CHANGES"];
-        if wide {
-            headings.extend(["PLAN", "ENDED", "WAITING", "JOINT", "HANDED OVER", "SETTLED", "STALLED"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let tone = match (&self.state, &self.stalled) {
-            (_, Some(_)) | (OperationState::Cancelling | OperationState::Cancelled, None) => Tone::Warning,
-            (OperationState::Done, None) => Tone::Good,
-            (OperationState::Running, None) => Tone::Plain,
-        };
-        let plain = |text: String| (text, Tone::Plain);
-        let mut cells = vec![
-            plain(self.operation.clone()),
-            (state(&self.state).to_owned(), tone),
-            plain(self.progress()),
-            plain(self.started.clone()),
-            plain(self.author.clone()),
-            plain(in_words(&self.changes)),
-        ];
-        if wide {
-            let or_dash = |text: &Option<String>| plain(text.clone().unwrap_or_else(|| "-".to_owned()));
-            cells.extend([plain(self.plan.clone()), or_dash(&self.ended)]);
-            cells.extend(
-                [self.waiting, self.joint, self.handed_over, self.settled].map(|n| plain(n.to_string())),
-            );
-            cells.push(or_dash(&self.stalled));
-        }
-        cells
-    }
+    const KIND: &str = "operation";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("OPERATION", |row| cell(&row.operation)),
+        Column::new("STATE", |row| {
+            let word = cell(state(&row.state));
+            match (&row.state, &row.stalled) {
+                (_, Some(_)) | (OperationState::Cancelling | OperationState::Cancelled, None) => {
+                    word.warning()
+                }
+                (OperationState::Done, None) => word.good(),
+                (OperationState::Running, None) => word,
+            }
+        }),
+        Column::new("MOVED", |row| cell(row.progress())),
+        Column::new("STARTED", |row| cell(&row.started)),
+        Column::new("BY", |row| cell(&row.author)),
+        Column::new("CHANGES", |row| cell(in_words(&row.changes))),
+        Column::wide("PLAN", |row| cell(&row.plan)),
+        Column::wide("ENDED", |row| or_dash(row.ended.as_ref())),
+        Column::wide("WAITING", |row| cell(row.waiting)),
+        Column::wide("JOINT", |row| cell(row.joint)),
+        Column::wide("HANDED OVER", |row| cell(row.handed_over)),
+        Column::wide("SETTLED", |row| cell(row.settled)),
+        Column::wide("STALLED", |row| or_dash(row.stalled.as_ref())),
+    ];
 
     fn name(&self) -> String {
         self.operation.clone()

@@ -7,9 +7,9 @@ use shared::id::{Name, NodeId};
 use shared::wire::plan::{Blocker, Plan, Share};
 
 use crate::form::change::ChangeForm;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::SCHEMA;
-use crate::text::{becomes, bytes_for_people, percent};
+use crate::text::{bytes_for_people, percent};
 
 /// What the JSON calls a plan.
 pub const KIND: &str = "plan";
@@ -246,54 +246,31 @@ impl ShareForm {
 }
 
 impl Item for ShareForm {
-    const KIND: &'static str = "node";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec![
-            "NODE",
-            "ZONE",
-            "WEIGHT",
-            "REPLICAS",
-            "OWNED",
-            "IN",
-            "OUT",
-            "BYTES IN",
-            "BYTES OUT",
-            "DISK PEAK",
-            "DISK FREE",
-        ];
-        if wide {
-            headings.push("ID");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let number = |number: u32| if number == 0 { "-".to_owned() } else { number.to_string() };
-        let owned = |permille: Option<u64>| permille.map_or_else(|| "-".to_owned(), percent);
-        let bytes = |bytes: Option<u64>| bytes.map_or_else(|| "-".to_owned(), bytes_for_people);
-        let moved =
-            |replicas: u32, bytes: u64| if replicas == 0 { "-".into() } else { bytes_for_people(bytes) };
-        let disk = if self.overflows() { Tone::Bad } else { Tone::Plain };
-        let plain = |text: String| (text, Tone::Plain);
-        let mut cells = vec![
-            plain(self.name.clone()),
-            plain(self.zone.clone()),
-            plain(becomes(&number(self.weight_before), &number(self.weight_after))),
-            plain(becomes(&self.replicas_before.to_string(), &self.replicas_after.to_string())),
-            plain(becomes(&owned(self.owned_before_permille), &owned(self.owned_after_permille))),
-            plain(number(self.replicas_in)),
-            plain(number(self.replicas_out)),
-            plain(moved(self.replicas_in, self.bytes_in)),
-            plain(moved(self.replicas_out, self.bytes_out)),
-            (bytes(self.disk_peak_bytes), disk),
-            (bytes(self.disk_free_bytes), disk),
-        ];
-        if wide {
-            cells.push(plain(self.id.clone()));
-        }
-        cells
-    }
+    const KIND: &str = "node";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.name)),
+        Column::new("ZONE", |row| cell(&row.zone)),
+        Column::new("WEIGHT", |row| {
+            let weight = |weight: u32| cell(weight).dash_if(weight == 0);
+            weight(row.weight_before).becomes(&weight(row.weight_after))
+        }),
+        Column::new("REPLICAS", |row| cell(row.replicas_before).becomes(&cell(row.replicas_after))),
+        Column::new("OWNED", |row| {
+            let owned = |permille: Option<u64>| or_dash(permille.map(percent));
+            owned(row.owned_before_permille).becomes(&owned(row.owned_after_permille))
+        }),
+        Column::new("IN", |row| cell(row.replicas_in).dash_if(row.replicas_in == 0)),
+        Column::new("OUT", |row| cell(row.replicas_out).dash_if(row.replicas_out == 0)),
+        Column::new("BYTES IN", |row| cell(bytes_for_people(row.bytes_in)).dash_if(row.replicas_in == 0)),
+        Column::new("BYTES OUT", |row| cell(bytes_for_people(row.bytes_out)).dash_if(row.replicas_out == 0)),
+        Column::new("DISK PEAK", |row| {
+            or_dash(row.disk_peak_bytes.map(bytes_for_people)).bad_if(row.overflows())
+        }),
+        Column::new("DISK FREE", |row| {
+            or_dash(row.disk_free_bytes.map(bytes_for_people)).bad_if(row.overflows())
+        }),
+        Column::wide("ID", |row| cell(&row.id)),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()

@@ -4,7 +4,7 @@ use serde::Serialize;
 use shared::map::ClusterMap;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
 
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item, cell};
 use crate::text::{JsonBytes, bytes_for_people, moment, preview, until};
 
 /// A record that a node has set aside.
@@ -64,24 +64,15 @@ impl QuarantinedForm {
 }
 
 impl Item for QuarantinedForm {
-    const KIND: &'static str = "quarantined";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["NODE", "BUCKET", "KEY", "SET ASIDE", "BYTES", "VALUES"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let tone = if self.damaged { Tone::Bad } else { Tone::Plain };
-        let plain = |text: String| (text, Tone::Plain);
-        vec![
-            plain(self.node.clone()),
-            plain(self.bucket.clone()),
-            plain(self.name.clone()),
-            plain(self.quarantined.clone()),
-            plain(bytes_for_people(self.bytes)),
-            (self.preview.clone(), tone),
-        ]
-    }
+    const KIND: &str = "quarantined";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.node)),
+        Column::new("BUCKET", |row| cell(&row.bucket)),
+        Column::new("KEY", |row| cell(&row.name)),
+        Column::new("SET ASIDE", |row| cell(&row.quarantined)),
+        Column::new("BYTES", |row| cell(bytes_for_people(row.bytes))),
+        Column::new("VALUES", |row| cell(&row.preview).bad_if(row.damaged)),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()

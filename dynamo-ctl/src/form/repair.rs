@@ -7,7 +7,7 @@ use shared::wire::repair::{
     Comparison, ComparisonPurpose, HeldUp, Reaping, RepairStatus, Round, Scope, Task, TaskKind,
 };
 
-use crate::output::{Item, Tone};
+use crate::output::{Cell, Column, Item, cell};
 use crate::progress::tasks::name;
 use crate::text::{bytes_for_people, count, duration_for_people, moment, percent};
 
@@ -90,15 +90,15 @@ impl TaskForm {
     }
 
     /// In a cell of a table.
-    fn cell(&self) -> (String, Tone) {
+    fn cell(&self) -> Cell {
         match (&self.ended, &self.stalled) {
-            (None, Some(_)) => (format!("stalled at {}", percent(self.permille())), Tone::Warning),
-            (None, None) => (format!("running, {}", percent(self.permille())), Tone::Plain),
-            (Some(_), _) if self.damaged > self.refilled => (format!("{} damaged", self.damaged), Tone::Bad),
+            (None, Some(_)) => cell(format!("stalled at {}", percent(self.permille()))).warning(),
+            (None, None) => cell(format!("running, {}", percent(self.permille()))),
+            (Some(_), _) if self.damaged > self.refilled => cell(format!("{} damaged", self.damaged)).bad(),
             (Some(_), _) if self.done < self.total => {
-                (format!("ended at {}", percent(self.permille())), Tone::Warning)
+                cell(format!("ended at {}", percent(self.permille()))).warning()
             }
-            (Some(_), _) => ("done".to_owned(), Tone::Good),
+            (Some(_), _) => cell("done").good(),
         }
     }
 
@@ -309,51 +309,32 @@ impl RepairForm {
     pub fn round_rows(&self) -> impl Iterator<Item = Vec<String>> {
         self.rounds.iter().map(|round| round.row(&self.node))
     }
+
+    fn task_cell(&self, kind: TaskKind) -> Cell {
+        self.tasks.iter().find(|task| task.task == kind).map_or_else(|| cell("-"), TaskForm::cell)
+    }
 }
 
 impl Item for RepairForm {
-    const KIND: &'static str = "repair";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["NODE", "REPAIR", "VERIFY", "COMPARED", "REAPING", "QUARANTINED"];
-        if wide {
-            headings.push("ID");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let of = |kind: TaskKind| {
-            let task = self.tasks.iter().find(|task| task.task == kind);
-            task.map_or_else(|| ("-".to_owned(), Tone::Plain), TaskForm::cell)
-        };
-        let compared = self.rounds.iter().filter(|round| round.ended_ms_ago.is_some()).count();
-        let compared = match self.rounds.len() {
-            0 => "-".to_owned(),
-            all => format!("with {compared} of {}", count(all as u64, "peer")),
-        };
-        let reaping = match self.reaping.waiting {
-            0 => ("-".to_owned(), Tone::Plain),
-            waiting => {
-                let tone = if self.reaping.held_up.is_empty() { Tone::Plain } else { Tone::Warning };
-                let since = duration_for_people(self.reaping.waiting_ms);
-                (format!("{} for {since}", count(waiting, "row")), tone)
-            }
-        };
-        let tone = if self.quarantined > 0 { Tone::Warning } else { Tone::Plain };
-        let mut cells = vec![
-            (self.node.clone(), Tone::Plain),
-            of(TaskKind::Repair),
-            of(TaskKind::Verify),
-            (compared, Tone::Plain),
-            reaping,
-            (self.quarantined.to_string(), tone),
-        ];
-        if wide {
-            cells.push((self.id.clone(), Tone::Plain));
-        }
-        cells
-    }
+    const KIND: &str = "repair";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.node)),
+        Column::new("REPAIR", |row| row.task_cell(TaskKind::Repair)),
+        Column::new("VERIFY", |row| row.task_cell(TaskKind::Verify)),
+        Column::new("COMPARED", |row| {
+            let compared = row.rounds.iter().filter(|round| round.ended_ms_ago.is_some()).count();
+            let peers = count(row.rounds.len() as u64, "peer");
+            cell(format!("with {compared} of {peers}")).dash_if(row.rounds.is_empty())
+        }),
+        Column::new("REAPING", |row| {
+            let (rows, since) =
+                (count(row.reaping.waiting, "row"), duration_for_people(row.reaping.waiting_ms));
+            let waiting = cell(format!("{rows} for {since}")).warning_if(!row.reaping.held_up.is_empty());
+            waiting.dash_if(row.reaping.waiting == 0)
+        }),
+        Column::new("QUARANTINED", |row| cell(row.quarantined).warning_if(row.quarantined > 0)),
+        Column::wide("ID", |row| cell(&row.id)),
+    ];
 
     fn name(&self) -> String {
         self.node.clone()

@@ -7,8 +7,8 @@ use shared::wire::client::Sibling;
 use shared::wire::conflict::Circumstances;
 
 use super::clock::{EntryForm, tell_starts_apart};
-use crate::output::{Item, Tone};
-use crate::text::{JsonBytes, bytes_for_people, moment, until};
+use crate::output::{Column, Item, cell, or_unknown};
+use crate::text::{JsonBytes, bytes_for_people, moment, name_of, until};
 
 /// Digits of a sibling's name.
 const NAME_DIGITS: usize = 6;
@@ -101,40 +101,20 @@ pub fn names(siblings: &[Sibling]) -> Vec<String> {
 }
 
 impl Item for SiblingForm {
-    const KIND: &'static str = "sibling";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["#", "KEEP", "DOT", "WRITTEN", "BYTES", "AS", "HOW", "NODES"];
-        if wide {
-            headings.extend(["ACTOR", "EXPIRES", "POLICY"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let mut cells = vec![
-            self.sibling.to_string(),
-            self.keep.clone(),
-            self.dot.for_people(),
-            self.written.clone(),
-            if self.deleted { "-".to_owned() } else { bytes_for_people(self.value_bytes as u64) },
-            self.shown_as.to_owned(),
-            self.how(),
-            self.nodes.as_ref().map_or_else(|| "?".to_owned(), |nodes| nodes.join(",")),
-        ];
-        if wide {
-            let policy = match self.policy {
-                ConflictPolicy::Siblings => "siblings",
-                ConflictPolicy::Lww => "lww",
-            };
-            cells.extend([
-                self.dot.actor.clone(),
-                self.expires_ms.map_or_else(|| "never".to_owned(), moment),
-                policy.to_owned(),
-            ]);
-        }
-        cells.into_iter().map(|text| (text, Tone::Plain)).collect()
-    }
+    const KIND: &str = "sibling";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("#", |row| cell(row.sibling)),
+        Column::new("KEEP", |row| cell(&row.keep)),
+        Column::new("DOT", |row| cell(row.dot.for_people())),
+        Column::new("WRITTEN", |row| cell(&row.written)),
+        Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes as u64)).dash_if(row.deleted)),
+        Column::new("AS", |row| cell(row.shown_as)),
+        Column::new("HOW", |row| cell(row.how())),
+        Column::new("NODES", |row| or_unknown(row.nodes.as_ref().map(|nodes| nodes.join(",")))),
+        Column::wide("ACTOR", |row| cell(&row.dot.actor)),
+        Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),
+        Column::wide("POLICY", |row| cell(name_of(&row.policy))),
+    ];
 
     fn name(&self) -> String {
         self.sibling.to_string()

@@ -10,7 +10,7 @@ use shared::wire::client::ClockEntry;
 use shared::wire::trace::{Trace, TraceEvent, TraceStep};
 
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item, Tone, cell};
 
 /// Cells of a bar.
 const BAR: u64 = 28;
@@ -234,25 +234,14 @@ pub fn time(us: u64) -> String {
 }
 
 impl Item for EventForm {
-    const KIND: &'static str = "event";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["AT", "", "NODE", "WHAT"];
-        if wide {
-            headings.push("ID");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let plain = |text: &str| (text.to_owned(), Tone::Plain);
-        let mut cells = vec![plain(&self.time), (self.bar.clone(), self.tone()), plain(&self.node)];
-        cells.push((self.what(), self.tone()));
-        if wide {
-            cells.push(plain(&self.node_id));
-        }
-        cells
-    }
+    const KIND: &str = "event";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("AT", |row| cell(&row.time)),
+        Column::new("", |row| cell(&row.bar).toned(row.tone())),
+        Column::new("NODE", |row| cell(&row.node)),
+        Column::new("WHAT", |row| cell(row.what()).toned(row.tone())),
+        Column::wide("ID", |row| cell(&row.node_id)),
+    ];
 
     fn name(&self) -> String {
         format!("{} {}", self.node, self.step)

@@ -6,12 +6,11 @@
 mod others;
 mod recipes;
 
-use clap::{Command, CommandFactory};
+use clap::Command;
 use dynamo_client::findings::Code;
 use dynamo_client::findings::thresholds::KNOBS;
 use dynamo_handouts::{Manual, Page, Section, Shell, prose};
 
-use crate::cli::Cli;
 use crate::exit::TABLE;
 
 pub use self::recipes::RECIPES;
@@ -97,8 +96,8 @@ pub fn all_completions() -> Vec<Page> {
 }
 
 /// A manual page for every command of this program, `dynamo-ctl.1` first, and what is told of the whole in section 7.
-pub fn manual() -> Vec<Page> {
-    let mut pages = Manual { command: command(), sections: &sections }.pages();
+pub fn manual(command: Command) -> Vec<Page> {
+    let mut pages = Manual { command, sections: &sections }.pages();
     pages.push(prose::page("dynamo", "7", CONCEPTS));
     pages.push(prose::page("dynamo-first-cluster", "7", FIRST_CLUSTER));
     pages.push(prose::page("dynamo-upgrade", "7", UPGRADE));
@@ -107,13 +106,8 @@ pub fn manual() -> Vec<Page> {
 }
 
 /// The same with the pages of the other two programs.
-pub fn whole_manual() -> Vec<Page> {
-    manual().into_iter().chain(others::MANUAL.iter().map(others::page)).collect()
-}
-
-/// The command tree, as it is understood.
-pub fn command() -> Command {
-    Cli::command()
+pub fn whole_manual(command: Command) -> Vec<Page> {
+    manual(command).into_iter().chain(others::MANUAL.iter().map(others::page)).collect()
 }
 
 fn sections(page: &str) -> Vec<Section> {
@@ -162,10 +156,11 @@ mod tests {
     use dynamo_handouts::page::{DATE, MANUAL};
 
     use super::*;
+    use crate::cli;
 
     #[test]
     fn every_command_has_a_page() {
-        let pages = whole_manual();
+        let pages = whole_manual(cli::command());
         let names: Vec<&str> = pages.iter().map(|page| page.name.as_str()).collect();
         assert_eq!(names[0], "dynamo-ctl.1");
         for wanted in ["dynamo-ctl-get.1", "dynamo-ctl-cluster-init.1", "dynamo-node.toml.5", "dynamo.7"] {
@@ -175,7 +170,7 @@ mod tests {
 
     #[test]
     fn every_page_has_date_source_and_manual_and_all_its_sections() {
-        for page in whole_manual() {
+        for page in whole_manual(cli::command()) {
             let text = &page.contents;
             let title = text.lines().find(|line| line.starts_with(".TH")).unwrap();
             assert!(title.contains(DATE) && title.contains("dynamo 0.") && title.contains(MANUAL), "{title}");
@@ -194,7 +189,7 @@ mod tests {
 
     #[test]
     fn every_page_that_another_one_names_is_there() {
-        let pages = whole_manual();
+        let pages = whole_manual(cli::command());
         for page in &pages {
             let named = page.contents.split(".SH \"SEE ALSO\"\n").nth(1).unwrap_or_default();
             for other in named.lines().next().unwrap_or_default().split(", ") {
@@ -206,10 +201,9 @@ mod tests {
     }
 
     #[test]
-    fn every_verb_has_examples() {
-        for page in manual().iter().filter(|page| page.section() == Some("1")) {
-            let is_group = page.contents.contains(".SH COMMANDS") && page.name != "dynamo-ctl.1";
-            assert!(is_group || page.contents.contains(".SH EXAMPLES"), "{}", page.name);
+    fn every_command_has_examples() {
+        for page in manual(cli::command()).iter().filter(|page| page.section() == Some("1")) {
+            assert!(page.contents.contains(".SH EXAMPLES"), "{}", page.name);
         }
     }
 }

@@ -8,16 +8,16 @@ use serde::ser::{Error, SerializeMap, SerializeSeq};
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
+use super::document::{Erased, Rows, fields_of};
 use super::shape::{Fields, Shape};
-use super::{Document, Item, NoItem, table};
 use crate::problem::SCHEMA;
 
 /// Where the items of a document stand in its JSON.
 const ITEMS: &str = "items";
 
 /// A JSON object with schema and kind before its own fields.
-pub(super) fn object(kind: &str, fields: &impl Serialize) -> io::Result<Value> {
-    Ok(Value::Object(named(kind, own(fields)?)))
+pub(super) fn object(kind: &str, fields: Value) -> Value {
+    Value::Object(named(kind, fields_of(fields)))
 }
 
 fn named(kind: &str, fields: Map<String, Value>) -> Map<String, Value> {
@@ -29,19 +29,10 @@ fn named(kind: &str, fields: Map<String, Value>) -> Map<String, Value> {
 }
 
 /// The same with only those fields that are wanted, where some were chosen.
-pub(super) fn chosen<T: Item>(item: &T, shape: &Shape) -> io::Result<Value> {
-    let row = own(item)?;
+pub(super) fn chosen(kind: &str, item: Value, shape: &Shape) -> io::Result<Value> {
+    let row = fields_of(item);
     let fields = shape.fields(&Fields::of(&row))?;
-    Ok(Value::Object(named(T::KIND, only(row, &fields))))
-}
-
-/// The fields of something.
-pub(super) fn own(fields: &impl Serialize) -> io::Result<Map<String, Value>> {
-    Ok(match serde_json::to_value(fields)? {
-        Value::Object(fields) => fields,
-        Value::Null => Map::new(),
-        other => Map::from_iter([("value".to_owned(), other)]),
-    })
+    Ok(Value::Object(named(kind, only(row, &fields))))
 }
 
 fn only(mut row: Map<String, Value>, fields: &[String]) -> Map<String, Value> {
@@ -50,28 +41,28 @@ fn only(mut row: Map<String, Value>, fields: &[String]) -> Map<String, Value> {
 }
 
 /// The items of a document as programs are shown them: in the order that is wanted, each with the fields that are wanted.
-struct Shaped<'a, T> {
-    items: &'a [T],
+struct Shaped<'a> {
+    items: &'a dyn Rows,
     order: Vec<usize>,
     /// `None`: all of them.
     fields: Option<Vec<String>>,
 }
 
-impl<'a, T: Item> Shaped<'a, T> {
-    fn new(items: &'a [T], shape: &Shape) -> io::Result<Self> {
+impl<'a> Shaped<'a> {
+    fn new(items: &'a dyn Rows, shape: &Shape) -> io::Result<Self> {
         let fields = if shape.columns.is_empty() {
             None
         } else {
             let mut fields = Fields::default();
-            items.iter().try_for_each(|item| own(item).map(|row| fields.note(&row)))?;
+            (0..items.count()).try_for_each(|row| items.fields(row).map(|row| fields.note(&row)))?;
             Some(shape.fields(&fields)?)
         };
-        Ok(Self { items, order: table::order(items, shape)?, fields })
+        Ok(Self { items, order: shape.order(items)?, fields })
     }
 
     fn rows(&self) -> impl Iterator<Item = io::Result<Map<String, Value>>> {
-        self.order.iter().filter_map(|item| self.items.get(*item)).map(|item| {
-            let row = own(item)?;
+        self.order.iter().map(|row| {
+            let row = self.items.fields(*row)?;
             Ok(match &self.fields {
                 Some(fields) => only(row, fields),
                 None => row,
@@ -80,7 +71,7 @@ impl<'a, T: Item> Shaped<'a, T> {
     }
 }
 
-impl<T: Item> Serialize for Shaped<'_, T> {
+impl Serialize for Shaped<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut all = serializer.serialize_seq(Some(self.order.len()))?;
         for row in self.rows() {
@@ -91,25 +82,25 @@ impl<T: Item> Serialize for Shaped<'_, T> {
 }
 
 /// One object with everything in it, whose items are made when they are written.
-struct Whole<'a, T> {
+struct Whole<'a> {
     fields: Map<String, Value>,
     /// `None`: the document is all in its head.
-    items: Option<Shaped<'a, T>>,
+    items: Option<Shaped<'a>>,
 }
 
-impl<'a, T: Item> Whole<'a, T> {
-    fn new<H: Serialize>(document: &'a Document<H, T>, shape: &Shape) -> io::Result<Self> {
+impl<'a> Whole<'a> {
+    fn new(document: &'a Erased<'_>, shape: &Shape) -> io::Result<Self> {
         let mut fields = named(document.kind, head(document, shape)?);
-        let has_items = T::KIND != NoItem::KIND;
+        let has_items = document.is_list();
         if has_items {
             fields.insert(ITEMS.to_owned(), Value::Null);
         }
-        let items = has_items.then(|| Shaped::new(&document.items, shape)).transpose()?;
+        let items = has_items.then(|| Shaped::new(document.items, shape)).transpose()?;
         Ok(Self { fields, items })
     }
 }
 
-impl<T: Item> Serialize for Whole<'_, T> {
+impl Serialize for Whole<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut whole = serializer.serialize_map(Some(self.fields.len()))?;
         for (name, value) in &self.fields {
@@ -123,9 +114,9 @@ impl<T: Item> Serialize for Whole<'_, T> {
 }
 
 /// What belongs to the whole; where that is all there is, only the fields that are wanted.
-fn head<H: Serialize, T: Item>(document: &Document<H, T>, shape: &Shape) -> io::Result<Map<String, Value>> {
-    let head = own(&document.head)?;
-    if T::KIND != NoItem::KIND {
+fn head(document: &Erased<'_>, shape: &Shape) -> io::Result<Map<String, Value>> {
+    let head = fields_of(document.head.clone());
+    if document.is_list() {
         return Ok(head);
     }
     let fields = shape.fields(&Fields::of(&head))?;
@@ -133,47 +124,43 @@ fn head<H: Serialize, T: Item>(document: &Document<H, T>, shape: &Shape) -> io::
 }
 
 /// One object with everything in it.
-pub(super) fn whole<H: Serialize, T: Item>(document: &Document<H, T>, shape: &Shape) -> io::Result<Value> {
+pub(super) fn whole(document: &Erased<'_>, shape: &Shape) -> io::Result<Value> {
     Ok(serde_json::to_value(Whole::new(document, shape)?)?)
 }
 
 /// Writes the same over several lines.
-pub(super) fn write_whole<H: Serialize, T: Item>(
-    document: &Document<H, T>,
-    shape: &Shape,
-    mut out: impl Write,
-) -> io::Result<()> {
+pub(super) fn write_whole(document: &Erased<'_>, shape: &Shape, mut out: &mut dyn Write) -> io::Result<()> {
     serde_json::to_writer_pretty(&mut out, &Whole::new(document, shape)?)?;
     out.write_all(b"\n")
 }
 
 /// An object for the whole, unless nothing is to be said of it, and one for each item; `kind` tells them apart.
-pub(super) fn each_line<H: Serialize, T: Item>(
-    document: &Document<H, T>,
+pub(super) fn each_line(
+    document: &Erased<'_>,
     shape: &Shape,
     mut write: impl FnMut(Value) -> io::Result<()>,
 ) -> io::Result<()> {
-    let items = Shaped::new(&document.items, shape)?;
-    if !serde_json::to_value(&document.head)?.is_null() {
-        write(object(document.kind, &head(document, shape)?)?)?;
+    let items = Shaped::new(document.items, shape)?;
+    if !document.head.is_null() {
+        write(Value::Object(named(document.kind, head(document, shape)?)))?;
     }
-    items.rows().try_for_each(|row| write(Value::Object(named(T::KIND, row?))))
+    items.rows().try_for_each(|row| write(Value::Object(named(document.items.kind(), row?))))
 }
 
 /// One row an item, the columns being the fields of its JSON: those that are wanted in their order, else all of them in
 /// the order of the alphabet; what is not a plain value stands as JSON. Without items, the header has the fields that are `known`.
-pub(super) fn each_csv_line<H: Serialize, T: Item>(
-    document: &Document<H, T>,
+pub(super) fn each_csv_line(
+    document: &Erased<'_>,
     shape: &Shape,
     known: &[String],
     mut write: impl FnMut(String) -> io::Result<()>,
 ) -> io::Result<()> {
-    let has_items = T::KIND != NoItem::KIND;
+    let has_items = document.is_list();
     let of_the_whole = if has_items { None } else { Some(named(document.kind, head(document, shape)?)) };
     // A document that is all in its head has no items, and nothing to choose from.
-    let items = Shaped::new(&document.items, shape)?;
+    let items = Shaped::new(document.items, shape)?;
     let rows = || {
-        let of_items = items.rows().map(|row| io::Result::Ok(named(T::KIND, row?)));
+        let of_items = items.rows().map(|row| io::Result::Ok(named(document.items.kind(), row?)));
         of_the_whole.iter().cloned().map(Ok).chain(of_items)
     };
     let mut fields = Fields::default();

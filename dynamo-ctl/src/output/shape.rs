@@ -12,7 +12,8 @@ use dynamo_client::near::near_text;
 use serde_json::{Map, Value};
 use shared::quantity;
 
-use super::Format;
+use super::document::Rows;
+use super::format::Format;
 use crate::problem::Problem;
 
 /// What of a result is shown, and in which order.
@@ -29,9 +30,9 @@ pub struct Shape {
     pub no_headers: bool,
 }
 
-/// A column of a table.
+/// What a name in `--columns` or `--sort-by` refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Column {
+pub(super) enum Selector {
     /// The cell of this number, of the wide table.
     Cell(usize),
     /// A field of the machine output.
@@ -89,7 +90,7 @@ impl Shape {
     }
 
     /// The columns of a table of these headings (of the wide one), and with these fields behind it.
-    pub(super) fn columns(&self, headings: &[&str], fields: &Fields) -> io::Result<Vec<Column>> {
+    pub(super) fn columns(&self, headings: &[&str], fields: &Fields) -> io::Result<Vec<Selector>> {
         let of = |name: &String| column(name, headings, &fields.names);
         self.columns.iter().map(of).collect::<Result<_, _>>().map_err(Problem::into_io)
     }
@@ -100,22 +101,16 @@ impl Shape {
             return Ok(fields.names.iter().cloned().collect());
         }
         let of = |name: &String| match column(name, &[], &fields.names) {
-            Ok(Column::Field(field)) => Ok(field),
-            Ok(Column::Cell(_)) => Err(unknown(name, &[])),
+            Ok(Selector::Field(field)) => Ok(field),
+            Ok(Selector::Cell(_)) => Err(unknown(name, &[])),
             Err(problem) => Err(problem),
         };
         self.columns.iter().map(of).collect::<Result<_, _>>().map_err(Problem::into_io)
     }
 
-    /// The order of so many rows, by their numbers; `cell` tells what stands in a cell of the wide table. Rows are made when
-    /// they are looked at, and not kept.
-    pub(super) fn order(
-        &self,
-        headings: &[&str],
-        count: usize,
-        row: impl Fn(usize) -> io::Result<Map<String, Value>>,
-        cell: impl Fn(usize, usize) -> String,
-    ) -> io::Result<Vec<usize>> {
+    /// The numbers of the rows, in the order of `--sort-by`.
+    pub(super) fn order(&self, rows: &dyn Rows) -> io::Result<Vec<usize>> {
+        let count = rows.count();
         let mut order: Vec<usize> = (0..count).collect();
         let Some(by) = &self.sort_by else { return Ok(order) };
         let (name, is_descending) = by.strip_prefix('-').map_or((by.as_str(), false), |name| (name, true));
@@ -124,17 +119,19 @@ impl Shape {
         }
         let mut fields = Fields::default();
         for number in 0..count {
-            fields.note(&row(number)?);
+            fields.note(&rows.fields(number)?);
         }
         // A field knows what is a number; a cell only looks like one.
         let column = match fields.names.iter().find(|field| is_same(name, field)) {
-            Some(field) => Column::Field(field.clone()),
-            None => column(name, headings, &fields.names).map_err(Problem::into_io)?,
+            Some(field) => Selector::Field(field.clone()),
+            None => column(name, &rows.headings(true), &fields.names).map_err(Problem::into_io)?,
         };
         let rank = |number: usize| {
             Ok(match &column {
-                Column::Field(field) => row(number)?.get(field).map_or(Rank::Nothing, of_value),
-                Column::Cell(cell_number) => of_cell(&cell(number, *cell_number)),
+                Selector::Field(field) => rows.fields(number)?.get(field).map_or(Rank::Nothing, of_value),
+                Selector::Cell(at) => {
+                    rows.cells(number, true).get(*at).map_or(Rank::Nothing, |cell| of_cell(&cell.text))
+                }
             })
         };
         let ranks: Vec<Rank> = order.iter().map(|number| rank(*number)).collect::<io::Result<_>>()?;
@@ -188,10 +185,10 @@ fn of_cell(text: &str) -> Rank {
     quantity::size(text).map_or_else(|_| Rank::Text(text.to_owned()), |bytes| Rank::Number(bytes as f64))
 }
 
-fn column(name: &str, headings: &[&str], fields: &BTreeSet<String>) -> Result<Column, Problem> {
+fn column(name: &str, headings: &[&str], fields: &BTreeSet<String>) -> Result<Selector, Problem> {
     let heading = headings.iter().position(|heading| is_same(name, heading));
     let field = || fields.iter().find(|field| is_same(name, field)).cloned();
-    heading.map(Column::Cell).or_else(|| field().map(Column::Field)).ok_or_else(|| {
+    heading.map(Selector::Cell).or_else(|| field().map(Selector::Field)).ok_or_else(|| {
         let known =
             headings.iter().filter(|heading| !heading.is_empty()).map(|heading| (*heading).to_owned());
         let known: Vec<String> = known.chain(fields.iter().cloned()).collect();
@@ -221,23 +218,35 @@ fn normal(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
+    use crate::output::{Column, Item, cell};
 
-    fn rows() -> Vec<Map<String, Value>> {
-        [json!({"name": "n1", "hints": 2}), json!({"name": "n2"}), json!({"name": "n3", "hints": 10})]
-            .into_iter()
-            .map(|row| row.as_object().unwrap().clone())
-            .collect()
+    #[derive(serde::Serialize)]
+    struct Node {
+        name: &'static str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        hints: Option<u32>,
+        #[serde(skip)]
+        disk: &'static str,
+    }
+
+    impl Item for Node {
+        const KIND: &str = "node";
+        const COLUMNS: &[Column<Self>] =
+            &[Column::new("NODE", |row| cell(row.name)), Column::wide("DISK USED", |row| cell(row.disk))];
+
+        fn name(&self) -> String {
+            self.name.to_owned()
+        }
+    }
+
+    fn rows() -> Vec<Node> {
+        let rows = [("n1", Some(2), "2.0KiB"), ("n2", None, "-"), ("n3", Some(10), "1.0MiB")];
+        rows.map(|(name, hints, disk)| Node { name, hints, disk }).into()
     }
 
     fn order(by: &str) -> Vec<usize> {
-        let cells = [["n1", "2.0KiB"], ["n2", "-"], ["n3", "1.0MiB"]];
-        let shape = Shape { sort_by: Some(by.to_owned()), ..Shape::default() };
-        let (row, cell) =
-            (|row: usize| Ok(rows()[row].clone()), |row: usize, cell: usize| cells[row][cell].to_owned());
-        shape.order(&["NODE", "DISK USED"], rows().len(), row, cell).unwrap()
+        Shape { sort_by: Some(by.to_owned()), ..Shape::default() }.order(&rows()).unwrap()
     }
 
     #[test]
@@ -260,7 +269,7 @@ mod tests {
     #[test]
     fn a_mistyped_column_is_answered_with_the_one_that_was_meant() {
         let shape = Shape { columns: vec!["hnts".into()], ..Shape::default() };
-        let fields = Fields::of(&rows()[0]);
+        let fields = Fields::of(&rows().fields(0).unwrap());
         let stop = crate::problem::Stop::from(shape.fields(&fields).unwrap_err());
         let crate::problem::Stop::Problem(problem) = stop else { panic!("{stop:?}") };
         assert_eq!((problem.exit.code(), problem.hint.as_deref()), (2, Some("did you mean hints?")));

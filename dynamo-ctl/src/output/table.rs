@@ -1,36 +1,33 @@
 //! Documents for people: lines, and a table below them.
 
-use comfy_table::presets::NOTHING;
-use comfy_table::{Cell, Color, ContentArrangement, Table};
-use serde::Serialize;
-use serde_json::{Map, Value};
 use std::io;
 
-use super::shape::{Column, Fields, Shape};
-use super::{Document, Item, Tone, machine, safe};
+use comfy_table::presets::NOTHING;
+use comfy_table::{Color, ContentArrangement, Table};
+use serde_json::{Map, Value};
+
+use super::column::{Cell, Tone, cell};
+use super::document::{Erased, Rows};
+use super::shape::{Fields, Selector, Shape};
+use crate::text::{is_fit_for_a_terminal, visible};
 
 /// The document as text.
-pub(super) fn table<H: Serialize, T: Item>(
-    document: &Document<H, T>,
-    wide: bool,
-    colour: bool,
-    shape: &Shape,
-) -> io::Result<String> {
+pub(super) fn table(document: &Erased<'_>, wide: bool, colour: bool, shape: &Shape) -> io::Result<String> {
     let mut text = String::new();
-    if !shape.no_headers || document.items.is_empty() {
+    if !shape.no_headers || document.items.count() == 0 {
         text.extend(document.lines.iter().map(|line| safe(line) + "\n"));
     }
-    if document.items.is_empty() {
+    if document.items.count() == 0 {
         return Ok(text);
     }
-    let (headings, rows) = rows(&document.items, wide, shape)?;
+    let (headings, rows) = rows(document.items, wide, shape)?;
     let mut table = Table::new();
     table.load_style(NOTHING).set_content_arrangement(ContentArrangement::Disabled);
     if !shape.no_headers {
         table.set_header(headings);
     }
     for row in rows {
-        table.add_row(row.into_iter().map(|(text, tone)| cell(&safe(&text), tone, colour)));
+        table.add_row(row.iter().map(|cell| styled(cell, colour)));
     }
     for column in table.column_iter_mut() {
         column.set_padding((0, 2));
@@ -45,60 +42,42 @@ pub(super) fn table<H: Serialize, T: Item>(
     Ok(text)
 }
 
-/// The order in which the items come, by their numbers.
-pub(super) fn order<T: Item>(items: &[T], shape: &Shape) -> io::Result<Vec<usize>> {
-    if shape.sort_by.is_none() {
-        return Ok((0..items.len()).collect());
-    }
-    let of = |row: usize, cell: usize| {
-        let cells = items.get(row).map(|item| item.cells(true)).unwrap_or_default();
-        cells.into_iter().nth(cell).map_or_else(String::new, |(text, _)| text)
-    };
-    let row = |row: usize| items.get(row).map_or_else(|| Ok(Map::new()), machine::own);
-    shape.order(&T::headings(true), items.len(), row, of)
-}
-
-type Rows = Vec<Vec<(String, Tone)>>;
-
-fn rows<T: Item>(items: &[T], wide: bool, shape: &Shape) -> io::Result<(Vec<String>, Rows)> {
-    let order = order(items, shape)?;
-    let ordered = order.iter().filter_map(|row| items.get(*row));
+/// The headings and the rows that were asked for, in order.
+fn rows(items: &dyn Rows, wide: bool, shape: &Shape) -> io::Result<(Vec<String>, Vec<Vec<Cell>>)> {
+    let order = shape.order(items)?;
     if shape.columns.is_empty() {
-        let headings = T::headings(wide).into_iter().map(str::to_owned).collect();
-        return Ok((headings, ordered.map(|item| item.cells(wide)).collect()));
+        let headings = items.headings(wide).into_iter().map(str::to_owned).collect();
+        return Ok((headings, order.iter().map(|row| items.cells(*row, wide)).collect()));
     }
-    let fields: Vec<Map<String, Value>> = items.iter().map(machine::own).collect::<io::Result<_>>()?;
-    let all = T::headings(true);
+    let fields: Vec<_> = order.iter().map(|row| items.fields(*row)).collect::<io::Result<_>>()?;
+    let all = items.headings(true);
     let mut known = Fields::default();
     fields.iter().for_each(|row| known.note(row));
     let columns = shape.columns(&all, &known)?;
-    let heading = |column: &Column| match column {
-        Column::Cell(number) => all.get(*number).copied().unwrap_or_default().to_owned(),
-        Column::Field(field) => field.to_uppercase().replace('_', " "),
+    let heading = |column: &Selector| match column {
+        Selector::Cell(number) => all.get(*number).copied().unwrap_or_default().to_owned(),
+        Selector::Field(field) => field.to_uppercase().replace('_', " "),
     };
-    let headings = columns.iter().map(heading).collect();
-    let row = |number: &usize| {
-        let cells = items.get(*number).map(|item| item.cells(true)).unwrap_or_default();
-        let fields = fields.get(*number);
-        columns.iter().map(|column| at(column, &cells, fields)).collect()
-    };
-    Ok((headings, order.iter().map(row).collect()))
+    let rows = order.iter().zip(&fields).map(|(row, fields)| {
+        let cells = items.cells(*row, true);
+        columns.iter().map(|column| select(column, &cells, fields)).collect()
+    });
+    Ok((columns.iter().map(heading).collect(), rows.collect()))
 }
 
-fn at(column: &Column, cells: &[(String, Tone)], fields: Option<&Map<String, Value>>) -> (String, Tone) {
-    let nothing = || ("-".to_owned(), Tone::Plain);
+fn select(column: &Selector, cells: &[Cell], fields: &Map<String, Value>) -> Cell {
     match column {
-        Column::Cell(number) => cells.get(*number).cloned().unwrap_or_else(nothing),
-        Column::Field(field) => match fields.and_then(|fields| fields.get(field)) {
-            None | Some(Value::Null) => nothing(),
-            Some(Value::String(text)) => (text.clone(), Tone::Plain),
-            Some(other) => (other.to_string(), Tone::Plain),
+        Selector::Cell(number) => cells.get(*number).cloned().unwrap_or_else(|| cell("-")),
+        Selector::Field(field) => match fields.get(field) {
+            None | Some(Value::Null) => cell("-"),
+            Some(Value::String(text)) => cell(text),
+            Some(other) => cell(other),
         },
     }
 }
 
-fn cell(text: &str, tone: Tone, colour: bool) -> Cell {
-    let cell = Cell::new(text);
+fn styled(Cell { text, tone }: &Cell, colour: bool) -> comfy_table::Cell {
+    let cell = comfy_table::Cell::new(safe(text));
     match tone {
         _ if !colour => cell,
         Tone::Plain => cell,
@@ -106,4 +85,10 @@ fn cell(text: &str, tone: Tone, colour: bool) -> Cell {
         Tone::Warning => cell.fg(Color::Yellow),
         Tone::Bad => cell.fg(Color::Red),
     }
+}
+
+/// What a table may hold: names come from elsewhere.
+pub(super) fn safe(text: &str) -> String {
+    let is_fit = is_fit_for_a_terminal(text.as_bytes());
+    if is_fit { visible(text).into_owned() } else { text.escape_debug().to_string() }
 }

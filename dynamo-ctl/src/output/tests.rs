@@ -54,20 +54,12 @@ struct Fruit {
 }
 
 impl Item for Fruit {
-    const KIND: &'static str = "fruit";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        if wide { vec!["NAME", "WEIGHT", "COLOURS"] } else { vec!["NAME", "WEIGHT"] }
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let mut cells =
-            vec![(self.name.to_owned(), Tone::Good), (format!("{}g", self.weight_grams), Tone::Plain)];
-        if wide {
-            cells.push((self.colours.join(" "), Tone::Plain));
-        }
-        cells
-    }
+    const KIND: &str = "fruit";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NAME", |row| cell(row.name).good()),
+        Column::new("WEIGHT", |row| cell(format!("{}g", row.weight_grams))),
+        Column::wide("COLOURS", |row| cell(row.colours.join(" "))),
+    ];
 
     fn name(&self) -> String {
         self.name.to_owned()
@@ -152,15 +144,8 @@ impl Serialize for Counted {
 }
 
 impl Item for Counted {
-    const KIND: &'static str = "fruit";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        Vec::new()
-    }
+    const KIND: &str = "fruit";
+    const COLUMNS: &[Column<Self>] = &[];
 
     fn name(&self) -> String {
         String::new()
@@ -207,7 +192,7 @@ fn a_document_without_items_is_its_head() {
         let (mut output, out, _) = captured(Some(format), false);
         let lines = vec!["ann's basket".to_owned()];
         let head = Basket { owner: "ann" };
-        output.document(&Document::<_, NoItem> { kind: "basket", head, lines, items: vec![] }).unwrap();
+        output.document(&Document::plain("basket", head, lines)).unwrap();
         assert_eq!(out.text(), wanted);
     }
 }
@@ -219,8 +204,7 @@ fn what_has_no_items_has_a_name_of_its_own_and_people_read_on_below_a_table() {
     assert_eq!(out.text(), "ann\n");
     for (format, wanted) in [(Format::Table, "one\ntwo\n"), (Format::Name, "")] {
         let (mut output, out, _) = captured(Some(format), false);
-        let document =
-            Document::<(), NoItem> { kind: "basket", head: (), lines: vec!["one".into()], items: Vec::new() };
+        let document = Document::plain("basket", (), vec!["one".into()]);
         output.document_then(&document, &["two".to_owned()]).unwrap();
         assert_eq!(out.text(), wanted);
     }
@@ -301,15 +285,8 @@ fn rows_of_different_fields_share_their_columns() {
         hints: Option<u64>,
     }
     impl Item for Node {
-        const KIND: &'static str = "node";
-
-        fn headings(_: bool) -> Vec<&'static str> {
-            vec!["NODE"]
-        }
-
-        fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-            vec![(self.name.to_owned(), Tone::Plain)]
-        }
+        const KIND: &str = "node";
+        const COLUMNS: &[Column<Self>] = &[Column::new("NODE", |row| cell(row.name))];
 
         fn name(&self) -> String {
             self.name.to_owned()
@@ -326,11 +303,11 @@ fn what_comes_line_by_line_is_chosen_and_filtered_but_not_sorted() {
     let fruit = || Fruit { name: "apple", weight_grams: 150, colours: vec![] };
     let (mut output, out, _) = captured(Some(Format::Jsonl), false);
     output.shape.columns = vec!["name".into()];
-    output.json_line(&fruit()).unwrap();
+    output.json_line(Fruit::KIND, &fruit()).unwrap();
     assert_eq!(out.text(), "{\"kind\":\"fruit\",\"name\":\"apple\",\"schema\":1}\n");
     output.shape.sort_by = Some("name".into());
     assert!(matches!(
-        crate::problem::Stop::from(output.json_line(&fruit()).unwrap_err()),
+        crate::problem::Stop::from(output.json_line(Fruit::KIND, &fruit()).unwrap_err()),
         crate::problem::Stop::Problem(problem) if problem.exit.code() == 2
     ));
 }

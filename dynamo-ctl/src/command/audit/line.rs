@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde_json::Value;
 use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
 
-use crate::output::{Item, Tone};
+use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{moment, preview};
 
 /// Of a damaged line, so much is shown.
@@ -83,13 +83,13 @@ impl Line {
         }
     }
 
-    fn outcome_for_people(&self) -> (String, Tone) {
+    fn outcome_for_people(&self) -> Cell {
         match (self.event, self.outcome.as_deref()) {
-            (_, Some("done")) => ("done".to_owned(), Tone::Good),
-            (_, Some(failure)) => (failure.to_owned(), Tone::Warning),
-            ("asked", None) => ("not answered".to_owned(), Tone::Warning),
-            ("damaged", None) => ("damaged".to_owned(), Tone::Bad),
-            (_, None) => ("-".to_owned(), Tone::Plain),
+            (_, Some("done")) => cell("done").good(),
+            (_, Some(failure)) => cell(failure).warning(),
+            ("asked", None) => cell("not answered").warning(),
+            ("damaged", None) => cell("damaged").bad(),
+            (_, None) => cell("-"),
         }
     }
 
@@ -102,30 +102,21 @@ impl Line {
 }
 
 impl Item for Line {
-    const KIND: &'static str = "audit-line";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["WHEN", "NODE", "WHO", "FROM", "WHAT", "OUTCOME"];
-        if wide {
-            headings.extend(["DETAIL", "STATE", "SERIAL", "LINE"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let plain = |text: String| (text, Tone::Plain);
-        let or_dash = |text: &Option<String>| plain(text.clone().unwrap_or_else(|| "-".to_owned()));
-        let when = self.at_ms.map_or_else(|| "-".to_owned(), moment);
-        let mut cells = vec![plain(when), plain(self.node.clone()), or_dash(&self.who), or_dash(&self.from)];
-        cells.extend([plain(self.what_for_people()), self.outcome_for_people()]);
-        if wide {
-            let version = |version: Option<u64>| version.map_or_else(|| "-".to_owned(), |v| v.to_string());
-            let state = format!("{} > {}", version(self.state_before), version(self.state_after));
-            cells.extend([or_dash(&self.detail), plain(state), or_dash(&self.serial)]);
-            cells.push(plain(self.sequence.to_string()));
-        }
-        cells
-    }
+    const KIND: &str = "audit-line";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("WHEN", |row| or_dash(row.at_ms.map(moment))),
+        Column::new("NODE", |row| cell(&row.node)),
+        Column::new("WHO", |row| or_dash(row.who.as_ref())),
+        Column::new("FROM", |row| or_dash(row.from.as_ref())),
+        Column::new("WHAT", |row| cell(row.what_for_people())),
+        Column::new("OUTCOME", Self::outcome_for_people),
+        Column::wide("DETAIL", |row| or_dash(row.detail.as_ref())),
+        Column::wide("STATE", |row| {
+            cell(format!("{} > {}", or_dash(row.state_before).text, or_dash(row.state_after).text))
+        }),
+        Column::wide("SERIAL", |row| or_dash(row.serial.as_ref())),
+        Column::wide("LINE", |row| cell(row.sequence)),
+    ];
 
     fn name(&self) -> String {
         format!("{}/{}", self.node, self.sequence)

@@ -9,12 +9,12 @@ use shared::id::Name;
 use super::line::Line;
 use super::read::{self, Audit, Summary, Whole};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::dump::now_ms;
 use crate::exit::Exit;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
 use crate::text::duration;
+use crate::verb::{Effect, Verb};
 
 /// How many lines are shown unless --limit says otherwise.
 const LINES: usize = 50;
@@ -26,14 +26,7 @@ const LINES: usize = 50;
 /// it at the same node: --verify follows these chains from the beginning, and exits 10 if one does not hold. That the
 /// end of a chain was cut off only shows to whoever has kept its last hash. Exits 3 if some nodes cannot be read.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl audit list",
-    "dynamo-ctl audit list --node node-1 --limit 0 -o wide",
-    "dynamo-ctl audit list --verify",
-    "dynamo-ctl audit list --since 24h --who 'admin alice' --what bucket",
-    "dynamo-ctl audit list --since 2026-11-01T00:00:00Z --refused --limit 0 -o jsonl",
-])]
-pub struct AuditList {
+pub(super) struct AuditList {
     /// Only of this node.
     #[arg(long, value_name = "NAME")]
     node: Option<Name>,
@@ -69,9 +62,17 @@ struct Head {
     left_out: usize,
 }
 
-impl AuditList {
-    /// Reads, follows, prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for AuditList {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl audit list",
+        "dynamo-ctl audit list --node node-1 --limit 0 -o wide",
+        "dynamo-ctl audit list --verify",
+        "dynamo-ctl audit list --since 24h --who 'admin alice' --what bucket",
+        "dynamo-ctl audit list --since 2026-11-01T00:00:00Z --refused --limit 0 -o jsonl",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let looker = app.looker().await?;
         let mut audits = read::all(&looker, self.node.as_ref()).await?;
         if let (Some(name), true) = (&self.node, audits.is_empty()) {
@@ -93,7 +94,9 @@ impl AuditList {
         }
         Ok(exit)
     }
+}
 
+impl AuditList {
     fn judge(&self, audits: &[Audit]) -> Exit {
         let is_broken = |audit: &Audit| audit.read.as_ref().is_ok_and(|whole| !whole.breaks.is_empty());
         if self.verify && audits.iter().any(is_broken) {
@@ -219,7 +222,7 @@ mod tests {
         assert_eq!(names(listing(2, false, false)), ["n2/2", "n1/3"]);
         let document = listing(2, false, false).document(audits());
         assert_eq!(document.head.left_out, 2);
-        assert_eq!(document.items[1].cells(false)[5].0, "not answered");
+        assert_eq!(document.items[1].cells(false)[5].text, "not answered");
         assert_eq!(listing(0, false, false).judge(&audits()), Exit::Ok);
     }
 

@@ -27,18 +27,18 @@ use self::chance::{Chooser, Distribution, Sizes};
 use self::gate::{Gate, Verdict};
 use self::load::{Load, Schedule, Went};
 use self::measure::{Measured, Measuring};
-pub(crate) use self::report::Row;
 use self::report::{Head, Live, Would, rows};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
+use crate::command::bench::report::Row;
 use crate::command::place::{Place, WriteArgs, unknown_bucket};
 use crate::dump::pace;
 use crate::exit::Exit;
-use crate::output::{Document, NoItem};
+use crate::output::Document;
 use crate::problem::{Problem, Stop};
 use crate::progress::rate::Rate;
 use crate::progress::{Display, Mode};
 use crate::text::{self, count, few};
+use crate::verb::{Effect, Verb};
 
 /// Operations at the same time in a closed loop, unless --concurrency says otherwise.
 const CONCURRENCY_CLOSED: u32 = 64;
@@ -66,14 +66,7 @@ const TICK: Duration = Duration::from_millis(200);
 /// ends the bench, and the exit status is 9. A number that has to hold is a --gate, for which an operation that failed is
 /// slower than any limit; one that does not hold makes the exit status 15.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl bench --cleanup",
-    "dynamo-ctl bench --rate 500/s --duration 1m --reads 95 --gate 'p99<20ms' --gate 'errors<0.1%' --cleanup",
-    "dynamo-ctl bench --distribution zipf --value-size 100..4KiB --concurrency 128 --hdr bench.hgrm",
-    "dynamo-ctl bench --bucket scratch --prefix b: --count 100000 -o json > bench.json",
-])]
-pub struct Bench {
-    /// Where.
+pub(super) struct Bench {
     #[command(flatten)]
     place: Place,
     /// What every key begins with [default: bench: and a number of this run].
@@ -127,7 +120,6 @@ pub struct Bench {
     /// Answers that a read waits for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
-    /// How a write counts.
     #[command(flatten)]
     write: WriteArgs,
     /// How progress is shown on standard error; auto: bars on a terminal, nothing off it.
@@ -161,9 +153,17 @@ fn exponent(text: &str) -> Result<f64, String> {
     number.ok_or_else(|| "it lies between 0 and 10".to_owned())
 }
 
-impl Bench {
-    /// Fills, measures, cleans, tells.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Bench {
+    const EFFECT: Effect = Effect::changes::<Row>();
+    const IS_PARALLEL: bool = true;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl bench --cleanup",
+        "dynamo-ctl bench --rate 500/s --duration 1m --reads 95 --gate 'p99<20ms' --gate 'errors<0.1%' --cleanup",
+        "dynamo-ctl bench --distribution zipf --value-size 100..4KiB --concurrency 128 --hdr bench.hgrm",
+        "dynamo-ctl bench --bucket scratch --prefix b: --count 100000 -o json > bench.json",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
         let map = client.map();
         let Some((_, bucket)) = map.bucket_named(&self.place.bucket) else {
@@ -228,7 +228,9 @@ impl Bench {
         }
         self.judge(app, &measured, went, is_interrupted, &missed)
     }
+}
 
+impl Bench {
     /// Whether keys are written.
     fn writes(&self) -> bool {
         !self.no_fill || self.reads < 100
@@ -270,7 +272,7 @@ impl Bench {
             writes: self.writes(),
             deletes: self.cleanup,
         };
-        app.output.document(&Document::<_, NoItem> { kind: "dry-run", head, lines, items: Vec::new() })?;
+        app.output.document(&Document::plain("dry-run", head, lines))?;
         Ok(Exit::Ok)
     }
 

@@ -7,7 +7,7 @@ use shared::id::Name;
 
 use super::gate::Verdict;
 use super::measure::{Failed, Measured, Stats};
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item, cell};
 use crate::progress::{Gauge, Progress};
 use crate::text::JsonBytes;
 
@@ -101,31 +101,21 @@ fn ms(us: Option<u64>) -> String {
 }
 
 impl Item for Row {
-    const KIND: &'static str = "bench-row";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["OPERATION", "DONE", "FAILED", "PER SECOND", "P50", "P99", "P99.9", "MAX"];
-        if wide {
-            headings.extend(["MIN", "P90", "P95", "P99.99"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let plain = |text: String| (text, Tone::Plain);
-        let failed = if self.failed > 0 { Tone::Bad } else { Tone::Plain };
-        let mut cells = vec![
-            plain(self.operation.to_owned()),
-            plain(self.done.to_string()),
-            (self.failed.to_string(), failed),
-            plain(format!("{:.1}", self.per_second)),
-        ];
-        cells.extend([self.p50_us, self.p99_us, self.p99_9_us, self.max_us].map(|us| plain(ms(us))));
-        if wide {
-            cells.extend([self.min_us, self.p90_us, self.p95_us, self.p99_99_us].map(|us| plain(ms(us))));
-        }
-        cells
-    }
+    const KIND: &str = "bench-row";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("OPERATION", |row| cell(row.operation)),
+        Column::new("DONE", |row| cell(row.done)),
+        Column::new("FAILED", |row| cell(row.failed).bad_if(row.failed > 0)),
+        Column::new("PER SECOND", |row| cell(format!("{:.1}", row.per_second))),
+        Column::new("P50", |row| cell(ms(row.p50_us))),
+        Column::new("P99", |row| cell(ms(row.p99_us))),
+        Column::new("P99.9", |row| cell(ms(row.p99_9_us))),
+        Column::new("MAX", |row| cell(ms(row.max_us))),
+        Column::wide("MIN", |row| cell(ms(row.min_us))),
+        Column::wide("P90", |row| cell(ms(row.p90_us))),
+        Column::wide("P95", |row| cell(ms(row.p95_us))),
+        Column::wide("P99.99", |row| cell(ms(row.p99_99_us))),
+    ];
 
     fn name(&self) -> String {
         self.operation.to_owned()
@@ -196,7 +186,7 @@ mod tests {
         );
         assert_eq!((&json[2]["p99_us"], &json[1]["p99_us"]), (&2000.into(), &serde_json::Value::Null));
         assert_eq!(json[0]["per_second"], 0.2);
-        let cells: Vec<String> = rows[2].cells(false).into_iter().map(|(text, _)| text).collect();
+        let cells: Vec<String> = rows[2].cells(false).into_iter().map(|cell| cell.text).collect();
         assert_eq!(cells, ["write", "2", "1", "0.2", "1.00ms", "2.00ms", "2.00ms", "2.00ms"]);
     }
 }

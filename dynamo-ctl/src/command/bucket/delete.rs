@@ -10,13 +10,14 @@ use shared::wire::admin::{Admin, Done};
 use tokio::time::timeout;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::bucket::{known, until_known};
+use crate::command::place::known;
 use crate::consent::Confirm;
 use crate::exit::Exit;
-use crate::members::{Members, strange};
+use crate::members::{Members, strange, until_known};
+use crate::output::NoItem;
 use crate::problem::Stop;
 use crate::text::count;
+use crate::verb::{Effect, Verb};
 
 /// Nobody wants to wait longer to hear how many keys there are.
 const COUNTING_MAX: Duration = Duration::from_secs(2);
@@ -30,16 +31,10 @@ const COUNTED_MAX: u64 = 10_000;
 /// for ever: a bucket of the same name that is created later is another one, and empty, whatever a node or a backup brings
 /// back.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl bucket delete carts",
-    "dynamo-ctl bucket delete carts --confirm=carts",
-    "dynamo-ctl bucket delete carts --dry-run",
-])]
-pub struct BucketDelete {
+pub(super) struct BucketDelete {
     /// Which.
     #[arg(value_name = "BUCKET")]
     bucket: Name,
-    /// Consent.
     #[command(flatten)]
     confirm: Confirm,
     /// Only say what would be lost.
@@ -47,9 +42,15 @@ pub struct BucketDelete {
     dry_run: bool,
 }
 
-impl BucketDelete {
-    /// Asks for consent, and deletes it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for BucketDelete {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl bucket delete carts",
+        "dynamo-ctl bucket delete carts --confirm=carts",
+        "dynamo-ctl bucket delete carts --dry-run",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let name = &self.bucket;
         let members = Members::find(app).await?;
         let map = members.map().await?;

@@ -5,28 +5,29 @@ use serde::Serialize;
 use shared::map::ClusterMap;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
 use crate::form::bucket::BucketForm;
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// List buckets, and how each is read and written.
 ///
 /// What is shown is in force: a star stands at what a bucket has of its own, everything else is the cluster's or the default.
 /// Programs are told for every setting where it comes from.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl bucket list",
-    "dynamo-ctl bucket list -o wide",
-    "dynamo-ctl bucket list -o json | jq -r '.items[] | select(.overlaps | not).bucket'",
-])]
-pub struct BucketList {}
+pub(super) struct BucketList {}
 
-impl BucketList {
-    /// Asks and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for BucketList {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl bucket list",
+        "dynamo-ctl bucket list -o wide",
+        "dynamo-ctl bucket list -o json | jq -r '.items[] | select(.overlaps | not).bucket'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let map = Members::find(app).await?.map().await?;
         app.output.document(&document(&map))?;
         Ok(Exit::Ok)

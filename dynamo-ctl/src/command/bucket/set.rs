@@ -7,15 +7,14 @@ use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::bucket::setting::{Settings, check, patched};
-use crate::command::bucket::until_known;
 use crate::command::place::unknown_bucket;
 use crate::exit::Exit;
 use crate::form::bucket::BucketForm;
-use crate::members::{Members, strange};
-use crate::output::Output;
+use crate::members::{Members, strange, until_known};
+use crate::output::{NoItem, Output};
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Create a bucket, or change how it is read and written.
 ///
@@ -23,13 +22,7 @@ use crate::problem::{Problem, Stop};
 /// miss an acknowledged write. The policy for conflicts, the time to live and the limits hold for what is written from then
 /// on; what is there stays as it was written.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl bucket set carts",
-    "dynamo-ctl bucket set sessions --ttl 1h --r 1 --create",
-    "dynamo-ctl bucket set clicks --conflicts lww --durability buffered --dry-run",
-    "dynamo-ctl bucket set carts --w default --strict=default --no-create",
-])]
-pub struct BucketSet {
+pub(super) struct BucketSet {
     /// Which.
     #[arg(value_name = "BUCKET")]
     bucket: Name,
@@ -42,14 +35,20 @@ pub struct BucketSet {
     /// Only show what would be before and after.
     #[arg(short = 'n', long)]
     dry_run: bool,
-    /// What is to change.
     #[command(flatten)]
     settings: Settings,
 }
 
-impl BucketSet {
-    /// Shows what is before and after, and sets it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for BucketSet {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl bucket set carts",
+        "dynamo-ctl bucket set sessions --ttl 1h --r 1 --create",
+        "dynamo-ctl bucket set clicks --conflicts lww --durability buffered --dry-run",
+        "dynamo-ctl bucket set carts --w default --strict=default --no-create",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let patch = self.settings.patch();
         let members = Members::find(app).await?;
         let map = members.map().await?;
@@ -91,7 +90,9 @@ impl BucketSet {
         app.output.fact("bucket-set", change, lines, self.bucket.as_str())?;
         Ok(Exit::Ok)
     }
+}
 
+impl BucketSet {
     fn expects(&self) -> BucketExpects {
         match (self.create, self.no_create) {
             (true, _) => BucketExpects::Absent,

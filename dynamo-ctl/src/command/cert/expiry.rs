@@ -9,18 +9,18 @@ use dynamo_transport::{Clock, files};
 use crate::text::{count, duration_for_people};
 
 /// From so many days on somebody should renew a certificate.
-pub const SOON_DAYS: u64 = 30;
+pub(crate) const SOON_DAYS: u64 = 30;
 
 /// What is to be said of a certificate that ends within [`SOON_DAYS`]; `whose` is how the sentence
 /// begins, and `until` its last second since 1970.
-pub fn warning(whose: &str, until: u64, clock: &Clock) -> Option<String> {
+pub(crate) fn warning(whose: &str, until: u64, clock: &Clock) -> Option<String> {
     let when = ending(until, SOON_DAYS, clock)?;
     Some(format!("{whose} certificate {when}; `dynamo-ctl cert renew` renews it"))
 }
 
 /// What is to be said of the authorities in a file: when the last of them ends, earlier than of certificates, since replacing it
 /// takes longer.
-pub fn of_authority(ca: &Path, clock: &Clock) -> Option<String> {
+pub(crate) fn of_authority(ca: &Path, clock: &Clock) -> Option<String> {
     let all = Believed::all_in(&files::read_pem(ca).ok()?).ok()?;
     let last = newest(&all, |authority| authority.not_before)?;
     let when = ending(last.not_after, SOON_DAYS * EARLIER, clock)?;

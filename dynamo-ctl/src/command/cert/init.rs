@@ -8,12 +8,13 @@ use serde::Serialize;
 use shared::id::ClusterId;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
+use crate::command::cert::authority::{authority_in, random, refuse_to_replace};
 use crate::command::cert::passphrase::{PassphraseArgs, wrong};
-use crate::command::cert::{authority_in, random, refuse_to_replace, sealed};
+use crate::command::cert::sealed;
 use crate::exit::Exit;
 use crate::output::{Document, NoItem};
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Create the authority of a cluster.
 ///
@@ -25,13 +26,7 @@ use crate::problem::{Problem, Stop};
 /// one before, whose key or passphrase may be lost. The new ca.pem holds both, for the time in which both are believed.
 /// dynamo-authority(7) leads through all of it.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cert init --dir authority",
-    "dynamo-ctl cert init --dir authority --passphrase-file secret",
-    "dynamo-ctl cert init --successor-of authority/ca.pem --dir successor",
-    "dynamo-ctl cert init --dir /media/stick/authority --no-passphrase",
-])]
-pub struct CertInit {
+pub(super) struct CertInit {
     /// The folder of the authority; it is made if it is missing.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
@@ -41,7 +36,6 @@ pub struct CertInit {
     /// How long the authority is valid.
     #[arg(long, value_name = "DAYS", default_value_t = 3650, value_parser = clap::value_parser!(u32).range(1..))]
     days: u32,
-    /// The passphrase.
     #[command(flatten)]
     passphrase: PassphraseArgs,
     /// Leave the key unencrypted: whoever reads it is the authority.
@@ -58,9 +52,16 @@ struct Created {
     encrypted: bool,
 }
 
-impl CertInit {
-    /// Makes and writes it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for CertInit {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl cert init --dir authority",
+        "dynamo-ctl cert init --dir authority --passphrase-file secret",
+        "dynamo-ctl cert init --successor-of authority/ca.pem --dir successor",
+        "dynamo-ctl cert init --dir /media/stick/authority --no-passphrase",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (certificate, key) = authority_in(&self.dir);
         refuse_to_replace(&certificate)?;
         refuse_to_replace(&key)?;
@@ -105,7 +106,7 @@ impl CertInit {
             format!("key         {}, {state}", head.key.display()),
         ];
         let ca = head.certificate.display().to_string();
-        app.output.document(&Document::<_, NoItem> { kind: "authority", head, lines, items: Vec::new() })?;
+        app.output.document(&Document::plain("authority", head, lines))?;
         if before.is_some() {
             app.output.note(&format!(
                 "nobody believes it yet: bring {ca} to every node and every profile before anything that it issues"

@@ -9,30 +9,32 @@ use serde::Serialize;
 use shared::id::ClusterId;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::cert::{Described, expiry, not_an_identity, show};
+use crate::command::cert::expiry;
+use crate::command::cert::report::{Described, not_an_identity, show};
 use crate::exit::Exit;
 use crate::problem::{Problem, Stop};
 use crate::text::moment;
+use crate::verb::{Effect, Verb};
 
 /// Tell whom a certificate speaks for, and until when.
 ///
 /// Says what stands in it; whether a cluster believes it is for the cluster to say.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cert inspect n1/n1.pem",
-    "dynamo-ctl cert inspect authority/ca.pem",
-    "dynamo-ctl cert inspect n1/n1.pem -o json | jq .days_left",
-])]
-pub struct CertInspect {
+pub(super) struct CertInspect {
     /// The certificate, PEM.
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }
 
-impl CertInspect {
-    /// Reads and prints it.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for CertInspect {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl cert inspect n1/n1.pem",
+        "dynamo-ctl cert inspect authority/ca.pem",
+        "dynamo-ctl cert inspect n1/n1.pem -o json | jq .days_left",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let pem = files::read_pem(&self.file).map_err(|error| Problem::file("read", &self.file, &error))?;
         if let Ok((cluster, window)) = describe(&pem) {
             of_an_authority(app, cluster, window)?;

@@ -9,11 +9,13 @@ use serde::Serialize;
 use shared::id::{Name, NodeId};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
+use crate::command::cert::authority::{authority, random, refuse_to_replace, window};
 use crate::command::cert::passphrase::PassphraseArgs;
-use crate::command::cert::{Described, authority, random, refuse_to_replace, show, window};
+use crate::command::cert::report::{Described, show};
 use crate::exit::Exit;
+use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Issue a certificate.
 ///
@@ -22,14 +24,7 @@ use crate::problem::{Problem, Stop};
 /// id that it has, or use `cert renew`. Whom the nodes believe is decided by cluster, role and name; --san is for others who look at
 /// certificates.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cert issue --dir authority --role node --name n1 --out n1",
-    "dynamo-ctl cert issue --dir authority --role client --name shop --days 30 --out shop",
-    "dynamo-ctl cert issue --dir authority --role node --name n2 --san n2.example --san 192.0.2.2 --out n2",
-    "dynamo-ctl cert issue --dir authority --role admin --name ann --passphrase-file secret --out ann",
-    "dynamo-ctl cert issue --dir authority --role node --name n1 --node-id 00c0ffee00c0ffee --out n1-renewed",
-])]
-pub struct CertIssue {
+pub(super) struct CertIssue {
     /// The folder of the authority.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
@@ -48,7 +43,6 @@ pub struct CertIssue {
     /// A name or an address of the machine, to stand in the certificate too; may be given several times.
     #[arg(long = "san", value_name = "NAME", value_parser = machine)]
     names: Vec<String>,
-    /// The passphrase.
     #[command(flatten)]
     passphrase: PassphraseArgs,
     /// The folder to write to; it is made if it is missing.
@@ -79,9 +73,17 @@ struct New {
     described: Described,
 }
 
-impl CertIssue {
-    /// Makes and writes it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for CertIssue {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl cert issue --dir authority --role node --name n1 --out n1",
+        "dynamo-ctl cert issue --dir authority --role client --name shop --days 30 --out shop",
+        "dynamo-ctl cert issue --dir authority --role node --name n2 --san n2.example --san 192.0.2.2 --out n2",
+        "dynamo-ctl cert issue --dir authority --role admin --name ann --passphrase-file secret --out ann",
+        "dynamo-ctl cert issue --dir authority --role node --name n1 --node-id 00c0ffee00c0ffee --out n1-renewed",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if self.name.as_str() == "ca" {
             let error = "`ca` is what the files of the authority are called";
             return Err(Problem::usage(error).try_this("choose another name").into());
@@ -109,7 +111,9 @@ impl CertIssue {
         show(&mut app.output, head, lines, issued.identity.name.as_str())?;
         Ok(Exit::Ok)
     }
+}
 
+impl CertIssue {
     fn subject(&self) -> Result<Subject, Problem> {
         let name = self.name.clone();
         if self.node_id.is_some() && self.role != RoleName::Node {

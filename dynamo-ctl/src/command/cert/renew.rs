@@ -9,11 +9,13 @@ use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
 use serde::Serialize;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
+use crate::command::cert::authority::{authority, window};
 use crate::command::cert::passphrase::PassphraseArgs;
-use crate::command::cert::{Described, authority, not_an_identity, show, window};
+use crate::command::cert::report::{Described, not_an_identity, show};
 use crate::exit::Exit;
+use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Renew a certificate.
 ///
@@ -22,12 +24,7 @@ use crate::problem::{Problem, Stop};
 /// takes it over at SIGHUP, a tool at its next start. The old one stays valid until its last day. It may have been issued by an
 /// earlier authority of the same cluster.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cert renew n1/n1.pem --dir authority",
-    "dynamo-ctl cert renew n1/n1.pem --dir authority --days 90 --out n1-renewed",
-    "dynamo-ctl cert renew n1/n1.pem --dir authority --dry-run",
-])]
-pub struct CertRenew {
+pub(super) struct CertRenew {
     /// The certificate that ends, PEM.
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -40,7 +37,6 @@ pub struct CertRenew {
     /// Write it into this folder instead; it is made if it is missing.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// The passphrase.
     #[command(flatten)]
     passphrase: PassphraseArgs,
     /// Only say what the new one would be.
@@ -60,9 +56,15 @@ struct Renewed {
     described: Described,
 }
 
-impl CertRenew {
-    /// Makes and writes it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for CertRenew {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl cert renew n1/n1.pem --dir authority",
+        "dynamo-ctl cert renew n1/n1.pem --dir authority --days 90 --out n1-renewed",
+        "dynamo-ctl cert renew n1/n1.pem --dir authority --dry-run",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let pem = files::read_pem(&self.file).map_err(|error| Problem::file("read", &self.file, &error))?;
         let old = Identity::from_pem(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
         let names = names_of(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
@@ -100,7 +102,9 @@ impl CertRenew {
         show(&mut app.output, head, lines, old.name.as_str())?;
         Ok(Exit::Ok)
     }
+}
 
+impl CertRenew {
     fn places(&self, old: &Identity) -> (PathBuf, PathBuf) {
         match &self.out {
             Some(folder) => {

@@ -9,11 +9,11 @@ use dynamo_transport::{Authority, files};
 use serde::Serialize;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::cert::authority_in;
+use crate::command::cert::authority::authority_in;
 use crate::exit::Exit;
 use crate::output::{Document, NoItem};
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Take the authorities before this one out of its ca.pem.
 ///
@@ -21,11 +21,7 @@ use crate::problem::{Problem, Stop};
 /// is kept beside it as ca.pem.old. Nobody believes less before the file is brought to the nodes and profiles, so have everybody
 /// show a certificate of the new authority first: `dynamo-ctl doctor` tells who does not.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cert retire --dir successor",
-    "dynamo-ctl cert retire --dir successor --dry-run",
-])]
-pub struct CertRetire {
+pub(super) struct CertRetire {
     /// The folder of the new authority.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
@@ -45,9 +41,12 @@ struct Retirement {
     dry_run: bool,
 }
 
-impl CertRetire {
-    /// Writes the file anew.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for CertRetire {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl cert retire --dir successor", "dynamo-ctl cert retire --dir successor --dry-run"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (certificate, _) = authority_in(&self.dir);
         let pem =
             files::read_pem(&certificate).map_err(|error| Problem::file("read", &certificate, &error))?;
@@ -64,12 +63,7 @@ impl CertRetire {
             .collect();
         let is_done = retired.is_empty();
         let head = Retirement { certificate, authority: newest.name, retired, dry_run: self.dry_run };
-        app.output.document(&Document::<_, NoItem> {
-            kind: "authority-retired",
-            head,
-            lines,
-            items: Vec::new(),
-        })?;
+        app.output.document(&Document::plain("authority-retired", head, lines))?;
         if is_done {
             app.output.note("there is no other authority in it: nothing was changed");
         }

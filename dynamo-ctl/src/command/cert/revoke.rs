@@ -11,14 +11,12 @@ use shared::wire::admin::{Admin, Done, RevokedCertificate};
 use shared::wire::look::Whoami;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::cert::until_known;
 use crate::consent::Confirm;
 use crate::exit::Exit;
-use crate::members::{Members, strange};
-use crate::output::Document;
-use crate::output::{Item, Tone};
+use crate::members::{Members, strange, until_known};
+use crate::output::{Column, Document, Item, NoItem, cell, or_dash};
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Have the cluster believe a certificate no more, for good.
 ///
@@ -27,12 +25,7 @@ use crate::problem::{Problem, Stop};
 /// that it shows now: issue it another one first, or it is out of the cluster until it has one. There is no way back; who
 /// is to be let in again is issued another certificate.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cert revoke --cert shop/shop.pem",
-    "dynamo-ctl cert revoke --serial 4f3a9c0d11 --confirm=4f3a9c0d11",
-    "dynamo-ctl cert revoke node-3 --dry-run",
-])]
-pub struct CertRevoke {
+pub(super) struct CertRevoke {
     /// The node whose certificate it is.
     #[arg(value_name = "NODE", required_unless_present_any = ["serial", "cert"], conflicts_with_all = ["serial", "cert"])]
     node: Option<Name>,
@@ -42,7 +35,6 @@ pub struct CertRevoke {
     /// The certificate itself, PEM.
     #[arg(long, value_name = "FILE")]
     cert: Option<PathBuf>,
-    /// Consent.
     #[command(flatten)]
     confirm: Confirm,
     /// Only say what would be revoked, and who shows it now.
@@ -50,9 +42,15 @@ pub struct CertRevoke {
     dry_run: bool,
 }
 
-impl CertRevoke {
-    /// Asks for consent, and revokes it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for CertRevoke {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl cert revoke --cert shop/shop.pem",
+        "dynamo-ctl cert revoke --serial 4f3a9c0d11 --confirm=4f3a9c0d11",
+        "dynamo-ctl cert revoke node-3 --dry-run",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (_, profile) = app.profile()?;
         let members = Members::find(app).await?;
         let addresses: Vec<_> = members.members().map(|node| node.address).collect();
@@ -88,7 +86,9 @@ impl CertRevoke {
         app.output.fact("certificate-revoked", revocation, lines, &name)?;
         Ok(Exit::Ok)
     }
+}
 
+impl CertRevoke {
     fn certificate(&self, members: &Members, shown: &Answers<Whoami>) -> Result<RevokedCertificate, Problem> {
         if let Some(file) = &self.cert {
             let identity = identity_in(file)?;
@@ -211,15 +211,14 @@ impl Revocation {
 
 /// List the certificates that the cluster believes no more.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cert list-revoked",
-    "dynamo-ctl cert list-revoked -o json | jq -r '.items[].serial'",
-])]
-pub struct CertListRevoked {}
+pub(super) struct CertListRevoked {}
 
-impl CertListRevoked {
-    /// Asks and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for CertListRevoked {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl cert list-revoked", "dynamo-ctl cert list-revoked -o json | jq -r '.items[].serial'"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let items: Vec<RevokedForm> = members.view.revoked.iter().map(RevokedForm::new).collect();
         if items.is_empty() {
@@ -251,17 +250,13 @@ impl RevokedForm {
 }
 
 impl Item for RevokedForm {
-    const KIND: &'static str = "certificate";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["SERIAL", "HOLDER", "REVOKED", "BY"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let holder = self.holder.clone().unwrap_or_else(|| "-".to_owned());
-        let cells = [self.serial.clone(), holder, self.revoked.clone(), self.by.clone()];
-        cells.into_iter().map(|text| (text, Tone::Plain)).collect()
-    }
+    const KIND: &str = "certificate";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("SERIAL", |row| cell(&row.serial)),
+        Column::new("HOLDER", |row| or_dash(row.holder.as_ref())),
+        Column::new("REVOKED", |row| cell(&row.revoked)),
+        Column::new("BY", |row| cell(&row.by)),
+    ];
 
     fn name(&self) -> String {
         self.serial.clone()

@@ -3,12 +3,11 @@
 
 use pkcs8::der::Decode;
 use pkcs8::der::pem::LineEnding;
-use pkcs8::pkcs5::pbes2;
-use pkcs8::pkcs5::scrypt;
+use pkcs8::pkcs5::{pbes2, scrypt};
 use pkcs8::{EncryptedPrivateKeyInfo, PrivateKeyInfo, SecretDocument};
 
+use crate::command::cert::authority::random;
 use crate::command::cert::passphrase::{Passphrase, wrong};
-use crate::command::cert::random;
 use crate::problem::Problem;
 
 const SEALED: &str = "ENCRYPTED PRIVATE KEY";

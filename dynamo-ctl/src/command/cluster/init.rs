@@ -16,11 +16,11 @@ use shared::wire::admin::{Init, InitMember};
 use shared::wire::look::Whoami;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell};
 use crate::problem::{Left, Problem, Stop};
 use crate::text::{bytes_for_people, size};
+use crate::verb::{Effect, Verb};
 
 /// Create a cluster out of waiting nodes.
 ///
@@ -28,11 +28,7 @@ use crate::text::{bytes_for_people, size};
 /// afterwards: that takes another cluster, and `export` and `import`. A node is named by its address, or by its name where the
 /// profile lists its address.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cluster init --name prod --replicas 3 n1.example:7400 n2.example:7400 n3.example:7400",
-    "dynamo-ctl cluster init --name prod --replicas 3 --bucket sessions --dry-run n1 n2 n3",
-])]
-pub struct ClusterInit {
+pub(super) struct ClusterInit {
     /// What people will call it.
     #[arg(long, value_name = "NAME")]
     name: Name,
@@ -68,9 +64,14 @@ pub struct ClusterInit {
     nodes: Vec<String>,
 }
 
-impl ClusterInit {
-    /// Asks every node who it is, checks, and has the first one create the cluster.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ClusterInit {
+    const EFFECT: Effect = Effect::changes::<FirstMember>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl cluster init --name prod --replicas 3 n1.example:7400 n2.example:7400 n3.example:7400",
+        "dynamo-ctl cluster init --name prod --replicas 3 --bucket sessions --dry-run n1 n2 n3",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (quorum, partitions) = (self.quorum()?, self.partitions()?);
         let found = self.find(app).await?;
         let (first, members) = checked(found, quorum)?;
@@ -100,7 +101,9 @@ impl ClusterInit {
         app.output.document(&document)?;
         Ok(Exit::Ok)
     }
+}
 
+impl ClusterInit {
     fn quorum(&self) -> Result<Quorum, Problem> {
         let wrong = |error: shared::quorum::NotAQuorum| Problem::usage(error.to_string());
         Quorum::majority(self.replicas).and_then(|quorum| quorum.with(self.r, self.w)).map_err(wrong)
@@ -284,15 +287,13 @@ fn document(init: &Init) -> Document<Created, FirstMember> {
 }
 
 impl Item for FirstMember {
-    const KIND: &'static str = "member";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["NODE", "ADDRESS", "ZONE", "ID"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        [&self.name, &self.address, &self.zone, &self.id].map(|text| (text.clone(), Tone::Plain)).to_vec()
-    }
+    const KIND: &str = "member";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.name)),
+        Column::new("ADDRESS", |row| cell(&row.address)),
+        Column::new("ZONE", |row| cell(&row.zone)),
+        Column::new("ID", |row| cell(&row.id)),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()

@@ -1,10 +1,13 @@
-//! `cluster`: the declared state as a whole.
+//! The verbs of `dynamo-ctl cluster`.
 
 mod init;
 mod set;
 mod show;
 
-pub use init::ClusterInit;
-pub(crate) use init::FirstMember;
-pub use set::ClusterSet;
-pub use show::ClusterShow;
+use crate::verb::{Entry, group, verb};
+
+pub(super) const GROUP: Entry = group(
+    "cluster",
+    "Create a cluster, and show or change its settings",
+    &[verb::<init::ClusterInit>("init"), verb::<show::ClusterShow>("show"), verb::<set::ClusterSet>("set")],
+);

@@ -8,14 +8,13 @@ use shared::map::{ClusterMap, ClusterSettings, SIBLINGS_MAX_MOST};
 use shared::wire::admin::{Admin, Done};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::bucket::until_known;
 use crate::exit::Exit;
 use crate::form::cluster::SettingsForm;
-use crate::members::{Members, strange};
-use crate::output::Output;
+use crate::members::{Members, strange, until_known};
+use crate::output::{NoItem, Output};
 use crate::problem::{Problem, Stop};
 use crate::text::{bytes_for_people, size};
+use crate::verb::{Effect, Verb};
 
 /// Change what holds for the whole cluster, where a bucket or a request says nothing else.
 ///
@@ -24,12 +23,7 @@ use crate::text::{bytes_for_people, size};
 /// and said. A changed R or W does not reach back: what was acknowledged at a smaller W is on as few replicas until they were
 /// compared. N and Q stay as they were when the cluster was created; `transfer limit` changes the limits of transfers.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cluster set --r 2 --w 2",
-    "dynamo-ctl cluster set --durability buffered --dry-run",
-    "dynamo-ctl cluster set --siblings-max 16 --if-version 42",
-])]
-pub struct ClusterSet {
+pub(super) struct ClusterSet {
     /// Answers that a get waits for, from 1 to N.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..), allow_negative_numbers = true)]
     r: Option<u8>,
@@ -59,9 +53,15 @@ pub struct ClusterSet {
     dry_run: bool,
 }
 
-impl ClusterSet {
-    /// Shows what is before and after, and sets it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ClusterSet {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl cluster set --r 2 --w 2",
+        "dynamo-ctl cluster set --durability buffered --dry-run",
+        "dynamo-ctl cluster set --siblings-max 16 --if-version 42",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let before = map.settings();
@@ -94,7 +94,9 @@ impl ClusterSet {
         app.output.fact("cluster-set", change, lines, map.name.as_str())?;
         Ok(Exit::Ok)
     }
+}
 
+impl ClusterSet {
     fn says_nothing(&self) -> bool {
         let Self { r, w, strict, sloppy, durability, value_max, siblings_max, .. } = self;
         !strict

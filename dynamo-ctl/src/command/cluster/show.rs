@@ -7,28 +7,27 @@ use shared::map::{Bucket, ClusterMap, ConflictPolicy};
 use shared::wire::cluster::ClusterView;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::cert::RevokedForm;
-use crate::command::transfer::line as limits_in_words;
+use crate::command::cert::revoke::RevokedForm;
+use crate::command::transfer::limits::line as limits_in_words;
 use crate::exit::Exit;
 use crate::members::Members;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell};
 use crate::problem::Stop;
 use crate::text::{bytes_for_people, count, duration_for_people};
+use crate::verb::{Effect, Verb};
 
 /// Show members, buckets and settings as they are declared.
 ///
 /// What is declared says nothing of who is up; `dynamo-ctl status` does.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl cluster show",
-    "dynamo-ctl cluster show -o json | jq '.buckets[].name'",
-])]
-pub struct ClusterShow {}
+pub(super) struct ClusterShow {}
 
-impl ClusterShow {
-    /// Asks for the declared state and prints it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ClusterShow {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl cluster show", "dynamo-ctl cluster show -o json | jq '.buckets[].name'"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         app.output.document(&document(&map, &members.view))?;
@@ -183,28 +182,14 @@ fn for_people(bucket: &Bucket) -> String {
 }
 
 impl Item for Declaration {
-    const KIND: &'static str = "member";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["NODE", "ADDRESS", "ZONE", "PARTITIONS"];
-        if wide {
-            headings.push("ID");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let mut cells = vec![
-            self.name.clone(),
-            self.address.clone(),
-            self.zone.clone(),
-            self.partitions_owned.to_string(),
-        ];
-        if wide {
-            cells.push(self.id.clone());
-        }
-        cells.into_iter().map(|text| (text, Tone::Plain)).collect()
-    }
+    const KIND: &str = "member";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.name)),
+        Column::new("ADDRESS", |row| cell(&row.address)),
+        Column::new("ZONE", |row| cell(&row.zone)),
+        Column::new("PARTITIONS", |row| cell(row.partitions_owned)),
+        Column::wide("ID", |row| cell(&row.id)),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()

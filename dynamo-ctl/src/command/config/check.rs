@@ -10,21 +10,17 @@ use serde::Serialize;
 use shared::id::Name;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::{Problem, Stop};
 use crate::text::count;
+use crate::verb::{Effect, Verb};
 
 /// Check the file of profiles: its form, its names, and the certificates it points to.
 ///
 /// Nothing is asked of any node. What is wrong is named with its line; then the exit status is 2.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl config check",
-    "dynamo-ctl config check --config ./config.toml -o json",
-])]
-pub struct ConfigCheck {}
+pub(super) struct ConfigCheck {}
 
 /// Something that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -44,9 +40,12 @@ struct Head {
     is_good: bool,
 }
 
-impl ConfigCheck {
-    /// Reads, looks at everything, tells.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ConfigCheck {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl config check", "dynamo-ctl config check --config ./config.toml -o json"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         // A file that cannot be understood is told with its line by whoever reads it.
         let profiles = app.profiles()?;
         let path = profiles.path().to_owned();
@@ -152,23 +151,13 @@ fn line_of(text: &str, profile: Option<&Name>, key: &str) -> Option<usize> {
 }
 
 impl Item for Finding {
-    const KIND: &'static str = "finding";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["FILE", "LINE", "PROFILE", "WHAT"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-        let (line, profile) =
-            (self.line.map(|line| line.to_string()), self.profile.as_ref().map(Name::to_string));
-        vec![
-            (self.file.clone(), Tone::Plain),
-            (or_dash(line), Tone::Plain),
-            (or_dash(profile), Tone::Plain),
-            (self.what.clone(), Tone::Bad),
-        ]
-    }
+    const KIND: &str = "finding";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("FILE", |row| cell(&row.file)),
+        Column::new("LINE", |row| or_dash(row.line)),
+        Column::new("PROFILE", |row| or_dash(row.profile.as_ref())),
+        Column::new("WHAT", |row| cell(&row.what).bad()),
+    ];
 
     fn name(&self) -> String {
         self.line.map_or_else(|| self.file.clone(), |line| format!("{}:{line}", self.file))

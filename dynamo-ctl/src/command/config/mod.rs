@@ -1,7 +1,12 @@
-//! `config`: what this tool was told, and by whom.
+//! The verbs of `dynamo-ctl config`.
 
 mod check;
 mod show;
 
-pub use check::ConfigCheck;
-pub use show::ConfigShow;
+use crate::verb::{Entry, group, verb};
+
+pub(super) const GROUP: Entry = group(
+    "config",
+    "Show and check the settings of this tool",
+    &[verb::<show::ConfigShow>("show"), verb::<check::ConfigCheck>("check")],
+);

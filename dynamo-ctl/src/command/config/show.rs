@@ -6,21 +6,16 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::app::{App, Origin};
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
-use crate::output::{Colour, Document, Format, Item, Tone};
+use crate::output::{Colour, Column, Document, Format, Item, cell};
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// Show what stands: flag over environment over file.
 ///
 /// Of the thresholds of `doctor`, those that the file wants otherwise are shown; `doctor --thresholds` lists all.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl config show",
-    "dynamo-ctl config show --origin",
-    "DYNAMO_TIMEOUT=2s dynamo-ctl config show --origin -o json",
-])]
-pub struct ConfigShow {
+pub(super) struct ConfigShow {
     /// Tell where each value came from.
     #[arg(long)]
     origin: bool,
@@ -35,9 +30,15 @@ struct Setting {
     origin: Option<&'static str>,
 }
 
-impl ConfigShow {
-    /// Prints every setting.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ConfigShow {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl config show",
+        "dynamo-ctl config show --origin",
+        "DYNAMO_TIMEOUT=2s dynamo-ctl config show --origin -o json",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let profiles = app.profiles()?;
         let setting = |name: &'static str, value, origin: Origin| Setting {
             name: name.into(),
@@ -88,16 +89,12 @@ fn name_of_colour(colour: Colour) -> String {
 }
 
 impl Item for Setting {
-    const KIND: &'static str = "setting";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["SETTING", "VALUE", "ORIGIN"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let cells = [self.name.to_string(), self.value.clone(), self.origin.unwrap_or_default().to_owned()];
-        cells.map(|text| (text, Tone::Plain)).to_vec()
-    }
+    const KIND: &str = "setting";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("SETTING", |row| cell(&row.name)),
+        Column::new("VALUE", |row| cell(&row.value)),
+        Column::new("ORIGIN", |row| cell(row.origin.unwrap_or_default())),
+    ];
 
     fn name(&self) -> String {
         self.name.to_string()

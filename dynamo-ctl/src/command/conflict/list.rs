@@ -10,13 +10,13 @@ use shared::wire::conflict::ConflictsAsked;
 
 use super::survey::{Conditions, Survey, Surveyor};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::{KeyLines, going_on};
 use crate::exit::Exit;
 use crate::form::conflict::ConflictForm;
-use crate::output::{Document, Format, Output};
+use crate::output::{Document, Format, Item, Output};
 use crate::problem::{Problem, Stop};
 use crate::text::{count, now_ms};
+use crate::verb::{Effect, Verb};
 
 /// List the keys that have siblings.
 ///
@@ -25,21 +25,13 @@ use crate::text::{count, now_ms};
 /// the ring, or sorted by --sort-by: then --limit leaves the first of that order. Where no owner of a part of the ring can be
 /// asked, the rest is listed, and the exit status is 3.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl conflict list",
-    "dynamo-ctl conflict list --all-buckets --older-than 1h",
-    "dynamo-ctl conflict list --prefix cart: --siblings-min 3 -o wide",
-    "dynamo-ctl conflict list -o name -0 | xargs -0 -n1 dynamo-ctl conflict show --",
-    "dynamo-ctl conflict list -A -o jsonl | dynamo-ctl conflict resolve --from - --from-format jsonl --newest --yes",
-])]
-pub struct ConflictList {
+pub(super) struct ConflictList {
     /// The bucket.
     #[arg(short, long, value_name = "NAME", default_value = "default", env = "DYNAMO_BUCKET")]
     bucket: Name,
     /// Of all buckets; --bucket is then only the one of --after.
     #[arg(short = 'A', long)]
     all_buckets: bool,
-    /// Which.
     #[command(flatten)]
     conditions: Conditions,
     /// At most so many.
@@ -64,9 +56,17 @@ struct Head {
     nodes_missing: Vec<String>,
 }
 
-impl ConflictList {
-    /// Asks everybody, and lists.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ConflictList {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl conflict list",
+        "dynamo-ctl conflict list --all-buckets --older-than 1h",
+        "dynamo-ctl conflict list --prefix cart: --siblings-min 3 -o wide",
+        "dynamo-ctl conflict list -o name -0 | xargs -0 -n1 dynamo-ctl conflict show --",
+        "dynamo-ctl conflict list -A -o jsonl | dynamo-ctl conflict resolve --from - --from-format jsonl --newest --yes",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if self.all_buckets && app.output.format() == Format::Name {
             let refused = Problem::usage("keys of several buckets cannot be told apart by their names");
             return Err(refused.try_this("-o jsonl tells the bucket of each; or name one --bucket").into());
@@ -89,7 +89,9 @@ impl ConflictList {
         keys.end()?;
         Ok(exit)
     }
+}
 
+impl ConflictList {
     /// Where an earlier list ended.
     fn after(&self, surveyor: &Surveyor) -> Result<Option<(BucketId, Key)>, Problem> {
         let Some(key) = &self.after else { return Ok(None) };
@@ -115,7 +117,7 @@ impl ConflictList {
             }
             left -= 1;
             match output.format() {
-                Format::Jsonl => output.json_line(&next)?,
+                Format::Jsonl => output.json_line(ConflictForm::KIND, &next)?,
                 _ => keys.print(output, &next.written)?,
             }
             last = Some(next);

@@ -1,5 +1,4 @@
-//! `conflict`: keys with siblings, which are values that were written without knowing of each other: finding them, looking at
-//! them, and making one value of them.
+//! The verbs of `dynamo-ctl conflict`.
 
 mod columns;
 mod diff;
@@ -17,10 +16,17 @@ mod survey;
 mod view;
 mod watch;
 
-pub use diff::ConflictDiff;
-pub use list::ConflictList;
-pub use resolve::ConflictResolve;
-pub(crate) use resolve::Resolution;
-pub use show::ConflictShow;
-pub use stats::ConflictStats;
-pub use watch::ConflictWatch;
+use crate::verb::{Entry, group, verb};
+
+pub(super) const GROUP: Entry = group(
+    "conflict",
+    "Find, inspect and resolve keys with siblings",
+    &[
+        verb::<list::ConflictList>("list"),
+        verb::<stats::ConflictStats>("stats"),
+        verb::<show::ConflictShow>("show"),
+        verb::<diff::ConflictDiff>("diff"),
+        verb::<resolve::ConflictResolve>("resolve"),
+        verb::<watch::ConflictWatch>("watch"),
+    ],
+);

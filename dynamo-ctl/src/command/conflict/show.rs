@@ -17,7 +17,6 @@ use super::graph::{Pen, graph, replaced};
 use super::read::{self, Reading};
 use super::view::{self, As};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::get::not_found;
 use crate::command::place::{Place, Strictness, Whereabouts};
 use crate::exit::Exit;
@@ -27,6 +26,7 @@ use crate::form::sibling::SiblingForm;
 use crate::output::{Document, Output};
 use crate::problem::Stop;
 use crate::text::{count, moment, preview};
+use crate::verb::{Effect, Verb};
 
 /// How wide it may be where there is no terminal.
 const WIDTH: usize = 100;
@@ -39,16 +39,10 @@ const WIDTH: usize = 100;
 /// the right of what they descend from. A write that brought a context descends from what its writer had read, `[...]`, in which
 /// those writes are named that are known to be replaced; one that brought none descends from nothing, `[]`.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl conflict show cart:42",
-    "dynamo-ctl conflict show cart:42 --as hex --lines 40",
-    "dynamo-ctl conflict show cart:42 -o json | jq '.items[].value'",
-])]
-pub struct ConflictShow {
+pub(super) struct ConflictShow {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
-    /// Where it is.
     #[command(flatten)]
     place: Place,
     /// How values are shown.
@@ -60,7 +54,6 @@ pub struct ConflictShow {
     /// Answers to wait for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
-    /// Whether fallbacks count.
     #[command(flatten)]
     strictness: Strictness,
 }
@@ -96,9 +89,15 @@ struct Holding {
     replaced: usize,
 }
 
-impl ConflictShow {
-    /// Reads, and shows.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ConflictShow {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl conflict show cart:42",
+        "dynamo-ctl conflict show cart:42 --as hex --lines 40",
+        "dynamo-ctl conflict show cart:42 -o json | jq '.items[].value'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
         let options =
@@ -112,7 +111,9 @@ impl ConflictShow {
         self.show(&mut app.output, &map, &key, &reading, whereabouts)?;
         Ok(Exit::Ok)
     }
+}
 
+impl ConflictShow {
     fn show(
         &self,
         output: &mut Output,

@@ -10,14 +10,12 @@ use shared::wire::conflict::Cause;
 
 use super::survey::{Conditions, Surveyor};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::watch::Watching;
 use crate::exit::Exit;
 use crate::form::conflict::{ConflictForm, cause_for_people};
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell};
 use crate::problem::Stop;
-use crate::text::now_ms;
-use crate::text::{bytes_for_people, count};
+use crate::text::{bytes_for_people, count, now_ms};
+use crate::verb::{Effect, Verb};
 
 /// Count conflicts by bucket, cause, age and number of siblings.
 ///
@@ -25,21 +23,12 @@ use crate::text::{bytes_for_people, count};
 /// of the key were away (a split or an outage), else one that brought no context, else clients that wrote at the same time.
 /// The age is for how long a key has had siblings.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl conflict stats",
-    "dynamo-ctl conflict stats --bucket carts --newer-than 1d",
-    "dynamo-ctl conflict stats -o json | jq .keys",
-])]
-pub struct ConflictStats {
+pub(super) struct ConflictStats {
     /// Only of this bucket [default: all].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
-    /// Which.
     #[command(flatten)]
     conditions: Conditions,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
 /// So many of them.
@@ -134,29 +123,15 @@ struct Row {
 }
 
 impl Item for Row {
-    const KIND: &'static str = "conflict-count";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["BY", "", "KEYS", "SIBLINGS", "BYTES"];
-        if wide {
-            headings.push("DELETIONS");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let mut cells = vec![
-            self.by.to_owned(),
-            self.name.clone(),
-            self.tally.keys.to_string(),
-            self.tally.siblings.to_string(),
-            bytes_for_people(self.tally.value_bytes),
-        ];
-        if wide {
-            cells.push(self.tally.deletions.to_string());
-        }
-        cells.into_iter().map(|text| (text, Tone::Plain)).collect()
-    }
+    const KIND: &str = "conflict-count";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("BY", |row| cell(row.by)),
+        Column::new("", |row| cell(&row.name)),
+        Column::new("KEYS", |row| cell(row.tally.keys)),
+        Column::new("SIBLINGS", |row| cell(row.tally.siblings)),
+        Column::new("BYTES", |row| cell(bytes_for_people(row.tally.value_bytes))),
+        Column::wide("DELETIONS", |row| cell(row.tally.deletions)),
+    ];
 
     fn name(&self) -> String {
         format!("{}/{}", self.by, self.name)
@@ -174,9 +149,15 @@ struct Head {
     nodes_missing: Vec<String>,
 }
 
-impl ConflictStats {
-    /// Asks everybody, and counts.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ConflictStats {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl conflict stats",
+        "dynamo-ctl conflict stats --bucket carts --newer-than 1d",
+        "dynamo-ctl conflict stats -o json | jq .keys",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let surveyor = Surveyor::new(app).await?;
         let bucket = self.bucket.as_ref().map(|name| surveyor.bucket(name)).transpose()?;
         let now_ms = now_ms();

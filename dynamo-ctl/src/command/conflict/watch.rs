@@ -13,15 +13,14 @@ use shared::map::ClusterMap;
 use super::memory::{Happened, Happening, Memory};
 use super::survey::{Conditions, Coverage, Surveyor};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::KeyLines;
 use crate::exit::Exit;
 use crate::form::conflict::ConflictForm;
-use crate::output::{Format, Item, Output, Tone};
+use crate::output::{Format, Item, Output};
 use crate::problem::{Problem, Stop};
 use crate::stdio;
-use crate::text::now_ms;
-use crate::text::{duration, moment};
+use crate::text::{duration, moment, now_ms};
+use crate::verb::{Effect, Verb};
 
 /// For so long no node may answer before this ends.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
@@ -34,16 +33,10 @@ const SILENCE_MAX: Duration = Duration::from_mins(2);
 /// conditions, and is followed from then on until it is resolved, whether it still fits them or not. A node that cannot be asked is said once on standard
 /// error; what only it knows of is not taken for resolved. With -o name only the keys are told.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl conflict watch",
-    "dynamo-ctl conflict watch --resolved --interval 10s >> conflicts.jsonl",
-    "dynamo-ctl conflict watch --bucket default -o name -0 | xargs -0 -n1 dynamo-ctl conflict resolve --union --",
-])]
-pub struct ConflictWatch {
+pub(super) struct ConflictWatch {
     /// Only of this bucket [default: all].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
-    /// Which.
     #[command(flatten)]
     conditions: Conditions,
     /// How long to wait from one look to the next.
@@ -71,31 +64,23 @@ struct Event {
     conflict: ConflictForm,
 }
 
-impl Item for Event {
-    const KIND: &'static str = "conflict-event";
+impl Verb for ConflictWatch {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl conflict watch",
+        "dynamo-ctl conflict watch --resolved --interval 10s >> conflicts.jsonl",
+        "dynamo-ctl conflict watch --bucket default -o name -0 | xargs -0 -n1 dynamo-ctl conflict resolve --union --",
+    ];
 
-    fn headings(wide: bool) -> Vec<&'static str> {
-        ConflictForm::headings(wide)
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        self.conflict.cells(wide)
-    }
-
-    fn name(&self) -> String {
-        self.conflict.name()
-    }
-}
-
-impl ConflictWatch {
-    /// Looks again and again, until it is interrupted or nobody reads any more.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         tokio::select! {
             ended = self.watch(app) => ended,
             () = stdio::nobody_reads() => Err(Stop::ClosedPipe),
         }
     }
+}
 
+impl ConflictWatch {
     async fn watch(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut surveyor = Surveyor::new(app).await?;
         let bucket = self.bucket.as_ref().map(|name| surveyor.bucket(name)).transpose()?;
@@ -166,7 +151,7 @@ impl ConflictWatch {
         if output.format() == Format::Name {
             return KeyLines::new(encoding, self.null).print(output, &conflict.written);
         }
-        output.json_line(&Event { what: happened.what, seen: moment(now_ms), conflict })
+        output.json_line("conflict-event", &Event { what: happened.what, seen: moment(now_ms), conflict })
     }
 }
 

@@ -12,11 +12,10 @@ use shared::id::Name;
 
 use self::thresholds::Wanted;
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::watch::Watching;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// How long one node may take for an answer, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -32,15 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// From where on something is worth saying is a threshold: --thresholds lists them. They are set on the command line, or in the
 /// file of profiles, in a table `[thresholds]` with lines such as `hints-age = "10m"`.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl doctor",
-    "dynamo-ctl doctor --severity warning --node node-3",
-    "dynamo-ctl doctor --except no-overlap,hot-key --threshold hints-age=30m",
-    "dynamo-ctl doctor --thresholds -o wide",
-    "dynamo-ctl doctor --jq '.items[] | select(.code == \"disk\") | .what'",
-    "dynamo-ctl doctor --until '.critical == 0' --timeout 10m",
-])]
-pub struct Doctor {
+pub(super) struct Doctor {
     /// Leave out what is less severe than this.
     #[arg(long, value_name = "SEVERITY", default_value = "note")]
     severity: Least,
@@ -59,9 +50,6 @@ pub struct Doctor {
     /// List the thresholds, and ask nobody.
     #[arg(long)]
     thresholds: bool,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
 /// The least severe that is told.
@@ -85,9 +73,18 @@ impl Least {
     }
 }
 
-impl Doctor {
-    /// Asks, looks, and tells.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Doctor {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl doctor",
+        "dynamo-ctl doctor --severity warning --node node-3",
+        "dynamo-ctl doctor --except no-overlap,hot-key --threshold hints-age=30m",
+        "dynamo-ctl doctor --thresholds -o wide",
+        "dynamo-ctl doctor --jq '.items[] | select(.code == \"disk\") | .what'",
+        "dynamo-ctl doctor --until '.critical == 0' --timeout 10m",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let wanted = Wanted::new(app.profiles()?.thresholds(), &self.threshold);
         if self.thresholds {
             app.output.document(&wanted.document())?;
@@ -108,7 +105,9 @@ impl Doctor {
         report::print(&mut app.output, &report::document(told, &silent, facts.nodes.len(), left_out))?;
         Ok(exit)
     }
+}
 
+impl Doctor {
     fn is_wanted(&self, finding: &Finding, nodes: &[Name]) -> bool {
         let is_of_node = || nodes.iter().any(|name| finding.node.as_deref() == Some(name.as_str()));
         self.severity.covers(finding.severity)
@@ -128,10 +127,10 @@ fn exit(findings: &[Finding]) -> Exit {
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser;
+    use clap::FromArgMatches;
 
     use super::*;
-    use crate::cli::{Cli, Command};
+    use crate::cli;
 
     fn finding(severity: Severity, code: Code, node: Option<&str>) -> Finding {
         Finding {
@@ -146,11 +145,9 @@ mod tests {
     }
 
     fn doctor(line: &[&str]) -> Result<Doctor, String> {
-        let cli = Cli::try_parse_from([&["dynamo-ctl", "doctor"], line].concat());
-        match cli.map_err(|error| error.to_string())?.command {
-            Command::Doctor(doctor) => Ok(doctor),
-            other => panic!("{other:?}"),
-        }
+        let matches = cli::command().try_get_matches_from([&["dynamo-ctl", "doctor"], line].concat());
+        let matches = matches.map_err(|error| error.to_string())?;
+        Ok(Doctor::from_arg_matches(matches.subcommand_matches("doctor").unwrap()).unwrap())
     }
 
     #[test]

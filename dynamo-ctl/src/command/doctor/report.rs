@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use dynamo_client::findings::{Finding, Severity};
 use serde::Serialize;
 
-use crate::output::{Document, Item, NoItem, Output, Tone};
-use crate::output::{Format, Shape};
+use crate::output::{Column, Document, Format, Item, Output, Shape, cell, or_dash};
 use crate::problem::Stop;
 use crate::text::count;
 
@@ -96,7 +95,7 @@ pub(super) fn print(output: &mut Output, document: &Document<Head, Form>) -> Res
     output.judged_by(document)?;
     let mut lines = document.lines.clone();
     lines.extend(document.items.iter().flat_map(paragraph));
-    Ok(output.document(&Document::<(), NoItem> { kind: "findings", head: (), lines, items: Vec::new() })?)
+    Ok(output.document(&Document::plain("findings", (), lines))?)
 }
 
 fn paragraph(form: &Form) -> Vec<String> {
@@ -118,35 +117,19 @@ fn word(severity: Severity) -> &'static str {
 }
 
 impl Item for Form {
-    const KIND: &'static str = "finding";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["SEVERITY", "CODE", "NODE", "WHAT", "COMMAND"];
-        if wide {
-            headings.push("EVIDENCE");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let tone = match self.severity {
-            Severity::Critical => Tone::Bad,
-            Severity::Warning => Tone::Warning,
-            Severity::Note => Tone::Plain,
-        };
-        let plain = |text: &str| (text.to_owned(), Tone::Plain);
-        let mut cells = vec![
-            (word(self.severity).to_lowercase(), tone),
-            plain(self.code),
-            plain(self.node.as_deref().unwrap_or("-")),
-            plain(&self.what),
-            plain(&self.command),
-        ];
-        if wide {
-            cells.push((self.evidence.join("; "), Tone::Plain));
-        }
-        cells
-    }
+    const KIND: &str = "finding";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("SEVERITY", |row| match row.severity {
+            Severity::Critical => cell("critical").bad(),
+            Severity::Warning => cell("warning").warning(),
+            Severity::Note => cell("note"),
+        }),
+        Column::new("CODE", |row| cell(row.code)),
+        Column::new("NODE", |row| or_dash(row.node.as_ref())),
+        Column::new("WHAT", |row| cell(&row.what)),
+        Column::new("COMMAND", |row| cell(&row.command)),
+        Column::wide("EVIDENCE", |row| cell(row.evidence.join("; "))),
+    ];
 
     fn name(&self) -> String {
         match &self.node {
@@ -158,11 +141,11 @@ impl Item for Form {
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser;
+
     use dynamo_client::findings::Code;
 
     use super::*;
-    use crate::cli::Cli;
+    use crate::cli;
     use crate::output::tests::captured;
 
     fn finding(severity: Severity, code: Code) -> Finding {
@@ -192,6 +175,8 @@ mod tests {
             (&1.into(), &"dynamo-ctl node show node-3".into())
         );
         assert_eq!(written(Format::Name), "down/node-3\ndrained/node-3\n");
-        Cli::try_parse_from(json["items"][0]["command"].as_str().unwrap().split(' ')).unwrap();
+        cli::command()
+            .try_get_matches_from(json["items"][0]["command"].as_str().unwrap().split(' '))
+            .unwrap();
     }
 }

@@ -5,7 +5,7 @@ use dynamo_client::findings::{Adjustment, Adjustments, Thresholds};
 use serde::Serialize;
 
 use crate::app::Origin;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell};
 
 /// What stands, and where it came from: the command line goes before the file of profiles.
 pub(super) struct Wanted {
@@ -64,23 +64,14 @@ pub(super) struct Form {
 }
 
 impl Item for Form {
-    const KIND: &'static str = "threshold";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["THRESHOLD", "VALUE", "DEFAULT", "ORIGIN"];
-        if wide {
-            headings.push("ABOUT");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let mut cells = vec![self.threshold, &self.value, &self.default, self.origin];
-        if wide {
-            cells.push(self.about);
-        }
-        cells.into_iter().map(|text| (text.to_owned(), Tone::Plain)).collect()
-    }
+    const KIND: &str = "threshold";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("THRESHOLD", |row| cell(row.threshold)),
+        Column::new("VALUE", |row| cell(&row.value)),
+        Column::new("DEFAULT", |row| cell(&row.default)),
+        Column::new("ORIGIN", |row| cell(row.origin)),
+        Column::wide("ABOUT", |row| cell(row.about)),
+    ];
 
     fn name(&self) -> String {
         self.threshold.to_owned()

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item, cell};
 
 /// A code, explained.
 #[derive(Debug, Clone, Copy)]
@@ -62,20 +62,13 @@ impl Explained {
 }
 
 impl Item for Explained {
-    const KIND: &'static str = "code";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        if wide { vec!["CODE", "WHAT", "STATE", "TRY"] } else { vec!["CODE", "WHAT"] }
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let shown: &[&str] = if wide {
-            &[self.code, self.what, self.state, self.what_to_try]
-        } else {
-            &[self.code, self.what]
-        };
-        shown.iter().map(|text| ((*text).to_owned(), Tone::Plain)).collect()
-    }
+    const KIND: &str = "code";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("CODE", |row| cell(row.code)),
+        Column::new("WHAT", |row| cell(row.what)),
+        Column::wide("STATE", |row| cell(row.state)),
+        Column::wide("TRY", |row| cell(row.what_to_try)),
+    ];
 
     fn name(&self) -> String {
         self.code.to_owned()

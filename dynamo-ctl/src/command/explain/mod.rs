@@ -11,34 +11,35 @@ use clap::Args;
 use shared::id::Name;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::explain::entry::{Entry, Explained};
 use crate::exit::Exit;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Say what an error code or an exit code means, and what to try.
 ///
 /// An error code is a word, as in the `code` of an error that is written as JSON; an exit code is a number, as in the shell's
 /// `$?`; what `doctor` finds has a code too. Those of dynamo-node are written with the program's name. Without a code, all of them are listed.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl explain quorum-not-met",
-    "dynamo-ctl explain 7",
-    "dynamo-ctl explain hot-key",
-    "dynamo-ctl explain dynamo-node-3",
-    "dynamo-ctl explain",
-    "dynamo-ctl explain -o name | grep plan",
-])]
-pub struct Explain {
+pub(super) struct Explain {
     /// Which one.
     #[arg(value_name = "CODE")]
     code: Option<String>,
 }
 
-impl Explain {
-    /// Prints it.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Explain {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl explain quorum-not-met",
+        "dynamo-ctl explain 7",
+        "dynamo-ctl explain hot-key",
+        "dynamo-ctl explain dynamo-node-3",
+        "dynamo-ctl explain",
+        "dynamo-ctl explain -o name | grep plan",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let Some(code) = &self.code else {
             let items: Vec<Explained> = all().map(|entry| Explained::new(&entry)).collect();
             app.output.document(&Document { kind: "codes", head: (), lines: Vec::new(), items })?;

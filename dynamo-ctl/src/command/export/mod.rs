@@ -21,18 +21,17 @@ use self::far::Far;
 use self::job::{Job, Reader};
 use self::sink::{Counters, Ended, Sink};
 use crate::app::{App, Origin};
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::{Place, Strictness, unknown_bucket};
-use crate::dump::checkpoint;
 use crate::dump::flow::Meter;
 use crate::dump::line::Header;
-use crate::dump::{now_ms, pace};
+use crate::dump::{checkpoint, now_ms, pace};
 use crate::exit::Exit;
 use crate::output::{Format, Output, Shape};
 use crate::problem::{Problem, Stop};
 use crate::progress::{Display, Mode};
 use crate::stdio;
 use crate::text::moment;
+use crate::verb::{Effect, Verb};
 
 /// Keys that are read at the same time, unless --concurrency says otherwise.
 const CONCURRENCY: u32 = 128;
@@ -58,14 +57,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// A --to FILE is written as FILE.partial and takes its place at the end, so that with --force an older export stays until the new one
 /// is whole. Two exports cannot write to one file.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl export > backup.jsonl",
-    "dynamo-ctl export --all-buckets --to backup.jsonl --resume backup.checkpoint --force",
-    "dynamo-ctl export --bucket carts --prefix cart: | dynamo-ctl import --profile staging",
-    "dynamo-ctl export --partition 7 --rate 500/s | jq -r 'select(.siblings | length > 1) .key.utf8'",
-])]
-pub struct Export {
-    /// What.
+pub(super) struct Export {
     #[command(flatten)]
     place: Place,
     /// Every bucket there is.
@@ -89,7 +81,6 @@ pub struct Export {
     /// Answers to wait for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
-    /// Whether fallbacks count.
     #[command(flatten)]
     strictness: Strictness,
     /// At most so many keys a second, such as 500/s.
@@ -103,9 +94,17 @@ pub struct Export {
     progress: Mode,
 }
 
-impl Export {
-    /// Reads and writes, to the end or as far as it goes.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Export {
+    const EFFECT: Effect = Effect::Reads;
+    const IS_PARALLEL: bool = true;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl export > backup.jsonl",
+        "dynamo-ctl export --all-buckets --to backup.jsonl --resume backup.checkpoint --force",
+        "dynamo-ctl export --bucket carts --prefix cart: | dynamo-ctl import --profile staging",
+        "dynamo-ctl export --partition 7 --rate 500/s | jq -r 'select(.siblings | length > 1) .key.utf8'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let is_asked_for = app.origin("output") == Origin::Flag;
         if is_asked_for && app.output.format != Some(Format::Jsonl) {
             return Err(Problem::usage("an export is JSON lines, and nothing else").into());
@@ -130,7 +129,9 @@ impl Export {
         let ended = self.copy(app, reader, jobs, sink, &counters).await?;
         self.judge(app, ended)
     }
+}
 
+impl Export {
     /// The keys asked for, as bytes.
     fn prefix(&self) -> Result<bytes::Bytes, Problem> {
         let decoded = self.place.key_encoding.decode(&self.prefix);

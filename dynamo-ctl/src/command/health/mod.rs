@@ -15,12 +15,11 @@ use shared::wire::cluster::{NodeView, RingView};
 use shared::wire::look::{Liveness, NodeStatus};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::unknown_bucket;
-use crate::command::watch::Watching;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// How long one node may take to answer before it counts as down, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -34,14 +33,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// --if-lost answers the same for the case that these nodes were gone too: what would still be served, and of which
 /// partitions no copy would be left.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl health",
-    "dynamo-ctl health --r 1 --w 3",
-    "dynamo-ctl health --bucket default",
-    "dynamo-ctl health --if-lost node-2,node-3",
-    "dynamo-ctl health --until '.missing_owners == 0' --timeout 10m",
-])]
-pub struct Health {
+pub(super) struct Health {
     /// Answers that a read waits for [default: the bucket's, else the cluster's].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
     r: Option<u8>,
@@ -54,9 +46,6 @@ pub struct Health {
     /// As if these nodes were lost too.
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     if_lost: Vec<Name>,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
 /// What is known of the cluster, and what is asked of it.
@@ -85,9 +74,17 @@ struct NodeFacts {
     error: Option<String>,
 }
 
-impl Health {
-    /// Asks, prints, and judges.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Health {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl health",
+        "dynamo-ctl health --r 1 --w 3",
+        "dynamo-ctl health --bucket default",
+        "dynamo-ctl health --if-lost node-2,node-3",
+        "dynamo-ctl health --until '.missing_owners == 0' --timeout 10m",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let within = app.global.timeout.unwrap_or(PATIENCE);
         let members = Members::find_within(app, within).await?;
         let lost: Vec<NodeId> =
@@ -109,7 +106,9 @@ impl Health {
         app.output.document(&document)?;
         Ok(document.head.exit())
     }
+}
 
+impl Health {
     fn demand(&self, map: &ClusterMap) -> Result<Demand, Problem> {
         let bucket = match &self.bucket {
             Some(name) => Some(map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))?.1),

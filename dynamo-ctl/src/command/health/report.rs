@@ -8,7 +8,7 @@ use shared::id::NodeId;
 
 use super::Question;
 use crate::exit::Exit;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Cell, Column, Document, Item, cell};
 use crate::text::{count, few};
 
 /// How many partitions are named in one line.
@@ -274,39 +274,31 @@ fn lines(head: &Head) -> Vec<String> {
     lines
 }
 
+impl Group {
+    fn served_by(whom: &str) -> Cell {
+        match whom {
+            "owners" => cell(whom).good(),
+            "fallbacks" => cell(whom).warning(),
+            _ => cell(whom).bad(),
+        }
+    }
+}
+
 impl Item for Group {
-    const KIND: &'static str = "partitions";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["PARTITIONS", "LIVE OWNERS", "READS", "WRITES", "MISSING"];
-        if wide {
-            headings.push("NUMBERS");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let tone = |served: &str| match served {
-            "owners" => Tone::Good,
-            "fallbacks" => Tone::Warning,
-            _ => Tone::Bad,
-        };
-        let refilling = self.refilling.iter().map(|node| format!("{node} (refilled)"));
-        let refusing = self.refusing_writes.iter().map(|node| format!("{node} (takes no writes)"));
-        let missing: Vec<String> = self.missing.iter().cloned().chain(refilling).chain(refusing).collect();
-        let missing = if missing.is_empty() { "-".to_owned() } else { missing.join(", ") };
-        let mut cells = vec![
-            (self.partitions.to_string(), Tone::Plain),
-            (self.live_owners.to_string(), Tone::Plain),
-            (self.reads.to_owned(), tone(self.reads)),
-            (self.writes.to_owned(), tone(self.writes)),
-            (missing, Tone::Plain),
-        ];
-        if wide {
-            cells.push((few(&self.numbers, NAMED_MAX), Tone::Plain));
-        }
-        cells
-    }
+    const KIND: &str = "partitions";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("PARTITIONS", |row| cell(row.partitions)),
+        Column::new("LIVE OWNERS", |row| cell(row.live_owners)),
+        Column::new("READS", |row| Self::served_by(row.reads)),
+        Column::new("WRITES", |row| Self::served_by(row.writes)),
+        Column::new("MISSING", |row| {
+            let refilling = row.refilling.iter().map(|node| format!("{node} (refilled)"));
+            let refusing = row.refusing_writes.iter().map(|node| format!("{node} (takes no writes)"));
+            let missing: Vec<String> = row.missing.iter().cloned().chain(refilling).chain(refusing).collect();
+            cell(missing.join(", ")).dash_if(missing.is_empty())
+        }),
+        Column::wide("NUMBERS", |row| cell(few(&row.numbers, NAMED_MAX))),
+    ];
 
     fn name(&self) -> String {
         self.numbers.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")

@@ -6,16 +6,15 @@ use shared::wire::admin::Admin;
 use shared::wire::cluster::NodeView;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::hint::follow::{Head, Line, Outcome, begin, follow, verdict};
-use crate::command::hint::read::Kept;
-use crate::command::hint::standing;
+use crate::command::hint::read::{Kept, standing};
 use crate::consent::Confirm;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
 use crate::text::count;
+use crate::verb::{Effect, Verb};
 
 /// Give up what is kept for an owner that is away.
 ///
@@ -24,12 +23,7 @@ use crate::text::count;
 /// others when it is back. What too few others can confirm stays (exit 3). With --accept-loss it is forgotten all the same: a
 /// write that was acknowledged and is nowhere else is then gone for good. Refused while the owner answers.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl hint drop --owner node-3 --dry-run",
-    "dynamo-ctl hint drop --owner node-3 --confirm=node-3",
-    "dynamo-ctl hint drop --owner node-3 --from node-1 --accept-loss --confirm=node-3",
-])]
-pub struct HintDrop {
+pub(super) struct HintDrop {
     /// For whom it is kept.
     #[arg(long, value_name = "NODE")]
     owner: Name,
@@ -39,7 +33,6 @@ pub struct HintDrop {
     /// Forget what nobody has confirmed, too. Acknowledged writes may be lost.
     #[arg(long)]
     accept_loss: bool,
-    /// Consent.
     #[command(flatten)]
     confirm: Confirm,
     /// Only say what would be given up.
@@ -47,9 +40,15 @@ pub struct HintDrop {
     dry_run: bool,
 }
 
-impl HintDrop {
-    /// Asks for consent, has it given up, and follows that.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for HintDrop {
+    const EFFECT: Effect = Effect::changes::<Line>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl hint drop --owner node-3 --dry-run",
+        "dynamo-ctl hint drop --owner node-3 --confirm=node-3",
+        "dynamo-ctl hint drop --owner node-3 --from node-1 --accept-loss --confirm=node-3",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let owner = members.member(&self.owner)?.clone();
         refuse_one_that_answers(&owner)?;
@@ -79,7 +78,9 @@ impl HintDrop {
             (Ok(_), Some(problem)) => Err(problem.into()),
         }
     }
+}
 
+impl HintDrop {
     fn warning(&self, owner: &NodeView, hints: u64) -> Vec<String> {
         let (hints, name) = (count(hints, "hint"), &owner.name);
         let what = if self.accept_loss {

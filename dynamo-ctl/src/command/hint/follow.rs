@@ -12,7 +12,7 @@ use crate::app::App;
 use crate::command::hint::read::Kept;
 use crate::exit::Exit;
 use crate::members::{Members, strange};
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item, cell, or_dash};
 use crate::problem::{Problem, Stop};
 use crate::text::count;
 
@@ -187,30 +187,21 @@ impl Head {
 }
 
 impl Item for Line {
-    const KIND: &'static str = "hints";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["NODE", "FOR", "BEFORE", "LEFT", "OUTCOME", "WHY"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let (outcome, tone) = match self.outcome {
-            Outcome::Would => ("would be asked", Tone::Plain),
-            Outcome::Begun => ("under way", Tone::Warning),
-            Outcome::Done => ("done", Tone::Good),
-            Outcome::Stays => ("some stay", Tone::Warning),
-            Outcome::Failed => ("not begun", Tone::Bad),
-        };
-        let plain = |text: String| (text, Tone::Plain);
-        vec![
-            plain(self.node.clone()),
-            plain(self.owner.clone()),
-            plain(self.before.to_string()),
-            plain(self.left.to_string()),
-            (outcome.to_owned(), tone),
-            plain(self.why.clone().unwrap_or_else(|| "-".to_owned())),
-        ]
-    }
+    const KIND: &str = "hints";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.node)),
+        Column::new("FOR", |row| cell(&row.owner)),
+        Column::new("BEFORE", |row| cell(row.before)),
+        Column::new("LEFT", |row| cell(row.left)),
+        Column::new("OUTCOME", |row| match row.outcome {
+            Outcome::Would => cell("would be asked"),
+            Outcome::Begun => cell("under way").warning(),
+            Outcome::Done => cell("done").good(),
+            Outcome::Stays => cell("some stay").warning(),
+            Outcome::Failed => cell("not begun").bad(),
+        }),
+        Column::new("WHY", |row| or_dash(row.why.as_ref())),
+    ];
 
     fn name(&self) -> String {
         self.owner.clone()

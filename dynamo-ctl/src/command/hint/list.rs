@@ -7,15 +7,13 @@ use shared::wire::cluster::NodeView;
 use shared::wire::hint::HintsKept;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::hint::read::Kept;
-use crate::command::hint::standing;
-use crate::command::watch::Watching;
+use crate::command::hint::read::{Kept, standing};
 use crate::exit::Exit;
 use crate::members::Members;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Cell, Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
 use crate::text::{bytes_for_people, duration_for_people};
+use crate::verb::{Effect, Verb};
 
 /// List what nodes keep for owners that were away when something was written.
 ///
@@ -23,26 +21,24 @@ use crate::text::{bytes_for_people, duration_for_people};
 /// and is never thrown away before. A node that was started again does not know how old what it found is, and says that it
 /// is older. Exits 3 where some members do not answer.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl hint list",
-    "dynamo-ctl hint list --owner node-3 -o wide",
-    "dynamo-ctl hint list -o jsonl | jq -c '{owner, hints, oldest_ms}'",
-])]
-pub struct HintList {
+pub(super) struct HintList {
     /// Only what is kept for this node.
     #[arg(long, value_name = "NODE")]
     owner: Option<Name>,
     /// Only what this node keeps.
     #[arg(long, value_name = "NODE")]
     from: Option<Name>,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
-impl HintList {
-    /// Asks every member, and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for HintList {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl hint list",
+        "dynamo-ctl hint list --owner node-3 -o wide",
+        "dynamo-ctl hint list -o jsonl | jq -c '{owner, hints, oldest_ms}'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let owner = self.owner.as_ref().map(|name| members.member(name)).transpose()?.map(|node| node.node);
         let kept = Kept::read(&members, self.from.as_ref()).await?;
@@ -123,32 +119,30 @@ impl Line {
             keepers: keepers.iter().map(keeper).collect(),
         }
     }
-}
 
-impl Item for Line {
-    const KIND: &'static str = "hint";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["OWNER", "STANDING", "HINTS", "BYTES", "OLDEST", "KEPT BY"]
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let age = duration_for_people(self.oldest_ms);
+    fn kept_by(&self, wide: bool) -> Cell {
         let by = self.keepers.iter().map(|keeper| match keeper.delivered {
             Some(delivered) if wide => format!("{} {}, {delivered} delivered", keeper.node, keeper.hints),
             _ => format!("{} {}", keeper.node, keeper.hints),
         });
-        let tone = if self.standing == "up" { Tone::Good } else { Tone::Warning };
-        let plain = |text: String| (text, Tone::Plain);
-        vec![
-            plain(self.owner.clone()),
-            (self.standing.to_owned(), tone),
-            plain(self.hints.to_string()),
-            plain(self.bytes.map_or_else(|| "-".to_owned(), bytes_for_people)),
-            plain(if self.is_older { format!("over {age}") } else { age }),
-            plain(by.collect::<Vec<_>>().join(", ")),
-        ]
+        cell(by.collect::<Vec<_>>().join(", "))
     }
+}
+
+impl Item for Line {
+    const KIND: &str = "hint";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("OWNER", |row| cell(&row.owner)),
+        Column::new("STANDING", |row| cell(row.standing).good().warning_if(row.standing != "up")),
+        Column::new("HINTS", |row| cell(row.hints)),
+        Column::new("BYTES", |row| or_dash(row.bytes.map(bytes_for_people))),
+        Column::new("OLDEST", |row| {
+            let age = duration_for_people(row.oldest_ms);
+            cell(if row.is_older { format!("over {age}") } else { age })
+        }),
+        Column::narrow("KEPT BY", |row| row.kept_by(false)),
+        Column::wide("KEPT BY", |row| row.kept_by(true)),
+    ];
 
     fn name(&self) -> String {
         self.owner.clone()

@@ -1,4 +1,4 @@
-//! `hint`: what nodes keep for absent owners, sent home or given up.
+//! The verbs of `dynamo-ctl hint`.
 
 mod drop;
 mod follow;
@@ -6,25 +6,10 @@ mod list;
 mod read;
 mod send;
 
-pub use drop::HintDrop;
-pub(crate) use follow::Line as HintLine;
-pub use list::HintList;
-pub use send::HintSend;
+use crate::verb::{Entry, group, verb};
 
-use shared::wire::cluster::{NodeView, Status};
-use shared::wire::look::Liveness;
-
-/// How an owner stands, in a word or two.
-fn standing(owner: Option<&NodeView>) -> &'static str {
-    match owner {
-        None => "unknown",
-        Some(node) if node.status == Status::Left => "left",
-        Some(node) if node.status == Status::Lost => "given up",
-        Some(node) => match node.liveness {
-            Some(Liveness::Down) => "down",
-            Some(Liveness::Suspect) => "suspect",
-            // Who answers sees the others, and not itself.
-            Some(Liveness::Up) | None => "up",
-        },
-    }
-}
+pub(super) const GROUP: Entry = group(
+    "hint",
+    "List, deliver or drop the writes kept for absent owners",
+    &[verb::<list::HintList>("list"), verb::<send::HintSend>("send"), verb::<drop::HintDrop>("drop")],
+);

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use shared::id::{Name, NodeId};
-use shared::wire::cluster::NodeView;
+use shared::wire::cluster::{NodeView, Status};
 use shared::wire::hint::{HintsKept, HintsView};
-use shared::wire::look::{Look, Seen};
+use shared::wire::look::{Liveness, Look, Seen};
 
 use crate::exit::Exit;
 use crate::members::{Members, not_done_by, strange};
@@ -78,5 +78,20 @@ impl Kept {
         let error =
             format!("{} of {} did not tell what they keep", self.silent.len(), count(of as u64, "node"));
         Some(Problem::new(Exit::Partly, "nodes-missing", error).because(first.why()))
+    }
+}
+
+/// How an owner stands, in a word or two.
+pub(super) fn standing(owner: Option<&NodeView>) -> &'static str {
+    match owner {
+        None => "unknown",
+        Some(node) if node.status == Status::Left => "left",
+        Some(node) if node.status == Status::Lost => "given up",
+        Some(node) => match node.liveness {
+            Some(Liveness::Down) => "down",
+            Some(Liveness::Suspect) => "suspect",
+            // Who answers sees the others, and not itself.
+            Some(Liveness::Up) | None => "up",
+        },
     }
 }

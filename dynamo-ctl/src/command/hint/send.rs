@@ -7,14 +7,13 @@ use shared::wire::cluster::Status;
 use shared::wire::look::Liveness;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::hint::follow::{Head, Line, Outcome, begin, follow, verdict};
-use crate::command::hint::read::Kept;
-use crate::command::hint::standing;
+use crate::command::hint::read::{Kept, standing};
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// Send hints home at once, and see whether they arrive.
 ///
@@ -22,12 +21,7 @@ use crate::problem::Stop;
 /// delivered, at most --timeout. What is kept for an owner that is away stays, and what is kept for one that is none any
 /// more goes to the present owners. Exits 3 where some stays, 8 where some is still on its way.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl hint send",
-    "dynamo-ctl hint send --owner node-3 --timeout 10m",
-    "dynamo-ctl hint send --from node-1 --dry-run",
-])]
-pub struct HintSend {
+pub(super) struct HintSend {
     /// Only what is kept for this node.
     #[arg(long, value_name = "NODE")]
     owner: Option<Name>,
@@ -39,9 +33,15 @@ pub struct HintSend {
     dry_run: bool,
 }
 
-impl HintSend {
-    /// Asks whoever keeps something, and follows it home.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for HintSend {
+    const EFFECT: Effect = Effect::changes::<Line>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl hint send",
+        "dynamo-ctl hint send --owner node-3 --timeout 10m",
+        "dynamo-ctl hint send --from node-1 --dry-run",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let owner = self.owner.as_ref().map(|name| members.member(name)).transpose()?.map(|node| node.node);
         let kept = Kept::read(&members, self.from.as_ref()).await?;

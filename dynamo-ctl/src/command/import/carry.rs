@@ -1,7 +1,8 @@
 //! One line carried out: the key is read, and what is missing is written.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
 use serde::Serialize;
@@ -16,7 +17,7 @@ use crate::command::put::time_to_live;
 use crate::dump::now_ms;
 use crate::dump::sibling::Wanted;
 use crate::exit::Exit;
-use crate::output::{Item, Tone};
+use crate::output::{Column, Item};
 use crate::problem::{Left, Problem};
 use crate::text::{JsonBytes, count, preview};
 
@@ -133,15 +134,8 @@ impl Told {
 }
 
 impl Item for Told {
-    const KIND: &'static str = "import-line";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        vec![(self.in_words(), Tone::Bad)]
-    }
+    const KIND: &str = "import-line";
+    const COLUMNS: &[Column<Self>] = &[];
 
     fn name(&self) -> String {
         self.line.to_string()

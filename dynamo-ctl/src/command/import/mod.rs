@@ -25,15 +25,16 @@ use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, Numbered};
 use self::policy::PolicyArgs;
 use self::tally::Tally;
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::{WriteArgs, unknown_bucket};
 use crate::dump::checkpoint;
 use crate::dump::flow::Meter;
 use crate::dump::line::{self, Header, Line, Record};
 use crate::dump::pace::{self, Pace};
 use crate::exit::Exit;
+use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
 use crate::progress::{Display, Mode};
+use crate::verb::{Effect, Verb};
 
 /// Lines that are carried out at the same time, unless --concurrency says otherwise.
 const CONCURRENCY: u32 = 128;
@@ -59,25 +60,16 @@ const TICK: Duration = Duration::from_millis(100);
 /// that the same line goes on from there, and tries again what failed; standard input must then be the same again.
 /// Results: failures on standard error and a summary; with -o jsonl an object for every line.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl import backup.jsonl",
-    "dynamo-ctl import backup.jsonl --resume import.checkpoint --rate 2000/s",
-    "dynamo-ctl export --profile prod | dynamo-ctl import --profile staging --update",
-    "dynamo-ctl import carts.csv --key-column id --value-column '*' --dry-run",
-    "jq -c '{key: .id, value: tojson}' carts.jsonl | dynamo-ctl import --bucket carts -o jsonl --only-failures",
-])]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
-pub struct Import {
+pub(super) struct Import {
     /// The file to read; `-` for standard input.
     #[arg(value_name = "FILE", default_value = "-")]
     from: PathBuf,
-    /// How it is written.
     #[command(flatten)]
     format: FormatArgs,
     /// Into this bucket, whatever the lines say [default: theirs, and default where they say nothing].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
-    /// What becomes of keys that have other values.
     #[command(flatten)]
     policy: PolicyArgs,
     /// Keep in this file which lines are done, and go on from what stands there.
@@ -101,7 +93,6 @@ pub struct Import {
     /// With -o jsonl: no objects for lines that did not fail.
     #[arg(long)]
     only_failures: bool,
-    /// How it counts.
     #[command(flatten)]
     write: WriteArgs,
     /// How progress is shown on standard error; auto: bars on a terminal, nothing off it.
@@ -112,9 +103,22 @@ pub struct Import {
     dry_run: bool,
 }
 
-impl Import {
-    /// Reads and writes, to the end or as far as it goes.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Import {
+    const EFFECT: Effect = Effect::streams::<NoItem>();
+    const IS_PARALLEL: bool = true;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl import backup.jsonl",
+        "dynamo-ctl import backup.jsonl --resume import.checkpoint --rate 2000/s",
+        "dynamo-ctl export --profile prod | dynamo-ctl import --profile staging --update",
+        "dynamo-ctl import carts.csv --key-column id --value-column '*' --dry-run",
+        "jq -c '{key: .id, value: tojson}' carts.jsonl | dynamo-ctl import --bucket carts -o jsonl --only-failures",
+    ];
+
+    fn shape(&self) -> Option<&'static str> {
+        Some("import: import-line")
+    }
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
         if let Some(bucket) = &self.bucket
             && client.map().bucket_named(bucket).is_none()
@@ -170,7 +174,9 @@ impl Import {
         }
         self.judge(app, &tally, end)
     }
+}
 
+impl Import {
     fn far(&self, client: &Client) -> Result<Far, Problem> {
         let asked = Far::new(client.map().cluster, &self.from, self.policy.policy(), self.bucket.clone());
         let left = match &self.resume {

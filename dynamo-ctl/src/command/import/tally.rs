@@ -12,7 +12,7 @@ use crate::dump::checkpoint;
 use crate::dump::flow::Level;
 use crate::dump::line::{End, Header};
 use crate::exit::Exit;
-use crate::output::{Format, Item, Output, Tone};
+use crate::output::{Format, Item, Output};
 use crate::problem::{Problem, Stop};
 use crate::progress::Display;
 use crate::text::{bytes_for_people, count};
@@ -105,21 +105,8 @@ impl Summary {
     }
 }
 
-impl Item for Summary {
-    const KIND: &'static str = "import";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        vec![(self.in_words(), Tone::Plain)]
-    }
-
-    fn name(&self) -> String {
-        String::new()
-    }
-}
+/// What the JSON calls the summary.
+const KIND: &str = "import";
 
 /// The export that lines are of.
 #[derive(Debug)]
@@ -279,7 +266,7 @@ impl Tally {
     fn tell(&self, told: &Told, output: &mut Output, display: &Display) -> std::io::Result<()> {
         let has_failed = told.result == Fate::Failed;
         match output.format() {
-            Format::Jsonl if has_failed || !self.only_failures => output.json_line(told)?,
+            Format::Jsonl if has_failed || !self.only_failures => output.json_line(Told::KIND, told)?,
             format if has_failed && format.is_table() => display.above(output, &[told.in_words()]),
             _ => {}
         }
@@ -319,12 +306,12 @@ impl Tally {
             return Ok(());
         }
         let printed = match output.format() {
-            Format::Jsonl => output.json_line_of_the_whole(&self.summary).and_then(|()| output.flush()),
+            Format::Jsonl => output.json_line_of_the_whole(KIND, &self.summary).and_then(|()| output.flush()),
             format => {
                 let items = if format.is_table() { Vec::new() } else { std::mem::take(&mut self.failures) };
                 let lines = vec![self.summary.in_words()];
                 output.document(&crate::output::Document {
-                    kind: Summary::KIND,
+                    kind: KIND,
                     head: self.summary.clone(),
                     lines,
                     items,

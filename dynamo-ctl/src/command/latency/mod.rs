@@ -13,12 +13,11 @@ use shared::wire::cluster::NodeView;
 use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::watch::Watching;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
 use crate::text::{count, duration, now_ms};
+use crate::verb::{Effect, Verb};
 
 /// How long one node may take for a page of what it remembers, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -33,13 +32,7 @@ const SECONDS_KEPT: Duration = Duration::from_mins(15);
 /// answer was that one. Nodes remember 15 minutes second by second, and 6 hours by tens of seconds: times are then at most one
 /// part in 32 too long. Exits 3 where a member cannot be asked.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl latency",
-    "dynamo-ctl latency --since 1h --by replica",
-    "dynamo-ctl latency --node node-2 --watch",
-    "dynamo-ctl latency --jq '.items[] | select(.by == \"all\") | {operation, p99_us}'",
-])]
-pub struct Latency {
+pub(super) struct Latency {
     /// From how long ago on.
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = duration)]
     since: Duration,
@@ -49,9 +42,6 @@ pub struct Latency {
     /// Only one way to divide: by who coordinated, by whose answer it was, or by the how many-th answer.
     #[arg(long, value_name = "WHAT")]
     by: Option<By>,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
 /// How requests are divided.
@@ -76,9 +66,16 @@ struct Memories {
     names: Vec<(NodeId, String)>,
 }
 
-impl Latency {
-    /// Asks, adds up, and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for Latency {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl latency",
+        "dynamo-ctl latency --since 1h --by replica",
+        "dynamo-ctl latency --node node-2 --watch",
+        "dynamo-ctl latency --jq '.items[] | select(.by == \"all\") | {operation, p99_us}'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let within = app.global.timeout.unwrap_or(PATIENCE);
         let members = Members::find_within(app, within).await?;
         let mut nodes: Vec<NodeView> = if self.node.is_empty() {

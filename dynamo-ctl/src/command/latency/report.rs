@@ -6,7 +6,7 @@ use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSamp
 
 use super::heat::{Heat, heat};
 use super::{By, Memories};
-use crate::output::{Document, Item, Output, Tone, terminal_columns};
+use crate::output::{Column, Document, Item, Output, cell, or_dash, terminal_columns};
 use crate::problem::{Problem, Stop};
 
 /// How wide a heat map is where there is no terminal.
@@ -219,35 +219,26 @@ fn in_ms(us: Option<u32>) -> String {
 }
 
 impl Item for Row {
-    const KIND: &'static str = "latency-row";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["OPERATION", "BY", "", "COUNT", "FAILED", "P50", "P90", "P99", "P99.9", "MAX", "DECIDED"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let name = match (self.by, self.is_quorum) {
-            ("rank", true) => format!("{} quorum", self.name),
-            _ => self.name.clone(),
-        };
-        let dash = || "-".to_owned();
-        let failed = self.failed.map(|failed| failed.saturating_add(self.unknown.unwrap_or(0)));
-        let tone = if failed.is_some_and(|failed| failed > 0) { Tone::Warning } else { Tone::Plain };
-        let plain = |text: String| (text, Tone::Plain);
-        vec![
-            plain(self.operation.to_owned()),
-            plain(self.by.to_owned()),
-            plain(name),
-            plain(self.count.to_string()),
-            (failed.map_or_else(dash, |failed| failed.to_string()), tone),
-            plain(in_ms(self.p50_us)),
-            plain(in_ms(self.p90_us)),
-            plain(in_ms(self.p99_us)),
-            plain(in_ms(self.p999_us)),
-            plain(in_ms(self.max_us)),
-            plain(self.decided_permille.map_or_else(dash, crate::text::percent)),
-        ]
-    }
+    const KIND: &str = "latency-row";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("OPERATION", |row| cell(row.operation)),
+        Column::new("BY", |row| cell(row.by)),
+        Column::new("", |row| match (row.by, row.is_quorum) {
+            ("rank", true) => cell(format!("{} quorum", row.name)),
+            _ => cell(&row.name),
+        }),
+        Column::new("COUNT", |row| cell(row.count)),
+        Column::new("FAILED", |row| {
+            let failed = row.failed.map(|failed| failed.saturating_add(row.unknown.unwrap_or(0)));
+            or_dash(failed).warning_if(failed.is_some_and(|failed| failed > 0))
+        }),
+        Column::new("P50", |row| cell(in_ms(row.p50_us))),
+        Column::new("P90", |row| cell(in_ms(row.p90_us))),
+        Column::new("P99", |row| cell(in_ms(row.p99_us))),
+        Column::new("P99.9", |row| cell(in_ms(row.p999_us))),
+        Column::new("MAX", |row| cell(in_ms(row.max_us))),
+        Column::new("DECIDED", |row| or_dash(row.decided_permille.map(crate::text::percent))),
+    ];
 
     fn name(&self) -> String {
         format!("{}/{}/{}", self.operation, self.by, self.name)

@@ -10,11 +10,12 @@ use shared::wire::cluster::{NodeView, Status};
 use shared::wire::look::NodeStatus;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
 use crate::members::{Members, not_done_by, strange};
+use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
 use crate::text::count;
+use crate::verb::{Effect, Verb};
 
 /// Between two looks.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(100);
@@ -26,12 +27,7 @@ const BETWEEN_LOOKS: Duration = Duration::from_millis(100);
 /// keeps. This waits until nothing is under way at it, at most --timeout, and exits 8 if something still is. The node can then
 /// be stopped, and started again: that ends it, as --undo does.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl node drain node-2",
-    "dynamo-ctl node drain node-2 --timeout 5m",
-    "dynamo-ctl node drain node-2 --undo",
-])]
-pub struct NodeDrain {
+pub(super) struct NodeDrain {
     /// Which.
     #[arg(value_name = "NODE")]
     node: Name,
@@ -43,9 +39,15 @@ pub struct NodeDrain {
     dry_run: bool,
 }
 
-impl NodeDrain {
-    /// Asks the node itself, and waits until nothing is under way there.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for NodeDrain {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl node drain node-2",
+        "dynamo-ctl node drain node-2 --timeout 5m",
+        "dynamo-ctl node drain node-2 --undo",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let node = members.member(&self.node)?.clone();
         if !matches!(node.status, Status::Joining | Status::Active | Status::Leaving) {
@@ -75,7 +77,9 @@ impl NodeDrain {
             .try_this(format!("`dynamo-ctl node drain {}` waits on; `--undo` takes it back", node.name))
             .into())
     }
+}
 
+impl NodeDrain {
     async fn wait(&self, app: &mut App, members: &Members, node: &NodeView, first: NodeStatus) -> NodeStatus {
         let come_back =
             format!("{} goes on draining; `node drain {} --undo` takes it back", node.name, node.name);

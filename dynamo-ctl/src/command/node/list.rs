@@ -6,14 +6,13 @@ use shared::wire::cluster::{ClusterView, NodeView, Status};
 
 use crate::app::App;
 use crate::called;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::watch::Watching;
 use crate::exit::Exit;
 use crate::form::node::NodeForm;
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::Stop;
 use crate::text::count;
+use crate::verb::{Effect, Verb};
 
 /// List members and nodes that wait to become one.
 ///
@@ -21,23 +20,21 @@ use crate::text::count;
 /// share in), active, leaving (it hands over what it holds), and with --all also left. SEEN is what the member that answers
 /// observes; IDEAL is the number of replicas that the node's weight gives it; STAGED what waits for `plan commit`.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl node list",
-    "dynamo-ctl node list -o wide --all",
-    "dynamo-ctl node list -o json | jq -r '.items[] | select(.status == \"waiting\").name'",
-])]
-pub struct NodeList {
+pub(super) struct NodeList {
     /// Former members as well.
     #[arg(long)]
     all: bool,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
-impl NodeList {
-    /// Asks and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for NodeList {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl node list",
+        "dynamo-ctl node list -o wide --all",
+        "dynamo-ctl node list -o json | jq -r '.items[] | select(.status == \"waiting\").name'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let document = document(&members.view, self.all);
         app.output.document(&document)?;

@@ -6,33 +6,28 @@ use shared::wire::cluster::{ClusterView, NodeView, Status};
 
 use crate::app::App;
 use crate::called;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::watch::Watching;
 use crate::exit::Exit;
 use crate::form::node::{NodeForm, status};
 use crate::members::Members;
 use crate::output::Item;
 use crate::problem::{Problem, Stop};
 use crate::text::bytes_for_people;
+use crate::verb::{Effect, Verb};
 
 /// Show a node: where it stands, what it holds, and what is staged for it.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl node show node-3",
-    "dynamo-ctl node show node-3 -o json | jq .stored_bytes",
-])]
-pub struct NodeShow {
+pub(super) struct NodeShow {
     /// Which.
     #[arg(value_name = "NODE")]
     node: Name,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
-impl NodeShow {
-    /// Asks and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for NodeShow {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl node show node-3", "dynamo-ctl node show node-3 -o json | jq .stored_bytes"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let node = members.known(&self.node)?;
         let form = NodeForm::new(node, &members.view);
@@ -51,7 +46,7 @@ fn lines(node: &NodeForm) -> Vec<String> {
             (Some(address), Some(zone)) => format!("{}  {address}  zone {zone}", node.name),
             _ => node.name.clone(),
         },
-        format!("{}, seen: {}", status(node.status), node.seen().0),
+        format!("{}, seen: {}", status(node.status), node.seen().text),
         format!("id {}, state version {version}{boot}", node.id),
     ];
     if node.weight > 0 {

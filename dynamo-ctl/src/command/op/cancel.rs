@@ -4,13 +4,14 @@ use clap::Args;
 use shared::wire::admin::{Admin, Done};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::op::print;
+use crate::command::op::show::print;
 use crate::exit::Exit;
 use crate::form::operation::{OperationForm, state};
 use crate::members::{Members, strange};
+use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
 use crate::text::count;
+use crate::verb::{Effect, Verb};
 
 /// Take an operation back.
 ///
@@ -18,11 +19,7 @@ use crate::text::count;
 /// were handed over move back, unless a node that would take them in again is down: those stay where they are now. What is
 /// done already is taken back by staging the opposite.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl op cancel 0123456789abcdef",
-    "dynamo-ctl op cancel 0123 --dry-run",
-])]
-pub struct OpCancel {
+pub(super) struct OpCancel {
     /// Which; the beginning of its id will do.
     #[arg(value_name = "ID")]
     id: String,
@@ -31,9 +28,12 @@ pub struct OpCancel {
     dry_run: bool,
 }
 
-impl OpCancel {
-    /// Asks for it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for OpCancel {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl op cancel 0123456789abcdef", "dynamo-ctl op cancel 0123 --dry-run"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let operation = members.operation(&self.id)?;
         let (id, stay) = (operation.id, operation.waiting + operation.joint);

@@ -1,24 +1,19 @@
-//! `op`: long work, which lives in the cluster.
+//! The verbs of `dynamo-ctl op`.
 
 mod cancel;
 mod list;
 mod show;
-mod wait;
+pub(crate) mod wait;
 
-pub use cancel::OpCancel;
-pub use list::OpList;
-pub use show::OpShow;
-pub use wait::HowToWait;
-pub use wait::OpWait;
-pub(crate) use wait::wait;
+use crate::verb::{Entry, group, verb};
 
-use crate::form::operation::OperationForm;
-use crate::output::Output;
-use crate::problem::Stop;
-
-/// Prints one operation.
-fn print(output: &mut Output, form: OperationForm) -> Result<(), Stop> {
-    let (lines, name) = (form.lines(), form.operation.clone());
-    output.fact("operation", form, lines, &name)?;
-    Ok(())
-}
+pub(super) const GROUP: Entry = group(
+    "op",
+    "Follow or cancel long-running operations",
+    &[
+        verb::<list::OpList>("list"),
+        verb::<show::OpShow>("show"),
+        verb::<wait::OpWait>("wait"),
+        verb::<cancel::OpCancel>("cancel"),
+    ],
+);

@@ -9,14 +9,14 @@ use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState, Transfer};
 
 use crate::app::{App, Origin};
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::op::print;
+use crate::command::op::show::print;
 use crate::exit::Exit;
 use crate::form::operation::OperationForm;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
 use crate::progress::tracker::Tracker;
 use crate::progress::{Display, Mode};
+use crate::verb::{Effect, Verb};
 
 /// Between two looks.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(500);
@@ -37,32 +37,32 @@ const SILENCE_MAX: Duration = Duration::from_mins(2);
 /// operation. Exits 0 when it is done, 8 when it is not after --timeout (which here means how long to wait in all), 14 when
 /// it was cancelled.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl op wait",
-    "dynamo-ctl op wait 0123456789abcdef --timeout 10m",
-    "dynamo-ctl op wait --progress plain",
-    "dynamo-ctl op wait -o json 2> progress.jsonl",
-])]
-pub struct OpWait {
+pub(super) struct OpWait {
     /// Which; the beginning of its id will do [default: the one under way, else the last].
     #[arg(value_name = "ID")]
     id: Option<String>,
-    /// How to wait.
     #[command(flatten)]
     how: HowToWait,
 }
 
 /// How to wait.
 #[derive(Debug, Args)]
-pub struct HowToWait {
+pub(crate) struct HowToWait {
     /// How progress is shown.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     pub progress: Mode,
 }
 
-impl OpWait {
-    /// Finds it, and waits.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for OpWait {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl op wait",
+        "dynamo-ctl op wait 0123456789abcdef --timeout 10m",
+        "dynamo-ctl op wait --progress plain",
+        "dynamo-ctl op wait -o json 2> progress.jsonl",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let operation = match &self.id {
             Some(id) => members.operation(id)?,

@@ -8,12 +8,13 @@ use shared::wire::cluster::ClusterView;
 use shared::wire::plan::Change;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::node::stage;
-use crate::command::plan::{file, of_these};
+use crate::command::plan::file;
+use crate::command::plan::staging::{of_these, stage};
 use crate::exit::Exit;
+use crate::form::change::StagedForm;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Stage the changes of a plan file.
 ///
@@ -21,12 +22,7 @@ use crate::problem::{Problem, Stop};
 /// ring, or that would not give the same plan any more, or while other changes are staged (exit status 5). Nothing moves
 /// until `plan commit`.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl plan apply friday.json",
-    "dynamo-ctl plan apply friday.json --dry-run",
-    "dynamo-ctl plan propose -o json | jq '.items[0].plan' | dynamo-ctl plan apply -",
-])]
-pub struct PlanApply {
+pub(super) struct PlanApply {
     /// The plan; `-` for standard input.
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -35,9 +31,15 @@ pub struct PlanApply {
     dry_run: bool,
 }
 
-impl PlanApply {
-    /// Reads, checks, and stages.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for PlanApply {
+    const EFFECT: Effect = Effect::changes::<StagedForm>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl plan apply friday.json",
+        "dynamo-ctl plan apply friday.json --dry-run",
+        "dynamo-ctl plan propose -o json | jq '.items[0].plan' | dynamo-ctl plan apply -",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let plan = file::read(&self.file).await?.plan;
         let (changes, id) = (file::changes(&plan)?, file::id(&plan)?);
         let members = Members::find(app).await?;

@@ -5,24 +5,19 @@ use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::ClusterView;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
 use crate::form::change::StagedForm;
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Take staged changes back.
 ///
 /// All of them, or those with the numbers that `node join` and its like printed and `plan clear --dry-run` shows. What is
 /// committed already is taken back with `op cancel`.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl plan clear",
-    "dynamo-ctl plan clear 7 8",
-    "dynamo-ctl plan clear --dry-run",
-])]
-pub struct PlanClear {
+pub(super) struct PlanClear {
     /// Numbers of staged changes [default: all].
     #[arg(value_name = "NUMBER")]
     numbers: Vec<u64>,
@@ -31,9 +26,12 @@ pub struct PlanClear {
     dry_run: bool,
 }
 
-impl PlanClear {
-    /// Looks up what is staged, and takes it back.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for PlanClear {
+    const EFFECT: Effect = Effect::changes::<StagedForm>();
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl plan clear", "dynamo-ctl plan clear 7 8", "dynamo-ctl plan clear --dry-run"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let mut items = chosen(&members.view, &self.numbers)?;
         if items.is_empty() {

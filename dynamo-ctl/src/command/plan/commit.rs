@@ -11,15 +11,16 @@ use shared::wire::cluster::ClusterView;
 use shared::wire::look::Liveness;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::op::{HowToWait, wait};
-use crate::command::plan::{file, of_these, of_what_is_staged, report};
+use crate::command::op::wait::{HowToWait, wait};
+use crate::command::plan::staging::{of_these, of_what_is_staged};
+use crate::command::plan::{file, report};
 use crate::consent::{Confirm, agreed};
 use crate::exit::Exit;
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::members::{Members, strange};
-use crate::output::Output;
+use crate::output::{NoItem, Output};
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Who has missed answers is heard again within this time, or called down.
 const UNTIL_HEARD: Duration = Duration::from_secs(10);
@@ -49,14 +50,8 @@ const RISKS: [&str; 4] = [
 /// own state too, there are two clusters until one side is wiped. It wants the cluster's name as consent, and takes its
 /// changes from --file where nothing was staged before the majority was lost.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl plan commit",
-    "dynamo-ctl plan commit 5f0c9a3d11e2b7c4 --yes --wait",
-    "dynamo-ctl op wait $(dynamo-ctl plan commit --yes -o name)",
-    "dynamo-ctl plan commit --without-majority --file lost.json --confirm=prod",
-])]
 #[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
-pub struct PlanCommit {
+pub(super) struct PlanCommit {
     /// The plan that was read; another one is not committed [default: the one that is staged now, which is shown first].
     #[arg(value_name = "PLAN_ID")]
     plan: Option<PlanId>,
@@ -69,7 +64,6 @@ pub struct PlanCommit {
     /// Go on as `op wait` does.
     #[arg(long)]
     wait: bool,
-    /// How to wait.
     #[command(flatten)]
     how: HowToWait,
     /// Commit without the agreement of a majority, which is lost for good.
@@ -78,7 +72,6 @@ pub struct PlanCommit {
     /// The plan to commit without a majority; `-` for standard input [default: what is staged].
     #[arg(long, value_name = "FILE", requires = "without_majority")]
     file: Option<PathBuf>,
-    /// Consent to what --without-majority risks: the name of the cluster.
     #[command(flatten)]
     confirm: Confirm,
     /// Only show what would be committed, and whether it could be.
@@ -94,9 +87,20 @@ struct Committed {
     version: u64,
 }
 
-impl PlanCommit {
-    /// Looks at the plan, asks, and commits it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for PlanCommit {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl plan commit",
+        "dynamo-ctl plan commit 5f0c9a3d11e2b7c4 --yes --wait",
+        "dynamo-ctl op wait $(dynamo-ctl plan commit --yes -o name)",
+        "dynamo-ctl plan commit --without-majority --file lost.json --confirm=prod",
+    ];
+
+    fn shape(&self) -> Option<&'static str> {
+        self.wait.then_some("op wait")
+    }
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut members = Members::find(app).await?;
         if let (Some(read), None) = (self.plan, &self.file) {
             is_still_staged(read, &members.view)?;
@@ -133,7 +137,9 @@ impl PlanCommit {
         app.output.note(&format!("`dynamo-ctl op wait {operation}` watches it"));
         Ok(Exit::Ok)
     }
+}
 
+impl PlanCommit {
     /// The plan, once nobody stands in its way any more who has only missed answers.
     async fn once_all_are_heard(&self, members: &mut Members) -> Result<PlanForm, Problem> {
         let begun = Instant::now();

@@ -7,14 +7,15 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::plan::{file, of_what_is_staged};
+use crate::command::plan::file;
+use crate::command::plan::staging::of_what_is_staged;
 use crate::exit::Exit;
 use crate::form::plan::PlanForm;
 use crate::members::Members;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Cell, Column, Document, Item, cell};
 use crate::problem::{Problem, Stop};
 use crate::text::count;
+use crate::verb::{Effect, Verb};
 
 /// Show which partitions change their replicas.
 ///
@@ -22,12 +23,7 @@ use crate::text::count;
 /// from to that plan. With two: from what the first plan ends with to what the second does; they must start from the
 /// same ring. Partitions that do not change are not shown.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl plan diff",
-    "dynamo-ctl plan diff friday.json",
-    "dynamo-ctl plan diff friday.json monday.json -o csv",
-])]
-pub struct PlanDiff {
+pub(super) struct PlanDiff {
     /// A plan file; `-` for standard input.
     #[arg(value_name = "A")]
     first: Option<PathBuf>,
@@ -36,9 +32,15 @@ pub struct PlanDiff {
     second: Option<PathBuf>,
 }
 
-impl PlanDiff {
-    /// Reads or asks, compares and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for PlanDiff {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl plan diff",
+        "dynamo-ctl plan diff friday.json",
+        "dynamo-ctl plan diff friday.json monday.json -o csv",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (from, to, items) = match (&self.first, &self.second) {
             (None, _) => {
                 let members = Members::find(app).await?;
@@ -114,26 +116,22 @@ fn between(first: &PlanForm, second: &PlanForm) -> Result<(String, String, Vec<C
     Ok((from, to, ends.into_values().filter(|end| end.before != end.after).collect()))
 }
 
+impl Changed {
+    /// The owners, with a mark on each that the other list lacks.
+    fn marked(owners: &[String], other: &[String], mark: char) -> Cell {
+        let marked =
+            |name: &String| if other.contains(name) { name.clone() } else { format!("{mark}{name}") };
+        cell(owners.iter().map(marked).collect::<Vec<_>>().join(" "))
+    }
+}
+
 impl Item for Changed {
-    const KIND: &'static str = "partition";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["PARTITION", "BEFORE", "AFTER"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let marked = |own: &[String], other: &[String], mark: char| {
-            let mark_new = |name: &String| {
-                if other.contains(name) { name.clone() } else { format!("{mark}{name}") }
-            };
-            (own.iter().map(mark_new).collect::<Vec<_>>().join(" "), Tone::Plain)
-        };
-        vec![
-            (self.partition.to_string(), Tone::Plain),
-            marked(&self.before, &self.after, '-'),
-            marked(&self.after, &self.before, '+'),
-        ]
-    }
+    const KIND: &str = "partition";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("PARTITION", |row| cell(row.partition)),
+        Column::new("BEFORE", |row| Self::marked(&row.before, &row.after, '-')),
+        Column::new("AFTER", |row| Self::marked(&row.after, &row.before, '+')),
+    ];
 
     fn name(&self) -> String {
         self.partition.to_string()
@@ -181,7 +179,7 @@ mod tests {
     #[test]
     fn who_comes_and_who_goes_is_marked() {
         let (.., changed) = moves(&plan(&[(1, "a d c")]));
-        let cells: Vec<String> = changed[0].cells(false).into_iter().map(|(text, _)| text).collect();
+        let cells: Vec<String> = changed[0].cells(false).into_iter().map(|cell| cell.text).collect();
         assert_eq!(cells, ["1", "a -b c", "a +d c"]);
     }
 }

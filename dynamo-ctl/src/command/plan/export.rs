@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::plan::of_what_is_staged;
+use crate::command::plan::staging::of_what_is_staged;
 use crate::exit::Exit;
 use crate::form::plan::PlanFile;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Write the plan of what is staged to a file.
 ///
@@ -20,12 +20,7 @@ use crate::problem::{Problem, Stop};
 /// id, its changes, and what they would do. It can be kept, reviewed, compared (`plan diff`), and applied as long as the
 /// ring has not changed.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl plan export friday.json",
-    "dynamo-ctl plan export | jq .changes",
-    "dynamo-ctl plan export friday.json && dynamo-ctl plan clear && dynamo-ctl plan apply friday.json",
-])]
-pub struct PlanExport {
+pub(super) struct PlanExport {
     /// Where to; `-` for standard output.
     #[arg(value_name = "FILE", default_value = "-")]
     file: PathBuf,
@@ -34,9 +29,15 @@ pub struct PlanExport {
     force: bool,
 }
 
-impl PlanExport {
-    /// Asks for the plan and writes it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for PlanExport {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl plan export friday.json",
+        "dynamo-ctl plan export | jq .changes",
+        "dynamo-ctl plan export friday.json && dynamo-ctl plan clear && dynamo-ctl plan apply friday.json",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let plan = of_what_is_staged(&members).await?;
         let text = text(&plan)?;

@@ -5,26 +5,21 @@ use serde::Serialize;
 use shared::wire::plan::{Objective, Proposal};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
 use crate::form::change::{ChangeForm, Kind, in_words};
 use crate::form::plan::PlanFile;
 use crate::members::Members;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
-use crate::text::{becomes, bytes_for_people, duration_for_people, percent};
+use crate::text::{bytes_for_people, duration_for_people, percent};
+use crate::verb::{Effect, Verb};
 
 /// Show ways to balance the cluster, side by side.
 ///
 /// At least two candidates, each with what it would cost and what it would bring. Nothing is staged: below the table stand
 /// the commands that stage each of them, and -o json has the plans as `plan apply` reads them.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl plan propose",
-    "dynamo-ctl plan propose --objective moves --max-moves 100",
-    "dynamo-ctl plan propose -o json | jq '.items[0].plan' | dynamo-ctl plan apply -",
-])]
-pub struct PlanPropose {
+pub(super) struct PlanPropose {
     /// What counts: shares by weight, bytes over the network, or replicas with a new place.
     #[arg(long, value_name = "OBJECTIVE", default_value = "load")]
     objective: Aim,
@@ -51,9 +46,15 @@ impl From<Aim> for Objective {
     }
 }
 
-impl PlanPropose {
-    /// Asks and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for PlanPropose {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl plan propose",
+        "dynamo-ctl plan propose --objective moves --max-moves 100",
+        "dynamo-ctl plan propose -o json | jq '.items[0].plan' | dynamo-ctl plan apply -",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let proposals = members.proposals(self.objective.into(), self.max_moves).await?;
         let (partitions, n) = (members.view.partitions, members.view.quorum.n());
@@ -122,36 +123,25 @@ fn command(form: &ChangeForm) -> String {
 }
 
 impl Item for Candidate {
-    const KIND: &'static str = "proposal";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["PROPOSAL", "PLAN", "MOVES", "BYTES", "TIME", "SKEW", "LIVE"];
-        if wide {
-            headings.extend(["ZONED", "CHANGES"]);
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let plan = &self.plan.plan;
-        let permille = |permille: u32| percent(permille.into());
-        let mut cells = vec![
-            self.title.clone(),
-            self.name(),
-            plan.replicas_moved.to_string(),
-            bytes_for_people(plan.bytes),
-            plan.time_ms.map_or_else(|| "-".to_owned(), duration_for_people),
-            becomes(&permille(plan.skew_before_permille), &permille(plan.skew_after_permille)),
-            format!("{} of {}", plan.live_replicas_least, plan.n),
-        ];
-        if wide {
-            cells.extend([
-                becomes(&plan.zoned_before.to_string(), &plan.zoned_after.to_string()),
-                in_words(&plan.changes),
-            ]);
-        }
-        cells.into_iter().map(|text| (text, Tone::Plain)).collect()
-    }
+    const KIND: &str = "proposal";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("PROPOSAL", |row| cell(&row.title)),
+        Column::new("PLAN", |row| cell(row.name())),
+        Column::new("MOVES", |row| cell(row.plan.plan.replicas_moved)),
+        Column::new("BYTES", |row| cell(bytes_for_people(row.plan.plan.bytes))),
+        Column::new("TIME", |row| or_dash(row.plan.plan.time_ms.map(duration_for_people))),
+        Column::new("SKEW", |row| {
+            let (before, after) = (row.plan.plan.skew_before_permille, row.plan.plan.skew_after_permille);
+            cell(percent(before.into())).becomes(&cell(percent(after.into())))
+        }),
+        Column::new("LIVE", |row| {
+            cell(format!("{} of {}", row.plan.plan.live_replicas_least, row.plan.plan.n))
+        }),
+        Column::wide("ZONED", |row| {
+            cell(row.plan.plan.zoned_before).becomes(&cell(row.plan.plan.zoned_after))
+        }),
+        Column::wide("CHANGES", |row| cell(in_words(&row.plan.plan.changes))),
+    ];
 
     fn name(&self) -> String {
         self.plan.plan.plan.clone().unwrap_or_default()
@@ -167,7 +157,6 @@ mod tests {
 
     #[test]
     fn every_change_has_a_command_that_the_command_line_understands() {
-        use clap::Parser;
         let name = sample::name;
         for change in [
             Change::Join { node: name(4), weight: 2, zone: Some(name(9)) },
@@ -179,7 +168,8 @@ mod tests {
             Change::Zone { node: name(1), zone: name(9), is_new: true },
         ] {
             let line = format!("dynamo-ctl {}", command(&ChangeForm::from(&change)));
-            crate::cli::Cli::try_parse_from(line.split(' '))
+            crate::cli::command()
+                .try_get_matches_from(line.split(' '))
                 .unwrap_or_else(|error| panic!("{line}: {error}"));
         }
     }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::exit::Exit;
 use crate::form::change::in_words;
-use crate::form::plan::{BlockerForm, PlanForm};
-use crate::problem::Problem;
+use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
+use crate::output::{Format, Output};
+use crate::problem::{Problem, Stop};
 use crate::text::{aligned, becomes, bytes_for_people, count, duration_for_people, few, percent};
 
 /// Pairs that are shown unless all are asked for.
@@ -124,6 +125,17 @@ pub(super) fn blocked(plan: &PlanForm, insists: bool) -> Option<Problem> {
     })
 }
 
+/// Prints a plan: for people a report, for programs what `plan apply` reads.
+pub(crate) fn print(output: &mut Output, plan: PlanFile, first: Option<&str>) -> Result<(), Stop> {
+    let is_wide = output.format() == Format::Wide;
+    let mut lines: Vec<String> = first.map(str::to_owned).into_iter().collect();
+    lines.extend(summary(&plan.plan));
+    lines.extend(pairs(&plan.plan, is_wide));
+    let after = objections(&plan.plan);
+    output.document_then(&plan.into_document(lines), &after)?;
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -134,7 +146,7 @@ mod tests {
 
     fn printed(plan: PlanFile, format: Format) -> String {
         let (mut output, out, _) = captured(Some(format), false);
-        super::super::print(&mut output, plan, None).unwrap();
+        print(&mut output, plan, None).unwrap();
         out.text()
     }
 

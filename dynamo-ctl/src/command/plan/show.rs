@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::plan::{file, of_what_is_staged, print};
-use crate::command::watch::Watching;
+use crate::command::plan::file;
+use crate::command::plan::report::print;
+use crate::command::plan::staging::of_what_is_staged;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// Show what the staged changes would do.
 ///
@@ -19,24 +20,22 @@ use crate::problem::Stop;
 /// long that takes at the limits in force, the least live replicas that any partition has on the way, and what stands in
 /// the way of a commit. Nothing changes until `plan commit`. Exits 4 if nothing is staged.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl plan show",
-    "dynamo-ctl plan show -o wide",
-    "dynamo-ctl plan show -o json | jq '.blockers[].reason'",
-    "dynamo-ctl plan show --file friday.json",
-])]
-pub struct PlanShow {
+pub(super) struct PlanShow {
     /// Show the plan in this file, as it was when it was written, without asking anybody; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
 }
 
-impl PlanShow {
-    /// Asks for the plan, or reads it, and prints it.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for PlanShow {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl plan show",
+        "dynamo-ctl plan show -o wide",
+        "dynamo-ctl plan show -o json | jq '.blockers[].reason'",
+        "dynamo-ctl plan show --file friday.json",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if let Some(path) = &self.file {
             let plan = file::read(path).await?;
             print(&mut app.output, plan, None)?;

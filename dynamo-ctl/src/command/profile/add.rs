@@ -10,9 +10,9 @@ use dynamo_transport::{Credentials, Role};
 use shared::id::Name;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Add a profile: a cluster's addresses, and the certificates to show there.
 ///
@@ -20,13 +20,8 @@ use crate::problem::{Problem, Stop};
 /// authority's certificate is the ca.pem beside the first of them, as `cert issue` writes them. The first profile of all
 /// is the current one from then on. Give several addresses: whichever of them answers will do.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl profile add prod --address n1.example:7400 --address n2.example:7400 --cert alice/alice.pem",
-    "dynamo-ctl profile add prod --address n1.example:7400 --cert alice/alice.pem --cert app/app.pem --current",
-    "dynamo-ctl profile add prod --protected --address n1.example:7400 --cert alice/alice.pem",
-])]
 #[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
-pub struct ProfileAdd {
+pub(super) struct ProfileAdd {
     /// What to call it.
     #[arg(value_name = "NAME")]
     name: Name,
@@ -53,9 +48,15 @@ pub struct ProfileAdd {
     dry_run: bool,
 }
 
-impl ProfileAdd {
-    /// Checks the certificates, and writes the profile into the file.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ProfileAdd {
+    const EFFECT: Effect = Effect::Configures;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl profile add prod --address n1.example:7400 --address n2.example:7400 --cert alice/alice.pem",
+        "dynamo-ctl profile add prod --address n1.example:7400 --cert alice/alice.pem --cert app/app.pem --current",
+        "dynamo-ctl profile add prod --protected --address n1.example:7400 --cert alice/alice.pem",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut profiles = app.profiles()?;
         if !self.force && profiles.get(&self.name).is_ok() {
             let mut taken = Problem::new(
@@ -83,7 +84,9 @@ impl ProfileAdd {
         app.output.detail(&format!("the profile {} is in {}", self.name, profiles.path().display()));
         Ok(Exit::Ok)
     }
+}
 
+impl ProfileAdd {
     fn profile(&self) -> Result<Profile, Problem> {
         let first = self.certificates.first().map_or(Path::new("."), PathBuf::as_path);
         let ca = absolute(&self.ca.clone().unwrap_or_else(|| first.with_file_name("ca.pem")))?;

@@ -1,23 +1,24 @@
 //! `profile list`.
 
 use clap::Args;
+use dynamo_client::Profile;
 use serde::Serialize;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::profile::roles;
 use crate::exit::Exit;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell};
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// List the profiles.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples!["dynamo-ctl profile list", "dynamo-ctl profile list -o name"])]
-pub struct ProfileList {}
+pub(super) struct ProfileList {}
 
-impl ProfileList {
-    /// Prints them.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ProfileList {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &["dynamo-ctl profile list", "dynamo-ctl profile list -o name"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let profiles = app.profiles()?;
         let items: Vec<Listed> = profiles
             .iter()
@@ -48,31 +49,30 @@ struct Listed {
 }
 
 impl Item for Listed {
-    const KIND: &'static str = "profile";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["", "PROFILE", "CERTIFICATES", "ADDRESSES"]
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let more = self.addresses.len().saturating_sub(2);
-        let addresses = if wide || more == 0 {
-            self.addresses.join(" ")
-        } else {
-            let shown = self.addresses.get(..2).unwrap_or_default().join(" ");
-            format!("{shown} and {more} more")
-        };
-        let current = match (self.current, self.protected) {
-            (true, true) => "* protected",
-            (true, false) => "*",
-            (false, true) => "protected",
-            (false, false) => "",
-        };
-        let cells = [current.to_owned(), self.name.clone(), self.roles.join(" "), addresses];
-        cells.map(|text| (text, Tone::Plain)).to_vec()
-    }
+    const KIND: &str = "profile";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("", |row| match (row.current, row.protected) {
+            (true, true) => cell("* protected"),
+            (true, false) => cell("*"),
+            (false, true) => cell("protected"),
+            (false, false) => cell(""),
+        }),
+        Column::new("PROFILE", |row| cell(&row.name)),
+        Column::new("CERTIFICATES", |row| cell(row.roles.join(" "))),
+        Column::narrow("ADDRESSES", |row| match row.addresses.as_slice() {
+            [one, two, more @ ..] if !more.is_empty() => cell(format!("{one} {two} and {} more", more.len())),
+            all => cell(all.join(" ")),
+        }),
+        Column::wide("ADDRESSES", |row| cell(row.addresses.join(" "))),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()
     }
+}
+
+/// The roles that a profile has certificates for.
+pub(super) fn roles(profile: &Profile) -> Vec<&'static str> {
+    let pairs = [("admin", &profile.admin), ("operator", &profile.operator), ("client", &profile.client)];
+    pairs.into_iter().filter(|(_, pair)| pair.is_some()).map(|(role, _)| role).collect()
 }

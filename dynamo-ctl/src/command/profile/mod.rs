@@ -1,21 +1,20 @@
-//! `profile`: which clusters there are, and which one is meant.
+//! The verbs of `dynamo-ctl profile`.
 
 mod add;
+mod edit;
 mod list;
-mod remove;
 mod show;
-mod r#use;
 
-pub use add::ProfileAdd;
-pub use list::ProfileList;
-pub use remove::ProfileRemove;
-pub use show::ProfileShow;
-pub use r#use::ProfileUse;
+use crate::verb::{Entry, group, verb};
 
-use dynamo_client::Profile;
-
-/// The roles that a profile has certificates for.
-fn roles(profile: &Profile) -> Vec<&'static str> {
-    let pairs = [("admin", &profile.admin), ("operator", &profile.operator), ("client", &profile.client)];
-    pairs.into_iter().filter(|(_, pair)| pair.is_some()).map(|(role, _)| role).collect()
-}
+pub(super) const GROUP: Entry = group(
+    "profile",
+    "Manage profiles: which cluster to use, with which certificates",
+    &[
+        verb::<list::ProfileList>("list"),
+        verb::<show::ProfileShow>("show"),
+        verb::<edit::ProfileUse>("use"),
+        verb::<add::ProfileAdd>("add"),
+        verb::<edit::ProfileRemove>("remove"),
+    ],
+);

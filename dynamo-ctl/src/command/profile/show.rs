@@ -6,33 +6,29 @@ use serde::Serialize;
 use shared::id::Name;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
-use crate::output::{Document, NoItem};
+use crate::output::Document;
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// Show one profile.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples!["dynamo-ctl profile show", "dynamo-ctl profile show prod -o json"])]
-pub struct ProfileShow {
+pub(super) struct ProfileShow {
     /// Which one [default: the one that is used here].
     #[arg(value_name = "NAME")]
     name: Option<Name>,
 }
 
-impl ProfileShow {
-    /// Prints it.
-    pub fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ProfileShow {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &["dynamo-ctl profile show", "dynamo-ctl profile show prod -o json"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let profiles = app.profiles()?;
         let (name, profile) = profiles.choose(self.name.as_ref().or(app.global.profile.as_ref()))?;
         let shown = Shown::new(&name, profile, profiles.current() == Some(&name));
         let lines = shown.lines();
-        app.output.document(&Document::<_, NoItem> {
-            kind: "profile",
-            head: shown,
-            lines,
-            items: Vec::new(),
-        })?;
+        app.output.document(&Document::plain("profile", shown, lines))?;
         Ok(Exit::Ok)
     }
 }

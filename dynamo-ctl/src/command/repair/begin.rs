@@ -8,14 +8,13 @@ use shared::wire::cluster::NodeView;
 use shared::wire::repair::{Task, TaskKind};
 
 use crate::app::App;
-use crate::command::op::HowToWait;
-use crate::command::repair::partly;
-use crate::command::repair::scope::{Errand, Where};
+use crate::command::op::wait::HowToWait;
+use crate::command::repair::scope::{Errand, Where, partly};
 use crate::command::repair::wait::wait;
 use crate::exit::Exit;
 use crate::form::repair::{ScopeForm, TaskForm};
 use crate::members::{Members, strange};
-use crate::output::{Document, Item, Output, Tone};
+use crate::output::{Column, Document, Item, Output, cell, or_dash};
 use crate::problem::{Left, Problem, Stop};
 use crate::progress::tasks::name;
 use crate::text::{bytes_for_people, percent};
@@ -26,7 +25,6 @@ pub(super) struct How {
     /// Wait until all of them are done.
     #[arg(short, long)]
     pub(super) wait: bool,
-    /// How to wait.
     #[command(flatten)]
     pub(super) progress: HowToWait,
     /// Only say who would be asked.
@@ -223,40 +221,31 @@ fn print(output: &mut Output, head: Head, items: Vec<Line>) -> Result<(), Stop> 
 }
 
 impl Item for Line {
-    const KIND: &'static str = "task";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["NODE", "OUTCOME", "DONE", "RECORDS", "BYTES", "FOUND"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let tone = match self.outcome {
-            Outcome::Done => Tone::Good,
-            Outcome::WouldBegin | Outcome::Begun => Tone::Plain,
-            Outcome::Failed | Outcome::Unknown => Tone::Bad,
-            Outcome::Incomplete | Outcome::Lost | Outcome::Superseded | Outcome::Silent => Tone::Warning,
-        };
-        let plain = |text: String| (text, Tone::Plain);
-        let told = |read: &dyn Fn(&TaskForm) -> String| {
-            plain(self.form.as_ref().map_or_else(|| "-".to_owned(), read))
-        };
-        let found = match (&self.error, &self.form) {
-            (Some(error), _) => error.clone(),
-            (None, Some(form)) => match &form.stalled {
+    const KIND: &str = "task";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.node)),
+        Column::new("OUTCOME", |row| {
+            let words = cell(row.outcome.in_words());
+            match row.outcome {
+                Outcome::Done => words.good(),
+                Outcome::WouldBegin | Outcome::Begun => words,
+                Outcome::Failed | Outcome::Unknown => words.bad(),
+                Outcome::Incomplete | Outcome::Lost | Outcome::Superseded | Outcome::Silent => {
+                    words.warning()
+                }
+            }
+        }),
+        Column::new("DONE", |row| or_dash(row.form.as_ref().map(|form| percent(form.permille())))),
+        Column::new("RECORDS", |row| or_dash(row.form.as_ref().map(|form| form.records))),
+        Column::new("BYTES", |row| or_dash(row.form.as_ref().map(|form| bytes_for_people(form.bytes)))),
+        Column::new("FOUND", |row| {
+            let found = row.form.as_ref().map(|form| match &form.stalled {
                 Some(reason) => format!("{}; {reason}", form.found()),
                 None => form.found(),
-            },
-            (None, None) => "-".to_owned(),
-        };
-        vec![
-            plain(self.node.clone()),
-            (self.outcome.in_words().to_owned(), tone),
-            told(&|form| percent(form.permille())),
-            told(&|form| form.records.to_string()),
-            told(&|form| bytes_for_people(form.bytes)),
-            plain(found),
-        ]
-    }
+            });
+            or_dash(row.error.clone().or(found))
+        }),
+    ];
 
     fn name(&self) -> String {
         self.node.clone()

@@ -1,15 +1,17 @@
 //! Who is to repair, and what.
 
 use clap::Args;
-use shared::id::Name;
+use shared::id::{BucketId, Name};
 use shared::map::ClusterMap;
 use shared::token::PartitionId;
 use shared::wire::cluster::{NodeView, RingView, Status};
 use shared::wire::repair::Scope;
 
 use crate::command::place::unknown_bucket;
+use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::Problem;
+use crate::text::count;
 
 /// What is to be looked at, and by whom.
 #[derive(Debug, Args)]
@@ -89,6 +91,17 @@ fn owners_among(
         return Err(Problem::usage(error).try_this("`dynamo-ctl ring show -o wide` tells who holds what"));
     }
     Ok(nodes.into_iter().filter(holds).collect())
+}
+
+/// Some of those who were asked did not do it.
+pub(super) fn partly(failed: usize, of: usize, what: &str, first: &Problem) -> Problem {
+    let error = format!("{failed} of {} {what}", count(of as u64, "node"));
+    Problem::new(Exit::Partly, "nodes-missing", error).because(first.why())
+}
+
+/// What a bucket is called, or its id where it is gone.
+pub(super) fn bucket_name(map: &ClusterMap, id: BucketId) -> String {
+    map.buckets.get(&id).map_or_else(|| id.to_string(), |bucket| bucket.name.to_string())
 }
 
 #[cfg(test)]

@@ -7,15 +7,14 @@ use dynamo_client::census;
 use serde::Serialize;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::repair::partly;
-use crate::command::watch::Watching;
+use crate::command::repair::scope::partly;
 use crate::exit::Exit;
 use crate::form::repair::{RepairForm, held_up};
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
 use crate::text::{aligned, duration_for_people};
+use crate::verb::{Effect, Verb};
 
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -27,20 +26,17 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// from every owner: all members must have taken part, so that nothing comes back, and whoever holds it up is named. Exits 3
 /// where some members do not answer.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl repair status",
-    "dynamo-ctl repair status -o json | jq '.items[].reaping'",
-    "dynamo-ctl repair status -o jsonl | jq -c 'select(.quarantined > 0) | {node, quarantined}'",
-])]
-pub struct RepairStatus {
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
-}
+pub(super) struct RepairStatus {}
 
-impl RepairStatus {
-    /// Asks every member, and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for RepairStatus {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl repair status",
+        "dynamo-ctl repair status -o json | jq '.items[].reaping'",
+        "dynamo-ctl repair status -o jsonl | jq -c 'select(.quarantined > 0) | {node, quarantined}'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let within = app.global.timeout.unwrap_or(PATIENCE);
         let members = Members::find_within(app, within).await?;
         let map = members.map().await?;

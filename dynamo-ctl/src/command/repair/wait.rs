@@ -7,7 +7,7 @@ use shared::wire::cluster::NodeView;
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
 use crate::app::{App, Origin};
-use crate::command::op::HowToWait;
+use crate::command::op::wait::HowToWait;
 use crate::command::repair::begin::{Line, Outcome};
 use crate::exit::Exit;
 use crate::members::Members;

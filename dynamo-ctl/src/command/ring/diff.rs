@@ -4,24 +4,19 @@ use clap::Args;
 use shared::wire::cluster::ClusterView;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::plan::{Changed, changed_document};
+use crate::command::plan::diff::{Changed, document as changed_document};
 use crate::command::ring::past::{self, Lists};
 use crate::exit::Exit;
 use crate::members::{Members, name_of};
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// Show which partitions have other replicas than in an earlier version of the ring.
 ///
 /// Without a version: since before the last change. With one: since that version. With two: from the first to the second.
 /// While partitions move, the ring of now is the one that they move to. `ring history` lists the versions.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl ring diff",
-    "dynamo-ctl ring diff 4",
-    "dynamo-ctl ring diff 4 9 -o csv",
-])]
-pub struct RingDiff {
+pub(super) struct RingDiff {
     /// From this version.
     #[arg(value_name = "VERSION")]
     from: Option<u64>,
@@ -30,9 +25,12 @@ pub struct RingDiff {
     to: Option<u64>,
 }
 
-impl RingDiff {
-    /// Rebuilds both, compares and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for RingDiff {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl ring diff", "dynamo-ctl ring diff 4", "dynamo-ctl ring diff 4 9 -o csv"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let view = &members.view;
         let ring = members.ring().await?;

@@ -5,25 +5,24 @@ use serde::Serialize;
 use shared::wire::cluster::RingChange;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::exit::Exit;
 use crate::form::change::{ChangeForm, in_words};
 use crate::members::Members;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
 use crate::text::moment;
+use crate::verb::{Effect, Verb};
 
 /// List every change of the ring that is remembered, the newest first.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl ring history",
-    "dynamo-ctl ring history -o json | jq '.items[0].changes'",
-])]
-pub struct RingHistory {}
+pub(super) struct RingHistory {}
 
-impl RingHistory {
-    /// Asks and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for RingHistory {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl ring history", "dynamo-ctl ring history -o json | jq '.items[0].changes'"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let items: Vec<Version> = members.view.history.iter().map(Version::from).collect();
         app.output.document(&Document { kind: "ring-history", head: (), lines: Vec::new(), items })?;
@@ -61,30 +60,18 @@ impl From<&RingChange> for Version {
 }
 
 impl Item for Version {
-    const KIND: &'static str = "ring-version";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["RING", "WHEN", "BY", "MOVED", "CHANGES"];
-        if wide {
-            headings.push("OPERATION");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let founding = || "the founding".to_owned();
-        let mut cells = vec![
-            self.number.to_string(),
-            self.at.clone(),
-            self.author.clone(),
-            self.replicas_moved.to_string(),
-            self.operation.as_ref().map_or_else(founding, |_| in_words(&self.changes)),
-        ];
-        if wide {
-            cells.push(self.operation.clone().unwrap_or_else(|| "-".to_owned()));
-        }
-        cells.into_iter().map(|text| (text, Tone::Plain)).collect()
-    }
+    const KIND: &str = "ring-version";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("RING", |row| cell(row.number)),
+        Column::new("WHEN", |row| cell(&row.at)),
+        Column::new("BY", |row| cell(&row.author)),
+        Column::new("MOVED", |row| cell(row.replicas_moved)),
+        Column::new("CHANGES", |row| match row.operation {
+            Some(_) => cell(in_words(&row.changes)),
+            None => cell("the founding"),
+        }),
+        Column::wide("OPERATION", |row| or_dash(row.operation.as_ref())),
+    ];
 
     fn name(&self) -> String {
         self.number.to_string()
@@ -102,7 +89,7 @@ mod tests {
             .history
             .iter()
             .map(|change| {
-                Version::from(change).cells(false).into_iter().map(|(text, _)| text + "|").collect()
+                Version::from(change).cells(false).into_iter().map(|cell| cell.text + "|").collect()
             })
             .collect();
         assert_eq!(

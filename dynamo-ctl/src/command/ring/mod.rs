@@ -1,11 +1,4 @@
-//! `ring`: which nodes hold what, and how that came to be.
-//!
-//! | room | noun |
-//! |---|---|
-//! | `past` | the ring as it was |
-//! | `strip` | the token space unrolled |
-//!
-//! The others are verbs.
+//! The verbs of `dynamo-ctl ring`.
 
 mod diff;
 mod history;
@@ -14,18 +7,15 @@ mod past;
 mod show;
 mod strip;
 
-pub use diff::RingDiff;
-pub use history::RingHistory;
-pub use owners::RingOwners;
-pub use show::RingShow;
+use crate::verb::{Entry, group, verb};
 
-use shared::wire::cluster::Phase;
-
-/// In one word.
-fn phase(phase: Phase) -> &'static str {
-    match phase {
-        Phase::Old => "old",
-        Phase::Joint => "joint",
-        Phase::Handover => "handover",
-    }
-}
+pub(super) const GROUP: Entry = group(
+    "ring",
+    "Show which nodes own which partitions",
+    &[
+        verb::<show::RingShow>("show"),
+        verb::<owners::RingOwners>("owners"),
+        verb::<diff::RingDiff>("diff"),
+        verb::<history::RingHistory>("history"),
+    ],
+);

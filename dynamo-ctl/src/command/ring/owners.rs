@@ -12,36 +12,34 @@ use shared::wire::cluster::{ClusterView, PartitionView, Phase, RingView};
 use shared::wire::look::Liveness;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::place::{Place, unknown_bucket};
-use crate::command::ring::phase;
+use crate::command::ring::strip::phase;
 use crate::exit::Exit;
 use crate::form::node::NodeForm;
 use crate::members::{Members, name_of};
-use crate::output::{Document, Format, Item, Tone};
+use crate::output::{Cell, Column, Document, Format, Item, cell, or_dash};
 use crate::problem::{Problem, Stop};
 use crate::text::JsonBytes;
+use crate::verb::{Effect, Verb};
 
 /// Show where a key lies: its token, its partition, its owners in order, and who stands in for one that is absent.
 ///
 /// A key need not be there to lie somewhere. While the partition moves, its next owners are shown too.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl ring owners cart:42",
-    "dynamo-ctl ring owners cart:42 --bucket carts -o name",
-])]
-pub struct RingOwners {
+pub(super) struct RingOwners {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
-    /// Where it is.
     #[command(flatten)]
     place: Place,
 }
 
-impl RingOwners {
-    /// Asks, walks the ring, and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for RingOwners {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl ring owners cart:42", "dynamo-ctl ring owners cart:42 --bucket carts -o name"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let members = Members::find(app).await?;
         let (map, ring) = (members.map().await?, members.ring().await?);
@@ -53,7 +51,9 @@ impl RingOwners {
         app.output.document(&document)?;
         Ok(Exit::Ok)
     }
+}
 
+impl RingOwners {
     fn document(
         &self,
         key: &Key,
@@ -135,7 +135,7 @@ struct Line {
     /// Null: not known.
     liveness: Option<Liveness>,
     #[serde(skip)]
-    seen: (String, Tone),
+    seen: Cell,
 }
 
 impl Line {
@@ -149,41 +149,25 @@ impl Line {
             zone: form.as_ref().and_then(|form| form.zone.clone()),
             address: form.as_ref().and_then(|form| form.address.clone()),
             liveness: form.as_ref().and_then(|form| form.liveness),
-            seen: form.map_or_else(|| ("unknown".to_owned(), Tone::Warning), |form| form.seen()),
+            seen: form.map_or_else(|| cell("unknown").warning(), |form| form.seen()),
         }
     }
 }
 
 impl Item for Line {
-    const KIND: &'static str = "node";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["NODE", "ROLE", "SEEN", "ZONE", "ADDRESS"];
-        if wide {
-            headings.push("ID");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let role = match self.role {
-            Role::Owner => "owner",
-            Role::Next => "next owner",
-            Role::Fallback => "fallback",
-        };
-        let or_dash = |text: &Option<String>| (text.clone().unwrap_or_else(|| "-".to_owned()), Tone::Plain);
-        let mut cells = vec![
-            (self.name.clone(), Tone::Plain),
-            (role.to_owned(), Tone::Plain),
-            self.seen.clone(),
-            or_dash(&self.zone),
-            or_dash(&self.address),
-        ];
-        if wide {
-            cells.push((self.id.clone(), Tone::Plain));
-        }
-        cells
-    }
+    const KIND: &str = "node";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.name)),
+        Column::new("ROLE", |row| match row.role {
+            Role::Owner => cell("owner"),
+            Role::Next => cell("next owner"),
+            Role::Fallback => cell("fallback"),
+        }),
+        Column::new("SEEN", |row| row.seen.clone()),
+        Column::new("ZONE", |row| or_dash(row.zone.as_ref())),
+        Column::new("ADDRESS", |row| or_dash(row.address.as_ref())),
+        Column::wide("ID", |row| cell(&row.id)),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()

@@ -7,16 +7,14 @@ use shared::token::{PartitionId, Partitions};
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, RingView, Status};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::ring::phase;
-use crate::command::ring::strip::strip;
-use crate::command::watch::Watching;
+use crate::command::ring::strip::{phase, strip};
 use crate::exit::Exit;
 use crate::form::node::{NodeForm, status};
 use crate::members::{Members, name_of};
-use crate::output::{Document, Format, Item, Output, Tone};
+use crate::output::{Column, Document, Format, Item, Output, cell, or_dash};
 use crate::problem::Stop;
 use crate::text::{count, percent};
+use crate::verb::{Effect, Verb};
 
 /// Show the ring: for every node how many replicas it holds, takes in and gives up.
 ///
@@ -24,20 +22,17 @@ use crate::text::{count, percent};
 /// what its weight gives it. While partitions move, the ring is drawn above as a strip, its tokens unrolled row by row. With
 /// -o wide, and for programs, partition by partition: owners are whom readers ask, next is whom they move to.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl ring show",
-    "dynamo-ctl ring show -o wide",
-    "dynamo-ctl ring show -o json | jq '.items[] | select(.next)'",
-])]
-pub struct RingShow {
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
-}
+pub(super) struct RingShow {}
 
-impl RingShow {
-    /// Asks and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for RingShow {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl ring show",
+        "dynamo-ctl ring show -o wide",
+        "dynamo-ctl ring show -o json | jq '.items[] | select(.next)'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let ring = members.ring().await?;
         print(&mut app.output, &members.view, &ring)?;
@@ -135,29 +130,19 @@ impl NodeLine {
 }
 
 impl Item for NodeLine {
-    const KIND: &'static str = "node";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["NODE", "ZONE", "STATUS", "WEIGHT", "FIRST", "REPLICAS", "OWNED", "IDEAL", "IN", "OUT"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let or_dash = |number: usize| if number == 0 { "-".to_owned() } else { number.to_string() };
-        let tone = if self.status == Status::Active { Tone::Plain } else { Tone::Warning };
-        let plain = |text: String| (text, Tone::Plain);
-        vec![
-            plain(self.name.clone()),
-            plain(self.zone.clone()),
-            (status(self.status).to_owned(), tone),
-            plain(self.weight.to_string()),
-            plain(self.replicas_first.to_string()),
-            plain(self.replicas.to_string()),
-            plain(percent(self.owned_permille)),
-            plain(self.ideal.clone()),
-            plain(or_dash(self.replicas_in)),
-            plain(or_dash(self.replicas_out)),
-        ]
-    }
+    const KIND: &str = "node";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.name)),
+        Column::new("ZONE", |row| cell(&row.zone)),
+        Column::new("STATUS", |row| cell(status(row.status)).warning_if(row.status != Status::Active)),
+        Column::new("WEIGHT", |row| cell(row.weight)),
+        Column::new("FIRST", |row| cell(row.replicas_first)),
+        Column::new("REPLICAS", |row| cell(row.replicas)),
+        Column::new("OWNED", |row| cell(percent(row.owned_permille))),
+        Column::new("IDEAL", |row| cell(&row.ideal)),
+        Column::new("IN", |row| cell(row.replicas_in).dash_if(row.replicas_in == 0)),
+        Column::new("OUT", |row| cell(row.replicas_out).dash_if(row.replicas_out == 0)),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()
@@ -191,23 +176,14 @@ fn partitions(view: &ClusterView, ring: &RingView) -> Vec<PartitionLine> {
 }
 
 impl Item for PartitionLine {
-    const KIND: &'static str = "partition";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["PARTITION", "FIRST TOKEN", "PHASE", "OWNERS", "NEXT"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let tone = if self.next.is_some() { Tone::Warning } else { Tone::Plain };
-        let dash = || "-".to_owned();
-        vec![
-            (self.partition.to_string(), Tone::Plain),
-            (self.first_token.clone().unwrap_or_else(dash), Tone::Plain),
-            (self.phase.to_owned(), tone),
-            (self.owners.join(" "), Tone::Plain),
-            (self.next.as_ref().map_or_else(dash, |next| next.join(" ")), Tone::Plain),
-        ]
-    }
+    const KIND: &str = "partition";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("PARTITION", |row| cell(row.partition)),
+        Column::new("FIRST TOKEN", |row| or_dash(row.first_token.as_ref())),
+        Column::new("PHASE", |row| cell(row.phase).warning_if(row.next.is_some())),
+        Column::new("OWNERS", |row| cell(row.owners.join(" "))),
+        Column::new("NEXT", |row| or_dash(row.next.as_ref().map(|next| next.join(" ")))),
+    ];
 
     fn name(&self) -> String {
         self.partition.to_string()

@@ -11,7 +11,7 @@ use shared::wire::look::{Liveness, NodeStatus, PeerStatus};
 use crate::app::App;
 use crate::exit::Exit;
 use crate::members::Members;
-use crate::output::{Document, Item, NoItem, Output, Tone};
+use crate::output::{Column, Document, Item, Output, cell, or_dash};
 use crate::problem::Stop;
 use crate::text::{aligned, count, duration_for_people};
 
@@ -134,7 +134,7 @@ fn print(
     }
     output.judged_by(document)?;
     let lines = matrix(nodes, told, &document.head);
-    Ok(output.document(&Document::<(), NoItem> { kind: "opinions", head: (), lines, items: Vec::new() })?)
+    Ok(output.document(&Document::plain("opinions", (), lines))?)
 }
 
 fn matrix(nodes: &[NodeView], told: &[Told], head: &Head) -> Vec<String> {
@@ -142,7 +142,7 @@ fn matrix(nodes: &[NodeView], told: &[Told], head: &Head) -> Vec<String> {
     let heading = heading.chain(nodes.iter().map(|node| node.name.to_string())).chain(["STATE".to_owned()]);
     let mut rows: Vec<Vec<String>> = vec![heading.collect()];
     for Told { node, answer } in told {
-        let cells = nodes.iter().map(|other| cell(node.node, other.node, answer.as_ref().ok()));
+        let cells = nodes.iter().map(|other| matrix_cell(node.node, other.node, answer.as_ref().ok()));
         let ring = match answer.as_ref().map(|status| status.whoami.state_version) {
             Err(_) => "no answer".to_owned(),
             Ok(None) => "none".to_owned(),
@@ -167,7 +167,7 @@ fn matrix(nodes: &[NodeView], told: &[Told], head: &Head) -> Vec<String> {
     lines
 }
 
-fn cell(observer: NodeId, node: NodeId, status: Option<&NodeStatus>) -> String {
+fn matrix_cell(observer: NodeId, node: NodeId, status: Option<&NodeStatus>) -> String {
     if observer == node {
         return "-".to_owned();
     }
@@ -181,29 +181,19 @@ fn cell(observer: NodeId, node: NodeId, status: Option<&NodeStatus>) -> String {
 }
 
 impl Item for Opinion {
-    const KIND: &'static str = "opinion";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["SEEN BY", "NODE", "LIVENESS", "FOR", "HINTS", "STATE"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let (liveness, tone) = match self.liveness {
-            Liveness::Up => ("up", Tone::Good),
-            Liveness::Suspect => ("suspect", Tone::Warning),
-            Liveness::Down => ("down", Tone::Bad),
-        };
-        let version = self.state_version.map_or_else(|| "-".to_owned(), |version| version.to_string());
-        let plain = |text: String| (text, Tone::Plain);
-        vec![
-            plain(self.observer.clone()),
-            plain(self.node.clone()),
-            (liveness.to_owned(), tone),
-            plain(duration_for_people(self.since_ms)),
-            plain(self.hints.to_string()),
-            plain(version),
-        ]
-    }
+    const KIND: &str = "opinion";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("SEEN BY", |row| cell(&row.observer)),
+        Column::new("NODE", |row| cell(&row.node)),
+        Column::new("LIVENESS", |row| match row.liveness {
+            Liveness::Up => cell("up").good(),
+            Liveness::Suspect => cell("suspect").warning(),
+            Liveness::Down => cell("down").bad(),
+        }),
+        Column::new("FOR", |row| cell(duration_for_people(row.since_ms))),
+        Column::new("HINTS", |row| cell(row.hints)),
+        Column::new("STATE", |row| or_dash(row.state_version)),
+    ];
 
     fn name(&self) -> String {
         format!("{}/{}", self.observer, self.node)

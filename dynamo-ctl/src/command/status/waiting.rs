@@ -6,7 +6,7 @@ use dynamo_client::Answers;
 use serde::Serialize;
 use shared::wire::look::Whoami;
 
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell, or_dash};
 
 /// Nodes without a cluster.
 #[derive(Debug, Serialize)]
@@ -56,23 +56,14 @@ pub(super) fn waiting(answers: Answers<Whoami>) -> Document<NoCluster, WaitingLi
 }
 
 impl Item for WaitingLine {
-    const KIND: &'static str = "node";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["", "NODE", "ADDRESS", "ZONE", "ID"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let or_dash = |text: &Option<String>| (text.clone().unwrap_or_else(|| "-".to_owned()), Tone::Plain);
-        let tone = if self.code == "UW" { Tone::Warning } else { Tone::Bad };
-        vec![
-            (self.code.to_owned(), tone),
-            or_dash(&self.name),
-            (self.address.clone(), Tone::Plain),
-            or_dash(&self.zone),
-            or_dash(&self.id),
-        ]
-    }
+    const KIND: &str = "node";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("", |row| cell(row.code).warning().bad_if(row.code != "UW")),
+        Column::new("NODE", |row| or_dash(row.name.as_ref())),
+        Column::new("ADDRESS", |row| cell(&row.address)),
+        Column::new("ZONE", |row| or_dash(row.zone.as_ref())),
+        Column::new("ID", |row| or_dash(row.id.as_ref())),
+    ];
 
     fn name(&self) -> String {
         self.name.clone().unwrap_or_else(|| self.address.clone())

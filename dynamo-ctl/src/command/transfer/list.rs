@@ -10,14 +10,13 @@ use shared::wire::cluster::{ClusterView, NodeView};
 use shared::wire::operation::{Transfer, TransferStage};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::transfer::{LimitsForm, line};
-use crate::command::watch::Watching;
+use crate::command::transfer::limits::{LimitsForm, line};
 use crate::exit::Exit;
 use crate::members::{Members, name_of};
-use crate::output::{Document, Format, Item, Output, Tone};
+use crate::output::{Column, Document, Format, Item, Output, cell, or_dash};
 use crate::problem::{Problem, Stop};
 use crate::text::{bytes_for_people, count, duration_for_people};
+use crate::verb::{Effect, Verb};
 
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -28,20 +27,17 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// partition. Bytes are what was copied, of what there is by the reports of the other owners. TIME is how much of it the
 /// store that takes them in gives to transfers: what requests leave.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl transfer list",
-    "dynamo-ctl transfer list -o wide",
-    "dynamo-ctl transfer list -o json | jq '.items[] | select(.stage == \"stalled\").reason'",
-])]
-pub struct TransferList {
-    /// Whether to look again and again.
-    #[command(flatten)]
-    pub watching: Watching,
-}
+pub(super) struct TransferList {}
 
-impl TransferList {
-    /// Asks every member, and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for TransferList {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl transfer list",
+        "dynamo-ctl transfer list -o wide",
+        "dynamo-ctl transfer list -o json | jq '.items[] | select(.stage == \"stalled\").reason'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let (mut transfers, mut silent) = (Vec::new(), Vec::new());
         for (address, answer) in members.transfers_of(PATIENCE, |_| true).await {
@@ -157,33 +153,23 @@ fn of(bytes: u64, expected: u64) -> String {
 }
 
 impl Item for TransferForm {
-    const KIND: &'static str = "transfer";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["PARTITION", "FROM", "TO", "STAGE", "FOR", "RECORDS", "BYTES", "TIME", "OPERATION", "WHY"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let tone = match self.stage {
-            "stalled" | "paused" => Tone::Warning,
-            "filled" => Tone::Good,
-            _ => Tone::Plain,
-        };
-        let plain = |text: String| (text, Tone::Plain);
-        let (from, to) = self.ends();
-        vec![
-            plain(self.partition.to_string()),
-            plain(from),
-            plain(to),
-            (self.stage.to_owned(), tone),
-            plain(duration_for_people(self.stage_ms)),
-            plain(self.records.to_string()),
-            plain(of(self.bytes, self.bytes_expected)),
-            plain(percent(self.background_percent)),
-            plain(self.operation.clone()),
-            plain(self.reason.clone().unwrap_or_else(|| "-".to_owned())),
-        ]
-    }
+    const KIND: &str = "transfer";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("PARTITION", |row| cell(row.partition)),
+        Column::new("FROM", |row| cell(row.ends().0)),
+        Column::new("TO", |row| cell(row.ends().1)),
+        Column::new("STAGE", |row| match row.stage {
+            "stalled" | "paused" => cell(row.stage).warning(),
+            "filled" => cell(row.stage).good(),
+            _ => cell(row.stage),
+        }),
+        Column::new("FOR", |row| cell(duration_for_people(row.stage_ms))),
+        Column::new("RECORDS", |row| cell(row.records)),
+        Column::new("BYTES", |row| cell(of(row.bytes, row.bytes_expected))),
+        Column::new("TIME", |row| cell(percent(row.background_percent))),
+        Column::new("OPERATION", |row| cell(&row.operation)),
+        Column::new("WHY", |row| or_dash(row.reason.as_ref())),
+    ];
 
     fn name(&self) -> String {
         self.partition.to_string()
@@ -237,26 +223,19 @@ fn by_pair(transfers: &[TransferForm]) -> Vec<PairLine> {
 }
 
 impl Item for PairLine {
-    const KIND: &'static str = "pair";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["FROM", "TO", "PARTITIONS", "BYTES", "TIME", "STAGES", "WHY"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let stages: Vec<String> =
-            self.stages.iter().map(|(stage, count)| format!("{count} {stage}")).collect();
-        let tone = if self.reason.is_some() { Tone::Warning } else { Tone::Plain };
-        vec![
-            (self.source.clone(), Tone::Plain),
-            (self.target.clone(), Tone::Plain),
-            (self.partitions.to_string(), Tone::Plain),
-            (of(self.bytes, self.bytes_expected), Tone::Plain),
-            (percent(self.background_percent), Tone::Plain),
-            (stages.join(", "), tone),
-            (self.reason.clone().unwrap_or_else(|| "-".to_owned()), Tone::Plain),
-        ]
-    }
+    const KIND: &str = "pair";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("FROM", |row| cell(&row.source)),
+        Column::new("TO", |row| cell(&row.target)),
+        Column::new("PARTITIONS", |row| cell(row.partitions)),
+        Column::new("BYTES", |row| cell(of(row.bytes, row.bytes_expected))),
+        Column::new("TIME", |row| cell(percent(row.background_percent))),
+        Column::new("STAGES", |row| {
+            let stages = row.stages.iter().map(|(stage, count)| format!("{count} {stage}"));
+            cell(stages.collect::<Vec<_>>().join(", ")).warning_if(row.reason.is_some())
+        }),
+        Column::new("WHY", |row| or_dash(row.reason.as_ref())),
+    ];
 
     fn name(&self) -> String {
         format!("{} -> {}", self.source, self.target)

@@ -4,14 +4,14 @@ use clap::Args;
 use serde::Serialize;
 use shared::wire::admin::{Admin, Done};
 
-use super::{behind, newest, releases, spoken_by_all};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::bucket::until_known;
+use crate::command::upgrade::running::{behind, newest, releases, spoken_by_all};
 use crate::consent::Confirm;
 use crate::exit::Exit;
-use crate::members::{Members, strange};
+use crate::members::{Members, strange, until_known};
+use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
+use crate::verb::{Effect, Verb};
 
 /// Say that an upgrade is over, and let the cluster do what is new.
 ///
@@ -19,13 +19,7 @@ use crate::problem::{Problem, Stop};
 /// cluster and an import. Nothing is changed unless every member answers and runs the new release. On a terminal the name of the
 /// cluster is asked for; elsewhere --confirm gives it.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl upgrade finish",
-    "dynamo-ctl upgrade finish --dry-run",
-    "dynamo-ctl upgrade finish --confirm=prod",
-])]
-pub struct UpgradeFinish {
-    /// Whether somebody agrees.
+pub(super) struct UpgradeFinish {
     #[command(flatten)]
     confirm: Confirm,
     /// Only say what would be.
@@ -33,9 +27,15 @@ pub struct UpgradeFinish {
     dry_run: bool,
 }
 
-impl UpgradeFinish {
-    /// Makes sure that everybody is ready, asks, and raises the protocol.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for UpgradeFinish {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl upgrade finish",
+        "dynamo-ctl upgrade finish --dry-run",
+        "dynamo-ctl upgrade finish --confirm=prod",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let running = releases(app, &members).await;
         let (before, newest) = (members.view.protocol, newest(&running));

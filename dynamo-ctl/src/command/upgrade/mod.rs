@@ -1,51 +1,13 @@
-//! `upgrade`: which releases the members run, and saying that an upgrade is over.
+//! The verbs of `dynamo-ctl upgrade`.
 
 mod finish;
+mod running;
 mod show;
 
-use dynamo_client::{ClientError, census};
-use shared::wire::Protocol;
-use shared::wire::cluster::{NodeView, Program};
+use crate::verb::{Entry, group, verb};
 
-use crate::app::App;
-use crate::members::Members;
-
-pub use finish::UpgradeFinish;
-pub use show::UpgradeShow;
-
-/// The release of a member, or why it is not known.
-type Running = (NodeView, Result<Program, String>);
-
-/// What every member runs, by name.
-async fn releases(app: &App, members: &Members) -> Vec<Running> {
-    let mut nodes: Vec<NodeView> = members.members().cloned().collect();
-    nodes.sort_by(|one, other| one.name.cmp(&other.name));
-    let answers = members.looker().whoami_of_each(&census::each(&nodes, app.timeout())).await;
-    let running = nodes.into_iter().zip(answers).map(|(node, (_, answer))| {
-        let silent = |error: ClientError| error.cause().unwrap_or_else(|| error.to_string());
-        (node, answer.map(|whoami| whoami.release()).map_err(silent))
-    });
-    running.collect()
-}
-
-/// The newest protocol that all of them speak; `None`: not all of them have said so.
-fn spoken_by_all(running: &[Running]) -> Option<Protocol> {
-    running.iter().map(|(_, program)| program.as_ref().ok().map(|program| program.speaks)).min().flatten()
-}
-
-/// Who stands in the way of a protocol that others speak, each in one line.
-fn behind(running: &[Running], newest: Protocol) -> Vec<String> {
-    let line = |(node, program): &Running| match program {
-        Err(error) => Some(format!("{} does not answer: {error}", node.name)),
-        Ok(Program { version, speaks }) if *speaks < newest => {
-            Some(format!("{} still runs release {version}", node.name))
-        }
-        Ok(_) => None,
-    };
-    running.iter().filter_map(line).collect()
-}
-
-/// The newest protocol that any of them speaks.
-fn newest(running: &[Running]) -> Protocol {
-    running.iter().filter_map(|(_, program)| Some(program.as_ref().ok()?.speaks)).max().unwrap_or_default()
-}
+pub(super) const GROUP: Entry = group(
+    "upgrade",
+    "Show the members' releases, and finish an upgrade",
+    &[verb::<show::UpgradeShow>("show"), verb::<finish::UpgradeFinish>("finish")],
+);

@@ -3,13 +3,13 @@
 use clap::Args;
 use serde::Serialize;
 
-use super::{Running, behind, newest, releases};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
+use crate::command::upgrade::running::{Running, behind, newest, releases};
 use crate::exit::Exit;
 use crate::members::Members;
-use crate::output::{Document, Item, Tone};
+use crate::output::{Column, Document, Item, cell, or_unknown};
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// Show which release every member runs, and what an upgrade still waits for.
 ///
@@ -17,15 +17,16 @@ use crate::problem::Stop;
 /// that is. It stays as it was until `dynamo-ctl upgrade finish` raises it; until then every member can go back to the older release.
 /// dynamo-upgrade(7) leads through an upgrade.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl upgrade show",
-    "dynamo-ctl upgrade show --jq '.items[] | select(.release != \"0.2.0\").name'",
-])]
-pub struct UpgradeShow {}
+pub(super) struct UpgradeShow {}
 
-impl UpgradeShow {
-    /// Asks every member, and prints what it runs.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for UpgradeShow {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl upgrade show",
+        "dynamo-ctl upgrade show --jq '.items[] | select(.release != \"0.2.0\").name'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let running = releases(app, &members).await;
         let (protocol, newest) = (members.view.protocol, newest(&running));
@@ -92,21 +93,12 @@ impl Line {
 }
 
 impl Item for Line {
-    const KIND: &'static str = "release";
-
-    fn headings(_wide: bool) -> Vec<&'static str> {
-        vec!["NODE", "RELEASE", "PROTOCOL"]
-    }
-
-    fn cells(&self, _wide: bool) -> Vec<(String, Tone)> {
-        let known = |value: Option<String>| value.unwrap_or_else(|| "?".to_owned());
-        let tone = if self.error.is_some() { Tone::Bad } else { Tone::Plain };
-        vec![
-            (self.name.clone(), tone),
-            (known(self.release.clone()), tone),
-            (known(self.protocol.map(|protocol| protocol.to_string())), tone),
-        ]
-    }
+    const KIND: &str = "release";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NODE", |row| cell(&row.name).bad_if(row.error.is_some())),
+        Column::new("RELEASE", |row| or_unknown(row.release.as_ref()).bad_if(row.error.is_some())),
+        Column::new("PROTOCOL", |row| or_unknown(row.protocol).bad_if(row.error.is_some())),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()

@@ -17,13 +17,13 @@ use shared::wire::client::{Got, Sibling};
 
 use super::view::{As, Kind, structured};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::get::{chosen, not_found};
 use crate::command::place::{Place, Strictness};
 use crate::exit::Exit;
-use crate::output::{Document, Item, Output, Tone};
+use crate::output::{Column, Document, Item, Output, cell};
 use crate::problem::{Problem, Stop};
 use crate::text::{JsonBytes, count, is_fit_for_a_terminal};
+use crate::verb::{Effect, Verb};
 
 /// How long a short answer is looked for; after that any answer will do.
 const LOOKED_FOR_MAX: Duration = Duration::from_secs(2);
@@ -34,13 +34,7 @@ const LOOKED_FOR_MAX: Duration = Duration::from_secs(2);
 /// line, anything else byte by byte. A deletion is compared as nothing. The numbers are those of `conflict show`; without
 /// them, the first two are compared.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl conflict diff cart:42",
-    "dynamo-ctl conflict diff cart:42 1 3",
-    "dynamo-ctl conflict diff cart:42 --as text",
-    "dynamo-ctl conflict diff cart:42 -o jsonl",
-])]
-pub struct ConflictDiff {
+pub(super) struct ConflictDiff {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
@@ -50,7 +44,6 @@ pub struct ConflictDiff {
     /// The sibling to compare it with.
     #[arg(value_name = "M")]
     to: Option<usize>,
-    /// Where it is.
     #[command(flatten)]
     place: Place,
     /// How values are compared.
@@ -59,7 +52,6 @@ pub struct ConflictDiff {
     /// Answers to wait for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
-    /// Whether fallbacks count.
     #[command(flatten)]
     strictness: Strictness,
 }
@@ -123,15 +115,8 @@ impl Difference {
 }
 
 impl Item for Difference {
-    const KIND: &'static str = "difference";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["DIFFERENCE"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        vec![(self.name(), Tone::Plain)]
-    }
+    const KIND: &str = "difference";
+    const COLUMNS: &[Column<Self>] = &[Column::new("DIFFERENCE", |row| cell(row.name()))];
 
     fn name(&self) -> String {
         self.lines.join("\n")
@@ -149,9 +134,16 @@ struct Head {
     same: bool,
 }
 
-impl ConflictDiff {
-    /// Reads, and compares.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ConflictDiff {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl conflict diff cart:42",
+        "dynamo-ctl conflict diff cart:42 1 3",
+        "dynamo-ctl conflict diff cart:42 --as text",
+        "dynamo-ctl conflict diff cart:42 -o jsonl",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
         let options =
@@ -174,7 +166,9 @@ impl ConflictDiff {
         print(&mut app.output, head, differences)?;
         Ok(Exit::Ok)
     }
+}
 
+impl ConflictDiff {
     fn numbers(&self, got: &Got, output: &mut Output) -> Result<(usize, usize), Problem> {
         if let (Some(from), Some(to)) = (self.from, self.to) {
             return Ok((from, to));

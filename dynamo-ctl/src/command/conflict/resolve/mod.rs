@@ -21,15 +21,15 @@ use tokio::task::JoinHandle;
 use self::from::{ListFormat, Target};
 use self::one::Ended;
 use self::report::Report;
-pub(crate) use self::report::Resolution;
 use self::way::{Prefer, Way};
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
+use crate::command::conflict::resolve::report::Resolution;
 use crate::command::place::{Place, WriteArgs};
 use crate::consent::agreed;
 use crate::exit::Exit;
 use crate::problem::{Problem, Stop};
 use crate::text::{count, duration_or_none};
+use crate::verb::{Effect, Verb};
 
 /// How many keys are resolved at the same time.
 const AT_ONCE: usize = 8;
@@ -56,18 +56,11 @@ const AT_ONCE: usize = 8;
 /// `-0` or `--key-encoding`.
 #[derive(Debug, Args)]
 #[command(
-    help_template = VERB_TEMPLATE,
     group = ArgGroup::new("which").args(["key", "from"]).required(true),
     group = ArgGroup::new("way").args(["keep", "newest", "union", "delete", "with", "edit"]).required(true),
-    before_help = examples![
-    "dynamo-ctl conflict resolve cart:42 --keep 5d3f0a",
-    "dynamo-ctl conflict resolve cart:42 --union --dry-run",
-    "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(.json // []) | add | unique'\"",
-    "dynamo-ctl conflict resolve cart:42 --edit",
-    "dynamo-ctl conflict list --prefix cart: -o name -0 | dynamo-ctl conflict resolve --from - -0 --union --yes",
-])]
+)]
 #[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
-pub struct ConflictResolve {
+pub(super) struct ConflictResolve {
     /// The key.
     #[arg(value_name = "KEY")]
     key: Option<OsString>,
@@ -98,13 +91,11 @@ pub struct ConflictResolve {
     /// What --union takes where scalars differ [default: refuse].
     #[arg(long, value_name = "WHICH", conflicts_with_all = ["keep", "newest", "delete", "with", "edit"])]
     prefer: Option<Prefer>,
-    /// Where it is.
     #[command(flatten)]
     place: Place,
     /// Answers to wait for when reading, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
-    /// How it counts.
     #[command(flatten)]
     write: WriteArgs,
     /// After this time the value hides, `none`: never [default: when the last sibling would have that it is made of].
@@ -131,9 +122,17 @@ struct How {
     dry_run: bool,
 }
 
-impl ConflictResolve {
-    /// Resolves one key, or many.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for ConflictResolve {
+    const EFFECT: Effect = Effect::streams::<Resolution>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl conflict resolve cart:42 --keep 5d3f0a",
+        "dynamo-ctl conflict resolve cart:42 --union --dry-run",
+        "dynamo-ctl conflict resolve cart:42 --with \"jq -cjs 'map(.json // []) | add | unique'\"",
+        "dynamo-ctl conflict resolve cart:42 --edit",
+        "dynamo-ctl conflict list --prefix cart: -o name -0 | dynamo-ctl conflict resolve --from - -0 --union --yes",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let how = Arc::new(self.how(app.timeout()));
         match (&self.key, &self.from) {
             (Some(key), _) => {
@@ -146,7 +145,9 @@ impl ConflictResolve {
             (None, None) => Err(Problem::usage("which key?").into()),
         }
     }
+}
 
+impl ConflictResolve {
     fn how(&self, timeout: Duration) -> How {
         let (strict, timeout) = (self.write.strictness.wanted(), Some(timeout));
         How {

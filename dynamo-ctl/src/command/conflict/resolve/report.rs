@@ -9,7 +9,7 @@ use super::one::{Ended, Made};
 use super::way::Way;
 use crate::command::conflict::view::{self, As};
 use crate::exit::Exit;
-use crate::output::{Document, Format, Item, Output, Tone};
+use crate::output::{Cell, Column, Document, Format, Item, Output, cell, or_dash, or_unknown};
 use crate::problem::{Left, Problem, Stop};
 use crate::text::{JsonBytes, KeyEncoding, bytes_for_people, count, preview};
 
@@ -33,13 +33,13 @@ pub(super) enum Outcome {
 }
 
 impl Outcome {
-    fn in_words(self) -> (&'static str, Tone) {
+    fn cell(self) -> Cell {
         match self {
-            Self::Resolved => ("resolved", Tone::Good),
-            Self::WouldResolve => ("would be resolved", Tone::Plain),
-            Self::NothingToDo => ("no conflict", Tone::Plain),
-            Self::SiblingSurvived => ("a sibling survived", Tone::Warning),
-            Self::Failed => ("failed", Tone::Bad),
+            Self::Resolved => cell("resolved").good(),
+            Self::WouldResolve => cell("would be resolved"),
+            Self::NothingToDo => cell("no conflict"),
+            Self::SiblingSurvived => cell("a sibling survived").warning(),
+            Self::Failed => cell("failed").bad(),
         }
     }
 }
@@ -136,6 +136,13 @@ impl Resolution {
         self.error = Some(problem.error.clone());
         self.problem = Some(problem);
     }
+
+    fn value_cell(&self) -> Cell {
+        match &self.value {
+            Some(value) => cell(preview(&value.bytes().unwrap_or_default(), 40)),
+            None => or_dash(self.deleted.then_some("(deleted)")),
+        }
+    }
 }
 
 /// Somebody wrote between reading and writing.
@@ -150,40 +157,17 @@ fn survived(key: &Key, siblings: u32) -> Problem {
 }
 
 impl Item for Resolution {
-    const KIND: &'static str = "resolution";
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        let mut headings = vec!["KEY", "OUTCOME", "SIBLINGS", "LEFT", "VALUE"];
-        if wide {
-            headings.insert(0, "BUCKET");
-            headings.push("ERROR");
-        }
-        headings
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        let (outcome, tone) = self.outcome.in_words();
-        let number = |number: Option<String>| number.unwrap_or_else(|| "?".to_owned());
-        let value = match (&self.value, &self.error) {
-            (_, Some(error)) if !wide => error.clone(),
-            (Some(value), _) => preview(&value.bytes().unwrap_or_default(), 40),
-            (None, _) if self.deleted => "(deleted)".to_owned(),
-            _ => "-".to_owned(),
-        };
-        let plain = |text: String| (text, Tone::Plain);
-        let mut cells = vec![
-            plain(preview(&self.written, 60)),
-            (outcome.to_owned(), tone),
-            plain(number(self.siblings.map(|siblings| siblings.to_string()))),
-            plain(number(self.siblings_left.map(|siblings| siblings.to_string()))),
-            plain(value),
-        ];
-        if wide {
-            cells.insert(0, plain(self.bucket.to_string()));
-            cells.push(plain(self.error.clone().unwrap_or_else(|| "-".to_owned())));
-        }
-        cells
-    }
+    const KIND: &str = "resolution";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::wide("BUCKET", |row| cell(&row.bucket)),
+        Column::new("KEY", |row| cell(preview(&row.written, 60))),
+        Column::new("OUTCOME", |row| row.outcome.cell()),
+        Column::new("SIBLINGS", |row| or_unknown(row.siblings)),
+        Column::new("LEFT", |row| or_unknown(row.siblings_left)),
+        Column::narrow("VALUE", |row| row.error.as_ref().map_or_else(|| row.value_cell(), cell)),
+        Column::wide("VALUE", Self::value_cell),
+        Column::wide("ERROR", |row| or_dash(row.error.as_ref())),
+    ];
 
     fn name(&self) -> String {
         String::from_utf8_lossy(&self.written).into_owned()
@@ -266,7 +250,7 @@ impl Report {
         }
         match output.format() {
             Format::Jsonl => {
-                output.json_line(&next)?;
+                output.json_line(Resolution::KIND, &next)?;
                 output.flush()
             }
             Format::Name if next.outcome != Outcome::Resolved => Ok(()),

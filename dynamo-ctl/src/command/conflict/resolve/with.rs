@@ -15,7 +15,7 @@ use super::super::loss::loss;
 use super::from::Target;
 use crate::exit::Exit;
 use crate::form::sibling::SiblingForm;
-use crate::output::{Item, Output, Tone};
+use crate::output::{Item, Output};
 use crate::problem::Problem;
 use crate::text::JsonBytes;
 
@@ -28,22 +28,6 @@ struct Given<'a> {
     sibling: SiblingForm,
     /// The value itself, where it is JSON that survives being read; null where not, and for a deletion.
     json: Option<Json>,
-}
-
-impl Item for Given<'_> {
-    const KIND: &'static str = SiblingForm::KIND;
-
-    fn headings(wide: bool) -> Vec<&'static str> {
-        SiblingForm::headings(wide)
-    }
-
-    fn cells(&self, wide: bool) -> Vec<(String, Tone)> {
-        self.sibling.cells(wide)
-    }
-
-    fn name(&self) -> String {
-        self.sibling.name()
-    }
 }
 
 /// What the command makes of the siblings. Fails where it does, or where it says nothing.
@@ -106,7 +90,7 @@ fn given(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem
     let line = |(sibling, source): (SiblingForm, &Sibling)| {
         let key = target.key.as_bytes().into();
         let given = Given { bucket: &target.bucket, key, sibling, json: json(source) };
-        Output::json_text(&given).map(|line| line + "\n")
+        Output::json_text(SiblingForm::KIND, &given).map(|line| line + "\n")
     };
     let forms = SiblingForm::all(&got.siblings, map);
     let lines: std::io::Result<String> = forms.into_iter().zip(&got.siblings).map(line).collect();

@@ -33,7 +33,6 @@ pub(in super::super) struct FormatArgs {
     /// What the file holds [default: what its beginning looks like].
     #[arg(long, value_name = "FORMAT")]
     format: Option<Format>,
-    /// Which column is what.
     #[command(flatten)]
     columns: Columns,
 }

@@ -9,15 +9,15 @@ use shared::wire::admin::Admin;
 use shared::wire::cluster::NodeView;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
-use crate::command::repair::quarantine::Selection;
 use crate::command::repair::quarantine::read::{Held, Quarantine};
 use crate::command::repair::quarantine::report::{Line, Outcome, print};
+use crate::command::repair::quarantine::selection::Selection;
 use crate::consent::agreed;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
 use crate::text::count;
+use crate::verb::{Effect, Verb};
 
 /// Keys that one request names at most.
 const KEYS_AT_ONCE: usize = 256;
@@ -26,13 +26,7 @@ const KEYS_AT_ONCE: usize = 256;
 ///
 /// What only these records have is gone then. Exits 3 where some could not be forgotten, or some members do not answer.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl repair quarantine drop cart:42",
-    "dynamo-ctl repair quarantine drop --all --node node-3 --yes",
-    "dynamo-ctl repair quarantine drop --all --bucket carts --dry-run",
-])]
-pub struct QuarantineDrop {
-    /// Which.
+pub(super) struct QuarantineDrop {
     #[command(flatten)]
     selection: Selection,
     /// Consent beforehand; on a terminal it is asked for.
@@ -43,9 +37,15 @@ pub struct QuarantineDrop {
     dry_run: bool,
 }
 
-impl QuarantineDrop {
-    /// Asks for consent, and has them forgotten.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for QuarantineDrop {
+    const EFFECT: Effect = Effect::changes::<Line>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl repair quarantine drop cart:42",
+        "dynamo-ctl repair quarantine drop --all --node node-3 --yes",
+        "dynamo-ctl repair quarantine drop --all --bucket carts --dry-run",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let wanted = self.selection.find(&map)?;

@@ -5,13 +5,13 @@ use serde::Serialize;
 use shared::id::Name;
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::repair::quarantine::read::Quarantine;
 use crate::exit::Exit;
 use crate::form::quarantine::QuarantinedForm;
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
 
 /// List the records that nodes have set aside.
 ///
@@ -19,20 +19,21 @@ use crate::problem::Stop;
 /// have been deleted meanwhile, and is not served until somebody decides. `restore` puts it back, `drop` forgets it. Exits 3
 /// where some members do not answer.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl repair quarantine list",
-    "dynamo-ctl repair quarantine list --node node-3",
-    "dynamo-ctl repair quarantine list -o jsonl | jq -c '{node, bucket, key}'",
-])]
-pub struct QuarantineList {
+pub(super) struct QuarantineList {
     /// Only what this node has set aside.
     #[arg(long, value_name = "NODE")]
     node: Option<Name>,
 }
 
-impl QuarantineList {
-    /// Asks every member, and prints.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for QuarantineList {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl repair quarantine list",
+        "dynamo-ctl repair quarantine list --node node-3",
+        "dynamo-ctl repair quarantine list -o jsonl | jq -c '{node, bucket, key}'",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let quarantine = Quarantine::read(app, &members, self.node.as_ref()).await?;

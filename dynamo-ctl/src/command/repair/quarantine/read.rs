@@ -11,8 +11,8 @@ use tokio::task::JoinSet;
 
 use crate::app::App;
 use crate::command::put::later;
-use crate::command::repair::partly;
-use crate::command::repair::quarantine::Wanted;
+use crate::command::repair::quarantine::selection::Wanted;
+use crate::command::repair::scope::partly;
 use crate::members::{Members, not_done_by};
 use crate::problem::Problem;
 

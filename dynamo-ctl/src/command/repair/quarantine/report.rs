@@ -3,10 +3,10 @@
 use serde::Serialize;
 use shared::map::ClusterMap;
 
-use crate::command::repair::bucket_name;
 use crate::command::repair::quarantine::read::Held;
+use crate::command::repair::scope::bucket_name;
 use crate::exit::Exit;
-use crate::output::{Document, Item, Output, Tone};
+use crate::output::{Column, Document, Item, Output, cell, or_dash};
 use crate::problem::{Problem, Stop};
 use crate::text::{JsonBytes, count, preview};
 
@@ -105,31 +105,22 @@ fn problem(items: &[Line], failed: usize) -> Option<Problem> {
 }
 
 impl Item for Line {
-    const KIND: &'static str = "key";
-
-    fn headings(_: bool) -> Vec<&'static str> {
-        vec!["BUCKET", "KEY", "NODES", "OUTCOME", "VALUES", "EXPIRED", "WHY"]
-    }
-
-    fn cells(&self, _: bool) -> Vec<(String, Tone)> {
-        let (outcome, tone) = match self.outcome {
-            Outcome::WouldRestore => ("would put back", Tone::Plain),
-            Outcome::WouldDrop => ("would forget", Tone::Plain),
-            Outcome::Restored => ("put back", Tone::Good),
-            Outcome::Dropped => ("forgotten", Tone::Good),
-            Outcome::Failed => ("set aside still", Tone::Bad),
-        };
-        let plain = |text: String| (text, Tone::Plain);
-        vec![
-            plain(self.bucket.clone()),
-            plain(self.name.clone()),
-            plain(self.nodes.join(", ")),
-            (outcome.to_owned(), tone),
-            plain(self.values_put.to_string()),
-            plain(self.values_expired.to_string()),
-            plain(self.error.clone().unwrap_or_else(|| "-".to_owned())),
-        ]
-    }
+    const KIND: &str = "key";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("BUCKET", |row| cell(&row.bucket)),
+        Column::new("KEY", |row| cell(&row.name)),
+        Column::new("NODES", |row| cell(row.nodes.join(", "))),
+        Column::new("OUTCOME", |row| match row.outcome {
+            Outcome::WouldRestore => cell("would put back"),
+            Outcome::WouldDrop => cell("would forget"),
+            Outcome::Restored => cell("put back").good(),
+            Outcome::Dropped => cell("forgotten").good(),
+            Outcome::Failed => cell("set aside still").bad(),
+        }),
+        Column::new("VALUES", |row| cell(row.values_put)),
+        Column::new("EXPIRED", |row| cell(row.values_expired)),
+        Column::new("WHY", |row| or_dash(row.error.as_ref())),
+    ];
 
     fn name(&self) -> String {
         self.name.clone()

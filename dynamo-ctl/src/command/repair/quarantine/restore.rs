@@ -7,16 +7,16 @@ use shared::key::{Key, Value};
 use shared::map::{Bucket, ClusterMap, ConflictPolicy};
 
 use crate::app::App;
-use crate::cli::{VERB_TEMPLATE, examples};
 use crate::command::put::time_to_live;
-use crate::command::repair::quarantine::Selection;
 use crate::command::repair::quarantine::drop::drop_all;
 use crate::command::repair::quarantine::read::{Held, HeldValue, Quarantine};
 use crate::command::repair::quarantine::report::{Line, Outcome, print};
+use crate::command::repair::quarantine::selection::Selection;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
 use crate::text::now_ms;
+use crate::verb::{Effect, Verb};
 
 /// Keys that are put back before they are forgotten where they were set aside.
 const KEYS_AT_ONCE: usize = 64;
@@ -29,13 +29,7 @@ const KEYS_AT_ONCE: usize = 64;
 /// is one, nothing is put. Only then the record is forgotten where it was set aside. Damaged records cannot be put back.
 /// Exits 3 where some could not, or some members do not answer.
 #[derive(Debug, Args)]
-#[command(help_template = VERB_TEMPLATE, before_help = examples![
-    "dynamo-ctl repair quarantine restore cart:42",
-    "dynamo-ctl repair quarantine restore --all --node node-3",
-    "dynamo-ctl repair quarantine restore --all --dry-run -o json",
-])]
-pub struct QuarantineRestore {
-    /// Which.
+pub(super) struct QuarantineRestore {
     #[command(flatten)]
     selection: Selection,
     /// Only say what would be put back.
@@ -43,9 +37,15 @@ pub struct QuarantineRestore {
     dry_run: bool,
 }
 
-impl QuarantineRestore {
-    /// Puts the values back, then has the records forgotten.
-    pub async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+impl Verb for QuarantineRestore {
+    const EFFECT: Effect = Effect::changes::<Line>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl repair quarantine restore cart:42",
+        "dynamo-ctl repair quarantine restore --all --node node-3",
+        "dynamo-ctl repair quarantine restore --all --dry-run -o json",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let wanted = self.selection.find(&map)?;

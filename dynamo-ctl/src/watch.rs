@@ -7,13 +7,12 @@ use std::time::{Duration, Instant};
 use clap::Args;
 
 use crate::app::App;
-use crate::cli::Command;
-use crate::command;
 use crate::exit::Exit;
 use crate::output::{Filter, Format, Frame};
 use crate::problem::{Problem, Stop};
 use crate::stdio;
 use crate::text::duration;
+use crate::verb::AnyVerb;
 
 /// Between two looks where nobody said anything.
 const BETWEEN_LOOKS: Duration = Duration::from_secs(2);
@@ -21,7 +20,7 @@ const BETWEEN_LOOKS: Duration = Duration::from_secs(2);
 /// Whether to look once, or again and again.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Watching")]
-pub struct Watching {
+pub(crate) struct Watching {
     /// Look again and again, every two seconds or as often as is said: redraws on a terminal, writes a JSON line per look into a
     /// pipe. Ctrl-C ends it.
     #[arg(long, value_name = "INTERVAL", num_args = 0..=1, require_equals = true, default_missing_value = "2s", value_parser = duration)]
@@ -34,20 +33,20 @@ pub struct Watching {
 
 impl Watching {
     /// Whether one look is not enough.
-    pub fn is_wanted(&self) -> bool {
+    pub(crate) fn is_wanted(&self) -> bool {
         self.watch.is_some() || self.until.is_some()
     }
 }
 
 /// Runs the command until its condition holds, or for ever.
-pub(super) async fn run(watching: &Watching, command: &Command, app: &mut App) -> Result<Exit, Stop> {
+pub(crate) async fn run(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result<Exit, Stop> {
     tokio::select! {
-        ended = watch(watching, command, app) => ended,
+        ended = watch(watching, verb, app) => ended,
         () = stdio::nobody_reads() => Err(Stop::ClosedPipe),
     }
 }
 
-async fn watch(watching: &Watching, command: &Command, app: &mut App) -> Result<Exit, Stop> {
+async fn watch(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result<Exit, Stop> {
     let condition = watching.until.as_deref().map(Filter::new).transpose()?;
     let wait_max = if condition.is_some() { app.take_timeout() } else { None };
     let interval = watching.watch.unwrap_or(BETWEEN_LOOKS);
@@ -61,7 +60,7 @@ async fn watch(watching: &Watching, command: &Command, app: &mut App) -> Result<
     loop {
         let left = wait_max.map(|wait_max| wait_max.saturating_sub(begun.elapsed()));
         app.output.begin_frame();
-        let looked = look(command, app, left).await;
+        let looked = look(verb, app, left).await;
         let frame = app.output.end_frame();
         let looked = match looked {
             Some(Err(Stop::ClosedPipe)) => return Err(Stop::ClosedPipe),
@@ -93,10 +92,10 @@ async fn watch(watching: &Watching, command: &Command, app: &mut App) -> Result<
 }
 
 /// One look; `None`: the time to wait was over before it was.
-async fn look(command: &Command, app: &mut App, left: Option<Duration>) -> Option<Result<Exit, Stop>> {
+async fn look(verb: &dyn AnyVerb, app: &mut App, left: Option<Duration>) -> Option<Result<Exit, Stop>> {
     match left {
-        None => Some(command::once(command, app).await),
-        Some(left) => tokio::time::timeout(left, command::once(command, app)).await.ok(),
+        None => Some(verb.run(app).await),
+        Some(left) => tokio::time::timeout(left, verb.run(app)).await.ok(),
     }
 }
 

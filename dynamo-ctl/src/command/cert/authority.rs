@@ -1,0 +1,80 @@
+//! The certificate authority on disk, and what issuing from it needs.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use dynamo_transport::{Authority, AuthorityError, Clock, Window, files};
+
+use crate::command::cert::passphrase::PassphraseArgs;
+use crate::command::cert::sealed;
+use crate::exit::Exit;
+use crate::output::Output;
+use crate::problem::Problem;
+use crate::text::{count, moment};
+
+/// The two files of an authority.
+pub(super) fn authority_in(folder: &Path) -> (PathBuf, PathBuf) {
+    (folder.join("ca.pem"), folder.join("ca.key"))
+}
+
+/// The authority in a folder; its key is decrypted if it has to be.
+pub(super) async fn authority(
+    output: &mut Output,
+    folder: &Path,
+    passphrase: &PassphraseArgs,
+) -> Result<Authority, Problem> {
+    let (certificate, key) = authority_in(folder);
+    let with_hint = |error| Problem::from(error).try_this("`dynamo-ctl cert init` makes an authority");
+    let sealed_pem = files::read_pem(&key).ok().filter(|key_pem| sealed::is_sealed(key_pem));
+    let Some(sealed_pem) = sealed_pem else { return Authority::read(&certificate, &key).map_err(with_hint) };
+    let mode = fs::metadata(&key).map_err(|error| Problem::file("read", &key, &error))?.mode() & 0o7777;
+    if mode & 0o077 != 0 {
+        return Err(AuthorityError::KeyExposed { path: key, mode }.into());
+    }
+    let certificate_pem =
+        files::read_pem(&certificate).map_err(|error| Problem::file("read", &certificate, &error))?;
+    let passphrase = passphrase.known(output, &key).await?;
+    Ok(Authority::from_pem(&certificate_pem, &sealed::open(&sealed_pem, &passphrase)?)?)
+}
+
+/// From when until when what is issued now for so many days is valid: no longer than the authority, which is said where it is less
+/// than was asked for. One that has ended issues nothing.
+pub(super) fn window(
+    output: &mut Output,
+    authority: &Authority,
+    days: u32,
+    clock: &Clock,
+) -> Result<Window, Problem> {
+    let (wanted, ends) = (Window::days_from(clock.now(), days), authority.window().not_after);
+    if clock.now() >= ends {
+        return Err(Problem::from(AuthorityError::Ended { not_after: ends })
+            .try_this("`dynamo-ctl cert init --successor-of` makes the next one: see dynamo-authority(7)"));
+    }
+    if wanted.not_after > ends {
+        output.note(&format!(
+            "it ends with the authority, on {}, and not after {}; `dynamo-ctl cert init --successor-of` makes the next authority",
+            moment(ends.saturating_mul(1000)),
+            count(u64::from(days), "day"),
+        ));
+    }
+    Ok(Window { not_after: wanted.not_after.min(ends), ..wanted })
+}
+
+/// Refuses to write over what is there.
+pub(super) fn refuse_to_replace(path: &Path) -> Result<(), Problem> {
+    if path.exists() {
+        return Err(Problem::new(Exit::Refused, "exists", format!("{} is there already", path.display()))
+            .try_this("choose another folder, or move it away"));
+    }
+    Ok(())
+}
+
+/// As many random bytes as an id has.
+pub(super) fn random<const BYTES: usize>() -> Result<[u8; BYTES], Problem> {
+    let mut bytes = [0; BYTES];
+    getrandom::fill(&mut bytes).map_err(|error| {
+        Problem::new(Exit::Other, "no-randomness", "no random number can be had").because(error.to_string())
+    })?;
+    Ok(bytes)
+}

@@ -1,0 +1,78 @@
+//! Describes a certificate to people and to programs.
+
+use std::io;
+use std::path::Path;
+
+use dynamo_transport::{Clock, Identity, NotAnIdentity};
+use serde::Serialize;
+
+use crate::output::Output;
+use crate::problem::Problem;
+use crate::text::moment;
+
+/// A file that should be a certificate of somebody.
+pub(super) fn not_an_identity(file: &Path, error: &NotAnIdentity) -> Problem {
+    Problem::usage(format!("{} speaks for nobody", file.display())).because(error.to_string())
+}
+
+/// Says what a certificate is, or what became of it; the name is whose it is.
+pub(super) fn show(
+    output: &mut Output,
+    head: impl Serialize,
+    lines: Vec<String>,
+    name: &str,
+) -> io::Result<()> {
+    output.fact("certificate", head, lines, name)
+}
+
+/// Whom a certificate speaks for, for programs.
+#[derive(Debug, Serialize)]
+pub(super) struct Described {
+    pub(super) role: &'static str,
+    pub(super) name: String,
+    pub(super) cluster: String,
+    pub(super) node: Option<String>,
+    pub(super) serial: String,
+    pub(super) not_before: String,
+    pub(super) not_after: String,
+    pub(super) valid: bool,
+    pub(super) days_left: u64,
+    /// Names and addresses of machines that it carries.
+    pub(super) san: Vec<String>,
+}
+
+impl Described {
+    pub(super) fn new(identity: &Identity, clock: &Clock, names: &[String]) -> Self {
+        let now = clock.now();
+        Self {
+            role: identity.role.as_str(),
+            name: identity.name.to_string(),
+            cluster: identity.cluster.to_string(),
+            node: identity.node.map(|node| node.to_string()),
+            serial: identity.serial.clone(),
+            not_before: moment(identity.not_before.saturating_mul(1000)),
+            not_after: moment(identity.not_after.saturating_mul(1000)),
+            valid: (identity.not_before..=identity.not_after).contains(&now),
+            days_left: identity.not_after.saturating_sub(now) / 86_400,
+            san: names.to_vec(),
+        }
+    }
+
+    pub(super) fn lines(&self) -> Vec<String> {
+        let node = self.node.iter().map(|node| format!("node id     {node}"));
+        let names = (!self.san.is_empty()).then(|| format!("machines    {}", self.san.join(", ")));
+        let state =
+            if self.valid { format!("{} days left", self.days_left) } else { "not valid now".to_owned() };
+        [format!("role        {}", self.role), format!("name        {}", self.name)]
+            .into_iter()
+            .chain(node)
+            .chain(names)
+            .chain([
+                format!("cluster     {}", self.cluster),
+                format!("serial      {}", self.serial),
+                format!("valid from  {}", self.not_before),
+                format!("valid until {} ({state})", self.not_after),
+            ])
+            .collect()
+    }
+}

@@ -1,0 +1,60 @@
+//! Stages changes of the ring, and asks the cluster for their plan.
+
+use shared::wire::admin::{Admin, Done};
+use shared::wire::plan::Change;
+
+use crate::app::App;
+use crate::command::plan::report::print;
+use crate::exit::Exit;
+use crate::form::change::StagedForm;
+use crate::form::plan::PlanFile;
+use crate::members::{Members, strange};
+use crate::output::Document;
+use crate::problem::{Problem, Stop};
+
+/// The plan of what is staged. There is none where nothing is.
+pub(super) async fn of_what_is_staged(members: &Members) -> Result<PlanFile, Problem> {
+    if members.view.staged.is_empty() {
+        return Err(Problem::new(Exit::NotFound, "nothing-staged", "nothing is staged, so there is no plan")
+            .try_this("`dynamo-ctl node join NAME` and its like stage changes; `dynamo-ctl node list` shows who waits"));
+    }
+    of_these(members, Vec::new()).await
+}
+
+/// The plan of these changes on top of what is staged.
+pub(crate) async fn of_these(members: &Members, changes: Vec<Change>) -> Result<PlanFile, Problem> {
+    let plan = members.plan(changes).await?;
+    Ok(PlanFile::new(&plan, members.view.partitions, members.view.quorum.n()))
+}
+
+/// Stages changes and says how to go on; or shows the plan that they would give.
+pub(crate) async fn stage(
+    app: &mut App,
+    members: &Members,
+    changes: Vec<Change>,
+    dry_run: bool,
+) -> Result<Exit, Stop> {
+    if dry_run {
+        let plan = of_these(members, changes).await?;
+        print(&mut app.output, plan, Some("this would be the plan:"))?;
+        app.output.note("nothing was staged");
+        return Ok(Exit::Ok);
+    }
+    let forms: Vec<_> = changes.iter().map(Into::into).collect();
+    let Done::Staged { numbers, .. } = members.change(app, &Admin::Stage { changes }).await? else {
+        return Err(strange().into());
+    };
+    let staged = numbers.into_iter().zip(forms).map(|(number, change)| StagedForm {
+        number,
+        change,
+        author: None,
+        author_serial: None,
+        staged: None,
+    });
+    let lines = vec!["staged:".to_owned()];
+    app.output.document(&Document { kind: "staged", head: (), lines, items: staged.collect() })?;
+    app.output.note(
+        "nothing moves yet: `dynamo-ctl plan show` tells what would happen, `dynamo-ctl plan commit` does it",
+    );
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,67 @@
+//! `profile use` and `profile remove`: small edits of the file of profiles.
+
+use clap::Args;
+use shared::id::Name;
+
+use crate::app::App;
+use crate::exit::Exit;
+use crate::problem::Stop;
+use crate::verb::{Effect, Verb};
+
+/// Make a profile the current one.
+#[derive(Debug, Args)]
+pub(super) struct ProfileUse {
+    /// Which one.
+    #[arg(value_name = "NAME")]
+    name: Name,
+    /// Only say what would be changed.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+impl Verb for ProfileUse {
+    const EFFECT: Effect = Effect::Configures;
+    const EXAMPLES: &[&str] = &["dynamo-ctl profile use prod"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let mut profiles = app.profiles()?;
+        let before = profiles.current().map_or_else(|| "none".to_owned(), Name::to_string);
+        profiles.set_current(self.name.clone())?;
+        if self.dry_run {
+            app.output.note(&format!("would change the current profile from {before} to {}", self.name));
+            return Ok(Exit::Ok);
+        }
+        profiles.save()?;
+        app.output.detail(&format!("the current profile was {before} and is {} now", self.name));
+        Ok(Exit::Ok)
+    }
+}
+
+/// Remove a profile. Its certificates stay where they are.
+#[derive(Debug, Args)]
+pub(super) struct ProfileRemove {
+    /// Which one.
+    #[arg(value_name = "NAME")]
+    name: Name,
+    /// Only say what would be changed.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+impl Verb for ProfileRemove {
+    const EFFECT: Effect = Effect::Configures;
+    const EXAMPLES: &[&str] = &["dynamo-ctl profile remove old"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let mut profiles = app.profiles()?;
+        profiles.remove(&self.name)?;
+        let file = profiles.path().display().to_string();
+        if self.dry_run {
+            app.output.note(&format!("would take the profile {} out of {file}", self.name));
+            return Ok(Exit::Ok);
+        }
+        profiles.save()?;
+        app.output.detail(&format!("the profile {} is no longer in {file}", self.name));
+        Ok(Exit::Ok)
+    }
+}

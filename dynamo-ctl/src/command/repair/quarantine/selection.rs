@@ -1,0 +1,68 @@
+//! Which quarantined records a command is about.
+
+use std::ffi::OsString;
+
+use clap::Args;
+use shared::id::{BucketId, Name};
+use shared::key::Key;
+use shared::map::ClusterMap;
+
+use crate::command::place::unknown_bucket;
+use crate::exit::Exit;
+use crate::problem::Problem;
+use crate::text::{KeyEncoding, preview};
+
+/// Which records.
+#[derive(Debug, Args)]
+pub(super) struct Selection {
+    /// The key.
+    #[arg(value_name = "KEY", required_unless_present = "all", conflicts_with = "all")]
+    key: Option<OsString>,
+    /// Every record that was set aside.
+    #[arg(long)]
+    pub(super) all: bool,
+    /// Only of this bucket.
+    #[arg(short, long, value_name = "NAME")]
+    bucket: Option<Name>,
+    /// Only what this node has set aside.
+    #[arg(long, value_name = "NODE")]
+    pub(super) node: Option<Name>,
+    /// How the key is written here: as it is, or in hexadecimal or base64.
+    #[arg(long, value_name = "ENCODING", default_value = "utf8")]
+    key_encoding: KeyEncoding,
+}
+
+/// The same with ids.
+pub(super) struct Wanted {
+    pub(super) bucket: Option<BucketId>,
+    pub(super) key: Option<Key>,
+}
+
+impl Selection {
+    pub(super) fn find(&self, map: &ClusterMap) -> Result<Wanted, Problem> {
+        let bucket = match &self.bucket {
+            Some(name) => Some(map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))?.0),
+            None => None,
+        };
+        let key = self.key.as_ref().map(|key| self.key_encoding.key(key)).transpose();
+        let key = key.map_err(|wrong| Problem::usage("this is no key").because(wrong))?;
+        Ok(Wanted { bucket, key })
+    }
+}
+
+impl Wanted {
+    pub(super) fn fits(&self, bucket: BucketId, key: &Key) -> bool {
+        self.bucket.is_none_or(|wanted| wanted == bucket)
+            && self.key.as_ref().is_none_or(|wanted| wanted == key)
+    }
+
+    /// That nobody has set such a record aside.
+    pub(super) fn not_there(&self) -> Problem {
+        let error = match &self.key {
+            Some(key) => format!("nobody has set `{}` aside", preview(key.as_bytes(), 80)),
+            None => "nothing is set aside".to_owned(),
+        };
+        Problem::new(Exit::NotFound, "not-quarantined", error)
+            .try_this("`dynamo-ctl repair quarantine list` shows what is")
+    }
+}

@@ -1,0 +1,180 @@
+//! `transfer limit`, `pause` and `resume`: how fast data may move.
+
+use clap::Args;
+use serde::Serialize;
+use shared::wire::admin::{Admin, Done};
+use shared::wire::cluster::TransferLimits;
+
+use crate::app::App;
+use crate::exit::Exit;
+use crate::members::{Members, strange};
+use crate::output::{NoItem, Output};
+use crate::problem::Stop;
+use crate::text::{bytes_for_people, count, size};
+use crate::verb::{Effect, Verb};
+
+/// Change how fast transfers may go, at once and for the whole cluster; without an option, show it.
+#[derive(Debug, Args)]
+pub(super) struct TransferLimit {
+    /// Bytes a second that each node may take in; `none`: no limit.
+    #[arg(long, value_name = "SIZE", value_parser = size_or_none)]
+    bytes_per_second: Option<u64>,
+    /// Partitions that may be on the move at once, in the whole cluster; at least 1.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
+    partitions: Option<u32>,
+    /// Only say what the limits would be.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+impl Verb for TransferLimit {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl transfer limit",
+        "dynamo-ctl transfer limit --bytes-per-second 20MiB",
+        "dynamo-ctl transfer limit --bytes-per-second none --partitions 8",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let members = Members::find(app).await?;
+        let mut limits = members.view.limits;
+        if self.bytes_per_second.is_none() && self.partitions.is_none() {
+            print(&mut app.output, limits, "")?;
+            return Ok(Exit::Ok);
+        }
+        limits.bytes_per_second = self.bytes_per_second.unwrap_or(limits.bytes_per_second);
+        limits.partitions_at_once = self.partitions.unwrap_or(limits.partitions_at_once);
+        let change =
+            Admin::Limit { bytes_per_second: self.bytes_per_second, partitions_at_once: self.partitions };
+        set(app, &members, change, limits, self.dry_run).await
+    }
+}
+
+/// A number of bytes, or zero for `none`.
+fn size_or_none(text: &str) -> Result<u64, String> {
+    match text {
+        "none" => Ok(0),
+        // As it is shown.
+        _ => match size(text.trim_end_matches("/s"))? {
+            0 => Err("nothing at all would be a pause; `none` is no limit".to_owned()),
+            bytes => Ok(bytes),
+        },
+    }
+}
+
+/// Stop transfers where they are.
+///
+/// What was copied stays; nothing is handed over that was not. Requests are served as before. `transfer resume` goes on.
+#[derive(Debug, Args)]
+pub(super) struct TransferPause {
+    /// Only say what would be in force.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+impl Verb for TransferPause {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &["dynamo-ctl transfer pause", "dynamo-ctl transfer pause --dry-run"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let members = Members::find(app).await?;
+        let limits = TransferLimits { is_paused: true, ..members.view.limits };
+        set(app, &members, Admin::Pause { pause: true }, limits, self.dry_run).await
+    }
+}
+
+/// Let transfers go on after `transfer pause`.
+#[derive(Debug, Args)]
+pub(super) struct TransferResume {
+    /// Only say what would be in force.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+impl Verb for TransferResume {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &["dynamo-ctl transfer resume", "dynamo-ctl transfer resume --dry-run"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let members = Members::find(app).await?;
+        let limits = TransferLimits { is_paused: false, ..members.view.limits };
+        set(app, &members, Admin::Pause { pause: false }, limits, self.dry_run).await
+    }
+}
+
+/// The limits for programs; zero bytes a second: no limit.
+#[derive(Debug, Serialize)]
+pub(super) struct LimitsForm {
+    bytes_per_second: u64,
+    partitions_at_once: u32,
+    is_paused: bool,
+}
+
+impl From<TransferLimits> for LimitsForm {
+    fn from(limits: TransferLimits) -> Self {
+        let TransferLimits { bytes_per_second, partitions_at_once, is_paused } = limits;
+        Self { bytes_per_second, partitions_at_once, is_paused }
+    }
+}
+
+/// The limits in one line.
+pub(crate) fn line(limits: TransferLimits) -> String {
+    let bytes = match limits.bytes_per_second {
+        0 => "as fast as it goes".to_owned(),
+        bytes => format!("up to {}/s into each node", bytes_for_people(bytes)),
+    };
+    let at_once = count(limits.partitions_at_once.into(), "partition");
+    let paused = if limits.is_paused { "; paused" } else { "" };
+    format!("{bytes}, {at_once} at once in the cluster{paused}")
+}
+
+fn print(output: &mut Output, limits: TransferLimits, first: &str) -> Result<(), Stop> {
+    output.fact(
+        "transfer-limits",
+        LimitsForm::from(limits),
+        vec![format!("{first}{}", line(limits))],
+        "limits",
+    )?;
+    Ok(())
+}
+
+/// Has the limits set, unless it is only to be said what they would be, and prints them.
+async fn set(
+    app: &mut App,
+    members: &Members,
+    change: Admin,
+    limits: TransferLimits,
+    dry_run: bool,
+) -> Result<Exit, Stop> {
+    if dry_run {
+        print(&mut app.output, limits, "would be: ")?;
+        return Ok(Exit::Ok);
+    }
+    let Done::Set { .. } = members.change(app, &change).await? else { return Err(strange().into()) };
+    print(&mut app.output, limits, "")?;
+    Ok(Exit::Ok)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limits_are_one_line() {
+        let limits = TransferLimits { bytes_per_second: 0, partitions_at_once: 1, is_paused: false };
+        assert_eq!(line(limits), "as fast as it goes, 1 partition at once in the cluster");
+        let limits = TransferLimits { bytes_per_second: 20 << 20, partitions_at_once: 4, is_paused: true };
+        assert_eq!(
+            line(limits),
+            "up to 20.0MiB/s into each node, 4 partitions at once in the cluster; paused"
+        );
+    }
+
+    #[test]
+    fn a_limit_is_a_size_or_none() {
+        assert_eq!(size_or_none("none"), Ok(0));
+        assert_eq!(size_or_none("20MiB"), Ok(20 << 20));
+        assert_eq!(size_or_none("1.0MiB/s"), Ok(1 << 20));
+        assert!(size_or_none("0").is_err() && size_or_none("fast").is_err());
+    }
+}

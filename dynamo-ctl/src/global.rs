@@ -1,0 +1,41 @@
+//! The options that every command takes.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{ArgAction, Args};
+use shared::id::Name;
+
+use crate::output::{Colour, Format, Shape};
+use crate::text;
+
+/// What every command understands.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Global options")]
+pub struct Global {
+    /// Which profile: the cluster, and as whom.
+    #[arg(long, global = true, value_name = "NAME", env = "DYNAMO_PROFILE")]
+    pub profile: Option<Name>,
+    /// Where the profiles are [default: dynamo/config.toml in the XDG configuration folder].
+    #[arg(long, global = true, value_name = "FILE", env = "DYNAMO_CONFIG")]
+    pub config: Option<PathBuf>,
+    /// How long anything that crosses the network may take [default: 10s].
+    #[arg(long, global = true, value_name = "DURATION", env = "DYNAMO_TIMEOUT", value_parser = text::duration)]
+    pub timeout: Option<Duration>,
+    /// How results are written.
+    #[arg(short, long, global = true, value_name = "FORMAT", env = "DYNAMO_OUTPUT")]
+    pub output: Option<Format>,
+    /// What of a result is shown.
+    #[command(flatten)]
+    pub shape: Shape,
+    /// Make of JSON what this filter makes of it, in the language of jq; strings come out raw. Means -o json, unless -o jsonl is
+    /// given: then it sees line after line.
+    #[arg(long, global = true, value_name = "FILTER")]
+    pub jq: Option<String>,
+    /// Whether to use colour.
+    #[arg(long, global = true, value_name = "WHEN", default_value = "auto", hide_possible_values = false)]
+    pub color: Colour,
+    /// Say more on standard error; twice and more: what the links do.
+    #[arg(short, long, global = true, action = ArgAction::Count)]
+    pub verbose: u8,
+}
