@@ -13,7 +13,7 @@ use crate::stdio;
 /// Consent to what is severe.
 #[derive(Debug, Args)]
 pub struct Confirm {
-    /// Consent beforehand, by the name of what is at stake; on a terminal it is asked for.
+    /// Confirm with the name of the target, instead of typing it at a prompt.
     #[arg(long, value_name = "NAME")]
     pub confirm: Option<Name>,
 }

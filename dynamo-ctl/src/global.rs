@@ -13,7 +13,7 @@ use crate::text;
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Global options")]
 pub struct Global {
-    /// Which profile: the cluster, and as whom.
+    /// The profile to use: a cluster, and the certificates for it.
     #[arg(long, global = true, value_name = "NAME", env = "DYNAMO_PROFILE")]
     pub profile: Option<Name>,
     /// Where the profiles are [default: dynamo/config.toml in the XDG configuration folder].
@@ -28,14 +28,14 @@ pub struct Global {
     /// What of a result is shown.
     #[command(flatten)]
     pub shape: Shape,
-    /// Make of JSON what this filter makes of it, in the language of jq; strings come out raw. Means -o json, unless -o jsonl is
-    /// given: then it sees line after line.
+    /// Filter the JSON output with a jq expression; strings are printed raw. Implies -o json; with -o jsonl it filters each
+    /// line.
     #[arg(long, global = true, value_name = "FILTER")]
     pub jq: Option<String>,
     /// Whether to use colour.
     #[arg(long, global = true, value_name = "WHEN", default_value = "auto", hide_possible_values = false)]
     pub color: Colour,
-    /// Say more on standard error; twice and more: what the links do.
+    /// Print more on standard error; repeat it to log the connections too.
     #[arg(short, long, global = true, action = ArgAction::Count)]
     pub verbose: u8,
 }

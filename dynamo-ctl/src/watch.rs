@@ -21,12 +21,12 @@ const BETWEEN_LOOKS: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Watching")]
 pub(crate) struct Watching {
-    /// Look again and again, every two seconds or as often as is said: redraws on a terminal, writes a JSON line per look into a
-    /// pipe. Ctrl-C ends it.
+    /// Repeat every two seconds, or at this interval, until Ctrl-C. Redraws on a terminal, and writes one JSON line each
+    /// time to a pipe.
     #[arg(long, value_name = "INTERVAL", num_args = 0..=1, require_equals = true, default_missing_value = "2s", value_parser = duration)]
     watch: Option<Duration>,
-    /// Look until this holds of the JSON, in the language of jq; then exit 0 with the last result. With --timeout, which here
-    /// means how long to wait in all: exit 8 when it did not hold by then, 7 when nobody could tell any more.
+    /// Repeat until this jq condition holds for the JSON output, then exit 0 with the last result. --timeout limits the
+    /// whole wait: exit 8 if the condition is still false, 7 if it could not be checked.
     #[arg(long, value_name = "CONDITION")]
     until: Option<String>,
 }

@@ -14,9 +14,10 @@ use crate::verb::{Effect, Verb};
 
 /// Print a completion script, or install the scripts of all three programs.
 ///
-/// Installed are the scripts for bash, zsh and fish, whichever of them are used: small files that ask the program itself,
-/// so that they need not be replaced with it. No file of anybody's settings is changed; what a shell still has to be told is
-/// said.
+/// --install writes the scripts for bash, zsh and fish. They call the program itself, so an upgrade need not replace them.
+/// It does not edit your shell's settings, and prints any line that you have to add.
+///
+/// Keys are completed only if they are in conflict or in quarantine: listing all keys would read the whole cluster.
 #[derive(Debug, Args)]
 pub(super) struct Completion {
     /// Print the script for this shell.

@@ -18,8 +18,8 @@ use crate::verb::{Effect, Verb};
 
 /// Delete a key.
 ///
-/// The key is read first, and what was read is deleted; with `--context-in`, what an earlier get saw. What somebody
-/// else writes meanwhile stays, and is said on standard error. A key that is not there is exit status 4, unless
+/// This reads the key and deletes the versions that it read. With `--context-in` it deletes the versions that an earlier get
+/// saw. A concurrent write survives, and is reported on standard error. Exits 4 if the key does not exist, unless
 /// `--if-exists` is given.
 #[derive(Debug, Args)]
 pub(super) struct Delete {
@@ -36,7 +36,7 @@ pub(super) struct Delete {
     /// Write the new context to this file. Where the key has other siblings there is none: then the exit status is 5.
     #[arg(long, value_name = "FILE")]
     context_out: Option<PathBuf>,
-    /// A key that is not there is fine.
+    /// Succeed even if the key does not exist.
     #[arg(long)]
     if_exists: bool,
     /// Only say where the deletion would be written.

@@ -23,10 +23,12 @@ use crate::verb::{Effect, Verb};
 
 /// Print the value of a key.
 ///
-/// One value is printed as it is, byte for byte; on a terminal a newline follows it. Siblings, which are values that
-/// were written without knowing of each other, are shown as a table on a terminal. Into a pipe goes nothing then, and
-/// the exit status is 5, unless `-o json`, `--sibling` or `--all` says what is wanted. Siblings with the same bytes count as one value. With
-/// `-o` a document is written instead of bytes: of every sibling, or of the one that `--sibling` names.
+/// A single value is printed byte for byte; on a terminal a newline follows it.
+///
+/// Concurrent writes leave several values, called siblings. A terminal shows them as a table. A pipe gets nothing and the
+/// exit status is 5, unless you give `-o json`, `--sibling` or `--all`. Siblings with the same bytes count as one value.
+///
+/// With `-o` the output is a document that describes every sibling, or the one that `--sibling` names.
 #[derive(Debug, Args)]
 pub(super) struct Get {
     /// The key.
@@ -45,7 +47,7 @@ pub(super) struct Get {
     /// Print this sibling, counted from 1.
     #[arg(long, value_name = "NUMBER", conflicts_with = "all")]
     sibling: Option<usize>,
-    /// Print the value's bytes and nothing else, on a terminal too, whatever it would do with them.
+    /// Print only the value's bytes, unescaped even on a terminal.
     #[arg(long)]
     raw: bool,
     /// Print every sibling, each followed by a newline.

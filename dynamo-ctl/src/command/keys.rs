@@ -18,21 +18,22 @@ use crate::verb::{Effect, Verb};
 
 /// List keys, one a line.
 ///
-/// One owner of every partition is asked, many partitions at the same time. The keys come in the order of the ring, or
-/// sorted by --sort-by: then --limit leaves the first of that order. Where partitions cannot be reached, the others are
-/// listed all the same, and the exit status is 3; so it is where a key has the newline or NUL in it that is to end it: it is
-/// left out, and named on standard error.
+/// This asks one owner of every partition, many partitions at a time. Keys come in ring order, or in the order of --sort-by;
+/// --limit applies after sorting.
+///
+/// If some partitions cannot be reached, this lists the others and exits 3. It also exits 3 if a key contains the separator,
+/// newline or NUL: that key is left out, and named on standard error.
 #[derive(Debug, Args)]
 pub(super) struct Keys {
     #[command(flatten)]
     place: Place,
-    /// Only keys that begin so.
+    /// Only keys with this prefix.
     #[arg(long, value_name = "PREFIX", default_value = "", hide_default_value = true)]
     prefix: OsString,
-    /// At most so many.
+    /// List at most this many keys.
     #[arg(long, value_name = "COUNT")]
     limit: Option<u64>,
-    /// Only those that come after this key on the ring, with which an earlier list ended.
+    /// Continue an earlier list after this key.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     after: Option<OsString>,
     /// A NUL after each key instead of a newline.

@@ -24,9 +24,11 @@ use crate::verb::{Effect, Verb};
 
 /// Write a value.
 ///
-/// Without a context nothing is replaced: on a key that has a value, the new one becomes a sibling of it, and this is
-/// said on standard error. With `--update` the key is read first, and what was read is replaced; with `--context-in`,
-/// what an earlier get saw.
+/// A plain put replaces nothing. If the key has a value, the new one becomes its sibling, and a note on standard error says
+/// so.
+///
+/// `--update` reads the key first, and replaces the versions that it read. `--context-in` replaces the versions that an
+/// earlier get saw.
 #[derive(Debug, Args)]
 pub(super) struct Put {
     /// The key.
@@ -42,7 +44,7 @@ pub(super) struct Put {
     place: Place,
     #[command(flatten)]
     write: WriteArgs,
-    /// After this time the value hides, `none`: never [default: as the bucket says].
+    /// The value expires after this time; `none`: never [default: as the bucket says].
     #[arg(long, value_name = "DURATION", value_parser = duration_or_none)]
     ttl: Option<Duration>,
     /// Read the key first, and replace what was read.

@@ -35,21 +35,25 @@ use crate::verb::{Effect, Verb};
 /// How long one node may take to answer before it counts as down, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Which nodes are up, what they hold, and what is amiss.
+/// Show which nodes are up, how much they hold, and any problems.
 ///
-/// Every member is asked at the same time; whoever others see down is not waited for. The two letters are liveness (U up, D
-/// down: it does not answer here and now, or the other members do not hear it) and state (N normal, J joining, L leaving, D
-/// draining or drained, X given up for lost, W waiting with an empty store). OWNED is the part of all partitions that the
-/// node holds a replica of, TARGET the part that its weight gives it, or, while the ring changes, that it is to end with,
-/// LOAD the bytes of its records; HINTS are kept by it for others; UNCOMPARED is how many partitions it has not compared with
-/// other owners since it started, so that its "not found" does not count there yet. Exits 0 if all is well, 10 if a node is
-/// down or not compared yet, 11 if reads or writes fail in any partition.
+/// This asks all members at once, and does not wait for one that the others see as down.
 ///
-/// --from all shows instead who sees whom up or down, and who has an old ring: each node says what it observes itself. Exits 10
-/// where anybody is seen suspect or down, does not answer, or is behind.
+/// The first letter is liveness: U up, D down (it does not answer, or the other members do not hear it). The second is N
+/// normal, J joining, L leaving, D draining or drained, X given up for lost, or W waiting with an empty store.
+///
+/// OWNED is the share of partitions of which the node holds a replica. TARGET is the share that its weight gives it, or its
+/// final share while the ring changes. LOAD is the size of its records. HINTS counts writes that it holds for others.
+/// UNCOMPARED counts partitions that it has not compared with other owners since it started; its "not found" does not count
+/// there yet. STATE is its version of the declared state.
+///
+/// Exits 0 if all is well, 10 if a node is down or not compared yet, 11 if reads or writes fail in any partition.
+///
+/// --from all shows instead each node's own view of the others, and which nodes have an old ring. It exits 10 if any node is
+/// suspect, down, silent or behind.
 #[derive(Debug, Args)]
 pub(super) struct Status {
-    /// How the others are seen: by this node, or by `all` of them.
+    /// Show the others as this node sees them, or as `all` nodes do.
     #[arg(long, value_name = "NODE|all")]
     from: Option<Name>,
 }

@@ -23,11 +23,12 @@ use crate::stdio;
 use crate::text::{duration_or_none, preview};
 use crate::verb::{Effect, Verb};
 
-/// Read a key, or write it, and show what happened: who was asked, when each answered and with what, where the quorum stood.
+/// Read or write a key, and show each replica's answer and when the quorum was met.
 ///
-/// The request is carried out as any other; its account comes when nothing is left to tell, which is a while after a client
-/// would have been answered where nodes are slow. A read that finds nothing is told with exit status 0; one that failed, or a
-/// write that did, with the status of get and put. The value itself is not printed.
+/// The request runs like any other. The trace is printed when the coordinator has finished, which with slow nodes is later
+/// than a client would get its answer. The value itself is not printed.
+///
+/// A read that finds nothing exits 0. A failed request exits as get or put would.
 #[derive(Debug, Args)]
 pub(super) struct Trace {
     /// The key.
@@ -52,7 +53,7 @@ pub(super) struct Trace {
     /// With --put: what counts as written, synced or buffered [default: the bucket's].
     #[arg(long, value_name = "LEVEL", requires = "put")]
     durability: Option<Durability>,
-    /// With --put: after this time the value hides, `none`: never [default: as the bucket says].
+    /// With --put: the value expires after this time; `none`: never [default: as the bucket says].
     #[arg(long, value_name = "DURATION", value_parser = duration_or_none, requires = "put")]
     ttl: Option<Duration>,
     /// With --put: read the key first, and replace what was read.

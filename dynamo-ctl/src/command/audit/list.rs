@@ -19,36 +19,37 @@ use crate::verb::{Effect, Verb};
 /// How many lines are shown unless --limit says otherwise.
 const LINES: usize = 50;
 
-/// Who changed what, and who was refused.
+/// List who changed what, and who was refused.
 ///
-/// Every node writes down the changes that it is asked for and whom it turns away, before anybody is told; the lines of all
-/// members and of the profile's nodes are read, and the newest shown last. Each line carries the hash of the one before
-/// it at the same node: --verify follows these chains from the beginning, and exits 10 if one does not hold. That the
-/// end of a chain was cut off only shows to whoever has kept its last hash. Exits 3 if some nodes cannot be read.
+/// Every node logs each requested change and each refusal before it answers. This reads the logs of all members and of the
+/// profile's nodes, and shows the newest line last. Exits 3 if some nodes cannot be read.
+///
+/// Each line carries the hash of the previous line of the same node. --verify follows these chains from the beginning, and
+/// exits 10 if one is broken. To detect that the end of a chain was cut off, you must have kept its last hash.
 #[derive(Debug, Args)]
 pub(super) struct AuditList {
-    /// Only of this node.
+    /// Only this node's log.
     #[arg(long, value_name = "NAME")]
     node: Option<Name>,
-    /// How many lines, the newest; 0 for all.
+    /// Show this many of the newest lines; 0 for all.
     #[arg(short = 'n', long, value_name = "N", default_value_t = LINES)]
     limit: usize,
-    /// Only what this one did or was refused: part of a role and name as they are shown.
+    /// Only lines whose role and name contain this text.
     #[arg(long, value_name = "TEXT")]
     who: Option<String>,
-    /// Only changes with this in them: part of what was asked for, as it is shown.
+    /// Only changes whose description contains this text.
     #[arg(long, value_name = "TEXT")]
     what: Option<String>,
-    /// Only what is not older: a duration until now, or a moment (RFC 3339).
+    /// Only lines since this time: a duration before now, or an RFC 3339 timestamp.
     #[arg(long, value_name = "WHEN", value_parser = since)]
     since: Option<u64>,
-    /// Only whom was refused.
+    /// Only refusals.
     #[arg(long)]
     refused: bool,
-    /// Also the lines of requests whose answers are there.
+    /// Also show the request lines of answered requests.
     #[arg(long)]
     all: bool,
-    /// Say of every node whether its chain holds.
+    /// Check the hash chain of every node.
     #[arg(long)]
     verify: bool,
 }

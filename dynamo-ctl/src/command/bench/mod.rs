@@ -57,14 +57,18 @@ const TICK: Duration = Duration::from_millis(200);
 
 /// Put a load on the cluster and measure it.
 ///
-/// Without --rate the loop is closed: each worker begins its next operation when its last has ended, so that a slow cluster
-/// is asked less. With --rate it is open: every operation has a moment at which it is to begin, whatever became of those
-/// before, and its latency counts from that moment; waiting that the cluster caused is in the numbers and not left out of
-/// them (coordinated omission). Keys are the numbers from 0 behind the prefix; each is written once before it begins, unless
-/// --no-fill, and writes replace what was last seen, as an application's do: one that does not know reads first, and its
-/// latency has that in it. Values that no bench has written are neither written over nor deleted: one that stands in the way
-/// ends the bench, and the exit status is 9. A number that has to hold is a --gate, for which an operation that failed is
-/// slower than any limit; one that does not hold makes the exit status 15.
+/// Without --rate the loop is closed: each worker starts its next operation when the last one ends, so a slow cluster gets
+/// fewer requests. With --rate the loop is open: every operation has a scheduled start, and its latency counts from then.
+/// This avoids coordinated omission.
+///
+/// A key is the prefix and a number, from 0. Each key is written once before the run, unless --no-fill is given. A write
+/// replaces the version last seen, as in an application. If none was seen it reads first, and its latency includes the read.
+///
+/// The benchmark never overwrites or deletes a value that no benchmark wrote. If such a value is in the way, it stops and
+/// exits 9.
+///
+/// A --gate is a limit that the results must meet. A failed operation counts as slower than any limit. Exits 15 if a gate is
+/// missed.
 #[derive(Debug, Args)]
 pub(super) struct Bench {
     #[command(flatten)]
@@ -81,13 +85,13 @@ pub(super) struct Bench {
     /// How uneven zipf is; 0: not at all.
     #[arg(long, value_name = "NUMBER", default_value_t = 0.99, value_parser = exponent)]
     zipf_exponent: f64,
-    /// How many of a hundred operations are reads.
+    /// The percentage of reads.
     #[arg(long, value_name = "PERCENT", default_value_t = 50, value_parser = clap::value_parser!(u64).range(0..=100))]
     reads: u64,
     /// How long values are: a number of bytes, or from..to.
     #[arg(long, value_name = "SIZE", default_value = "1KiB")]
     value_size: Sizes,
-    /// At a fixed rate, such as 500/s, and latencies from the intended beginning.
+    /// Run at a fixed rate, such as 500/s, and measure latency from each scheduled start.
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
     /// Operations at the same time, at most [default: 64; with --rate 1024].
@@ -99,7 +103,7 @@ pub(super) struct Bench {
     /// How many operations.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
-    /// How long before anything counts.
+    /// How long to run before measuring.
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = quantity::duration)]
     warm_up: Duration,
     /// Do not write every key first.
@@ -108,7 +112,7 @@ pub(super) struct Bench {
     /// Delete every key afterwards, unless somebody else has a value there.
     #[arg(long)]
     cleanup: bool,
-    /// The same keys and sizes in the same order again.
+    /// The random seed: the same seed repeats the keys, the sizes and their order.
     #[arg(long, value_name = "NUMBER", default_value_t = 1)]
     seed: u64,
     /// What has to hold: p99<5ms, read.p99.9<20ms, mean, max, throughput>1000, errors<1%. May be given more than once.

@@ -25,14 +25,13 @@ const COUNTING_MAX: Duration = Duration::from_secs(2);
 /// More keys than this are not counted: it is clear enough what is at stake.
 const COUNTED_MAX: u64 = 10_000;
 
-/// Delete a bucket, with every key in it.
+/// Delete a bucket and all its keys.
 ///
-/// There is no way back. From then on nobody finds the bucket; what was in it is removed in the background. Its id is retired
-/// for ever: a bucket of the same name that is created later is another one, and empty, whatever a node or a backup brings
-/// back.
+/// This cannot be undone. The bucket disappears at once, and its data is removed in the background. Its id is never reused:
+/// a later bucket of the same name starts empty, even if a node or a backup brings old data back.
 #[derive(Debug, Args)]
 pub(super) struct BucketDelete {
-    /// Which.
+    /// The bucket.
     #[arg(value_name = "BUCKET")]
     bucket: Name,
     #[command(flatten)]

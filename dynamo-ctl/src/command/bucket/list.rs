@@ -12,10 +12,10 @@ use crate::output::Document;
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
 
-/// List buckets, and how each is read and written.
+/// List buckets and their settings.
 ///
-/// What is shown is in force: a star stands at what a bucket has of its own, everything else is the cluster's or the default.
-/// Programs are told for every setting where it comes from.
+/// A star marks a bucket's own setting. The others come from the cluster or are defaults. Machine output names the origin of
+/// every setting.
 #[derive(Debug, Args)]
 pub(super) struct BucketList {}
 

@@ -16,23 +16,23 @@ use crate::output::{NoItem, Output};
 use crate::problem::{Problem, Stop};
 use crate::verb::{Effect, Verb};
 
-/// Create a bucket, or change how it is read and written.
+/// Create a bucket, or change its settings.
 ///
-/// What is not named stays as it was; of a new bucket, as the cluster says. R+W<=N is allowed, and said: a read may then
-/// miss an acknowledged write. The policy for conflicts, the time to live and the limits hold for what is written from then
-/// on; what is there stays as it was written.
+/// Settings that you do not name keep their values; a new bucket takes them from the cluster. R+W<=N is allowed with a
+/// warning: a read may then miss an acknowledged write. The conflict policy, the time to live and the limits apply to later
+/// writes only.
 #[derive(Debug, Args)]
 pub(super) struct BucketSet {
-    /// Which.
+    /// The bucket.
     #[arg(value_name = "BUCKET")]
     bucket: Name,
-    /// Only create it: one that is there is exit status 5.
+    /// Only create the bucket; exit 5 if it exists.
     #[arg(long, conflicts_with = "no_create")]
     create: bool,
-    /// Only change it: one that is not there is exit status 4.
+    /// Only change the bucket; exit 4 if it does not exist.
     #[arg(long)]
     no_create: bool,
-    /// Only show what would be before and after.
+    /// Only show the settings before and after.
     #[arg(short = 'n', long)]
     dry_run: bool,
     #[command(flatten)]

@@ -51,7 +51,7 @@ pub(super) struct Settings {
     /// Longest value, no more than the cluster's; `default`: the cluster's.
     #[arg(long, value_name = "SIZE", value_parser = value_max)]
     value_max: Option<Own<u64>>,
-    /// After this time values hide, unless the put says otherwise; `none`: they stay.
+    /// Values expire after this time, unless the put says otherwise; `none`: never.
     #[arg(long, value_name = "DURATION", value_parser = time_to_live)]
     ttl: Option<Own<u64>>,
     /// Most siblings that a key may have; `default`: as the cluster says.

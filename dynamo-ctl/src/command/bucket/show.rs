@@ -11,10 +11,10 @@ use crate::members::Members;
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
 
-/// Show what is in force in a bucket, and where each setting comes from: the bucket, the cluster, or nobody.
+/// Show a bucket's settings, and the origin of each: bucket, cluster or default.
 #[derive(Debug, Args)]
 pub(super) struct BucketShow {
-    /// Which.
+    /// The bucket.
     #[arg(value_name = "BUCKET")]
     bucket: Name,
 }

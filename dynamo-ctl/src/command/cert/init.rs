@@ -16,15 +16,15 @@ use crate::output::{Document, NoItem};
 use crate::problem::{Problem, Stop};
 use crate::verb::{Effect, Verb};
 
-/// Create the authority of a cluster.
+/// Create the certificate authority of a cluster.
 ///
-/// Draws the cluster's id and writes ca.pem, which everybody in the cluster needs, and ca.key, which must never leave
-/// the administrator's machine: whoever has it can make anybody a member. The key is encrypted with a passphrase, which is
-/// asked for or read from a file. With --no-passphrase it lies open, and the folder has to be kept apart.
+/// Generates the cluster's id and writes ca.pem and ca.key. Every node and client needs ca.pem. Keep ca.key on the
+/// administrator's machine: its holder can make any machine a member. The key is encrypted with a passphrase, which you type
+/// or give in a file. With --no-passphrase it is not encrypted, so keep the folder safe.
 ///
-/// --successor-of makes the next authority of a cluster that is there, while it serves. It wants nothing but the certificate of the
-/// one before, whose key or passphrase may be lost. The new ca.pem holds both, for the time in which both are believed.
-/// dynamo-authority(7) leads through all of it.
+/// --successor-of creates the next authority of a running cluster. It needs only the old authority's certificate, not its
+/// key or passphrase. The new ca.pem holds both certificates, for the time in which both are trusted. See
+/// dynamo-authority(7).
 #[derive(Debug, Args)]
 pub(super) struct CertInit {
     /// The folder of the authority; it is made if it is missing.
@@ -38,7 +38,7 @@ pub(super) struct CertInit {
     days: u32,
     #[command(flatten)]
     passphrase: PassphraseArgs,
-    /// Leave the key unencrypted: whoever reads it is the authority.
+    /// Leave the key unencrypted: anybody who reads it can issue certificates.
     #[arg(long, conflicts_with = "passphrase_file")]
     no_passphrase: bool,
 }

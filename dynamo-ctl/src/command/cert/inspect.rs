@@ -16,9 +16,9 @@ use crate::problem::{Problem, Stop};
 use crate::text::moment;
 use crate::verb::{Effect, Verb};
 
-/// Tell whom a certificate speaks for, and until when.
+/// Show the identity in a certificate, and when it expires.
 ///
-/// Says what stands in it; whether a cluster believes it is for the cluster to say.
+/// This reads only the file. It does not check whether a cluster trusts the certificate.
 #[derive(Debug, Args)]
 pub(super) struct CertInspect {
     /// The certificate, PEM.

@@ -19,19 +19,19 @@ use crate::verb::{Effect, Verb};
 
 /// Issue a certificate.
 ///
-/// Writes NAME.pem and NAME.key, and the authority's ca.pem beside them. Certificates say who somebody is and not where:
-/// a node may move to another address with the one it has. A node's certificate carries its id; to renew it, name the
-/// id that it has, or use `cert renew`. Whom the nodes believe is decided by cluster, role and name; --san is for others who look at
-/// certificates.
+/// Writes NAME.pem, NAME.key and a copy of the authority's ca.pem. A certificate names an identity, not an address, so a
+/// node can move and keep it. Nodes check the cluster, the role and the name; --san is only for other software.
+///
+/// A node's certificate carries its id. To renew it, use `cert renew` or give the same --node-id.
 #[derive(Debug, Args)]
 pub(super) struct CertIssue {
     /// The folder of the authority.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// What it may be used for.
+    /// The holder's role.
     #[arg(long, value_name = "ROLE")]
     role: RoleName,
-    /// Whose it is.
+    /// The holder's name.
     #[arg(long, value_name = "NAME")]
     name: Name,
     /// How long it is valid; no longer than the authority.
@@ -57,7 +57,7 @@ enum RoleName {
     Node,
     /// May change the cluster and use its data.
     Admin,
-    /// May look and change nothing.
+    /// Has read-only access to the state of the cluster.
     Operator,
     /// May use data.
     Client,

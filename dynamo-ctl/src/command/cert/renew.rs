@@ -19,13 +19,13 @@ use crate::verb::{Effect, Verb};
 
 /// Renew a certificate.
 ///
-/// The new one speaks for the same node, person or program, under the same names of machines, and has a new key. It takes the
-/// place of the old one, which is kept beside it as NAME.pem.old and NAME.key.old; with --out it is written elsewhere. A node
-/// takes it over at SIGHUP, a tool at its next start. The old one stays valid until its last day. It may have been issued by an
-/// earlier authority of the same cluster.
+/// The new certificate has the same identity and host names, and a new key. It replaces the old files, which are kept as
+/// NAME.pem.old and NAME.key.old; --out writes it elsewhere instead. A node loads it on SIGHUP, a tool at its next start.
+///
+/// The old certificate stays valid until it expires. It may come from an earlier authority of the same cluster.
 #[derive(Debug, Args)]
 pub(super) struct CertRenew {
-    /// The certificate that ends, PEM.
+    /// The certificate to renew, PEM.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// The folder of the authority.

@@ -15,11 +15,11 @@ use crate::output::{Document, NoItem};
 use crate::problem::{Problem, Stop};
 use crate::verb::{Effect, Verb};
 
-/// Take the authorities before this one out of its ca.pem.
+/// Remove earlier authorities from ca.pem.
 ///
-/// The last step when an authority has been replaced: see dynamo-authority(7). Only the newest one is left in the file; what was there
-/// is kept beside it as ca.pem.old. Nobody believes less before the file is brought to the nodes and profiles, so have everybody
-/// show a certificate of the new authority first: `dynamo-ctl doctor` tells who does not.
+/// This is the last step in replacing an authority: see dynamo-authority(7). Only the newest authority stays in the file,
+/// and the old file is kept as ca.pem.old. It takes effect when you copy the file to the nodes and profiles. Give everybody
+/// a certificate of the new authority first: `dynamo-ctl doctor` lists who lacks one.
 #[derive(Debug, Args)]
 pub(super) struct CertRetire {
     /// The folder of the new authority.

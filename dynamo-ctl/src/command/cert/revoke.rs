@@ -18,12 +18,14 @@ use crate::output::{Column, Document, Item, NoItem, cell, or_dash};
 use crate::problem::{Problem, Stop};
 use crate::verb::{Effect, Verb};
 
-/// Have the cluster believe a certificate no more, for good.
+/// Revoke a certificate permanently.
 ///
-/// Every node turns away whoever shows it, in words, and closes the connections that it has open, at once; the revocation is
-/// part of the declared state, and reaches nodes that are away when they are back. A node's name stands for the certificate
-/// that it shows now: issue it another one first, or it is out of the cluster until it has one. There is no way back; who
-/// is to be let in again is issued another certificate.
+/// Every node closes the certificate's open connections at once, and refuses new ones with a reason. The revocation is part
+/// of the declared state, so absent nodes learn of it when they return. It cannot be undone: to let the holder in again,
+/// issue a new certificate.
+///
+/// A node's name means the certificate that the node uses now. Give the node a new one first, or it is cut off until it has
+/// one.
 #[derive(Debug, Args)]
 pub(super) struct CertRevoke {
     /// The node whose certificate it is.
@@ -209,7 +211,7 @@ impl Revocation {
     }
 }
 
-/// List the certificates that the cluster believes no more.
+/// List the revoked certificates.
 #[derive(Debug, Args)]
 pub(super) struct CertListRevoked {}
 

@@ -29,7 +29,7 @@ use crate::verb::{Effect, Verb};
 /// profile lists its address.
 #[derive(Debug, Args)]
 pub(super) struct ClusterInit {
-    /// What people will call it.
+    /// The name of the cluster.
     #[arg(long, value_name = "NAME")]
     name: Name,
     /// N: replicas of every key, for good.

@@ -16,12 +16,13 @@ use crate::problem::{Problem, Stop};
 use crate::text::{bytes_for_people, size};
 use crate::verb::{Effect, Verb};
 
-/// Change what holds for the whole cluster, where a bucket or a request says nothing else.
+/// Change the cluster's settings, which buckets and requests may override.
 ///
-/// What is not named stays. The change is one version of the declared state, which the members agree on; if the settings
-/// are not what was read any more, or --if-version is not the version, nothing is changed and this exits 5. R+W<=N is allowed,
-/// and said. A changed R or W does not reach back: what was acknowledged at a smaller W is on as few replicas until they were
-/// compared. N and Q stay as they were when the cluster was created; `transfer limit` changes the limits of transfers.
+/// Settings that you do not name keep their values. The members agree on the change as one version of the declared state. If
+/// the settings changed since they were read, or --if-version does not match, this changes nothing and exits 5.
+///
+/// R+W<=N is allowed with a warning. A new R or W is not retroactive: a write acknowledged at a smaller W may stay on that
+/// few replicas until they are compared. N and Q cannot be changed. `transfer limit` sets the limits of transfers.
 #[derive(Debug, Args)]
 pub(super) struct ClusterSet {
     /// Answers that a get waits for, from 1 to N.
@@ -48,7 +49,7 @@ pub(super) struct ClusterSet {
     /// Only if the declared state still has this version, as `cluster show` told it.
     #[arg(long, value_name = "VERSION")]
     if_version: Option<u64>,
-    /// Only show what would be before and after.
+    /// Only show the settings before and after.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }

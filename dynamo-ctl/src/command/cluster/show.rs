@@ -16,9 +16,9 @@ use crate::problem::Stop;
 use crate::text::{bytes_for_people, count, duration_for_people};
 use crate::verb::{Effect, Verb};
 
-/// Show members, buckets and settings as they are declared.
+/// Show the declared members, buckets and settings.
 ///
-/// What is declared says nothing of who is up; `dynamo-ctl status` does.
+/// To see which nodes are up, use `dynamo-ctl status`.
 #[derive(Debug, Args)]
 pub(super) struct ClusterShow {}
 

@@ -16,9 +16,9 @@ use crate::problem::{Problem, Stop};
 use crate::text::count;
 use crate::verb::{Effect, Verb};
 
-/// Check the file of profiles: its form, its names, and the certificates it points to.
+/// Check the file of profiles: its syntax, its names, and the certificates it points to.
 ///
-/// Nothing is asked of any node. What is wrong is named with its line; then the exit status is 2.
+/// This contacts no node. It lists each mistake with its line, and exits 2 if there is one.
 #[derive(Debug, Args)]
 pub(super) struct ConfigCheck {}
 

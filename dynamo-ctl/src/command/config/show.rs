@@ -11,9 +11,9 @@ use crate::output::{Colour, Column, Document, Format, Item, cell};
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
 
-/// Show what stands: flag over environment over file.
+/// Show the settings in effect: a flag overrides the environment, which overrides the file.
 ///
-/// Of the thresholds of `doctor`, those that the file wants otherwise are shown; `doctor --thresholds` lists all.
+/// Thresholds of `doctor` are shown only if the file changes them; `doctor --thresholds` lists all.
 #[derive(Debug, Args)]
 pub(super) struct ConfigShow {
     /// Tell where each value came from.

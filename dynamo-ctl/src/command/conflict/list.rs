@@ -20,24 +20,25 @@ use crate::verb::{Effect, Verb};
 
 /// List the keys that have siblings.
 ///
-/// Every member's conflict index is read, which costs what there is to list, however many keys there are without siblings.
-/// A key that only some of its owners know of is listed all the same: KNOWN tells how many do. The keys come in the order of
-/// the ring, or sorted by --sort-by: then --limit leaves the first of that order. Where no owner of a part of the ring can be
-/// asked, the rest is listed, and the exit status is 3.
+/// This reads every member's conflict index, so its cost depends on the number of conflicts, not of keys. KNOWN counts the
+/// owners that know of a conflict; one is enough to list it.
+///
+/// Keys come in ring order, or in the order of --sort-by; --limit applies after sorting. If no owner of some partition
+/// answers, this lists the rest and exits 3.
 #[derive(Debug, Args)]
 pub(super) struct ConflictList {
     /// The bucket.
     #[arg(short, long, value_name = "NAME", default_value = "default", env = "DYNAMO_BUCKET")]
     bucket: Name,
-    /// Of all buckets; --bucket is then only the one of --after.
+    /// List all buckets; --bucket then only names the bucket of --after.
     #[arg(short = 'A', long)]
     all_buckets: bool,
     #[command(flatten)]
     conditions: Conditions,
-    /// At most so many.
+    /// List at most this many keys.
     #[arg(long, value_name = "COUNT")]
     limit: Option<u64>,
-    /// Only those that come after this key, with which an earlier list ended.
+    /// Continue an earlier list after this key.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     after: Option<OsString>,
     /// With -o name: a NUL after each key instead of a newline.

@@ -33,11 +33,13 @@ const WIDTH: usize = 100;
 
 /// Show the siblings of a key side by side.
 ///
-/// Each sibling has the number that `conflict diff` takes, the oldest first; under KEEP what `conflict resolve --keep` takes, which
-/// is another one as soon as a sibling comes or goes; the one write that made it (its dot), when and how that came about, and
-/// the nodes that hold it. Below stand the values, and the causality of them: the siblings to
-/// the right of what they descend from. A write that brought a context descends from what its writer had read, `[...]`, in which
-/// those writes are named that are known to be replaced; one that brought none descends from nothing, `[]`.
+/// Siblings are numbered from the oldest; `conflict diff` takes these numbers. KEEP is the label for `conflict resolve
+/// --keep`, and changes whenever a sibling comes or goes. The other columns show the write that made the sibling (its dot),
+/// when and how it was made, and the nodes that hold it.
+///
+/// The values follow, then a graph with each sibling to the right of its ancestors. A write with a context descends from the
+/// versions that its writer had read: `[...]` names those known to be replaced. A write without a context has no ancestors:
+/// `[]`.
 #[derive(Debug, Args)]
 pub(super) struct ConflictShow {
     /// The key.

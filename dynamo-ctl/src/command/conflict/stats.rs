@@ -19,9 +19,9 @@ use crate::verb::{Effect, Verb};
 
 /// Count conflicts by bucket, cause, age and number of siblings.
 ///
-/// The cause is what the siblings of a key tell: a write whose clock was cut short, else one that was coordinated while owners
-/// of the key were away (a split or an outage), else one that brought no context, else clients that wrote at the same time.
-/// The age is for how long a key has had siblings.
+/// The cause is the first of these that applies to a sibling: its clock was truncated; it was written while owners were away
+/// (a network split or an outage); it had no context; clients wrote at the same time. The age is how long the key has had
+/// siblings.
 #[derive(Debug, Args)]
 pub(super) struct ConflictStats {
     /// Only of this bucket [default: all].

@@ -34,16 +34,16 @@ const SIBLINGS_MIN: u32 = 2;
 /// Which conflicts.
 #[derive(Debug, Clone, Args)]
 pub(super) struct Conditions {
-    /// Only keys that begin so.
+    /// Only keys with this prefix.
     #[arg(long, value_name = "PREFIX", default_value = "", hide_default_value = true)]
     pub(super) prefix: OsString,
-    /// Only keys that have had siblings for so long.
+    /// Only keys that have had siblings for at least this long.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     pub(super) older_than: Option<Duration>,
-    /// Only keys that have had siblings for less than so long.
+    /// Only keys that have had siblings for less than this.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     pub(super) newer_than: Option<Duration>,
-    /// Only keys with so many siblings at least; deletions count.
+    /// Only keys with at least this many siblings; deletions count.
     #[arg(long, value_name = "COUNT", default_value_t = SIBLINGS_MIN, value_parser = clap::value_parser!(u32).range(2..))]
     pub(super) siblings_min: u32,
     /// How keys are written here: as they are, or in hexadecimal or base64.

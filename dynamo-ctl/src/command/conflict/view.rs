@@ -12,7 +12,7 @@ pub(super) enum As {
     /// JSON where it is an object or an array, else text where it is that, else hexadecimal.
     #[default]
     Auto,
-    /// Lines of text; what a terminal would obey is escaped.
+    /// Lines of text, with control characters escaped.
     Text,
     /// Indented JSON.
     Json,

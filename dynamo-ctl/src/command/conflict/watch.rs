@@ -25,13 +25,15 @@ use crate::verb::{Effect, Verb};
 /// For so long no node may answer before this ends.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
 
-/// Tell of conflicts as they arise, as JSON lines.
+/// Report conflicts as they arise, as JSON lines.
 ///
-/// The conflict indexes of all members are read every --interval. A line has the shape of those of `conflict list`, and says in
-/// `event` what happened: `arisen`, `changed` (there are more siblings, or fewer, or newer ones), and with --resolved also
-/// `resolved`. What is there in the beginning is only told with --existing. A conflict has arisen when it first fits the
-/// conditions, and is followed from then on until it is resolved, whether it still fits them or not. A node that cannot be asked is said once on standard
-/// error; what only it knows of is not taken for resolved. With -o name only the keys are told.
+/// This polls the conflict index of every member at each --interval. A line has the fields of `conflict list`, and an
+/// `event`: `arisen`, `changed` (more, fewer or newer siblings), or with --resolved also `resolved`. With -o name only the
+/// keys are printed.
+///
+/// A conflict arises when it first matches the filters, and is then followed until it is resolved, even if it stops
+/// matching. Conflicts that exist at the start are reported only with --existing. An unreachable node is reported once on
+/// standard error, and conflicts that only it knows do not count as resolved.
 #[derive(Debug, Args)]
 pub(super) struct ConflictWatch {
     /// Only of this bucket [default: all].
@@ -39,13 +41,13 @@ pub(super) struct ConflictWatch {
     bucket: Option<Name>,
     #[command(flatten)]
     conditions: Conditions,
-    /// How long to wait from one look to the next.
+    /// The time between two polls.
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = duration)]
     interval: Duration,
-    /// Tell also of conflicts that go.
+    /// Also report resolved conflicts.
     #[arg(long)]
     resolved: bool,
-    /// Tell first of those that are there.
+    /// First report the conflicts that exist already.
     #[arg(long)]
     existing: bool,
     /// With -o name: a NUL after each key instead of a newline.

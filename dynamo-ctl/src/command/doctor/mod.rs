@@ -20,22 +20,23 @@ use crate::verb::{Effect, Verb};
 /// How long one node may take for an answer, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Look for everything that is amiss, and say which command mends it.
+/// Find problems, and name the command that fixes each.
 ///
-/// Asks every member how it stands, what it measured in the last minutes, and how its disk filled in the last hour. Findings come the worst
-/// first: critical (requests fail, or data has too few copies), warning (it will hurt), note (worth knowing). Their codes are
-/// stable (`explain CODE` says more of each), and `-o json` has the evidence apart. Of what is told, the exit status is 0 if there
-/// is nothing but notes, 10 if there is more, and 11 if requests fail because partitions have no quorum, of the cluster's numbers
-/// or of a bucket's own.
+/// This asks every member for its status, its measurements of the last minutes, and its disk usage over the last hour. The
+/// worst findings come first: critical (requests fail, or data has too few copies), warning (trouble is coming), note (worth
+/// knowing). Each has a stable code for `explain CODE`, and `-o json` lists its evidence separately.
 ///
-/// From where on something is worth saying is a threshold: --thresholds lists them. They are set on the command line, or in the
-/// file of profiles, in a table `[thresholds]` with lines such as `hints-age = "10m"`.
+/// The exit status counts only the findings shown. It is 0 for none or only notes, 10 for anything worse, and 11 if requests
+/// fail because partitions lack the quorum of the cluster or of a bucket.
+///
+/// A finding appears when a value crosses its threshold; --thresholds lists them. Set them on the command line, or in the
+/// table `[thresholds]` of the file of profiles, with lines such as `hints-age = "10m"`.
 #[derive(Debug, Args)]
 pub(super) struct Doctor {
-    /// Leave out what is less severe than this.
+    /// Only findings of at least this severity.
     #[arg(long, value_name = "SEVERITY", default_value = "note")]
     severity: Least,
-    /// Only what is about these nodes.
+    /// Only findings about these nodes.
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     node: Vec<Name>,
     /// Only these findings, by their codes.
@@ -44,10 +45,10 @@ pub(super) struct Doctor {
     /// All but these findings.
     #[arg(long, value_name = "CODE,...", value_delimiter = ',', conflicts_with = "only")]
     except: Vec<Code>,
-    /// From where on something is said, such as hints-age=10m. May be given more than once.
+    /// Set a threshold, such as hints-age=10m. May be given more than once.
     #[arg(long, value_name = "NAME=VALUE")]
     threshold: Vec<Adjustment>,
-    /// List the thresholds, and ask nobody.
+    /// List the thresholds without contacting the cluster.
     #[arg(long)]
     thresholds: bool,
 }
@@ -55,11 +56,11 @@ pub(super) struct Doctor {
 /// The least severe that is told.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Least {
-    /// Only what makes requests fail, or data have too few copies.
+    /// Only failing requests, and data with too few copies.
     Critical,
-    /// Also what will hurt.
+    /// Warnings too.
     Warning,
-    /// All of it.
+    /// All findings.
     Note,
 }
 

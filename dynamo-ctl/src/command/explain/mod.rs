@@ -23,7 +23,7 @@ use crate::verb::{Effect, Verb};
 /// `$?`; what `doctor` finds has a code too. Those of dynamo-node are written with the program's name. Without a code, all of them are listed.
 #[derive(Debug, Args)]
 pub(super) struct Explain {
-    /// Which one.
+    /// The code.
     #[arg(value_name = "CODE")]
     code: Option<String>,
 }

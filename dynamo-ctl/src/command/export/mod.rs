@@ -45,25 +45,29 @@ const WAITING_MAX: usize = 256;
 /// Between two looks at how far it is.
 const TICK: Duration = Duration::from_millis(100);
 
-/// Write keys with all of their siblings as JSON lines.
+/// Write keys with all their siblings as JSON lines.
 ///
-/// One compared owner of every partition is asked for its keys, and every key is read as `get` reads it. A line is a key
-/// with every sibling it has: value, expiry, and when and where it was written; a sibling that is a deletion is one of them,
-/// and none is left out. Bytes are {"utf8": ...} or {"base64": ...}. The first line says what follows, the last what could
-/// not be read: then the exit status is 3. `import` reads it all back. Contexts and clocks belong to the cluster and stay
-/// there. With --resume the checkpoint in that file is kept up to date, and gone on from, until the export is whole: the
-/// same line then begins a new one; into a --to FILE, which is cut back to it first, every key goes once; standard output
-/// may after a crash have the keys of the last second twice, which `import` recognises.
-/// A --to FILE is written as FILE.partial and takes its place at the end, so that with --force an older export stays until the new one
-/// is whole. Two exports cannot write to one file.
+/// This lists the keys of each partition at one owner that has compared it, and reads each key as `get` does. `import` reads
+/// the result back. Contexts and clocks belong to the cluster and are not exported.
+///
+/// Each line holds a key with all its siblings, deletions included: value, expiry, and when and where it was written. Bytes
+/// are {"utf8": ...} or {"base64": ...}. The first line is a header. The last line lists anything that could not be read; in
+/// that case the exit status is 3.
+///
+/// --resume keeps a checkpoint, from which the same command continues. Once the export is complete, the command starts a new
+/// one. A --to FILE is cut back to the checkpoint, so it gets every key once. After a crash, standard output may repeat the
+/// keys of the last second; `import` recognises them.
+///
+/// A --to FILE is written as FILE.partial and renamed at the end, so with --force the old export stays until the new one is
+/// complete. Two exports cannot write to the same file.
 #[derive(Debug, Args)]
 pub(super) struct Export {
     #[command(flatten)]
     place: Place,
-    /// Every bucket there is.
+    /// Export every bucket.
     #[arg(long)]
     all_buckets: bool,
-    /// Only keys that begin so.
+    /// Only keys with this prefix.
     #[arg(long, value_name = "PREFIX", default_value = "", hide_default_value = true)]
     prefix: std::ffi::OsString,
     /// Only this partition. May be given more than once.
@@ -72,10 +76,10 @@ pub(super) struct Export {
     /// The file to write; `-` for standard output.
     #[arg(long, value_name = "FILE", default_value = "-")]
     to: PathBuf,
-    /// Replace a file that is there already.
+    /// Replace an existing file.
     #[arg(long)]
     force: bool,
-    /// Keep in this file how far it is, and go on from what stands there.
+    /// Keep a checkpoint in this file, and continue from it.
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
     /// Answers to wait for, from 1 to N [default: the bucket's].

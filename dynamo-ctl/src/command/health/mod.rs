@@ -24,14 +24,16 @@ use crate::verb::{Effect, Verb};
 /// How long one node may take to answer before it counts as down, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Count the partitions that have a quorum for reads and writes, here and now.
+/// Count the partitions that have a quorum for reads and writes.
 ///
-/// Every member is asked; who does not answer here counts as down. A read needs R of a partition's owners; a write W of them, or,
-/// unless the bucket is strict, fallbacks in their place. Exits 0 if every partition has all of its owners, 10 if some are
-/// missing and every partition is served all the same, 11 if reads or writes fail in any.
+/// This asks every member, and counts one that does not answer as down. A read needs R of a partition's owners. A write
+/// needs W, and fallbacks count unless the bucket is strict.
 ///
-/// --if-lost answers the same for the case that these nodes were gone too: what would still be served, and of which
-/// partitions no copy would be left.
+/// Exits 0 if every partition has all its owners, 10 if some are missing but every partition is served, 11 if reads or
+/// writes fail in any.
+///
+/// --if-lost assumes that these nodes are gone too, and shows which partitions would still be served and which would have no
+/// copy left.
 #[derive(Debug, Args)]
 pub(super) struct Health {
     /// Answers that a read waits for [default: the bucket's, else the cluster's].
@@ -40,7 +42,7 @@ pub(super) struct Health {
     /// Replicas that a write waits for [default: the bucket's, else the cluster's].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
     w: Option<u8>,
-    /// As this bucket is read and written [default: as the cluster's settings say].
+    /// Use this bucket's settings [default: the cluster's].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
     /// As if these nodes were lost too.

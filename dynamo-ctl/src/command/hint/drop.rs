@@ -16,21 +16,23 @@ use crate::problem::{Problem, Stop};
 use crate::text::count;
 use crate::verb::{Effect, Verb};
 
-/// Give up what is kept for an owner that is away.
+/// Drop the hints for an absent owner.
 ///
-/// An acknowledged hint is a copy that somebody counts on. So each record is first given to the other owners of its key, and
-/// forgotten only when W of them have synced it: no acknowledged write is lost by that, and the owner finds everything at the
-/// others when it is back. What too few others can confirm stays (exit 3). With --accept-loss it is forgotten all the same: a
-/// write that was acknowledged and is nowhere else is then gone for good. Refused while the owner answers.
+/// A hint counted towards a write's quorum. So each record first goes to the other owners of its key, and is dropped only
+/// when W of them have synced it. No acknowledged write is lost, and the owner gets the records from the others when it
+/// returns.
+///
+/// Hints that too few owners confirm stay, and the exit status is 3. --accept-loss drops them too, which loses any
+/// acknowledged write that has no other copy. The command is refused while the owner answers.
 #[derive(Debug, Args)]
 pub(super) struct HintDrop {
-    /// For whom it is kept.
+    /// The absent owner.
     #[arg(long, value_name = "NODE")]
     owner: Name,
-    /// Only what this node keeps.
+    /// Only hints that this node holds.
     #[arg(long, value_name = "NODE")]
     from: Option<Name>,
-    /// Forget what nobody has confirmed, too. Acknowledged writes may be lost.
+    /// Also drop unconfirmed hints. Acknowledged writes may be lost.
     #[arg(long)]
     accept_loss: bool,
     #[command(flatten)]

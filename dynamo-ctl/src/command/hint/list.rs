@@ -15,17 +15,17 @@ use crate::problem::Stop;
 use crate::text::{bytes_for_people, duration_for_people};
 use crate::verb::{Effect, Verb};
 
-/// List what nodes keep for owners that were away when something was written.
+/// List hints: writes that nodes hold for absent owners.
 ///
-/// A line an owner: how much is kept for it, for how long at most, and by whom. It goes home by itself when the owner is back,
-/// and is never thrown away before. A node that was started again does not know how old what it found is, and says that it
-/// is older. Exits 3 where some members do not answer.
+/// Each line shows an owner, the amount of its hints, the age of the oldest, and the nodes that hold them. Hints are
+/// delivered when the owner returns, and never expire. After a restart a node knows only a lower bound for their age. Exits
+/// 3 if some members do not answer.
 #[derive(Debug, Args)]
 pub(super) struct HintList {
-    /// Only what is kept for this node.
+    /// Only hints for this node.
     #[arg(long, value_name = "NODE")]
     owner: Option<Name>,
-    /// Only what this node keeps.
+    /// Only hints that this node holds.
     #[arg(long, value_name = "NODE")]
     from: Option<Name>,
 }

@@ -15,17 +15,17 @@ use crate::output::Document;
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
 
-/// Send hints home at once, and see whether they arrive.
+/// Deliver hints now, and wait until they arrive.
 ///
-/// Nodes send what they keep as soon as its owner is back; this has them look through everything again, and waits until it is
-/// delivered, at most --timeout. What is kept for an owner that is away stays, and what is kept for one that is none any
-/// more goes to the present owners. Exits 3 where some stays, 8 where some is still on its way.
+/// Nodes deliver hints by themselves when the owner returns. This makes them scan all hints again, and waits for at most
+/// --timeout. Hints for an absent owner stay. Hints for a former owner go to the present owners. Exits 3 if some hints stay,
+/// 8 if some are still on their way.
 #[derive(Debug, Args)]
 pub(super) struct HintSend {
-    /// Only what is kept for this node.
+    /// Only hints for this node.
     #[arg(long, value_name = "NODE")]
     owner: Option<Name>,
-    /// Only what this node keeps.
+    /// Only hints that this node holds.
     #[arg(long, value_name = "NODE")]
     from: Option<Name>,
     /// Only say what would be sent.

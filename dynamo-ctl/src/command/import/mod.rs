@@ -45,20 +45,23 @@ const IN_FLIGHT_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Between two looks at how far it is.
 const TICK: Duration = Duration::from_millis(100);
 
-/// Write what a file of keys and values says.
+/// Load keys and values from a file.
 ///
-/// It has the lines of `export`, or others: JSON objects such as {"key": "cart:42", "value": "milk"}, one a line or in a list,
-/// where bytes that are not text are {"base64": ...}; or a table, CSV or TSV, with the columns key and value, and bucket and
-/// expires_ms if it has them. What it is is told by its beginning, and said; where that is not certain, nothing is written. What is
-/// compressed with gzip or zstd is unpacked. A key with several siblings gets all of them, each written so that it replaces none of the others; a
-/// sibling that is a deletion is one of them. Every key is read first, and versions that it has already are not written
-/// again: a line may be imported twice. A key that has other values is not touched and its line fails, unless one of
-/// --if-absent, --update and --siblings says what is to become of it. Values keep the moment at which they expire; those that
-/// have are left out.
-/// A line that fails is named with its number and does not stop the others; then the exit status is 3, as it is
-/// where the export was not whole or a line of it is missing. With --resume FILE what is done is kept in that file, so
-/// that the same line goes on from there, and tries again what failed; standard input must then be the same again.
-/// Results: failures on standard error and a summary; with -o jsonl an object for every line.
+/// The file may come from `export`. It may also hold JSON objects such as {"key": "cart:42", "value": "milk"}, one a line or
+/// in a list, with binary data as {"base64": ...}. Or it may be CSV or TSV with the columns key and value, and optionally
+/// bucket and expires_ms. The format is detected and reported; if it is uncertain, nothing is written. gzip and zstd are
+/// unpacked.
+///
+/// Every key is read first, and versions that it already has are skipped, so importing a line twice is safe. If a key has
+/// other values, its line fails and the key is left alone, unless you give --if-absent, --update or --siblings. All siblings
+/// of a line are written side by side, deletions included. Values keep their expiry time, and expired values are skipped.
+///
+/// A failed line is reported with its number on standard error, and the import continues. The exit status is then 3, as it
+/// is for an incomplete export or one with a line missing. A summary follows at the end; -o jsonl also prints an object for
+/// every line.
+///
+/// --resume FILE keeps a checkpoint, from which the same command continues and retries the failed lines. Standard input must
+/// then be the same again.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
 pub(super) struct Import {
@@ -67,12 +70,12 @@ pub(super) struct Import {
     from: PathBuf,
     #[command(flatten)]
     format: FormatArgs,
-    /// Into this bucket, whatever the lines say [default: theirs, and default where they say nothing].
+    /// Import into this bucket [default: the bucket of each line, or `default`].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
     #[command(flatten)]
     policy: PolicyArgs,
-    /// Keep in this file which lines are done, and go on from what stands there.
+    /// Keep a checkpoint in this file, and continue from it.
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
     /// At most so many lines a second, such as 500/s.
@@ -87,10 +90,10 @@ pub(super) struct Import {
     /// End at the first line that fails.
     #[arg(long)]
     fail_fast: bool,
-    /// An export that is not whole is as good as one that is.
+    /// Accept an incomplete export.
     #[arg(long)]
     allow_partial: bool,
-    /// With -o jsonl: no objects for lines that did not fail.
+    /// With -o jsonl: print objects for failed lines only.
     #[arg(long)]
     only_failures: bool,
     #[command(flatten)]

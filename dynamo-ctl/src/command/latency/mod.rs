@@ -25,21 +25,23 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// Seconds are remembered for so long; what lies before, by tens of them.
 const SECONDS_KEPT: Duration = Duration::from_mins(15);
 
-/// Show how long reads and writes took: percentiles, by the rank of acknowledgements and by replica, and a heat map.
+/// Show the latency of reads and writes: percentiles by rank and by replica, and a heat map.
 ///
-/// Times are measured by the node that coordinates a request, from its beginning. RANK 1 is the first replica that answered; the
-/// one marked `quorum` made the read or write done (by the cluster's own R and W). DECIDED tells for how many requests a replica's
-/// answer was that one. Nodes remember 15 minutes second by second, and 6 hours by tens of seconds: times are then at most one
-/// part in 32 too long. Exits 3 where a member cannot be asked.
+/// The coordinator measures times from the start of a request. RANK 1 is the first replica that answered; the rank marked
+/// `quorum` completed the request, by the cluster's own R and W. DECIDED shows how often a replica's answer completed the
+/// quorum.
+///
+/// Nodes keep 15 minutes in steps of a second, and 6 hours in steps of ten seconds; the latter overstate times by at most
+/// one part in 32. Exits 3 if a member does not answer.
 #[derive(Debug, Args)]
 pub(super) struct Latency {
-    /// From how long ago on.
+    /// How far to look back.
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = duration)]
     since: Duration,
-    /// Only what these nodes coordinated [default: all].
+    /// Only requests that these nodes coordinated [default: all].
     #[arg(long, value_name = "NODE", num_args = 1..)]
     node: Vec<Name>,
-    /// Only one way to divide: by who coordinated, by whose answer it was, or by the how many-th answer.
+    /// Show only one breakdown.
     #[arg(long, value_name = "WHAT")]
     by: Option<By>,
 }

@@ -20,18 +20,19 @@ use crate::verb::{Effect, Verb};
 /// Between two looks.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(100);
 
-/// Have a node leave its work to others, so that stopping it hurts nobody.
+/// Move a node's work to others, so that it can be stopped without disruption.
 ///
-/// It goes on holding its share and answering, and counts towards every quorum: nothing is less safe. But clients and other
-/// nodes ask others first, it hands requests on, stands in for nobody where another can, and sends home the hints that it
-/// keeps. This waits until nothing is under way at it, at most --timeout, and exits 8 if something still is. The node can then
-/// be stopped, and started again: that ends it, as --undo does.
+/// The node keeps its data, answers, and counts towards every quorum. But clients and nodes ask others first. It forwards
+/// requests, serves as a fallback only if no other node can, and delivers its hints.
+///
+/// This waits until the node is idle, and exits 8 if it is still busy after --timeout. A restart of the node ends the drain,
+/// and so does --undo.
 #[derive(Debug, Args)]
 pub(super) struct NodeDrain {
-    /// Which.
+    /// The node, by name or id.
     #[arg(value_name = "NODE")]
     node: Name,
-    /// Have it do its share again.
+    /// End the drain.
     #[arg(long)]
     undo: bool,
     /// Only say what it would leave to others.

@@ -14,11 +14,11 @@ use crate::problem::Stop;
 use crate::text::count;
 use crate::verb::{Effect, Verb};
 
-/// List members and nodes that wait to become one.
+/// List members, and nodes that wait to join.
 ///
-/// STATUS is what administrators declared: waiting (a certificate and an empty store, no member), joining (it takes its
-/// share in), active, leaving (it hands over what it holds), and with --all also left. SEEN is what the member that answers
-/// observes; IDEAL is the number of replicas that the node's weight gives it; STAGED what waits for `plan commit`.
+/// STATUS is the declared status: waiting (a certificate and an empty store, not a member), joining (receives its share),
+/// active, leaving (hands over its data), and with --all also left. SEEN is the liveness that the answering member observes.
+/// IDEAL is the number of replicas that the node's weight gives it. STAGED lists its changes that wait for `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeList {
     /// Former members as well.

@@ -25,7 +25,7 @@ use crate::verb::{Effect, Verb};
 /// shows who does. Several that join in one plan move less than one after the other. Nothing moves until `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeJoin {
-    /// Who, by the names in their certificates or by their ids.
+    /// The nodes, by name or id.
     #[arg(value_name = "NODE", required = true)]
     nodes: Vec<Name>,
     /// Their share of the ring relative to the others'.
@@ -60,14 +60,15 @@ impl Verb for NodeJoin {
     }
 }
 
-/// Stage the leaving of members that are alive.
+/// Stage the departure of live members.
 ///
-/// Which of the three is meant? `leave`: the node is alive, and hands over what it holds before it goes; no replica is
-/// missing at any time. `replace`: it is lost, and a new node takes its place. `remove`: it is lost, and nobody takes its
-/// place. A node that left does not come back: its name and id are not used again. Nothing moves until `plan commit`.
+/// The node hands over its data before it goes, so no replica is missing at any time. Its name and id are never used again.
+/// Nothing moves until `plan commit`.
+///
+/// For a lost node, use `node replace` if a new node takes its place, and `node remove` if none does.
 #[derive(Debug, Args)]
 pub(super) struct NodeLeave {
-    /// Who.
+    /// The nodes, by name or id.
     #[arg(value_name = "NODE", required = true)]
     nodes: Vec<Name>,
     #[command(flatten)]
@@ -146,7 +147,7 @@ impl Verb for NodeReplace {
 /// `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeRemove {
-    /// Which.
+    /// The node, by name or id.
     #[arg(value_name = "NODE")]
     node: Name,
     #[command(flatten)]
@@ -202,7 +203,7 @@ async fn consent_to_lose(
 /// the others on. Nothing moves until `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeWeight {
-    /// Which.
+    /// The node, by name or id.
     #[arg(value_name = "NODE")]
     node: Name,
     /// Its share relative to the others'; at least 1.
@@ -227,17 +228,17 @@ impl Verb for NodeWeight {
 
 /// Stage another failure zone for a member.
 ///
-/// Replicas of a partition lie in different zones while there are enough. A zone in which no member is yet wants --new, so
-/// that a mistyped one does not pass for it. Nothing moves until `plan commit`.
+/// Replicas of a partition go to different zones if there are enough zones. A zone without members needs --new, which guards
+/// against typing mistakes. Nothing moves until `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeZone {
-    /// Which.
+    /// The node, by name or id.
     #[arg(value_name = "NODE")]
     node: Name,
     /// The zone.
     #[arg(value_name = "ZONE")]
     zone: Name,
-    /// No member is in that zone yet.
+    /// Allow a zone that has no members yet.
     #[arg(long)]
     new: bool,
     #[command(flatten)]

@@ -14,10 +14,10 @@ use crate::problem::{Problem, Stop};
 use crate::text::bytes_for_people;
 use crate::verb::{Effect, Verb};
 
-/// Show a node: where it stands, what it holds, and what is staged for it.
+/// Show a node's status, data and staged changes.
 #[derive(Debug, Args)]
 pub(super) struct NodeShow {
-    /// Which.
+    /// The node, by name or id.
     #[arg(value_name = "NODE")]
     node: Name,
 }

@@ -13,14 +13,14 @@ use crate::problem::{Problem, Stop};
 use crate::text::count;
 use crate::verb::{Effect, Verb};
 
-/// Take an operation back.
+/// Cancel an operation.
 ///
-/// Partitions that were not handed over yet stay where they were, and what was copied of them is dropped; partitions that
-/// were handed over move back, unless a node that would take them in again is down: those stay where they are now. What is
-/// done already is taken back by staging the opposite.
+/// Partitions that were not handed over yet stay where they were, and their partial copies are dropped. Partitions that were
+/// handed over move back, unless the node that would receive them is down. To undo a finished operation, stage the opposite
+/// change.
 #[derive(Debug, Args)]
 pub(super) struct OpCancel {
-    /// Which; the beginning of its id will do.
+    /// The operation's id, or a prefix of it.
     #[arg(value_name = "ID")]
     id: String,
     /// Only say what would be taken back.

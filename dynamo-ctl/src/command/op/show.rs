@@ -10,10 +10,10 @@ use crate::output::Output;
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
 
-/// Show an operation: what it changes, how far it is, and why it is not further.
+/// Show an operation: its changes, its progress, and anything that holds it up.
 #[derive(Debug, Args)]
 pub(super) struct OpShow {
-    /// Which; the beginning of its id will do.
+    /// The operation's id, or a prefix of it.
     #[arg(value_name = "ID")]
     id: String,
 }

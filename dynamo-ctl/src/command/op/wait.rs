@@ -30,15 +30,17 @@ const TRANSFERS_MAX: Duration = Duration::from_millis(700);
 /// For so long nobody may answer, or nobody know the operation, before this ends. The operation does not.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
 
-/// Wait until an operation is over, and show how far it is.
+/// Wait for an operation to end, and show its progress.
 ///
-/// Any member that answers is asked, so that it does not matter who dies meanwhile. Progress goes to standard error: a bar
-/// for each pair of nodes, with rate and time left; lines where that is no terminal. Ctrl-C ends the watching, not the
-/// operation. Exits 0 when it is done, 8 when it is not after --timeout (which here means how long to wait in all), 14 when
-/// it was cancelled.
+/// This asks any member that answers, so it survives the loss of a node. Progress goes to standard error: on a terminal a
+/// bar for each pair of nodes, with rate and time left, and plain lines elsewhere. Ctrl-C stops the waiting, not the
+/// operation.
+///
+/// Exits 0 when the operation is done, 14 if it was cancelled, and 8 if it still runs after --timeout, which here limits the
+/// whole wait.
 #[derive(Debug, Args)]
 pub(super) struct OpWait {
-    /// Which; the beginning of its id will do [default: the one under way, else the last].
+    /// The operation's id, or a prefix of it [default: the running one, else the last].
     #[arg(value_name = "ID")]
     id: Option<String>,
     #[command(flatten)]

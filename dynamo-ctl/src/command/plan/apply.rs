@@ -18,9 +18,8 @@ use crate::verb::{Effect, Verb};
 
 /// Stage the changes of a plan file.
 ///
-/// All of them, or none: a plan from another cluster is refused (exit status 9), and so is one that starts from an older
-/// ring, or that would not give the same plan any more, or while other changes are staged (exit status 5). Nothing moves
-/// until `plan commit`.
+/// This stages all of them or none. It exits 9 for a plan of another cluster. It exits 5 if the plan starts from an older
+/// ring, if its changes would now give a different plan, or if other changes are staged. Nothing moves until `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct PlanApply {
     /// The plan; `-` for standard input.

@@ -12,10 +12,10 @@ use crate::output::Document;
 use crate::problem::{Problem, Stop};
 use crate::verb::{Effect, Verb};
 
-/// Take staged changes back.
+/// Discard staged changes.
 ///
-/// All of them, or those with the numbers that `node join` and its like printed and `plan clear --dry-run` shows. What is
-/// committed already is taken back with `op cancel`.
+/// This discards all of them, or those with the given numbers. Each staging command prints its numbers, and `plan clear
+/// --dry-run` lists them. To undo a committed plan, use `op cancel`.
 #[derive(Debug, Args)]
 pub(super) struct PlanClear {
     /// Numbers of staged changes [default: all].

@@ -39,29 +39,31 @@ const RISKS: [&str; 4] = [
 
 /// Commit the staged changes: partitions begin to move.
 ///
-/// Shows the plan's summary and asks; off a terminal --yes says so beforehand. The very plan that was shown is committed:
-/// when the ring or what is staged has changed meanwhile, nothing is done (exit status 5), and so when something stands in
-/// the way (exit status 9; --insist overrides what may be overridden). An operation of the cluster carries the plan out,
-/// whatever becomes of this tool; `op wait` watches it, and `op cancel` takes back what was not handed over yet.
+/// This shows a summary and asks for confirmation; scripts give --yes. It commits exactly the plan shown, and exits 5 if the
+/// ring or the staged changes have changed meanwhile. It exits 9 if something blocks the plan; --insist overrides the
+/// objections that allow it.
 ///
-/// When a majority of the members is lost for good, nothing can be agreed on any more. --without-majority commits all the
-/// same, with those that can be reached, and begins a new lineage: who comes back and is a member here takes this state over
-/// with its data, who was removed stays out. If they are alive somewhere, both sides take writes; if they have changed their
-/// own state too, there are two clusters until one side is wiped. It wants the cluster's name as consent, and takes its
-/// changes from --file where nothing was staged before the majority was lost.
+/// The cluster carries out the plan as an operation, even if this tool exits. `op wait` follows it, and `op cancel` cancels
+/// it.
+///
+/// If a majority of the members is lost for good, the rest cannot agree on any change. --without-majority commits with the
+/// reachable members and begins a new lineage. A returning node that is still a member adopts this state and keeps its data;
+/// a removed node stays out. If the lost members are alive somewhere, both sides accept writes. If they have changed their
+/// own state too, there are two clusters until you wipe one. You must confirm with the cluster's name. Use --file if nothing
+/// was staged before the majority was lost.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
 pub(super) struct PlanCommit {
-    /// The plan that was read; another one is not committed [default: the one that is staged now, which is shown first].
+    /// Commit only the plan with this id [default: the staged plan, which is shown first].
     #[arg(value_name = "PLAN_ID")]
     plan: Option<PlanId>,
-    /// Consent beforehand.
+    /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
-    /// Override what stands in the way, where it may be overridden.
+    /// Override the objections that allow it.
     #[arg(long)]
     insist: bool,
-    /// Go on as `op wait` does.
+    /// Wait for the operation, as `op wait` does.
     #[arg(long)]
     wait: bool,
     #[command(flatten)]

@@ -21,10 +21,10 @@ use crate::verb::{Effect, Verb};
 /// ring has not changed.
 #[derive(Debug, Args)]
 pub(super) struct PlanExport {
-    /// Where to; `-` for standard output.
+    /// The file to write; `-` for standard output.
     #[arg(value_name = "FILE", default_value = "-")]
     file: PathBuf,
-    /// Replace a file that is there.
+    /// Replace an existing file.
     #[arg(long)]
     force: bool,
 }

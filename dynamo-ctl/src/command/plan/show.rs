@@ -15,10 +15,12 @@ use crate::verb::{Effect, Verb};
 
 /// Show what the staged changes would do.
 ///
-/// For every node: replicas and share of the ring before and after, what it takes in and gives up, and the most that its
-/// disk will hold on the way (DISK PEAK: everything taken in, nothing given up yet). Then who sends how much to whom, how
-/// long that takes at the limits in force, the least live replicas that any partition has on the way, and what stands in
-/// the way of a commit. Nothing changes until `plan commit`. Exits 4 if nothing is staged.
+/// The table shows each node's replicas and share of the ring before and after, and how much it receives and gives up. DISK
+/// PEAK is its disk usage when it has received everything and given up nothing yet.
+///
+/// The report also lists the transfers between nodes, their duration at the current limits, the fewest live replicas of any
+/// partition on the way, and anything that blocks a commit. Nothing changes until `plan commit`. Exits 4 if nothing is
+/// staged.
 #[derive(Debug, Args)]
 pub(super) struct PlanShow {
     /// Show the plan in this file, as it was when it was written, without asking anybody; `-` for standard input.

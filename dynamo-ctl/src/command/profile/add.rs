@@ -22,7 +22,7 @@ use crate::verb::{Effect, Verb};
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
 pub(super) struct ProfileAdd {
-    /// What to call it.
+    /// The name of the profile.
     #[arg(value_name = "NAME")]
     name: Name,
     /// A node to begin with, host:port; the others are learnt from it. May be given more than once.

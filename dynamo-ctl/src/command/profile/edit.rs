@@ -11,7 +11,7 @@ use crate::verb::{Effect, Verb};
 /// Make a profile the current one.
 #[derive(Debug, Args)]
 pub(super) struct ProfileUse {
-    /// Which one.
+    /// The name of the profile.
     #[arg(value_name = "NAME")]
     name: Name,
     /// Only say what would be changed.
@@ -40,7 +40,7 @@ impl Verb for ProfileUse {
 /// Remove a profile. Its certificates stay where they are.
 #[derive(Debug, Args)]
 pub(super) struct ProfileRemove {
-    /// Which one.
+    /// The name of the profile.
     #[arg(value_name = "NAME")]
     name: Name,
     /// Only say what would be changed.

@@ -14,7 +14,7 @@ use crate::verb::{Effect, Verb};
 /// Show one profile.
 #[derive(Debug, Args)]
 pub(super) struct ProfileShow {
-    /// Which one [default: the one that is used here].
+    /// The name of the profile [default: the one in use].
     #[arg(value_name = "NAME")]
     name: Option<Name>,
 }

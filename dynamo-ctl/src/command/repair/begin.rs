@@ -22,7 +22,7 @@ use crate::text::{bytes_for_people, percent};
 /// Whether to wait, and how.
 #[derive(Debug, Args)]
 pub(super) struct How {
-    /// Wait until all of them are done.
+    /// Wait until all nodes are done.
     #[arg(short, long)]
     pub(super) wait: bool,
     #[command(flatten)]

@@ -11,12 +11,14 @@ use crate::exit::Exit;
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
 
-/// Compare replicas at once, and take in what either side lacks.
+/// Compare replicas now, and copy the records that either side lacks.
 ///
-/// Every member compares the partitions that it holds with their other owners, as it does on a schedule anyway; nothing is
-/// locked, and requests are served meanwhile. Without --wait this returns as soon as the work has begun. With it, progress
-/// goes to standard error, and Ctrl-C ends the watching, not the work. Exits 3 where some nodes could not be asked, were
-/// lost on the way or could not compare everything, 8 when it is not done after --timeout (which with --wait means how long to wait in all).
+/// Every member compares its partitions with their other owners, as it also does on a schedule. Nothing is locked, and
+/// requests are served meanwhile. Without --wait this returns once the work has begun. With it, progress goes to standard
+/// error, and Ctrl-C stops the waiting, not the work.
+///
+/// Exits 3 if some nodes did not answer, were lost on the way or could not compare everything. With --wait, --timeout limits
+/// the whole wait, and the exit status is 8 when it runs out.
 #[derive(Debug, Args)]
 pub(super) struct RepairStart {
     #[command(flatten)]
@@ -43,12 +45,13 @@ impl Verb for RepairStart {
     }
 }
 
-/// Read back everything that is stored, and mend what is damaged.
+/// Read back all stored data, and repair any damage.
 ///
-/// Every member reads its records, checks their sums and the leaves of its hash trees. What is damaged is never served, and is filled
-/// anew from the other owners; the node's log names it. Leaves that are wrong are set right. Exits 3 where some
-/// nodes could not be asked or were lost on the way, 8 when it is not done after --timeout (which with --wait means how long
-/// to wait in all), 10 where damaged records could not be filled anew.
+/// Every member checks the checksums of its records and the leaves of its hash trees, and corrects wrong leaves. It never
+/// serves a damaged record: it logs it, and fetches it again from the other owners.
+///
+/// Exits 3 if some nodes did not answer or were lost on the way, and 10 if damaged records could not be fetched again. With
+/// --wait, --timeout limits the whole wait, and the exit status is 8 when it runs out.
 #[derive(Debug, Args)]
 pub(super) struct RepairVerify {
     #[command(flatten)]

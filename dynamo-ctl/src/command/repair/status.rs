@@ -19,12 +19,12 @@ use crate::verb::{Effect, Verb};
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Show how repairs stand: tasks, scheduled comparisons by peer, the reaping of deleted keys, and what was set aside.
+/// Show repair tasks, scheduled comparisons, the reaping of deleted keys, and the quarantine.
 ///
-/// REPAIR and VERIFY are the last task of that kind on each node; a restart forgets it, and has everything compared anyway.
-/// COMPARED counts the peers with which a whole scheduled round has ended. REAPING is what of the deleted waits to be gone
-/// from every owner: all members must have taken part, so that nothing comes back, and whoever holds it up is named. Exits 3
-/// where some members do not answer.
+/// REPAIR and VERIFY show each node's last task of that kind; a restarted node forgets it, and compares everything anyway.
+/// COMPARED counts the peers with which a scheduled round has finished. REAPING counts deleted keys that wait to be purged.
+/// All members must take part in that, so that no key comes back, and any member that holds it up is named. Exits 3 if some
+/// members do not answer.
 #[derive(Debug, Args)]
 pub(super) struct RepairStatus {}
 

@@ -22,9 +22,9 @@ use crate::problem::{Problem, Stop};
 use crate::text::JsonBytes;
 use crate::verb::{Effect, Verb};
 
-/// Show where a key lies: its token, its partition, its owners in order, and who stands in for one that is absent.
+/// Show a key's token, partition, owners and fallbacks.
 ///
-/// A key need not be there to lie somewhere. While the partition moves, its next owners are shown too.
+/// The key need not exist. Owners are listed in order. While the partition moves, its next owners are shown too.
 #[derive(Debug, Args)]
 pub(super) struct RingOwners {
     /// The key.

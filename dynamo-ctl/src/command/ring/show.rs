@@ -16,11 +16,13 @@ use crate::problem::Stop;
 use crate::text::{count, percent};
 use crate::verb::{Effect, Verb};
 
-/// Show the ring: for every node how many replicas it holds, takes in and gives up.
+/// Show how many replicas each node holds, receives and gives up.
 ///
-/// FIRST counts partitions whose list it leads; OWNED is the part of all partitions that it holds a replica of; IDEAL is
-/// what its weight gives it. While partitions move, the ring is drawn above as a strip, its tokens unrolled row by row. With
-/// -o wide, and for programs, partition by partition: owners are whom readers ask, next is whom they move to.
+/// FIRST counts the partitions whose preference list the node leads. OWNED is the share of partitions of which it holds a
+/// replica, and IDEAL the amount that its weight gives it. While partitions move, a strip above the table shows the token
+/// space row by row.
+///
+/// -o wide and machine output list partitions instead, each with its owners, which serve reads, and its next owners.
 #[derive(Debug, Args)]
 pub(super) struct RingShow {}
 

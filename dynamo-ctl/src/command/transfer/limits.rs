@@ -13,7 +13,7 @@ use crate::problem::Stop;
 use crate::text::{bytes_for_people, count, size};
 use crate::verb::{Effect, Verb};
 
-/// Change how fast transfers may go, at once and for the whole cluster; without an option, show it.
+/// Set the cluster's transfer limits with immediate effect, or show them.
 #[derive(Debug, Args)]
 pub(super) struct TransferLimit {
     /// Bytes a second that each node may take in; `none`: no limit.
@@ -62,12 +62,12 @@ fn size_or_none(text: &str) -> Result<u64, String> {
     }
 }
 
-/// Stop transfers where they are.
+/// Pause all transfers.
 ///
-/// What was copied stays; nothing is handed over that was not. Requests are served as before. `transfer resume` goes on.
+/// Copied data stays, and no further partition is handed over. Requests are served as before. `transfer resume` continues.
 #[derive(Debug, Args)]
 pub(super) struct TransferPause {
-    /// Only say what would be in force.
+    /// Only say what the limits would be.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -83,10 +83,10 @@ impl Verb for TransferPause {
     }
 }
 
-/// Let transfers go on after `transfer pause`.
+/// Resume transfers after `transfer pause`.
 #[derive(Debug, Args)]
 pub(super) struct TransferResume {
-    /// Only say what would be in force.
+    /// Only say what the limits would be.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }

@@ -21,11 +21,11 @@ use crate::verb::{Effect, Verb};
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// List the partitions that are taken in or given up at this moment, by pair of nodes.
+/// List the running transfers, by pair of nodes.
 ///
-/// Every member is asked; where one does not answer, the exit status is 3. With -o wide, and for programs, partition by
-/// partition. Bytes are what was copied, of what there is by the reports of the other owners. TIME is how much of it the
-/// store that takes them in gives to transfers: what requests leave.
+/// BYTES shows the amount copied, and the total that the other owners report. TIME is the share of its time that the
+/// receiving store has left for transfers after serving requests. -o wide and machine output list each partition. Exits 3 if
+/// a member does not answer.
 #[derive(Debug, Args)]
 pub(super) struct TransferList {}
 

@@ -13,16 +13,16 @@ use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
 use crate::verb::{Effect, Verb};
 
-/// Say that an upgrade is over, and let the cluster do what is new.
+/// Finish an upgrade, and enable the new release's features.
 ///
-/// This cannot be undone: from then on older releases can neither open the data of a member nor join, and going back means a new
-/// cluster and an import. Nothing is changed unless every member answers and runs the new release. On a terminal the name of the
-/// cluster is asked for; elsewhere --confirm gives it.
+/// This cannot be undone. Older releases can then neither open a member's data nor join, so going back takes a new cluster
+/// and an import. Nothing changes unless every member answers and runs the new release. Confirm with the cluster's name, at
+/// the prompt or with --confirm.
 #[derive(Debug, Args)]
 pub(super) struct UpgradeFinish {
     #[command(flatten)]
     confirm: Confirm,
-    /// Only say what would be.
+    /// Only say what would change.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }

@@ -34,26 +34,25 @@ use crate::verb::{Effect, Verb};
 /// How many keys are resolved at the same time.
 const AT_ONCE: usize = 8;
 
-/// Make one value of a key's siblings.
+/// Replace the siblings of a key with one value.
 ///
-/// The key is read with all its siblings, and what is written replaces exactly what was read: a sibling that somebody writes
-/// meanwhile is not lost, but stays beside the result, and the exit status is 5. A key that has no conflict any more is left
-/// as it is, and that is fine.
+/// This reads the key and replaces exactly the siblings that it read. A sibling written meanwhile stays beside the result,
+/// and the exit status is 5. A key without a conflict is left alone, which is no error.
 ///
-/// `--keep` takes what `conflict show` has under KEEP. When another sibling has come since, or one has gone, that holds no more:
-/// nothing is written, and the exit status is 5.
+/// `--keep` takes the label that `conflict show` prints under KEEP. If a sibling has come or gone since, the label is
+/// invalid: nothing is written, and the exit status is 5.
 ///
-/// `--with` runs a command in the shell. It gets the siblings on its standard input, a JSON object a line with `sibling`,
-/// `value` (null: a deletion), `json` (the value, where it is JSON), `written_ms`, `dot` and more; what it writes to its
-/// standard output becomes the value, byte for byte. When it fails or writes nothing, nothing is changed.
+/// `--with` runs a shell command. It gets one JSON object a line for each sibling on standard input, with `sibling`, `value`
+/// (null for a deletion), `json` (the value, if it is JSON), `written_ms`, `dot` and more. Its standard output becomes the
+/// value, byte for byte. If it fails or prints nothing, nothing is changed.
 ///
-/// `--union` merges JSON: an array has every element that one of the siblings has, as often as where it is most often; an
-/// object has the members of all, merged in turn. A deletion adds nothing, so what it deleted comes back. Two different
-/// scalars in the same place are refused, unless `--prefer newest` decides.
+/// `--union` merges JSON. An array gets each element as many times as the sibling that has it most often. An object gets the
+/// members of all siblings, merged recursively. A deletion adds nothing, so the deleted data comes back. Different scalars
+/// in the same place are refused, unless `--prefer newest` decides.
 ///
-/// With `--from` many keys are resolved, each with a line in the report; where some could not be, the exit status is 3. A name that
-/// no key has is one of those. The list may have been saved by any editor; keys with line breaks or blanks at their ends are safe with
-/// `-0` or `--key-encoding`.
+/// `--from` resolves many keys and reports a line for each. If some cannot be resolved or do not exist, the exit status is
+/// 3. Any editor may have saved the list. Use `-0` or `--key-encoding` for keys with line breaks, or with blanks at their
+/// ends.
 #[derive(Debug, Args)]
 #[command(
     group = ArgGroup::new("which").args(["key", "from"]).required(true),
@@ -67,10 +66,10 @@ pub(super) struct ConflictResolve {
     /// Resolve the keys in this file, `-` for standard input.
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
-    /// How they are written there.
+    /// The format of that file.
     #[arg(long, value_name = "FORMAT", default_value = "name", requires = "from")]
     from_format: ListFormat,
-    /// Keep the sibling that `conflict show` calls so.
+    /// Keep the sibling with this label under KEEP in `conflict show`.
     #[arg(long, value_name = "SIBLING", conflicts_with = "from")]
     keep: Option<String>,
     /// Keep the sibling that was written last, by the clocks of the nodes.
@@ -98,7 +97,7 @@ pub(super) struct ConflictResolve {
     r: Option<u8>,
     #[command(flatten)]
     write: WriteArgs,
-    /// After this time the value hides, `none`: never [default: when the last sibling would have that it is made of].
+    /// The value expires after this time; `none`: never [default: the latest expiry of the siblings it is made from].
     #[arg(long, value_name = "DURATION", value_parser = duration_or_none)]
     ttl: Option<Duration>,
     /// With --from: the keys are separated by NUL instead of newlines.
@@ -107,7 +106,7 @@ pub(super) struct ConflictResolve {
     /// Only show what would be written.
     #[arg(short = 'n', long)]
     dry_run: bool,
-    /// With --from: consent beforehand.
+    /// With --from: do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
 }

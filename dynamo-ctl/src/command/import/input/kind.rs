@@ -30,7 +30,7 @@ pub(in super::super) enum Format {
 /// How it is written.
 #[derive(Debug, Clone, Default, Args)]
 pub(in super::super) struct FormatArgs {
-    /// What the file holds [default: what its beginning looks like].
+    /// The format of the file [default: detected from its beginning].
     #[arg(long, value_name = "FORMAT")]
     format: Option<Format>,
     #[command(flatten)]

@@ -22,17 +22,17 @@ use crate::verb::{Effect, Verb};
 /// Keys that one request names at most.
 const KEYS_AT_ONCE: usize = 256;
 
-/// Forget what was set aside, for good.
+/// Delete quarantined records permanently.
 ///
-/// What only these records have is gone then. Exits 3 where some could not be forgotten, or some members do not answer.
+/// Data that exists only in these records is lost. Exits 3 if some could not be deleted, or some members do not answer.
 #[derive(Debug, Args)]
 pub(super) struct QuarantineDrop {
     #[command(flatten)]
     selection: Selection,
-    /// Consent beforehand; on a terminal it is asked for.
+    /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
-    /// Only say what would be forgotten.
+    /// Only list the records that would be deleted.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }

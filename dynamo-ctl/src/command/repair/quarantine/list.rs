@@ -13,14 +13,14 @@ use crate::output::Document;
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
 
-/// List the records that nodes have set aside.
+/// List quarantined records.
 ///
-/// A node sets a record aside that is damaged, or that it alone has after its store was away, as an old backup was: it may
-/// have been deleted meanwhile, and is not served until somebody decides. `restore` puts it back, `drop` forgets it. Exits 3
-/// where some members do not answer.
+/// A node quarantines a damaged record. It also quarantines a record that only it holds after its store was away, as with an
+/// old backup, because the key may have been deleted meanwhile. Such records are not served until you `restore` or `drop`
+/// them. Exits 3 if some members do not answer.
 #[derive(Debug, Args)]
 pub(super) struct QuarantineList {
-    /// Only what this node has set aside.
+    /// Only this node's quarantine.
     #[arg(long, value_name = "NODE")]
     node: Option<Name>,
 }

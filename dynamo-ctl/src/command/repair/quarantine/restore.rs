@@ -21,18 +21,18 @@ use crate::verb::{Effect, Verb};
 /// Keys that are put back before they are forgotten where they were set aside.
 const KEYS_AT_ONCE: usize = 64;
 
-/// Put back what was set aside.
+/// Restore quarantined records.
 ///
-/// Every value is put without a context, so that nothing that is there is replaced: where the key has a value by now, the
-/// two are siblings. A value that is there already is not put twice. One with a time to live gets what is left of it, and is
-/// forgotten if that is over. Where the bucket keeps only the newest value and there
-/// is one, nothing is put. Only then the record is forgotten where it was set aside. Damaged records cannot be put back.
-/// Exits 3 where some could not, or some members do not answer.
+/// Every value is put without a context, so it replaces nothing: if the key has another value, the two become siblings. A
+/// record leaves the quarantine only after that. A value with a time to live keeps the rest of it.
+///
+/// A value is skipped if the key already has it, if it has expired, or if the key has a value in a last-writer-wins bucket.
+/// Damaged records cannot be restored. Exits 3 if some records could not be restored, or some members do not answer.
 #[derive(Debug, Args)]
 pub(super) struct QuarantineRestore {
     #[command(flatten)]
     selection: Selection,
-    /// Only say what would be put back.
+    /// Only list the records that would be restored.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }

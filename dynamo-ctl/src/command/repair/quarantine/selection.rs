@@ -18,13 +18,13 @@ pub(super) struct Selection {
     /// The key.
     #[arg(value_name = "KEY", required_unless_present = "all", conflicts_with = "all")]
     key: Option<OsString>,
-    /// Every record that was set aside.
+    /// Every quarantined record.
     #[arg(long)]
     pub(super) all: bool,
     /// Only of this bucket.
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
-    /// Only what this node has set aside.
+    /// Only this node's quarantine.
     #[arg(long, value_name = "NODE")]
     pub(super) node: Option<Name>,
     /// How the key is written here: as it is, or in hexadecimal or base64.
