@@ -11,7 +11,7 @@ use shared::wire::telemetry::{AnswerSample, PeerSample};
 
 use crate::buckets::Buckets;
 use crate::counts;
-use crate::model::Kind;
+use crate::op_kind::OpKind;
 
 /// How times are told apart: at most an eighth too long.
 const BUCKETS: Buckets = Buckets::new(3);
@@ -149,7 +149,7 @@ impl Answered {
     }
 
     /// How much a replica answered; `None`: nothing.
-    pub fn tally_of(&self, replica: NodeId, kind: Kind) -> Option<Tally> {
+    pub fn tally_of(&self, replica: NodeId, kind: OpKind) -> Option<Tally> {
         self.tallies
             .get(self.place_of(replica).ok()?)
             .map(|(_, tallies)| *kind.of(tallies))
@@ -172,7 +172,7 @@ impl Answered {
     }
 
     /// Adds how long a replica's answers took.
-    pub fn add_times(&self, replica: NodeId, kind: Kind, to: &mut Times) {
+    pub fn add_times(&self, replica: NodeId, kind: OpKind, to: &mut Times) {
         for answers in &self.seconds {
             if let Some(replica) = answers.replicas.iter().find(|one| one.node == replica) {
                 to.add(answers.times_of(kind.of(&replica.parts)));
@@ -243,7 +243,7 @@ mod tests {
         let answered = Answered::of(seconds);
         let counts = |node| {
             let of = |kind| answered.tally_of(NodeId(node), kind).map(|tally| (tally.count, tally.decided));
-            [of(Kind::Reads), of(Kind::Writes)]
+            [of(OpKind::Reads), of(OpKind::Writes)]
         };
         assert_eq!(counts(1), [Some((50, 4)), Some((1, 4))]);
         assert_eq!(counts(2), [Some((1, 2)), Some((300, 2))]);
@@ -254,11 +254,11 @@ mod tests {
             answered.add_times(NodeId(node), kind, &mut times);
             times.quantile_us(of_million)
         };
-        assert_eq!(quantile_us(1, Kind::Reads, 100_000), Some(103));
-        assert_eq!(quantile_us(1, Kind::Reads, 500_000), Some(959));
-        assert_eq!(quantile_us(1, Kind::Reads, 1_000_000), Some(30_719));
-        assert_eq!(quantile_us(2, Kind::Reads, 990_000), Some(7));
-        assert_eq!(quantile_us(2, Kind::Writes, 1), Some(u64::from(u32::MAX)));
-        assert_eq!(quantile_us(3, Kind::Reads, 500_000), None);
+        assert_eq!(quantile_us(1, OpKind::Reads, 100_000), Some(103));
+        assert_eq!(quantile_us(1, OpKind::Reads, 500_000), Some(959));
+        assert_eq!(quantile_us(1, OpKind::Reads, 1_000_000), Some(30_719));
+        assert_eq!(quantile_us(2, OpKind::Reads, 990_000), Some(7));
+        assert_eq!(quantile_us(2, OpKind::Writes, 1), Some(u64::from(u32::MAX)));
+        assert_eq!(quantile_us(3, OpKind::Reads, 500_000), None);
     }
 }

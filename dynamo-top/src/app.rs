@@ -9,12 +9,12 @@ use jiff::tz::TimeZone;
 
 use crate::baseline::Baseline;
 use crate::clock::Clock;
+use crate::cost::Cost;
 use crate::feed::{Heard, Wanted};
-use crate::model::head::Cost;
-use crate::model::{DOWN_AFTER_MS, Model};
+use crate::freshness::DOWN_AFTER_MS;
 use crate::scale::Scale;
 use crate::ui::Ui;
-use crate::widget::Look;
+use crate::widget::Skin;
 use crate::world::World;
 
 /// What does not change while the program runs.
@@ -78,7 +78,7 @@ pub struct App {
 
 impl App {
     /// Nothing is known but whom to ask.
-    pub fn new(settings: Settings, addresses: &[SocketAddr], look: Look) -> Self {
+    pub fn new(settings: Settings, addresses: &[SocketAddr], skin: Skin) -> Self {
         Self {
             settings,
             world: World::new(addresses),
@@ -87,7 +87,7 @@ impl App {
             scales: [None, None],
             cost: None,
             notices: Vec::new(),
-            ui: Ui::new(look),
+            ui: Ui::new(skin),
         }
     }
 
@@ -134,23 +134,6 @@ impl App {
             map: known.is_none() || newest > known,
             ring: moves || ring < world.cluster.as_ref().map(|view| view.ring_version),
         }
-    }
-
-    /// Takes what is shown for what it is compared with from now on; or compares with nothing again.
-    pub fn toggle_baseline(&mut self, model: &Model) {
-        if self.clock.newest_ms() == 0 {
-            self.ui.message = Some("nothing has been measured yet that could be compared with".to_owned());
-            return;
-        }
-        self.baseline = match self.baseline {
-            Some(_) => None,
-            None => Some(Baseline::of(model)),
-        };
-    }
-
-    /// This was drawn: what is drawn next keeps to its scales where it can.
-    pub fn drew(&mut self, model: &Model) {
-        self.scales = [model.reads.scale, model.writes.scale];
     }
 
     /// Who answers, the one with the newest state first.

@@ -1,9 +1,8 @@
-//! Baseline: how things stood in a window of time, to compare everything with.
+//! The measurements of one window of time, to compare later ones with.
 
 use std::collections::BTreeMap;
 
-use crate::model::Model;
-use crate::model::latency::{Kind, Latency};
+use crate::op_kind::OpKind;
 
 /// How things stood.
 #[derive(Debug, Clone, PartialEq)]
@@ -12,10 +11,10 @@ pub struct Baseline {
     pub from_ms: u64,
     /// When it ended.
     pub end_ms: u64,
-    reads: Percentiles,
-    writes: Percentiles,
-    ranges_per_s: Vec<Option<f64>>,
-    nodes: BTreeMap<String, NodeBaseline>,
+    pub(crate) reads: Percentiles,
+    pub(crate) writes: Percentiles,
+    pub(crate) ranges_per_s: Vec<Option<f64>>,
+    pub(crate) nodes: BTreeMap<String, NodeBaseline>,
 }
 
 /// Median and the 99th percentile, microseconds.
@@ -25,25 +24,11 @@ type Percentiles = (Option<u64>, Option<u64>);
 type NodeBaseline = (Option<f64>, Option<u64>);
 
 impl Baseline {
-    /// What is shown now.
-    pub fn of(model: &Model) -> Self {
-        let percentiles = |latency: &Latency| (latency.p50_us, latency.p99_us);
-        let nodes = model.nodes.rows.iter().map(|row| (row.name.clone(), (row.ops_per_s, row.write_p99_us)));
-        Self {
-            from_ms: model.axis.from_ms,
-            end_ms: model.axis.to_ms,
-            reads: percentiles(&model.reads),
-            writes: percentiles(&model.writes),
-            ranges_per_s: model.ring.ranges.iter().map(|range| range.ops_per_s).collect(),
-            nodes: nodes.collect(),
-        }
-    }
-
     /// Median and the 99th percentile, microseconds.
-    pub fn percentiles_us(&self, kind: Kind) -> Percentiles {
+    pub fn percentiles_us(&self, kind: OpKind) -> Percentiles {
         match kind {
-            Kind::Reads => self.reads,
-            Kind::Writes => self.writes,
+            OpKind::Reads => self.reads,
+            OpKind::Writes => self.writes,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Buckets: how times are told apart where there is little room for them: in so many steps for each doubling.
+//! Logarithmic histogram buckets, with a fixed number of steps for each doubling.
 
 /// Buckets of which so many make a doubling of time; numbered from zero, and each begins where the one before ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -13,14 +13,13 @@ use crate::theme::{Depth, Scheme};
 
 /// Live ring load and quorum latency of a Dynamo cluster, in the terminal.
 ///
-/// Starts while the cluster is down, stays when nodes die, and changes nothing. What happened before it was started it
-/// learns from the nodes: 15 minutes by second, 6 hours by ten. Without a terminal it writes what it sees as text, as with
-/// --batch.
+/// dynamo-top is read-only. It starts even if the cluster is down, and keeps running when nodes die. It loads earlier history
+/// from the nodes: 15 minutes in steps of a second, 6 hours in steps of ten. Without a terminal it prints text, as with --batch.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "dynamo-top", version)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub struct Cli {
-    /// Which profile: which cluster, as whom [default: the current one]
+    /// The profile to use [default: the current one]
     #[arg(short, long, value_name = "NAME", env = "DYNAMO_PROFILE")]
     pub profile: Option<Name>,
 
@@ -28,11 +27,11 @@ pub struct Cli {
     #[arg(long, value_name = "FILE", env = "DYNAMO_CONFIG")]
     pub config: Option<PathBuf>,
 
-    /// Seconds between two looks, at least 0.1
+    /// Seconds between two updates, at least 0.1
     #[arg(short, long, value_name = "SECS", default_value = "1", value_parser = interval)]
     pub delay: Duration,
 
-    /// What no operation should take longer than, in milliseconds
+    /// The latency objective, in milliseconds
     #[arg(long, value_name = "MS", default_value = "20", value_parser = milliseconds)]
     pub objective: Duration,
 
@@ -40,7 +39,7 @@ pub struct Cli {
     #[arg(long, value_name = "PANE", default_value = "overview", value_parser = pane)]
     pub pane: Pane,
 
-    /// Write everything that is heard into this file, which must not be there yet
+    /// Record the nodes' answers in this file, which must not exist yet
     #[arg(long, value_name = "FILE", conflicts_with = "replay")]
     pub record: Option<PathBuf>,
 
@@ -49,7 +48,7 @@ pub struct Cli {
     pub replay: Option<PathBuf>,
 
     /// Play a recording of a small cluster that is built in, over and over: a node joins, another dies and comes back, a key is
-    /// hot. Times are told in UTC
+    /// hot. Times are shown in UTC
     #[arg(long, group = "played", conflicts_with_all = ["profile", "config", "record"])]
     pub demo: bool,
 
@@ -57,19 +56,19 @@ pub struct Cli {
     #[arg(long, value_name = "TIMES", requires = "played", value_parser = speed)]
     pub speed: Option<f64>,
 
-    /// Write what is seen as text instead of drawing it
+    /// Print text instead of drawing the screen
     #[arg(short, long)]
     pub batch: bool,
 
-    /// With --batch: end after so many looks
+    /// With --batch: stop after this many updates
     #[arg(short = 'n', long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub iterations: Option<u64>,
 
-    /// With --batch: how it is written
+    /// With --batch: the output format
     #[arg(short, long, value_name = "FORMAT", default_value = "table")]
     pub output: Output,
 
-    /// For which eyes and which background the colours are
+    /// The colour theme
     #[arg(long, value_name = "THEME", default_value = "dark")]
     pub theme: Scheme,
 
@@ -77,11 +76,11 @@ pub struct Cli {
     #[arg(long, value_name = "COLORS")]
     pub colors: Option<Depth>,
 
-    /// With which characters is drawn [default: what the terminal can show]
+    /// The character set to draw with [default: what the terminal can show]
     #[arg(long, value_name = "GLYPHS")]
     pub glyphs: Option<Glyphs>,
 
-    /// The file that binds keys otherwise [default: dynamo/top.toml in the XDG configuration folder]
+    /// The file of key bindings [default: dynamo/top.toml in the XDG configuration folder]
     #[arg(long, value_name = "FILE")]
     pub keys: Option<PathBuf>,
 
@@ -89,7 +88,7 @@ pub struct Cli {
     #[arg(long)]
     pub no_mouse: bool,
 
-    /// Tell times in UTC, not in the zone of this machine
+    /// Show times in UTC, not in the zone of this machine
     #[arg(long)]
     pub utc: bool,
 }
@@ -99,7 +98,7 @@ pub struct Cli {
 pub enum Output {
     /// For people.
     Table,
-    /// One JSON object a line for each look.
+    /// One JSON object a line for each update.
     #[value(alias = "jsonl")]
     Json,
     /// One line for each row of the pane, with the time first.

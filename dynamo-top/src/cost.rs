@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Instant;
 
-use crate::model::head::Cost;
+use serde::Serialize;
 
 /// Kernel ticks in a second, as every Linux counts them for programs.
 const TICKS_PER_S: f64 = 100.0;
@@ -44,6 +44,15 @@ impl Meter {
         let cpu_percent = ticks.saturating_sub(before) as f64 / TICKS_PER_S * 100_000.0 / passed_ms as f64;
         Some(Cost { cpu_percent, resident_bytes: pages * PAGE_BYTES })
     }
+}
+
+/// What this program takes.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+pub struct Cost {
+    /// Share of one processor core, in percent.
+    pub cpu_percent: f64,
+    /// Memory of the process, in bytes.
+    pub resident_bytes: u64,
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Counts: how many of each number, where most numbers have none; a few bytes for each that has, since thousands are kept.
+//! A sparse array of counts. Each non-zero count takes a few bytes, because thousands of arrays are kept.
 
 use std::iter::FromIterator;
 use std::mem::replace;

@@ -1,5 +1,4 @@
-//! Demo: a recording of a real cluster that is built in, to look at one without having it. How it was made, and how to make it
-//! again, says `demo/README.md`.
+//! The built-in recording of a real cluster. `demo/README.md` says how to record it again.
 
 use std::path::Path;
 use std::time::Duration;

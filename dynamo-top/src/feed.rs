@@ -17,7 +17,7 @@ use shared::wire::look::{Look, Seen};
 use tokio::task::JoinSet;
 
 pub use schedule::{Schedule, Topic, Wanted};
-pub use wall::Wall;
+pub use wall::WallClock;
 
 /// How long an answer is waited for; then the node is as good as silent.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
@@ -37,7 +37,7 @@ pub struct Heard {
 #[derive(Debug)]
 pub struct Feed {
     looker: Looker,
-    wall: Wall,
+    wall: WallClock,
     schedule: Schedule,
     asked: JoinSet<(SocketAddr, Topic, Result<Seen, ClientError>)>,
 }
@@ -53,7 +53,7 @@ impl Feed {
         let looker = Looker::connect_with(&met.behind(&profile.addresses), &credentials, &settings).await?;
         Ok(Self {
             looker: looker.with_timeout(ANSWER_LIMIT),
-            wall: Wall::new(Wall::machine_ms()),
+            wall: WallClock::new(WallClock::machine_ms()),
             schedule: Schedule::default(),
             asked: JoinSet::new(),
         })
@@ -71,7 +71,7 @@ impl Feed {
 
     /// Asks everything that is due.
     pub fn ask(&mut self, wanted: &Wanted) {
-        self.wall.follow(Wall::machine_ms());
+        self.wall.follow(WallClock::machine_ms());
         let due = self.schedule.due(self.now_ms(), wanted);
         due.into_iter().for_each(|(address, topic, look)| self.spawn(address, topic, look));
     }

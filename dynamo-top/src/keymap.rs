@@ -18,7 +18,7 @@ use crossterm::event::KeyEvent;
 
 pub use action::Action;
 pub use chord::Chord;
-pub use file::{BadKeymap, Complaint};
+pub use file::{BadKeymap, KeymapError};
 
 use crate::glyphs::Glyphs;
 use crate::pane::Pane;

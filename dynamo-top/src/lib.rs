@@ -1,9 +1,9 @@
-//! What the ring is doing now, in the terminal: it only looks, and says how old what it shows is.
+//! A live, read-only view of a cluster in the terminal. It always shows how old its data is.
 //!
 //! Answers come in, and are pure from there on: [`input`] → [`app`] (what is known: [`world`]; which moment: [`clock`]; what has
 //! been chosen: [`ui`]) → [`model`] (what panes show at that moment) → [`view`] or [`batch`].
 //!
-//! | room | noun |
+//! | module | purpose |
 //! |---|---|
 //! | [`cli`] | the command line |
 //! | [`feed`] | asks every node what is due, and hands over answers as they come |
@@ -14,13 +14,15 @@
 //! | [`history`], [`digest`], [`counts`], [`buckets`] | what was measured, within a bounded room |
 //! | [`answers`] | what each replica answered to each coordinator |
 //! | [`past`] | what the cluster said of itself before |
-//! | [`chronicle`] | what happened |
+//! | [`event_log`] | what happened |
 //! | [`world`] | all of that, and how an answer changes it; pure |
 //! | [`clock`] | which moment all panes show; pure |
 //! | [`baseline`] | how things stood in a window of time, to compare with |
 //! | [`scale`] | which durations a heat map shows, so that its rows stay where they are |
 //! | [`ui`] | pane, cursor, order, filter, theme; pure |
 //! | [`app`] | everything, and how an event changes it; pure |
+//! | [`control`] | applies keys, clicks and typed commands; pure |
+//! | [`freshness`], [`op_kind`] | live, stale or down; reads or writes |
 //! | [`model`] | what is shown of it, pane by pane; pure |
 //! | [`view`] | how that looks in so many columns and rows; pure |
 //! | [`widget`] | what a view is drawn with: strips, bars, maps, tables; plain data in, cells out |
@@ -41,21 +43,24 @@ pub mod app;
 pub mod baseline;
 pub mod batch;
 pub mod buckets;
-pub mod chronicle;
 pub mod cli;
 pub mod clipboard;
 pub mod clock;
+pub mod control;
 pub mod cost;
 pub mod counts;
 pub mod demo;
 pub mod digest;
+pub mod event_log;
 pub mod feed;
+pub mod freshness;
 pub mod glyphs;
 pub mod history;
 pub mod input;
 pub mod keymap;
 pub mod model;
 pub mod mouse;
+pub mod op_kind;
 pub mod pane;
 pub mod past;
 pub mod prompt;

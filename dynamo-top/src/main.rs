@@ -23,7 +23,7 @@ use dynamo_top::screen::Show;
 use dynamo_top::tape::Header;
 use dynamo_top::terminal::is_drawable;
 use dynamo_top::theme::{Depth, Theme};
-use dynamo_top::widget::Look;
+use dynamo_top::widget::Skin;
 use jiff::tz::TimeZone;
 
 const FAILED: u8 = 1;
@@ -31,14 +31,14 @@ const USAGE: u8 = 2;
 const NO_NODE_REACHABLE: u8 = 12;
 
 /// What, why, what to try, and the exit code.
-struct Trouble {
+struct Fatal {
     code: u8,
     error: String,
     cause: Option<String>,
     hint: Option<String>,
 }
 
-impl Trouble {
+impl Fatal {
     fn new(code: u8, error: impl Into<String>) -> Self {
         Self { code, error: error.into(), cause: None, hint: None }
     }
@@ -54,13 +54,13 @@ impl Trouble {
     }
 }
 
-impl From<ClientError> for Trouble {
+impl From<ClientError> for Fatal {
     fn from(error: ClientError) -> Self {
         Self { code: USAGE, error: error.to_string(), cause: error.cause(), hint: error.hint() }
     }
 }
 
-impl From<BadKeymap> for Trouble {
+impl From<BadKeymap> for Fatal {
     fn from(error: BadKeymap) -> Self {
         let cause = error.cause();
         let trouble = Self::new(USAGE, error.to_string());
@@ -68,7 +68,7 @@ impl From<BadKeymap> for Trouble {
     }
 }
 
-impl From<CannotRecord> for Trouble {
+impl From<CannotRecord> for Fatal {
     fn from(error: CannotRecord) -> Self {
         let hint = match error.source.kind() {
             io::ErrorKind::AlreadyExists => Some("name a file that is not there yet"),
@@ -80,7 +80,7 @@ impl From<CannotRecord> for Trouble {
     }
 }
 
-impl From<CannotReplay> for Trouble {
+impl From<CannotReplay> for Fatal {
     fn from(error: CannotReplay) -> Self {
         let (path, cause) = match &error {
             CannotReplay::File { path, source } => (path, source.to_string()),
@@ -91,7 +91,7 @@ impl From<CannotReplay> for Trouble {
     }
 }
 
-impl From<io::Error> for Trouble {
+impl From<io::Error> for Fatal {
     fn from(error: io::Error) -> Self {
         Self::new(FAILED, "the terminal or the pipe cannot be used").because(error.to_string())
     }
@@ -110,7 +110,7 @@ fn main() -> ExitCode {
     // One thread is enough for a look a second, and for keys another one.
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return tell(&Trouble::from(error)),
+        Err(error) => return tell(&Fatal::from(error)),
     };
     let ran = runtime.block_on(run(&cli));
     // A thread that waits for a key would never come back.
@@ -130,12 +130,12 @@ struct Origin {
     addresses: Vec<String>,
 }
 
-async fn run(cli: &Cli) -> Result<(), Trouble> {
+async fn run(cli: &Cli) -> Result<(), Fatal> {
     let origin = origin(cli).await?;
     let is_drawn =
         !cli.batch && io::stdout().is_terminal() && io::stdin().is_terminal() && is_drawable(variable);
     let keymap = if is_drawn { keymap(cli)? } else { Keymap::default() };
-    let mut app = App::new(settings(cli, &origin), &origin.input.addresses(), look(cli));
+    let mut app = App::new(settings(cli, &origin), &origin.input.addresses(), skin(cli));
     app.ui.pane = cli.pane;
     let header = Header::new(origin.name.clone(), origin.input.now_ms(), origin.input.addresses());
     let recorder = cli.record.as_deref().map(|path| Recorder::create(path, &header)).transpose()?;
@@ -153,12 +153,12 @@ async fn run(cli: &Cli) -> Result<(), Trouble> {
     }
     let tried =
         format!("none of the profile `{}` has answered: {}", origin.name, origin.addresses.join(", "));
-    Err(Trouble::new(NO_NODE_REACHABLE, "no node can be reached")
+    Err(Fatal::new(NO_NODE_REACHABLE, "no node can be reached")
         .because(tried)
         .hint("is a node running there? `dynamo-ctl profile show` tells which addresses are tried"))
 }
 
-async fn origin(cli: &Cli) -> Result<Origin, Trouble> {
+async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     let recording = match &cli.replay {
         Some(path) => Some(Replay::open(path)?),
         None if cli.demo => Some(demo::open()?),
@@ -199,8 +199,8 @@ fn settings(cli: &Cli, origin: &Origin) -> Settings {
     }
 }
 
-fn look(cli: &Cli) -> Look {
-    Look {
+fn skin(cli: &Cli) -> Skin {
+    Skin {
         glyphs: cli.glyphs.unwrap_or_else(|| Glyphs::detect(variable)),
         theme: Theme { scheme: cli.theme, depth: cli.colors.unwrap_or_else(|| Depth::detect(variable)) },
     }
@@ -218,10 +218,10 @@ fn variable(name: &str) -> Option<String> {
 }
 
 /// What did not work although everything else did.
-fn told(notices: &[String]) -> Result<(), Trouble> {
+fn told(notices: &[String]) -> Result<(), Fatal> {
     match notices {
         [] => Ok(()),
-        notices => Err(Trouble::new(FAILED, notices.join("; "))),
+        notices => Err(Fatal::new(FAILED, notices.join("; "))),
     }
 }
 
@@ -237,7 +237,7 @@ fn profiles(wanted: &Wanted<'_>) -> Option<Vec<Candidate>> {
     )
 }
 
-fn tell(trouble: &Trouble) -> ExitCode {
+fn tell(trouble: &Fatal) -> ExitCode {
     let mut text = format!("error: {}\n", trouble.error);
     for (label, words) in [("cause", &trouble.cause), ("hint", &trouble.hint)] {
         if let Some(words) = words {

@@ -19,7 +19,6 @@ pub mod axis;
 pub mod events;
 pub mod finding;
 pub mod findings;
-pub mod freshness;
 pub mod head;
 pub mod latency;
 pub mod matrix;
@@ -31,12 +30,16 @@ pub mod upkeep;
 
 use serde::Serialize;
 
+use crate::app::App;
+use crate::baseline::Baseline;
+use crate::op_kind::OpKind;
+use crate::pane::Pane;
+
 pub use axis::Axis;
-pub use events::Happening;
+pub use events::EventRow;
 pub use finding::{Finding, Severity};
-pub use freshness::{DOWN_AFTER_MS, Freshness, STALE_AFTER_MS};
-pub use head::Head;
-pub use latency::{Kind, Latency};
+pub use head::Headline;
+pub use latency::Latency;
 pub use matrix::Matrix;
 pub use moves::Moves;
 pub use nodes::Nodes;
@@ -44,14 +47,11 @@ pub use ring::Ring;
 pub use scene::Scene;
 pub use upkeep::Upkeep;
 
-use crate::app::App;
-use crate::pane::Pane;
-
 /// Everything that is shown at one moment.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Model {
     /// What the whole is.
-    pub head: Head,
+    pub head: Headline,
     /// The range of time.
     pub axis: Axis,
     /// What somebody should know, the worst first.
@@ -71,7 +71,7 @@ pub struct Model {
     /// How the cluster mends itself.
     pub upkeep: Upkeep,
     /// What happened, the newest first.
-    pub events: Vec<Happening>,
+    pub events: Vec<EventRow>,
 }
 
 impl Model {
@@ -88,12 +88,12 @@ impl Model {
     fn made(scene: &Scene<'_>) -> Self {
         let nodes = Nodes::of(scene);
         let mut model = Self {
-            head: Head::of(scene, &nodes),
+            head: Headline::of(scene, &nodes),
             findings: Vec::new(),
             ring: Ring::of(scene),
             nodes,
-            reads: Latency::of(scene, Kind::Reads),
-            writes: Latency::of(scene, Kind::Writes),
+            reads: Latency::of(scene, OpKind::Reads),
+            writes: Latency::of(scene, OpKind::Writes),
             matrix: if scene.shows(Pane::Matrix) { Matrix::of(scene) } else { Matrix::default() },
             moves: Moves::of(scene),
             upkeep: Upkeep::of(scene),
@@ -104,11 +104,25 @@ impl Model {
         model
     }
 
+    /// This moment, as a baseline to compare later ones with.
+    pub fn baseline(&self) -> Baseline {
+        let percentiles = |latency: &Latency| (latency.p50_us, latency.p99_us);
+        let nodes = self.nodes.rows.iter().map(|row| (row.name.clone(), (row.ops_per_s, row.write_p99_us)));
+        Baseline {
+            from_ms: self.axis.from_ms,
+            end_ms: self.axis.to_ms,
+            reads: percentiles(&self.reads),
+            writes: percentiles(&self.writes),
+            ranges_per_s: self.ring.ranges.iter().map(|range| range.ops_per_s).collect(),
+            nodes: nodes.collect(),
+        }
+    }
+
     /// Gets or puts.
-    pub fn latency(&self, kind: Kind) -> &Latency {
+    pub fn latency(&self, kind: OpKind) -> &Latency {
         match kind {
-            Kind::Reads => &self.reads,
-            Kind::Writes => &self.writes,
+            OpKind::Reads => &self.reads,
+            OpKind::Writes => &self.writes,
         }
     }
 }

@@ -3,6 +3,11 @@
 
 use ratatui::layout::{Position, Rect};
 
+use crate::keymap::Action;
+use crate::pane::Pane;
+use crate::widget::heatmap::Plan;
+use crate::widget::strip::Unrolled;
+
 /// Areas and what they stand for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hits<T> {
@@ -38,6 +43,30 @@ impl<T> Hits<T> {
         let hit = self.areas.iter().rev().find(|(area, _)| area.contains(Position::new(column, row)));
         hit.map(|(area, target)| (target, (column - area.x, row - area.y)))
     }
+}
+
+/// What a click hits.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Target {
+    /// A pane.
+    Pane(Pane),
+    /// A node, by its address.
+    Node(String),
+    /// What a key does.
+    Key(Action),
+    /// The heading of a column of the nodes.
+    Heading(usize),
+    /// The strip, laid out so.
+    Strip(Unrolled),
+    /// A heat map.
+    Heat {
+        /// How it is laid out.
+        plan: Plan,
+        /// How many columns of the axis lie before its first: nothing is known of them.
+        unknown: usize,
+    },
+    /// A line of the pane that is shown.
+    Line(usize),
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! The panes that there are: what they are called, and in which order.
 
+use crate::widget::table::Column;
+
 /// A part of the screen that can be shown alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub enum Pane {
@@ -70,6 +72,30 @@ impl Pane {
         Self::ALL.get((at + by) % Self::ALL.len()).copied().unwrap_or_default()
     }
 }
+
+/// The columns of the nodes pane. Rows can be sorted by each.
+pub const NODE_COLUMNS: [Column; 20] = [
+    Column::words("NODE", 6, 21),
+    Column::words("ST", 2, 2),
+    Column::numbers("OWN%", 5).gives_way(4),
+    Column::numbers("STORED", 6).gives_way(3),
+    Column { title: "own/load/target", width_min: 10, width_max: 30, is_right: false, gives_way: 2 },
+    Column::numbers("op/s", 5).gives_way(1),
+    Column::numbers("W p99", 5).gives_way(1),
+    Column::numbers("R p99", 5).gives_way(1),
+    Column::numbers("decides", 7).gives_way(3),
+    Column::numbers("HINT", 5).gives_way(2),
+    Column::numbers("fail/s", 6).gives_way(5),
+    Column::numbers("get/s", 5).gives_way(6),
+    Column::numbers("put/s", 5).gives_way(6),
+    Column { title: "op/s over time", width_min: 12, width_max: 40, is_right: false, gives_way: 7 },
+    Column::numbers("CONFL", 5).gives_way(8),
+    Column::numbers("DISK", 5).gives_way(9),
+    Column::numbers("FREE", 5).gives_way(9),
+    Column::numbers("MEM", 5).gives_way(10),
+    Column::words("ZONE", 4, 12).gives_way(11),
+    Column::words("UP", 6, 7).gives_way(12),
+];
 
 #[cfg(test)]
 mod tests {

@@ -1,4 +1,4 @@
-//! Past: what one thing was said to be, moment by moment, within a bounded room: the longer ago, the fewer moments.
+//! Earlier values of one thing, in bounded memory. Older moments are kept more sparsely.
 
 use std::collections::VecDeque;
 use std::marker::PhantomData;

@@ -8,7 +8,7 @@ use ratatui::widgets::{Clear, Widget};
 use tui_input::{Input, InputRequest};
 
 use crate::theme::Role;
-use crate::widget::Look;
+use crate::widget::Skin;
 use crate::widget::paint::{put, shortened, tint, width};
 
 /// What is asked for.
@@ -150,8 +150,8 @@ impl Prompt {
     }
 
     /// The line, and behind it what could be meant.
-    pub fn line(&self, look: Look) -> PromptLine<'_> {
-        PromptLine { prompt: self, look }
+    pub fn line(&self, skin: Skin) -> PromptLine<'_> {
+        PromptLine { prompt: self, skin }
     }
 }
 
@@ -190,21 +190,21 @@ fn request(key: KeyEvent) -> Option<InputRequest> {
 #[derive(Debug, Clone, Copy)]
 pub struct PromptLine<'a> {
     prompt: &'a Prompt,
-    look: Look,
+    skin: Skin,
 }
 
 impl Widget for PromptLine<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
         Clear.render(area.intersection(buf.area), buf);
-        let accent = self.look.style(Role::Accent);
+        let accent = self.skin.style(Role::Accent);
         let start = put(buf, area, (0, 0), &self.prompt.ask.sign().to_string(), accent);
         let room = area.width.saturating_sub(start).saturating_sub(1);
         let scroll = self.prompt.input.visual_scroll(usize::from(room));
         let shown = skipped(self.prompt.text(), scroll);
-        let end = put(buf, area, (start, 0), &shortened(&shown, room, ' '), self.look.style(Role::Text));
+        let end = put(buf, area, (start, 0), &shortened(&shown, room, ' '), self.skin.style(Role::Text));
         let cursor = self.prompt.input.visual_cursor().saturating_sub(scroll);
         let cursor = start.saturating_add(u16::try_from(cursor).unwrap_or(u16::MAX));
-        tint(buf, area, (cursor.min(area.width.saturating_sub(1)), 0), self.look.style(Role::Selected));
+        tint(buf, area, (cursor.min(area.width.saturating_sub(1)), 0), self.skin.style(Role::Selected));
         let mut x = end.max(cursor).saturating_add(2);
         let chosen = self.prompt.completing.as_ref().map(|(_, at)| *at);
         // Of those that went by with Tab the chosen one must stay in sight.
@@ -220,7 +220,7 @@ impl Widget for PromptLine<'_> {
                 break;
             }
             let role = if is_chosen { Role::Accent } else { Role::Dim };
-            x = put(buf, area, (x, 0), &says, self.look.style(role)).saturating_add(2);
+            x = put(buf, area, (x, 0), &says, self.skin.style(role)).saturating_add(2);
         }
     }
 }
@@ -260,10 +260,10 @@ mod tests {
     }
 
     fn shown(prompt: &Prompt, columns: u16) -> String {
-        let look = Look { glyphs: Glyphs::Ascii, theme: Theme { scheme: Scheme::Dark, depth: Depth::Mono } };
+        let skin = Skin { glyphs: Glyphs::Ascii, theme: Theme { scheme: Scheme::Dark, depth: Depth::Mono } };
         let area = Rect::new(0, 0, columns, 1);
         let mut buffer = Buffer::empty(area);
-        prompt.line(look).render(area, &mut buffer);
+        prompt.line(skin).render(area, &mut buffer);
         buffer.content().iter().map(ratatui::buffer::Cell::symbol).collect()
     }
 

@@ -9,17 +9,16 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep_until};
 
 use crate::app::{App, Event};
 use crate::clock::Mode;
+use crate::control::Effect;
 use crate::cost::Meter;
-use crate::demo;
 use crate::feed::Heard;
 use crate::input::Input;
 use crate::keymap::{Action, Keymap};
 use crate::model::Model;
-use crate::mouse::Hits;
+use crate::mouse::{Hits, Target};
 use crate::record::Recorder;
 use crate::terminal::{Interruption, Screen, Signals};
-use crate::ui::Effect;
-use crate::view::{self, Target};
+use crate::{demo, view};
 
 /// How long is waited for answers after they were asked for, before what there is is drawn.
 const ANSWERS: Duration = Duration::from_millis(250);

@@ -14,7 +14,7 @@ use shared::wire::repair::RepairStatus;
 use shared::wire::telemetry::{Page, Resolution, Sample, SampleWith, StoredRange, range_of};
 
 use crate::answers::{Answered, Answers};
-use crate::model::Freshness;
+use crate::freshness::Freshness;
 
 /// Over how many seconds rates and percentiles of the present are taken.
 pub const SPAN_S: u64 = 5;

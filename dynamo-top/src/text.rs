@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use serde::Serialize;
 
 /// What stands for something that is not known.
 pub const UNKNOWN: &str = "...";
@@ -36,7 +37,7 @@ pub fn percent(share: Option<f64>) -> String {
 /// Microseconds as milliseconds: `0.25`, `6.2`, `22`, `1.5s`.
 pub fn millis(time_us: Option<u64>) -> String {
     #[expect(clippy::cast_precision_loss, reason = "two digits are shown")]
-    time_us.map_or_else(|| UNKNOWN.to_owned(), |us| crate::widget::paint::millis(us as f64))
+    time_us.map_or_else(|| UNKNOWN.to_owned(), |us| short_millis(us as f64))
 }
 
 /// The same with its unit: `0.25 ms`, `22 ms`, `1.5s`.
@@ -82,6 +83,30 @@ fn written(at_ms: u64, zone: &TimeZone, form: &str) -> String {
 
 fn timestamp(at_ms: u64) -> Timestamp {
     i64::try_from(at_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).unwrap_or(Timestamp::MAX)
+}
+
+/// A duration in milliseconds, at most five columns: `0.25`, `3.1`, `22`, `1.5s`, `2m`. Input in microseconds.
+pub fn short_millis(duration_us: f64) -> String {
+    let ms = duration_us / 1000.0;
+    if !ms.is_finite() || ms < 0.0 {
+        return "...".to_owned();
+    }
+    match ms {
+        ms if ms < 0.995 => format!("{ms:.2}"),
+        ms if ms < 9.95 => format!("{ms:.1}"),
+        ms if ms < 999.5 => format!("{ms:.0}"),
+        ms if ms < 9_950.0 => format!("{:.1}s", ms / 1000.0),
+        ms if ms < 99_500.0 => format!("{:.0}s", ms / 1000.0),
+        ms if ms < 5_999_500.0 => format!("{:.0}m", ms / 60_000.0),
+        ms if ms < 3.6e9 => format!("{:.0}h", ms / 3_600_000.0),
+        _ => "long".to_owned(),
+    }
+}
+
+/// The name that machine output gives to a value of an enum without fields.
+pub fn variant_name(value: &impl Serialize) -> String {
+    let value = serde_json::to_value(value).unwrap_or_default();
+    value.as_str().unwrap_or_default().to_owned()
 }
 
 #[cfg(test)]

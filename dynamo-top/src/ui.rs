@@ -1,30 +1,11 @@
-//! Ui: what whoever looks has chosen: pane, cursor, order, filter, theme; and what a key does to that. Pure.
+//! The user's choices: pane, cursor, sort order, filter and theme.
 
-use crossterm::event::KeyEvent;
-
-use crate::app::App;
-use crate::clock::Mode;
-use crate::keymap::{Action, Context, Keymap};
-use crate::model::axis::told;
-use crate::model::{Kind, Model};
-use crate::mouse::Hits;
-use crate::pane::Pane;
-use crate::prompt::{Ask, Candidate, Outcome, Prompt};
-use crate::text;
-use crate::theme::Scheme;
-use crate::view::{self, Target};
-use crate::when::{self, Known};
-use crate::widget::Look;
+use crate::keymap::Context;
+use crate::op_kind::OpKind;
+use crate::pane::{NODE_COLUMNS, Pane};
+use crate::prompt::Prompt;
+use crate::widget::Skin;
 use crate::widget::table::Sort;
-
-/// How many columns a jump in time is.
-const JUMP_COLUMNS: i64 = 10;
-
-/// How far a page is.
-const PAGE_ROWS: i64 = 10;
-
-/// The usual order of the nodes, as far as it is one of columns: by name.
-const USUAL: Sort = Sort { column: 0, descends: false };
 
 /// What has been chosen.
 #[derive(Debug, Clone)]
@@ -34,7 +15,7 @@ pub struct Ui {
     /// Who has the keys in the overview.
     pub focus: Pane,
     /// Which operations are shown where only one kind is.
-    pub kind: Kind,
+    pub kind: OpKind,
     /// Whether ranges are shaded by bytes, not by operations.
     pub by_bytes: bool,
     /// Whether help is shown.
@@ -60,7 +41,7 @@ pub struct Ui {
     /// The chosen line of moves, upkeep, events and findings.
     pub line: usize,
     /// With what everything is drawn.
-    pub look: Look,
+    pub skin: Skin,
     /// What was just done, in words, until the next key.
     pub message: Option<String>,
     /// A line that is being typed.
@@ -69,41 +50,26 @@ pub struct Ui {
     pub strip_step: usize,
 }
 
-/// What a key asks of the terminal.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Effect {
-    /// The end.
-    Quit,
-    /// This is copied.
-    Copy(String),
-    /// The recording that is played goes on from this moment, milliseconds since 1970.
-    Seek(u64),
-    /// Everything is drawn anew.
-    Redraw,
-    /// The program stops until the shell continues it.
-    Suspend,
-}
-
 impl Ui {
     /// At the beginning, drawn with this.
-    pub fn new(look: Look) -> Self {
+    pub fn new(skin: Skin) -> Self {
         Self {
             pane: Pane::Overview,
             focus: Pane::Nodes,
-            kind: Kind::Writes,
+            kind: OpKind::Writes,
             by_bytes: false,
             shows_help: false,
             help_scroll: 0,
             shows_cost: false,
             filter: String::new(),
             sort: None,
-            columns: (0..view::nodes::COLUMNS.len()).collect(),
+            columns: (0..NODE_COLUMNS.len()).collect(),
             node: None,
             range: 0,
             row: None,
             cell: (0, 0),
             line: 0,
-            look,
+            skin,
             message: None,
             prompt: None,
             strip_step: 64,
@@ -135,371 +101,4 @@ impl Ui {
         let is_obeyed = !matches!(self.pane, Pane::Latency | Pane::Matrix);
         (is_obeyed && !self.filter.is_empty()).then_some(self.filter.as_str())
     }
-
-    fn show(&mut self, pane: Pane) {
-        (self.pane, self.line, self.row) = (pane, 0, None);
-    }
-
-    fn turn_focus(&mut self, forward: bool) {
-        if self.pane == Pane::Overview {
-            let panes = [Pane::Ring, Pane::Nodes, Pane::Latency];
-            let at = panes.iter().position(|pane| *pane == self.focus).unwrap_or(0);
-            let next = (at + if forward { 1 } else { panes.len() - 1 }) % panes.len();
-            self.focus = panes.get(next).copied().unwrap_or_default();
-        } else {
-            self.show(if forward { self.pane.next() } else { self.pane.previous() });
-        }
-    }
-
-    /// Into the pane that has the keys, and out again.
-    fn zoom(&mut self) {
-        match self.pane {
-            Pane::Overview => self.show(self.focus),
-            _ => self.show(Pane::Overview),
-        }
-    }
-
-    /// By the next column that is shown; behind the last comes the usual order.
-    fn sort_on(&mut self) {
-        let at = self.sort.map_or(0, |sort| sort.column);
-        let next = self.columns.iter().find(|column| **column > at);
-        self.sort = next.map(|column| Sort { column: *column, descends: true });
-    }
-
-    /// Sorts by a column, or turns the order.
-    fn sort_by(&mut self, column: usize) {
-        self.sort = Some(self.sort.unwrap_or(USUAL).by(column));
-    }
-
-    /// This lies on the screen now.
-    pub fn drew(&mut self, hits: &Hits<Target>) {
-        let strip = hits.targets().find_map(|target| match target {
-            Target::Strip(unrolled) => Some(unrolled.step()),
-            _ => None,
-        });
-        self.strip_step = strip.unwrap_or(self.strip_step);
-        let headings = hits.targets().filter_map(|target| match target {
-            Target::Heading(column) => Some(*column),
-            _ => None,
-        });
-        let mut columns: Vec<usize> = headings.collect();
-        columns.dedup();
-        if !columns.is_empty() {
-            self.columns = columns;
-        }
-    }
-
-    fn switch(&mut self) {
-        match self.focused() {
-            Pane::Ring => self.by_bytes = !self.by_bytes,
-            _ => {
-                self.kind = match self.kind {
-                    Kind::Reads => Kind::Writes,
-                    Kind::Writes => Kind::Reads,
-                };
-            }
-        }
-    }
-
-    fn next_theme(&mut self) {
-        self.look.theme.scheme = match self.look.theme.scheme {
-            Scheme::Dark => Scheme::Light,
-            Scheme::Light => Scheme::ColourBlind,
-            Scheme::ColourBlind => Scheme::Dark,
-        };
-    }
-
-    /// Moves the cursor of the pane that has the keys, so many rows down and columns to the right.
-    fn go(&mut self, model: &Model, down: i64, right: i64) {
-        match self.focused() {
-            Pane::Ring => {
-                let step = i64::try_from(self.strip_step).unwrap_or(1);
-                let by = down.saturating_mul(step).saturating_add(right);
-                self.range = moved(self.range, by, model.ring.ranges.len());
-            }
-            Pane::Nodes | Pane::Overview => {
-                let rows = view::nodes::ordered(model, self);
-                let at = rows.iter().position(|row| Some(&row.address) == self.node.as_ref());
-                let next = at.map_or(0, |at| moved(at, down, rows.len()));
-                self.node = rows.get(next).map(|row| row.address.clone());
-            }
-            Pane::Latency => {
-                // There are at most as many rows as a screen has; the heat map stops at its own last.
-                let up = -down;
-                self.row = match self.row {
-                    None => Some(0),
-                    Some(row) => u16::try_from(moved(usize::from(row), up, 60)).ok(),
-                };
-            }
-            Pane::Matrix => {
-                let names = model.matrix.names.len();
-                self.cell = (moved(self.cell.0, down, names), moved(self.cell.1, right, names));
-            }
-            pane => self.line = moved(self.line, down, view::lines(model, self, pane)),
-        }
-    }
-
-    /// Back one step: out of help, a filter, a pane.
-    fn step_out(&mut self) -> bool {
-        if self.shows_help {
-            self.shows_help = false;
-        } else if self.row.is_some() {
-            self.row = None;
-        } else if !self.filter.is_empty() {
-            self.filter.clear();
-        } else if self.pane != Pane::Overview {
-            self.show(Pane::Overview);
-        } else {
-            return false;
-        }
-        true
-    }
-}
-
-impl App {
-    /// Does what a key, a click or a command means; what it asks of the terminal is handed back. `model` is what is shown.
-    pub fn act(&mut self, action: Action, model: &Model) -> Option<Effect> {
-        self.ui.message = None;
-        match action {
-            Action::Quit => return Some(Effect::Quit),
-            Action::Suspend => return Some(Effect::Suspend),
-            Action::Redraw => return Some(Effect::Redraw),
-            Action::Filter => self.ui.prompt = Some(Prompt::open(Ask::Filter, &self.ui.filter, Vec::new())),
-            Action::Palette => self.ui.prompt = Some(Prompt::open(Ask::Command, "", commands())),
-            Action::At => self.ui.prompt = Some(Prompt::open(Ask::Time, "", Vec::new())),
-            Action::StepForward if self.can_seek() => return Some(self.seek(1)),
-            Action::JumpForward if self.can_seek() => return Some(self.seek(JUMP_COLUMNS.unsigned_abs())),
-            Action::Copy => {
-                return Some(Effect::Copy(view::command(model, &self.ui, &self.settings.ctl)));
-            }
-            Action::Back => self.back(),
-            Action::Baseline => self.toggle_baseline(model),
-            _ if self.act_on_time(action, model) => {}
-            _ => self.ui.act(action, model),
-        }
-        None
-    }
-
-    /// A key was pressed: it goes to the line that is being typed, or does what it is bound to.
-    pub fn press(&mut self, key: KeyEvent, keymap: &Keymap, model: &Model) -> Option<Effect> {
-        if let Some((ask, outcome)) = self.ui.prompt.as_mut().map(|prompt| (prompt.ask, prompt.press(key))) {
-            return self.typed(ask, outcome, model);
-        }
-        let action = keymap.action(self.ui.context(), key)?;
-        self.act(action, model)
-    }
-
-    /// Text was pasted; it is nothing but what is typed into a line.
-    pub fn paste(&mut self, text: &str, model: &Model) -> Option<Effect> {
-        let (ask, outcome) = self.ui.prompt.as_mut().map(|prompt| (prompt.ask, prompt.paste(text)))?;
-        self.typed(ask, outcome, model)
-    }
-
-    /// Something on the screen was clicked, so many columns and rows from its corner; what that asks of the terminal is handed back.
-    pub fn click(
-        &mut self,
-        target: &Target,
-        at: (u16, u16),
-        screen: (u16, u16),
-        model: &Model,
-    ) -> Option<Effect> {
-        match target {
-            Target::Pane(pane) if self.ui.pane == Pane::Overview => match pane {
-                Pane::Ring | Pane::Nodes | Pane::Latency => self.ui.focus = *pane,
-                other => self.ui.show(*other),
-            },
-            Target::Pane(_) => {}
-            Target::Node(address) => {
-                self.ui.node = Some(address.clone());
-                self.ui.focus = Pane::Nodes;
-            }
-            Target::Heading(column) => self.ui.sort_by(*column),
-            Target::Key(action) => return self.act(*action, model),
-            Target::Strip(unrolled) => {
-                self.ui.focus = Pane::Ring;
-                if let Some(ranges) = unrolled.at(at.0, at.1) {
-                    self.ui.range = ranges.start.min(model.ring.ranges.len().saturating_sub(1));
-                }
-            }
-            Target::Heat { plan, unknown } => {
-                self.ui.focus = Pane::Latency;
-                if let Some(cell) = plan.at(screen.0, screen.1) {
-                    self.ui.row = cell.row;
-                    // The clicked column becomes the newest, so that all panes show its moment.
-                    self.clock
-                        .jump(model.axis.start_of(cell.column + unknown).saturating_add(model.axis.step_ms));
-                }
-            }
-            Target::Line(line) => self.ui.line = *line,
-        }
-        None
-    }
-
-    fn typed(&mut self, ask: Ask, outcome: Outcome, model: &Model) -> Option<Effect> {
-        match (ask, outcome) {
-            (_, Outcome::Same) | (Ask::Command | Ask::Time, Outcome::Changed(_)) => {}
-            (Ask::Filter, Outcome::Changed(text)) => (self.ui.filter, self.ui.line) = (text, 0),
-            (Ask::Filter, Outcome::Entered(text)) => (self.ui.filter, self.ui.prompt) = (text, None),
-            (Ask::Filter, Outcome::Cancelled) => (self.ui.filter, self.ui.prompt) = (String::new(), None),
-            (Ask::Command | Ask::Time, Outcome::Cancelled) => self.ui.prompt = None,
-            (Ask::Time, Outcome::Entered(text)) => {
-                self.ui.prompt = None;
-                return self.go_to(&text);
-            }
-            (Ask::Command, Outcome::Entered(text)) => {
-                self.ui.prompt = None;
-                return self.command(&text, model);
-            }
-        }
-        None
-    }
-
-    fn command(&mut self, text: &str, model: &Model) -> Option<Effect> {
-        if let Some(time) = text.strip_prefix("at ") {
-            return self.go_to(time);
-        }
-        match Action::named(text) {
-            Some(action) => return self.act(action, model),
-            None if text.is_empty() => {}
-            None => self.ui.message = Some(format!("there is no command `{text}`; Tab shows what there is")),
-        }
-        None
-    }
-
-    /// Goes to a moment that was typed.
-    fn go_to(&mut self, text: &str) -> Option<Effect> {
-        let newest_ms = self.clock.newest_ms();
-        if text.is_empty() || newest_ms == 0 {
-            return None;
-        }
-        let (can_come, zone) = (self.settings.is_replay, &self.settings.zone);
-        let known = Known { oldest_ms: self.clock.oldest_ms(), newest_ms, can_come };
-        let Some(to_ms) = when::read(text, known, zone) else {
-            self.ui.message = Some(format!("`{text}` is no time; there are {}", when::FORMS));
-            return None;
-        };
-        if to_ms > newest_ms && can_come {
-            self.clock.go_live();
-            return Some(Effect::Seek(to_ms));
-        }
-        self.clock.jump(to_ms);
-        let at_ms = self.clock.at_ms();
-        self.ui.message = match at_ms {
-            _ if to_ms > newest_ms => Some("that is still to come: this is now".to_owned()),
-            at_ms if at_ms > to_ms => {
-                let oldest = text::day_and_time(at_ms, zone);
-                Some(format!("nothing is known of that: the oldest is {oldest}"))
-            }
-            _ => None,
-        };
-        None
-    }
-
-    /// Whether there is something ahead of the newest that was heard.
-    fn can_seek(&self) -> bool {
-        self.settings.is_replay && self.clock.mode() == Mode::Live && self.clock.newest_ms() > 0
-    }
-
-    fn seek(&self, columns: u64) -> Effect {
-        let by_ms = columns.saturating_mul(self.clock.step_ms());
-        Effect::Seek(self.world.now_ms.saturating_add(by_ms))
-    }
-
-    fn back(&mut self) {
-        if !self.ui.step_out() {
-            self.clock.go_live();
-        }
-    }
-
-    /// Whether it was about time.
-    fn act_on_time(&mut self, action: Action, model: &Model) -> bool {
-        match action {
-            Action::Freeze => self.clock.toggle(),
-            Action::StepBack => self.clock.rewind(1),
-            Action::StepForward => self.clock.rewind(-1),
-            Action::JumpBack => self.clock.rewind(JUMP_COLUMNS),
-            Action::JumpForward => self.clock.rewind(-JUMP_COLUMNS),
-            Action::Oldest => self.clock.jump_to_oldest(),
-            Action::Live => self.clock.go_live(),
-            Action::TimeIn => self.clock.zoom_in(),
-            Action::TimeOut => self.clock.zoom_out(),
-            Action::PreviousMark => self.jump_to_mark(model, false),
-            Action::NextMark => self.jump_to_mark(model, true),
-            _ => return false,
-        }
-        true
-    }
-
-    /// To what happened next before or behind the moment shown, so that the moment is just behind it.
-    fn jump_to_mark(&mut self, model: &Model, forward: bool) {
-        let at_ms = model.head.at_ms;
-        let marked = |from_ms, to_ms| {
-            self.world.chronicle.between(from_ms, to_ms).filter(|entry| entry.deed.marker().is_some())
-        };
-        // The moment that a mark was jumped to lies a column behind the mark.
-        let found = if forward {
-            marked(at_ms, u64::MAX).next()
-        } else {
-            marked(0, at_ms.saturating_sub(self.clock.step_ms())).next_back()
-        };
-        match found.map(|entry| (entry.at_ms, told(&self.world, entry))) {
-            Some((mark_ms, text)) => {
-                self.clock.jump(mark_ms.saturating_add(self.clock.step_ms()));
-                self.ui.message = Some(text);
-            }
-            None => self.ui.message = Some("there is no mark".to_owned()),
-        }
-    }
-}
-
-impl Ui {
-    fn act(&mut self, action: Action, model: &Model) {
-        match action {
-            Action::Help => (self.shows_help, self.help_scroll) = (!self.shows_help, 0),
-            Action::Show(pane) => self.show(pane),
-            Action::NextPane => self.turn_focus(true),
-            Action::PreviousPane => self.turn_focus(false),
-            Action::Zoom => self.zoom(),
-            Action::Other => self.switch(),
-            Action::Sort => self.sort_on(),
-            Action::SortTurn => self.sort_by(self.sort.unwrap_or(USUAL).column),
-            Action::Theme => self.next_theme(),
-            Action::Cost => self.shows_cost = !self.shows_cost,
-            _ if self.shows_help => self.scroll_help(action),
-            Action::Up => self.go(model, -1, 0),
-            Action::Down => self.go(model, 1, 0),
-            Action::Left => self.go(model, 0, -1),
-            Action::Right => self.go(model, 0, 1),
-            Action::PageUp => self.go(model, -PAGE_ROWS, 0),
-            Action::PageDown => self.go(model, PAGE_ROWS, 0),
-            Action::First => self.go(model, i64::MIN / 2, 0),
-            Action::Last => self.go(model, i64::MAX / 2, 0),
-            _ => {}
-        }
-    }
-
-    fn scroll_help(&mut self, action: Action) {
-        let by = match action {
-            Action::Up => -1,
-            Action::Down => 1,
-            Action::PageUp => -PAGE_ROWS,
-            Action::PageDown => PAGE_ROWS,
-            _ => 0,
-        };
-        self.help_scroll = moved(self.help_scroll, by, 200);
-    }
-}
-
-/// Everything that can be typed as a command.
-fn commands() -> Vec<Candidate> {
-    let candidate =
-        |action: Action| Candidate { text: action.name().to_owned(), says: action.says().to_owned() };
-    Action::all().map(candidate).collect()
-}
-
-/// A place among so many, moved and kept among them.
-fn moved(at: usize, by: i64, count: usize) -> usize {
-    let steps = usize::try_from(by.unsigned_abs()).unwrap_or(usize::MAX);
-    let to = if by < 0 { at.saturating_sub(steps) } else { at.saturating_add(steps) };
-    to.min(count.saturating_sub(1))
 }

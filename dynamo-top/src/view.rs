@@ -25,15 +25,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-pub use canvas::{Canvas, Target};
-
 use crate::app::Settings;
 use crate::keymap::{Action, Keymap};
 use crate::model::Model;
 use crate::model::nodes::NodeRow;
-use crate::mouse::Hits;
+use crate::mouse::{Hits, Target};
 use crate::pane::Pane;
 use crate::ui::Ui;
+use crate::view::canvas::Canvas;
 use crate::widget::footer::{Footer, Hint};
 use crate::widget::paint::put;
 
@@ -64,8 +63,17 @@ pub fn draw(
     if area.is_empty() {
         return hits;
     }
-    let mut canvas =
-        Canvas { model, ui, zone: &settings.zone, ctl: &settings.ctl, look: ui.look, buf, hits: &mut hits };
+    let command = command(model, ui, &settings.ctl);
+    let mut canvas = Canvas {
+        model,
+        ui,
+        zone: &settings.zone,
+        ctl: &settings.ctl,
+        command: &command,
+        skin: ui.skin,
+        buf,
+        hits: &mut hits,
+    };
     // What is typed or was just said is shown however low the screen.
     let is_spoken = (ui.prompt.is_some() || ui.message.is_some()) && area.height > 1;
     let footer = u16::from(is_spoken || area.height >= HEIGHT_WITH_FOOTER);
@@ -129,15 +137,15 @@ fn pane(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
 
 fn foot(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     if let Some(prompt) = &canvas.ui.prompt {
-        return prompt.line(canvas.look).render(area, canvas.buf);
+        return prompt.line(canvas.skin).render(area, canvas.buf);
     }
     if let Some(message) = &canvas.ui.message {
-        put(canvas.buf, area, (1, 0), message, canvas.look.style(crate::theme::Role::Accent));
+        put(canvas.buf, area, (1, 0), message, canvas.skin.style(crate::theme::Role::Accent));
         return;
     }
-    let hints = keymap.hints(canvas.ui.context(), canvas.look.glyphs);
+    let hints = keymap.hints(canvas.ui.context(), canvas.skin.glyphs);
     let (hints, actions): (Vec<Hint>, Vec<Action>) = hints.into_iter().unzip();
-    let footer = Footer { hints: &hints, look: canvas.look };
+    let footer = Footer { hints: &hints, skin: canvas.skin };
     (&footer).render(area, canvas.buf);
     for (place, area) in footer.places(area) {
         if let Some(action) = actions.get(place) {

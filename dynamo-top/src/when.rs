@@ -1,4 +1,4 @@
-//! When: a moment that somebody typed, as a time of day, with its day, as an instant or as a while ago.
+//! Parses a typed moment: a time of day, a date and time, a timestamp, or a duration before now.
 
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;

@@ -1,4 +1,4 @@
-//! What panes are drawn with. A widget takes plain data (slices of numbers, labels) and a [`Look`], draws into whatever
+//! What panes are drawn with. A widget takes plain data (slices of numbers, labels) and a [`Skin`], draws into whatever
 //! area it is given, from nothing up, and never panics. It knows nothing of nodes or of time.
 //!
 //! | room | noun |
@@ -32,14 +32,14 @@ use crate::theme::{Role, Theme};
 
 /// With which characters and colours something is drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Look {
+pub struct Skin {
     /// The characters.
     pub glyphs: Glyphs,
     /// The colours.
     pub theme: Theme,
 }
 
-impl Look {
+impl Skin {
     /// The style for a meaning.
     pub fn style(self, role: Role) -> Style {
         self.theme.style(role)

@@ -11,9 +11,9 @@ use shared::wire::look::Seen;
 use shared::wire::telemetry::{Page, Resolution, Sample};
 
 use crate::answers::{Answered, Times};
-use crate::chronicle::Chronicle;
+use crate::event_log::EventLog;
 use crate::history::{History, Taken};
-use crate::model::Kind;
+use crate::op_kind::OpKind;
 use crate::past::Past;
 use crate::source::Source;
 
@@ -39,7 +39,7 @@ pub struct World {
     /// What was measured.
     pub history: History,
     /// What happened.
-    pub chronicle: Chronicle,
+    pub event_log: EventLog,
     /// When it is, milliseconds since 1970.
     pub now_ms: u64,
     /// The end of the newest slot that anything is known of, milliseconds since 1970.
@@ -113,7 +113,7 @@ impl World {
             Ok(Seen::Audit(lines)) => {
                 source.answered(None);
                 if let Some(node) = source.node {
-                    self.chronicle.audit(node, &lines);
+                    self.event_log.audit(node, &lines);
                 }
             }
             Ok(Seen::Conflicts(page)) => {
@@ -134,7 +134,7 @@ impl World {
         if let Some(first) = placed.first() {
             let ran_ms = first.sample.sequence.saturating_sub(1).saturating_mul(step_ms);
             let began_ms = (first.number * step_ms).saturating_sub(ran_ms);
-            self.chronicle.started(page.node, page.boot, began_ms);
+            self.event_log.started(page.node, page.boot, began_ms);
         }
         for mut one in placed {
             let end_ms = (one.number + 1).saturating_mul(step_ms);
@@ -146,7 +146,7 @@ impl World {
             self.newest_ms = self.newest_ms.max(end_ms);
             if let Some(state) = &one.sample.state {
                 let heard_ms = |node, at_ms| self.history.last_heard_ms(node, at_ms);
-                self.chronicle.observe(page.node, page.resolution, end_ms, state, heard_ms);
+                self.event_log.observe(page.node, page.resolution, end_ms, state, heard_ms);
             }
             if (taken, page.resolution) == (Taken::Whole, Resolution::Second) {
                 source.remember(one);
@@ -170,7 +170,7 @@ impl World {
         if self.cluster.as_deref().is_some_and(is_older) {
             return;
         }
-        self.chronicle.learn(&view);
+        self.event_log.learn(&view);
         self.clusters.tell(at_ms, &declared(&view));
         self.cluster = Some(view);
         self.settle_sources();
@@ -227,7 +227,7 @@ impl Moment {
     }
 
     /// How long a replica's answers took, whoever had asked.
-    pub fn times_of(&self, replica: NodeId, kind: Kind) -> Times {
+    pub fn times_of(&self, replica: NodeId, kind: OpKind) -> Times {
         let mut times = Times::default();
         self.answered.values().for_each(|answered| answered.add_times(replica, kind, &mut times));
         times
@@ -242,7 +242,7 @@ impl World {
             let Some(node) = source.node else { continue };
             if let Some(age_ms) = source.age_ms(self.now_ms) {
                 moment.ages_ms.insert(node, age_ms);
-                if age_ms < crate::model::DOWN_AFTER_MS
+                if age_ms < crate::freshness::DOWN_AFTER_MS
                     && let Some((sample, answered)) = source.present()
                 {
                     moment.samples.insert(node, sample);
@@ -261,7 +261,8 @@ impl World {
             Some((*node, at_ms.saturating_sub(heard_ms)))
         };
         let ages_ms: BTreeMap<NodeId, u64> = self.history.nodes().iter().filter_map(age).collect();
-        let is_up = |node: &NodeId| ages_ms.get(node).is_some_and(|age| *age < crate::model::DOWN_AFTER_MS);
+        let is_up =
+            |node: &NodeId| ages_ms.get(node).is_some_and(|age| *age < crate::freshness::DOWN_AFTER_MS);
         let (samples, answered) = sums
             .into_iter()
             .filter(|(node, _)| is_up(node))

@@ -5,11 +5,14 @@
 
 mod stage;
 
+use std::fs;
+
 use dynamo_top::app::{App, Event};
-use dynamo_top::chronicle::Deed;
 use dynamo_top::demo;
+use dynamo_top::event_log::EntryKind;
+use dynamo_top::freshness::Freshness;
+use dynamo_top::model::Model;
 use dynamo_top::model::ring::Mark;
-use dynamo_top::model::{Freshness, Model};
 use dynamo_top::pane::Pane;
 use dynamo_top::replay::Replay;
 use stage::screen_of;
@@ -48,8 +51,8 @@ impl Play {
     }
 }
 
-fn happened(app: &App, deed: Deed) -> bool {
-    app.world.chronicle.between(0, u64::MAX).any(|entry| entry.deed == deed)
+fn happened(app: &App, kind: EntryKind) -> bool {
+    app.world.event_log.between(0, u64::MAX).any(|entry| entry.kind == kind)
 }
 
 fn pictures(play: &mut Play, name: &str, sizes: &[(u16, u16)], panes: &[Pane]) {
@@ -79,13 +82,15 @@ fn a_node_joins_a_key_is_hot_a_node_dies_and_comes_back() {
     pictures(&mut play, "hot", &[(80, 24)], &[Pane::Ring]);
 
     let is_dead = |app: &App, model: &Model| {
-        happened(app, Deed::Down) && model.nodes.rows.iter().any(|row| row.freshness == Some(Freshness::Down))
+        happened(app, EntryKind::Down)
+            && model.nodes.rows.iter().any(|row| row.freshness == Some(Freshness::Down))
     };
     assert!(play.until(is_dead));
     pictures(&mut play, "dead", &[(80, 24), (120, 40), (200, 60)], &[Pane::Findings, Pane::Events]);
 
     let is_back = |app: &App, model: &Model| {
-        happened(app, Deed::Up) && model.nodes.rows.iter().all(|row| row.freshness == Some(Freshness::Live))
+        happened(app, EntryKind::Up)
+            && model.nodes.rows.iter().all(|row| row.freshness == Some(Freshness::Live))
     };
     assert!(play.until(is_back));
     play.until(|_, _| false);
@@ -105,5 +110,23 @@ fn it_is_small_and_names_no_place_of_the_machine_that_recorded_it() {
     assert!(heard.len() > 100);
     for place in ["/home", "/root", "/tmp", "/work", "/var"] {
         assert_eq!(heard.iter().find(|one| one.contains(place)), None);
+    }
+}
+
+/// `UPDATE=1` draws the picture again.
+#[test]
+fn the_readme_opens_with_a_screen_of_the_demo() {
+    let mut play = Play::new();
+    play.until(|_, _| false);
+    let screen = screen_of(&play.app, 100, 24);
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md");
+    let readme = fs::read_to_string(path).unwrap();
+    let (before, rest) = readme.split_once("```text\n").unwrap();
+    let (picture, after) = rest.split_once("\n```\n").unwrap();
+    assert!(!before.contains("\n## "), "the picture stands before the first section");
+    if std::env::var_os("UPDATE").is_some() {
+        fs::write(path, format!("{before}```text\n{}\n```\n{after}", screen.trim_end())).unwrap();
+    } else {
+        assert_eq!(picture, screen.trim_end(), "UPDATE=1 draws the picture again");
     }
 }

@@ -11,8 +11,8 @@ fn looks(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-fn states(look: &Value) -> Vec<&str> {
-    look["nodes"]["rows"].as_array().unwrap().iter().map(|node| node["state"].as_str().unwrap()).collect()
+fn states(sample: &Value) -> Vec<&str> {
+    sample["nodes"]["rows"].as_array().unwrap().iter().map(|node| node["state"].as_str().unwrap()).collect()
 }
 
 #[test]

@@ -10,8 +10,8 @@ use dynamo_top::app::App;
 use dynamo_top::clock::Mode;
 use dynamo_top::keymap::{Action, Keymap};
 use dynamo_top::model::Model;
-use dynamo_top::mouse::Hits;
-use dynamo_top::view::{self, Target};
+use dynamo_top::mouse::{Hits, Target};
+use dynamo_top::view;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -126,7 +126,7 @@ fn typing_filters_commands_and_leaves() {
 fn what_the_footer_says_can_be_clicked_and_hidden_columns_are_passed_over() {
     let mut app = stage::one_died();
     let (model, hits, _) = draw(&mut app, (80, 24));
-    assert!(app.ui.columns.len() > 5 && app.ui.columns.len() < view::nodes::COLUMNS.len());
+    assert!(app.ui.columns.len() > 5 && app.ui.columns.len() < dynamo_top::pane::NODE_COLUMNS.len());
     let help = (0..80).find(|x| matches!(hits.at(*x, 23), Some((Target::Key(Action::Help), _)))).unwrap();
     let (target, within) = hits.at(help, 23).unwrap();
     assert_eq!(app.click(target, within, (help, 23), &model), None);

@@ -6,10 +6,12 @@ mod stage;
 
 use dynamo_top::app::{App, Event};
 use dynamo_top::feed::Heard;
+use dynamo_top::freshness::Freshness;
 use dynamo_top::glyphs::Glyphs;
 use dynamo_top::keymap::Action;
 use dynamo_top::model::ring::Mark;
-use dynamo_top::model::{Freshness, Happening, Kind, Latency, Model, Severity};
+use dynamo_top::model::{EventRow, Latency, Model, Severity};
+use dynamo_top::op_kind::OpKind;
 use dynamo_top::pane::Pane;
 use dynamo_top::theme::Depth;
 use dynamo_top::view;
@@ -60,7 +62,7 @@ fn every_pane_alone() {
 #[test]
 fn plain_ascii_is_enough() {
     let mut app = one_died();
-    app.ui.look.glyphs = Glyphs::Ascii;
+    app.ui.skin.glyphs = Glyphs::Ascii;
     let screen = screen_of(&app, 80, 24);
     assert!(screen.is_ascii(), "{screen}");
     insta::assert_snapshot!("overview_ascii", screen);
@@ -73,7 +75,7 @@ const CONSOLE: &str = "░▒▓█▄▌│─├┤·○♦▲▼►←→↑�
 fn the_font_of_a_console_is_enough() {
     for pane in Pane::ALL {
         let mut app = one_died();
-        app.ui.look.glyphs = Glyphs::Console;
+        app.ui.skin.glyphs = Glyphs::Console;
         act(&mut app, &[Action::Show(pane), Action::Down]);
         for (width, height) in [(80, 24), (200, 60)] {
             let screen = screen_of(&app, width, height);
@@ -87,7 +89,7 @@ fn the_font_of_a_console_is_enough() {
 fn colour_says_nothing_that_letters_do_not() {
     let with = |depth| {
         let mut app = one_died();
-        app.ui.look.theme.depth = depth;
+        app.ui.skin.theme.depth = depth;
         screen_of(&app, 80, 24)
     };
     for depth in [Depth::Sixteen, Depth::Indexed, Depth::Truecolor] {
@@ -233,7 +235,7 @@ fn what_is_shown_adds_up() {
     assert!((model.ring.keys[0].ops_per_s - 90.0).abs() < 1e-9, "of three coordinators");
     assert_eq!(model.matrix.reads[0].iter().flatten().count(), 3);
     assert_eq!(model.reads.columns.iter().flatten().count(), 30, "half of the range is not known");
-    assert_eq!(model.latency(Kind::Reads).p50_us.map(|us| us / 100), Some(20));
+    assert_eq!(model.latency(OpKind::Reads).p50_us.map(|us| us / 100), Some(20));
 }
 
 #[test]
@@ -515,7 +517,7 @@ fn an_outage_has_the_ring_that_was_known_then_and_is_a_gap_to_its_end() {
     // Narrow enough that the last good column before the outage is not shown any more.
     act(&mut app, &[Action::Live, Action::Show(Pane::Latency)]);
     let screen = screen_of(&app, 27, 24);
-    let gap = app.ui.look.glyphs.gap();
+    let gap = app.ui.skin.glyphs.gap();
     assert!(screen.lines().any(|line| line.matches(gap).count() == 15), "{screen}");
 }
 
@@ -536,7 +538,7 @@ fn a_node_that_starts_over_and_over_is_found() {
         }
     }
     let model = model(&app);
-    let started = |event: &&Happening| event.kind == "start" && event.node.as_deref() == Some("node-2");
+    let started = |event: &&EventRow| event.kind == "start" && event.node.as_deref() == Some("node-2");
     assert_eq!(model.events.iter().filter(started).count(), 4);
     let found = model.findings.iter().find(|finding| finding.code == "restarts").unwrap();
     assert_eq!(found.text, "node-2 has started 4 times in 10 minutes");

@@ -8,7 +8,7 @@ use dynamo_top::glyphs::Glyphs;
 use dynamo_top::keymap::{Context, Keymap};
 use dynamo_top::pane::Pane;
 use dynamo_top::theme::{Depth, Role, Scheme, Theme};
-use dynamo_top::widget::Look;
+use dynamo_top::widget::Skin;
 use dynamo_top::widget::bullet::{Amounts, Bullet};
 use dynamo_top::widget::footer::{Footer, Hint};
 use dynamo_top::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
@@ -25,8 +25,8 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::widgets::Widget;
 
-fn look(glyphs: Glyphs) -> Look {
-    Look { glyphs, theme: Theme { scheme: Scheme::Dark, depth: Depth::Indexed } }
+fn skin(glyphs: Glyphs) -> Skin {
+    Skin { glyphs, theme: Theme { scheme: Scheme::Dark, depth: Depth::Indexed } }
 }
 
 fn text(buffer: &Buffer) -> String {
@@ -69,16 +69,16 @@ fn drawn(width: u16, height: u16, draw: impl Fn(Rect, &mut Buffer)) -> Buffer {
 }
 
 /// The same in each set of glyphs, one below the other.
-fn in_all_glyphs(width: u16, height: u16, draw: impl Fn(Look, Rect, &mut Buffer)) -> String {
+fn in_all_glyphs(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer)) -> String {
     let pictures = Glyphs::value_variants().iter().map(|glyphs| {
-        let picture = drawn(width, height, |area, buffer| draw(look(*glyphs), area, buffer));
+        let picture = drawn(width, height, |area, buffer| draw(skin(*glyphs), area, buffer));
         format!("{glyphs:?}\n{}", text(&picture))
     });
     pictures.collect::<Vec<_>>().join("\n\n")
 }
 
 /// The same in each colour mode and scheme, with its colours.
-fn in_all_colours(width: u16, height: u16, draw: impl Fn(Look, Rect, &mut Buffer)) -> String {
+fn in_all_colours(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer)) -> String {
     let mut pictures = Vec::new();
     for (scheme, depth) in [
         (Scheme::Dark, Depth::Mono),
@@ -88,8 +88,8 @@ fn in_all_colours(width: u16, height: u16, draw: impl Fn(Look, Rect, &mut Buffer
         (Scheme::Light, Depth::Truecolor),
         (Scheme::ColourBlind, Depth::Truecolor),
     ] {
-        let look = Look { glyphs: Glyphs::Blocks, theme: Theme { scheme, depth } };
-        let picture = drawn(width, height, |area, buffer| draw(look, area, buffer));
+        let skin = Skin { glyphs: Glyphs::Blocks, theme: Theme { scheme, depth } };
+        let picture = drawn(width, height, |area, buffer| draw(skin, area, buffer));
         pictures.push(format!("{scheme:?} {depth:?}\n{}", styled(&picture)));
     }
     pictures.join("\n\n")
@@ -108,10 +108,10 @@ fn ranges() -> Vec<strip::Cell> {
     ranges
 }
 
-fn draw_strip(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_strip(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let notes = ["hottest r101 x3.1".to_owned(), "skew 1.42".to_owned()];
     let readout = Some("r101  n3 n5 n1  1.9k op/s");
-    let strip = Strip { cells: &ranges(), cursor: Some(101), readout, notes: &notes, look };
+    let strip = Strip { cells: &ranges(), cursor: Some(101), readout, notes: &notes, skin };
     strip.render(area, buffer);
 }
 
@@ -126,7 +126,7 @@ fn strip() {
 #[test]
 fn the_cell_that_is_drawn_is_the_one_that_is_hit() {
     let cells = ranges();
-    let strip = Strip { cells: &cells, cursor: None, readout: None, notes: &[], look: look(Glyphs::Blocks) };
+    let strip = Strip { cells: &cells, cursor: None, readout: None, notes: &[], skin: skin(Glyphs::Blocks) };
     for (width, height) in [(80, 8), (80, 3), (24, 2), (200, 40), (3, 1)] {
         let unrolled = strip.unrolled(Rect::new(0, 0, width, height)).unwrap();
         let places = (0..height).flat_map(|y| (0..width).map(move |x| (x, y)));
@@ -138,7 +138,7 @@ fn the_cell_that_is_drawn_is_the_one_that_is_hit() {
     }
 }
 
-fn draw_bullets(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_bullets(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let amounts = [
         (Some(11.0), Some(11.0), Some(12.0)),
         (Some(11.0), Some(17.5), Some(11.0)),
@@ -148,7 +148,7 @@ fn draw_bullets(look: Look, area: Rect, buffer: &mut Buffer) {
         (None, Some(9.0), None),
     ];
     for (y, (owned, load, target)) in (area.y..area.bottom()).zip(amounts) {
-        let bullet = Bullet { amounts: Amounts { owned, load, target, full: 20.0 }, look };
+        let bullet = Bullet { amounts: Amounts { owned, load, target, full: 20.0 }, skin };
         bullet.render(Rect { y, height: 1, ..area }, buffer);
     }
 }
@@ -177,7 +177,7 @@ fn seconds() -> Vec<Option<Vec<Bucket>>> {
     (0..70).map(second).collect()
 }
 
-fn draw_heatmap(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_heatmap(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let seconds = seconds();
     let columns: Vec<Option<&[Bucket]>> = seconds.iter().map(Option::as_deref).collect();
     let heatmap = Heatmap {
@@ -191,7 +191,7 @@ fn draw_heatmap(look: Look, area: Rect, buffer: &mut Buffer) {
             Tick { column: 68, label: "10:43".to_owned() },
         ],
         cursor: Some(Cursor { column: 60, row: Some(1) }),
-        look,
+        skin,
     };
     heatmap.render(area, buffer);
 }
@@ -215,7 +215,7 @@ fn the_cursor_of_a_heatmap_reads_what_is_drawn() {
         marks: &[],
         ticks: &[],
         cursor: None,
-        look: look(Glyphs::Blocks),
+        skin: skin(Glyphs::Blocks),
     };
     let area = Rect::new(3, 2, 60, 7);
     let plan = heatmap.plan(area);
@@ -231,7 +231,7 @@ fn the_cursor_of_a_heatmap_reads_what_is_drawn() {
     assert_eq!(heatmap.read(area, Cursor { column: 23, row: None }).count, None);
 }
 
-fn draw_ranks(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_ranks(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let rank = |label, p50_us, p99_us, makes_quorum| Rank { label, p50_us, p99_us, makes_quorum };
     let ranks = [
         rank("1st", Some(900.0), Some(2_100.0), false),
@@ -245,7 +245,7 @@ fn draw_ranks(look: Look, area: Rect, buffer: &mut Buffer) {
         decider("node-1", 0.3, Role::Text),
         decider("a-node-with-a-long-name", 0.22, Role::Text),
     ];
-    Ranks { ranks: &ranks, deciders: &deciders, look }.render(area, buffer);
+    Ranks { ranks: &ranks, deciders: &deciders, skin }.render(area, buffer);
 }
 
 #[test]
@@ -254,7 +254,7 @@ fn ranks() {
     insta::assert_snapshot!("ranks_small", in_all_glyphs(20, 5, draw_ranks));
 }
 
-fn draw_matrix(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_matrix(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let names: Vec<String> = (1..=9).map(|n| format!("node-{n}")).collect();
     let cells: Vec<Vec<matrix::Cell>> = (0..9u32)
         .map(|row| {
@@ -272,7 +272,7 @@ fn draw_matrix(look: Look, area: Rect, buffer: &mut Buffer) {
         columns: &names,
         cells: &cells,
         cursor: Some((7, 6)),
-        look,
+        skin,
     };
     matrix.render(area, buffer);
     if let Some((row, column)) = matrix.at(area, area.width / 2, area.height / 2) {
@@ -287,10 +287,10 @@ fn matrix() {
     insta::assert_snapshot!("matrix_colours", in_all_colours(60, 4, draw_matrix));
 }
 
-fn draw_sparks(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_sparks(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let values: Vec<Option<f64>> =
         (0..40u32).map(|at| (!(18..22).contains(&at)).then(|| f64::from(at % 13) + 0.5)).collect();
-    Spark { values: &values, top: None, role: Role::Accent, look }.render(area, buffer);
+    Spark { values: &values, top: None, role: Role::Accent, skin }.render(area, buffer);
 }
 
 #[test]
@@ -329,10 +329,10 @@ fn rows() -> Vec<Vec<Cell>> {
     (1..=9).map(row).collect()
 }
 
-fn draw_table(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_table(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let (rows, sort) = (rows(), Sort { column: 4, descends: true });
     let sorted: Vec<Vec<Cell>> = order(&rows, sort).iter().map(|at| rows[*at].clone()).collect();
-    let table = Table { columns: &COLUMNS, rows: &sorted, sort: Some(sort), selected: Some(4), look };
+    let table = Table { columns: &COLUMNS, rows: &sorted, sort: Some(sort), selected: Some(4), skin };
     table.render(area, buffer);
     let is_inside = |place: Rect| place.is_empty() || area.intersection(place) == place;
     assert!(
@@ -349,7 +349,7 @@ fn table() {
     insta::assert_snapshot!("table_colours", in_all_colours(60, 6, draw_table));
 }
 
-fn draw_footer(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_footer(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let hint = |key: &str, does: &str| Hint { key: key.into(), does: does.into() };
     let hints = [
         hint("/", "filter"),
@@ -358,7 +358,7 @@ fn draw_footer(look: Look, area: Rect, buffer: &mut Buffer) {
         hint("Enter", "zoom"),
         hint("?", "help"),
     ];
-    Footer { hints: &hints, look }.render(area, buffer);
+    Footer { hints: &hints, skin }.render(area, buffer);
 }
 
 #[test]
@@ -367,10 +367,10 @@ fn footer() {
     insta::assert_snapshot!("footer", lines.join("\n\n"));
 }
 
-fn draw_help(look: Look, area: Rect, buffer: &mut Buffer) {
+fn draw_help(skin: Skin, area: Rect, buffer: &mut Buffer) {
     let sections = Keymap::default().help(Context::Pane(Pane::Ring));
     let notes = ["ST  U up, S stale, D down".to_owned()];
-    let help = Help { title: "keys in ring", sections: &sections, notes: &notes, scroll: 0, look };
+    let help = Help { title: "keys in ring", sections: &sections, notes: &notes, scroll: 0, skin };
     help.render(area, buffer);
     let scrolled = Help { scroll: usize::MAX, ..help };
     assert!(scrolled.scroll_max(area) < 100);
@@ -393,7 +393,7 @@ fn the_last_line_of_the_help_can_be_reached() {
         sections: &sections,
         notes: &notes,
         scroll: usize::MAX,
-        look: look(Glyphs::Ascii),
+        skin: skin(Glyphs::Ascii),
     };
     for (width, height) in [(80, 24), (20, 5), (60, 8), (200, 12)] {
         let picture = drawn(width, height, |area, buffer| help.render(area, buffer));
@@ -412,12 +412,12 @@ proptest! {
     #[test]
     fn every_size_is_drawn((width, height) in sizes(), x in 0u16..20, y in 0u16..20) {
         for glyphs in Glyphs::value_variants() {
-            let look = look(*glyphs);
+            let skin = skin(*glyphs);
             for draw in [draw_strip, draw_bullets, draw_heatmap, draw_ranks, draw_matrix, draw_sparks, draw_table, draw_footer, draw_help] {
                 // The area reaches over the screen's end, and nothing may be set outside of the area.
                 let screen = Rect::new(0, 0, width, height);
                 let mut buffer = Buffer::empty(screen);
-                draw(look, Rect::new(x, y, width, height), &mut buffer);
+                draw(skin, Rect::new(x, y, width, height), &mut buffer);
                 for (index, cell) in buffer.content().iter().enumerate() {
                     let (column, row) = buffer.pos_of(index);
                     prop_assert!(column >= x && row >= y || cell.symbol() == " ");
@@ -435,12 +435,12 @@ proptest! {
         row in prop::option::of(0u16..20),
     ) {
         let area = Rect::new(0, 0, width, height);
-        let look = look(Glyphs::Braille);
+        let skin = skin(Glyphs::Braille);
         let mut buffer = Buffer::empty(area);
-        Spark { values: &values, top: None, role: Role::Text, look }.render(area, &mut buffer);
+        Spark { values: &values, top: None, role: Role::Text, skin }.render(area, &mut buffer);
         let cells: Vec<strip::Cell> =
             values.iter().map(|load| strip::Cell { load: *load, marks: Marks::default() }).collect();
-        Strip { cells: &cells, cursor: Some(cursor), readout: Some("x"), notes: &[], look }.render(area, &mut buffer);
+        Strip { cells: &cells, cursor: Some(cursor), readout: Some("x"), notes: &[], skin }.render(area, &mut buffer);
         let buckets: Vec<Bucket> = values
             .windows(3)
             .filter_map(|w| Some(Bucket { low_us: w[0]?, high_us: w[1]?, count: w[2]? }))
@@ -453,17 +453,17 @@ proptest! {
             marks: &[Mark { column: cursor, letter: 'P', role: Role::Transfer }],
             ticks: &[Tick { column: cursor, label: "12:00:00".into() }],
             cursor: Some(Cursor { column: cursor, row }),
-            look,
+            skin,
         };
         heatmap.render(area, &mut buffer);
         heatmap.read(area, Cursor { column: cursor, row });
         for pair in values.chunks(3) {
             let at = |index: usize| pair.get(index).copied().flatten();
             let amounts = Amounts { owned: at(0), load: at(1), target: at(2), full: at(1).unwrap_or(1.0) };
-            Bullet { amounts, look }.render(area, &mut buffer);
+            Bullet { amounts, skin }.render(area, &mut buffer);
             let rank = Rank { label: "1st", p50_us: at(0), p99_us: at(1), makes_quorum: true };
             let decider = Decider { name: "n", share: at(2).unwrap_or(0.0), role: Role::Text };
-            Ranks { ranks: &[rank], deciders: &[decider], look }.render(area, &mut buffer);
+            Ranks { ranks: &[rank], deciders: &[decider], skin }.render(area, &mut buffer);
         }
     }
 

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use crate::model::latency::Latency;
 use crate::model::nodes::NodeRow;
-use crate::model::{Finding, Kind, Model};
+use crate::model::{Finding, Model};
 use crate::pane::Pane;
 use crate::text;
 use crate::view::head::sign;
@@ -178,18 +178,11 @@ fn node(row: &NodeRow) -> Vec<Value> {
     ]
 }
 
-fn kind_name(kind: Kind) -> &'static str {
-    match kind {
-        Kind::Reads => "reads",
-        Kind::Writes => "writes",
-    }
-}
-
 /// A row for all, then one a rank, then one a replica.
 fn latency(model: &Model) -> Sheet {
     let mut rows = Vec::new();
     for latency in [&model.reads, &model.writes] {
-        let kind = || words(kind_name(latency.kind));
+        let kind = || words(text::variant_name(&latency.kind));
         let all = [Value::Rate(latency.done_per_s), Value::Us(latency.p50_us), Value::Us(latency.p99_us)];
         rows.push([vec![kind(), words("all")], all.to_vec(), vec![Value::Share(None)]].concat());
         for rank in &latency.ranks {
@@ -295,7 +288,7 @@ fn upkeep(model: &Model) -> Sheet {
 }
 
 fn events(model: &Model) -> Sheet {
-    let row = |event: &crate::model::Happening| {
+    let row = |event: &crate::model::EventRow| {
         vec![
             words(text::stamp(event.at_ms)),
             words(event.kind),

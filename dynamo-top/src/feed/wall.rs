@@ -1,4 +1,4 @@
-//! Wall: the time of day, steady while this program runs, and yet right again after the machine has slept.
+//! A wall clock that runs steadily, and catches up after the machine has slept.
 
 use std::time::SystemTime;
 
@@ -9,12 +9,12 @@ const LEAP_MS: u64 = 2_000;
 
 /// The time of day.
 #[derive(Debug)]
-pub struct Wall {
+pub struct WallClock {
     read: Instant,
     read_ms: u64,
 }
 
-impl Wall {
+impl WallClock {
     /// What the machine's clock says, milliseconds since 1970.
     pub fn machine_ms() -> u64 {
         let since_1970 = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
@@ -47,7 +47,7 @@ mod tests {
 
     #[test]
     fn it_wakes_with_the_machine_and_never_goes_back() {
-        let mut wall = Wall::new(100_000);
+        let mut wall = WallClock::new(100_000);
         wall.follow(101_000);
         assert!(wall.now_ms() < 3_700_000);
         wall.follow(3_700_000);

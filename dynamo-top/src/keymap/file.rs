@@ -28,7 +28,7 @@ use super::{Action, Binding, Chord, Context, END, Keymap};
 
 /// One thing that is wrong in the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Complaint {
+pub struct KeymapError {
     /// In which line, from 1.
     pub line: usize,
     /// What is wrong.
@@ -55,7 +55,7 @@ pub enum BadKeymap {
         /// Which file.
         path: PathBuf,
         /// Everything that is wrong, by line.
-        complaints: Vec<Complaint>,
+        complaints: Vec<KeymapError>,
     },
 }
 
@@ -72,7 +72,7 @@ impl BadKeymap {
     }
 }
 
-impl fmt::Display for Complaint {
+impl fmt::Display for KeymapError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "line {}: {}", self.line, self.reason)
     }
@@ -110,10 +110,10 @@ impl Keymap {
     }
 
     /// The default keys, and what `text` binds otherwise.
-    pub fn parse(text: &str) -> Result<Self, Vec<Complaint>> {
+    pub fn parse(text: &str) -> Result<Self, Vec<KeymapError>> {
         let table = DeTable::parse(text).map_err(|error| {
             let at = error.span().map_or(0, |span| span.start);
-            vec![Complaint { line: line(text, at), reason: error.message().to_owned() }]
+            vec![KeymapError { line: line(text, at), reason: error.message().to_owned() }]
         })?;
         let mut reader = Reader { text, rebound: Vec::new(), complaints: Vec::new(), replaced: Vec::new() };
         reader.contexts(table.get_ref());
@@ -126,7 +126,7 @@ struct Reader<'a> {
     rebound: Vec<Rebound>,
     /// Whose default keys are gone.
     replaced: Vec<(Context, Action)>,
-    complaints: Vec<Complaint>,
+    complaints: Vec<KeymapError>,
 }
 
 impl Reader<'_> {
@@ -179,10 +179,10 @@ impl Reader<'_> {
     }
 
     fn complain<T>(&mut self, at: &Spanned<T>, reason: String) {
-        self.complaints.push(Complaint { line: line(self.text, at.span().start), reason });
+        self.complaints.push(KeymapError { line: line(self.text, at.span().start), reason });
     }
 
-    fn finish(mut self) -> Result<Keymap, Vec<Complaint>> {
+    fn finish(mut self) -> Result<Keymap, Vec<KeymapError>> {
         let mut bindings = super::defaults::bindings();
         bindings.retain(|binding| !self.replaced.contains(&(binding.context, binding.action)));
         let mut ours = std::mem::take(&mut self.rebound);
@@ -199,7 +199,7 @@ impl Reader<'_> {
                     first.action.name(),
                     places.join(", "),
                 );
-                self.complaints.push(Complaint { line, reason });
+                self.complaints.push(KeymapError { line, reason });
             } else if !bindings.contains(&binding) {
                 bindings.push(binding);
             }

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::chronicle::Entry;
+use crate::event_log::{Entry, MarkerKind};
 use crate::world::World;
 
 /// A range of time, cut into columns of equal length.
@@ -34,38 +34,6 @@ pub struct Marker {
     pub kind: MarkerKind,
     /// In words.
     pub text: String,
-}
-
-/// What is marked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum MarkerKind {
-    /// A node went down.
-    Down,
-    /// A node came back.
-    Up,
-    /// A node started.
-    Start,
-    /// Changes were staged.
-    Plan,
-    /// A plan was committed.
-    Commit,
-    /// An operation ended: the ring is another.
-    Done,
-}
-
-impl MarkerKind {
-    /// One ASCII letter for it.
-    pub fn letter(self) -> char {
-        match self {
-            Self::Down => 'D',
-            Self::Up => 'U',
-            Self::Start => 'S',
-            Self::Plan => 'P',
-            Self::Commit => 'C',
-            Self::Done => 'E',
-        }
-    }
 }
 
 impl Axis {
@@ -103,11 +71,11 @@ pub fn markers(world: &World, axis: &Axis) -> Vec<Marker> {
         Some(Marker {
             column: axis.column_of(entry.at_ms)?,
             at_ms: entry.at_ms,
-            kind: entry.deed.marker()?,
+            kind: entry.kind.marker()?,
             text: told(world, entry),
         })
     };
-    world.chronicle.between(axis.from_ms, axis.to_ms).filter_map(marker).collect()
+    world.event_log.between(axis.from_ms, axis.to_ms).filter_map(marker).collect()
 }
 
 /// What happened, in words, with the node that it happened to.

@@ -9,7 +9,7 @@ const SHOWN_MAX: usize = 300;
 
 /// Something that happened.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct Happening {
+pub struct EventRow {
     /// When, milliseconds since 1970.
     pub at_ms: u64,
     /// `down`, `up`, `start`, `plan`, `commit`, `done`, `ring`, `audit`, `refused`.
@@ -21,13 +21,13 @@ pub struct Happening {
 }
 
 /// What happened up to a moment, the newest first.
-pub fn of(scene: &Scene<'_>) -> Vec<Happening> {
+pub fn of(scene: &Scene<'_>) -> Vec<EventRow> {
     let until_ms = scene.at_ms.saturating_add(1_000);
-    let entries = scene.app.world.chronicle.between(0, until_ms).rev().take(SHOWN_MAX);
+    let entries = scene.app.world.event_log.between(0, until_ms).rev().take(SHOWN_MAX);
     entries
-        .map(|entry| Happening {
+        .map(|entry| EventRow {
             at_ms: entry.at_ms,
-            kind: entry.deed.name(),
+            kind: entry.kind.name(),
             node: entry.node.map(|node| scene.name(node)),
             text: entry.text.clone(),
         })

@@ -7,13 +7,14 @@ use dynamo_client::findings::Thresholds;
 use shared::id::NodeId;
 use shared::wire::look::Liveness;
 
-use crate::chronicle::Deed;
 use crate::clock::Mode;
+use crate::event_log::EntryKind;
+use crate::freshness::Freshness;
+use crate::model::Model;
 use crate::model::finding::{Finding, Severity};
 use crate::model::latency::{Latency, decides_too_often};
 use crate::model::nodes::NodeRow;
 use crate::model::scene::Scene;
-use crate::model::{Freshness, Model};
 use crate::text;
 
 /// From how many times the average on a node has too much.
@@ -152,9 +153,9 @@ fn down(model: &Model, row: &NodeRow, show: &str, findings: &mut Findings<'_>) {
 /// Whoever starts over and over: each time it is up again before anybody misses it.
 fn starts(scene: &Scene<'_>, findings: &mut Findings<'_>) {
     let from_ms = scene.at_ms.saturating_sub(STARTS_WITHIN_MS);
-    let entries = scene.app.world.chronicle.between(from_ms, scene.at_ms.saturating_add(1_000));
+    let entries = scene.app.world.event_log.between(from_ms, scene.at_ms.saturating_add(1_000));
     let mut starts: BTreeMap<NodeId, usize> = BTreeMap::new();
-    for node in entries.filter(|entry| entry.deed == Deed::Start).filter_map(|entry| entry.node) {
+    for node in entries.filter(|entry| entry.kind == EntryKind::Start).filter_map(|entry| entry.node) {
         *starts.entry(node).or_default() += 1;
     }
     for (node, starts) in starts.into_iter().filter(|(_, starts)| *starts >= STARTS_LEAST) {

@@ -1,15 +1,17 @@
-//! Head: what the whole is, and which moment is shown.
+//! The headline: a summary of the cluster, and the moment shown.
 
 use serde::Serialize;
 use shared::wire::telemetry::Sample;
 
 use crate::clock::Mode;
+use crate::cost::Cost;
+use crate::freshness::Freshness;
+use crate::model::nodes::Nodes;
 use crate::model::scene::{Scene, per_second};
-use crate::model::{Freshness, Nodes};
 
 /// What the whole is.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Head {
+pub struct Headline {
     /// The profile, or the file that is played.
     pub profile: String,
     /// The cluster's name.
@@ -56,16 +58,7 @@ pub struct Head {
     pub cost: Option<Cost>,
 }
 
-/// What this program takes.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct Cost {
-    /// Share of one processor core, in percent.
-    pub cpu_percent: f64,
-    /// Memory of the process, in bytes.
-    pub resident_bytes: u64,
-}
-
-impl Head {
+impl Headline {
     /// Of a moment, with the nodes that there are.
     pub fn of(scene: &Scene<'_>, nodes: &Nodes) -> Self {
         let map = scene.app.world.map.as_ref();

@@ -5,31 +5,22 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use shared::id::NodeId;
-use shared::wire::telemetry::{Histogram, OperationSample, Sample};
+use shared::wire::telemetry::{Histogram, OperationSample};
 
 use crate::digest::Digest;
 use crate::history::{Acks, Column, Flow};
 use crate::model::scene::{Scene, per_second};
+use crate::op_kind::OpKind;
 use crate::scale::Scale;
 
 /// From how many times the average share on a replica decides too often.
 const DECIDES_TIMES: f64 = 2.0;
 
-/// Which operations.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Kind {
-    /// Gets.
-    Reads,
-    /// Puts and deletes.
-    Writes,
-}
-
 /// Gets or puts, of all coordinators.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Latency {
     /// Which.
-    pub kind: Kind,
+    pub kind: OpKind,
     /// How many are done in a second.
     pub done_per_s: Option<f64>,
     /// How many fail in a second.
@@ -95,35 +86,9 @@ pub struct Replica {
     pub p99_us: Option<u64>,
 }
 
-impl Kind {
-    /// What of a sample is about these.
-    pub fn operations(self, sample: &Sample) -> &OperationSample {
-        match self {
-            Self::Reads => &sample.gets,
-            Self::Writes => &sample.puts,
-        }
-    }
-
-    /// What of a slot is about these.
-    pub fn flow<'a>(self, column: &'a Column<'_>) -> &'a Flow {
-        match self {
-            Self::Reads => &column.slot.reads,
-            Self::Writes => &column.slot.writes,
-        }
-    }
-
-    /// Reads or writes.
-    pub fn of<T>(self, [reads, writes]: &[T; 2]) -> &T {
-        match self {
-            Self::Reads => reads,
-            Self::Writes => writes,
-        }
-    }
-}
-
 impl Latency {
     /// Of a range of time, and of the moment that is its end.
-    pub fn of(scene: &Scene<'_>, kind: Kind) -> Self {
+    pub fn of(scene: &Scene<'_>, kind: OpKind) -> Self {
         let columns: Vec<Option<Digest>> = scene
             .columns
             .iter()
@@ -167,10 +132,10 @@ impl Latency {
     }
 }
 
-fn ranks(scene: &Scene<'_>, kind: Kind, acks: &Acks) -> Vec<Rank> {
+fn ranks(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Rank> {
     let quorum = scene.app.world.map.as_ref().map(|map| match kind {
-        Kind::Reads => usize::from(map.quorum.r()),
-        Kind::Writes => usize::from(map.quorum.w()),
+        OpKind::Reads => usize::from(map.quorum.r()),
+        OpKind::Writes => usize::from(map.quorum.w()),
     });
     let ranks = acks.ranks.iter().zip(1..).map(|(digest, rank)| Rank {
         rank,
@@ -182,7 +147,7 @@ fn ranks(scene: &Scene<'_>, kind: Kind, acks: &Acks) -> Vec<Rank> {
     ranks.collect()
 }
 
-fn replicas(scene: &Scene<'_>, kind: Kind, acks: &Acks) -> Vec<Replica> {
+fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
     // Answers a second, and quorums that they made.
     let mut by_node: BTreeMap<NodeId, (f64, u64)> = BTreeMap::new();
     for (answered, seconds) in scene.moment.answered() {
@@ -228,4 +193,14 @@ pub fn decides_too_often(share: f64, replicas: usize) -> bool {
 #[expect(clippy::cast_precision_loss, reason = "a share is shown with two digits")]
 pub fn share(part: u64, whole: u64) -> f64 {
     if whole == 0 { 0.0 } else { part as f64 / whole as f64 }
+}
+
+impl OpKind {
+    /// What of a slot is about these.
+    pub fn flow<'a>(self, column: &'a Column<'_>) -> &'a Flow {
+        match self {
+            Self::Reads => &column.slot.reads,
+            Self::Writes => &column.slot.writes,
+        }
+    }
 }

@@ -4,9 +4,10 @@ use serde::Serialize;
 use shared::id::NodeId;
 
 use crate::answers::Times;
-use crate::model::Nodes;
-use crate::model::latency::{Kind, share};
+use crate::model::latency::share;
+use crate::model::nodes::Nodes;
 use crate::model::scene::{Scene, per_second};
+use crate::op_kind::OpKind;
 
 /// Coordinators by replicas. Rows and columns are the same nodes in the same order.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
@@ -40,13 +41,18 @@ impl Matrix {
             |kind| nodes.iter().map(|(coordinator, _)| row(scene, kind, *coordinator, &nodes)).collect();
         Self {
             names: nodes.iter().map(|(_, name)| name.clone()).collect(),
-            reads: of_kind(Kind::Reads),
-            writes: of_kind(Kind::Writes),
+            reads: of_kind(OpKind::Reads),
+            writes: of_kind(OpKind::Writes),
         }
     }
 }
 
-fn row(scene: &Scene<'_>, kind: Kind, coordinator: NodeId, nodes: &[(NodeId, String)]) -> Vec<Option<Cell>> {
+fn row(
+    scene: &Scene<'_>,
+    kind: OpKind,
+    coordinator: NodeId,
+    nodes: &[(NodeId, String)],
+) -> Vec<Option<Cell>> {
     let (sample, answered) =
         (scene.moment.samples.get(&coordinator), scene.moment.answered.get(&coordinator));
     let Some((sample, answered)) = sample.zip(answered) else { return vec![None; nodes.len()] };

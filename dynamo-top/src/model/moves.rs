@@ -3,7 +3,7 @@
 use serde::Serialize;
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 
-use crate::chronicle::changes;
+use crate::event_log::changes;
 use crate::model::latency::share;
 use crate::model::scene::{Scene, per_second};
 

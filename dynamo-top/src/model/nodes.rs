@@ -11,7 +11,7 @@ use shared::wire::look::Liveness;
 use shared::wire::telemetry::Sample;
 
 use crate::clock::Mode;
-use crate::model::Freshness;
+use crate::freshness::Freshness;
 use crate::model::latency::share;
 use crate::model::scene::{Scene, per_second};
 use crate::model::upkeep::natural;

@@ -13,9 +13,9 @@ use shared::wire::telemetry::{Sample, StateSample, StoredRange};
 
 use crate::app::App;
 use crate::clock::Mode;
+use crate::freshness::Freshness;
 use crate::history::{Acks, Column};
 use crate::model::axis::{self, Axis};
-use crate::model::freshness::Freshness;
 use crate::pane::Pane;
 use crate::source::Source;
 use crate::world::Moment;

@@ -5,41 +5,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-use crate::keymap::Action;
 use crate::model::Model;
-use crate::mouse::Hits;
+use crate::mouse::{Hits, Target};
 use crate::pane::Pane;
 use crate::theme::Role;
 use crate::ui::Ui;
-use crate::widget::Look;
-use crate::widget::heatmap::Plan;
+use crate::widget::Skin;
 use crate::widget::paint::{fit, put, shortened, width};
-use crate::widget::strip::Unrolled;
 use crate::widget::table::{Cell, Column, Hit, Sort, Table};
-
-/// What a click hits.
-#[derive(Debug, Clone, PartialEq)]
-pub enum Target {
-    /// A pane.
-    Pane(Pane),
-    /// A node, by its address.
-    Node(String),
-    /// What a key does.
-    Key(Action),
-    /// The heading of a column of the nodes.
-    Heading(usize),
-    /// The strip, laid out so.
-    Strip(Unrolled),
-    /// A heat map.
-    Heat {
-        /// How it is laid out.
-        plan: Plan,
-        /// How many columns of the axis lie before its first: nothing is known of them.
-        unknown: usize,
-    },
-    /// A line of the pane that is shown.
-    Line(usize),
-}
 
 /// What panes are drawn on.
 #[derive(Debug)]
@@ -52,8 +25,10 @@ pub struct Canvas<'a> {
     pub zone: &'a TimeZone,
     /// How a `dynamo-ctl` command for this cluster begins.
     pub ctl: &'a str,
+    /// The `dynamo-ctl` command that shows the same as the focused pane.
+    pub command: &'a str,
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
     /// Where to.
     pub buf: &'a mut Buffer,
     /// What lies where.
@@ -68,30 +43,30 @@ impl Canvas<'_> {
         if area.is_empty() {
             return area;
         }
-        let level = self.look.glyphs.level();
+        let level = self.skin.glyphs.level();
         let line: String = std::iter::repeat_n(level, usize::from(area.width)).collect();
-        put(self.buf, area, (0, 0), &line, self.look.style(Role::Dim));
+        put(self.buf, area, (0, 0), &line, self.skin.style(Role::Dim));
         let is_focused = self.ui.focused() == pane;
-        let command = format!("$ {}", super::command(self.model, self.ui, self.ctl));
+        let command = format!("$ {}", self.command);
         let right = if right.is_empty() && is_focused { &command } else { right };
         let role = if is_focused { Role::Focus } else { Role::Title };
-        let end = put(self.buf, area, (2, 0), &format!(" {name} "), self.look.style(role));
+        let end = put(self.buf, area, (2, 0), &format!(" {name} "), self.skin.style(role));
         let room = area.width.saturating_sub(end + 1);
         let said = if says.is_empty() { String::new() } else { format!("{says} ") };
-        let said = shortened(&said, room, self.look.glyphs.cut());
-        let end = put(self.buf, area, (end, 0), &said, self.look.style(Role::Text));
+        let said = shortened(&said, room, self.skin.glyphs.cut());
+        let end = put(self.buf, area, (end, 0), &said, self.skin.style(Role::Text));
         let wanted = width(right) + 3;
         if !right.is_empty() && end + wanted < area.width {
             let text = format!(" {right} ");
-            put(self.buf, area, (area.width - wanted, 0), &text, self.look.style(Role::Accent));
+            put(self.buf, area, (area.width - wanted, 0), &text, self.skin.style(Role::Accent));
         }
         below(area, 1)
     }
 
     /// A line of words; the area below it is handed back.
     pub fn line(&mut self, area: Rect, text: &str, role: Role) -> Rect {
-        let text = shortened(text, area.width, self.look.glyphs.cut());
-        put(self.buf, area, (0, 0), &text, self.look.style(role));
+        let text = shortened(text, area.width, self.skin.glyphs.cut());
+        put(self.buf, area, (0, 0), &text, self.skin.style(role));
         below(area, 1)
     }
 
@@ -104,7 +79,7 @@ impl Canvas<'_> {
         (sort, chosen): (Option<Sort>, Option<usize>),
         target: impl Fn(Hit) -> Option<Target>,
     ) {
-        let table = Table { columns, rows, sort, selected: chosen, look: self.look };
+        let table = Table { columns, rows, sort, selected: chosen, skin: self.skin };
         (&table).render(area, self.buf);
         for (place, hit) in table.hits(area) {
             if let Some(target) = target(hit) {

@@ -2,8 +2,9 @@
 
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, Target};
-use crate::model::{Happening, Model};
+use super::canvas::Canvas;
+use crate::model::{EventRow, Model};
+use crate::mouse::Target;
 use crate::pane::Pane;
 use crate::text;
 use crate::theme::Role;
@@ -24,7 +25,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 /// What passes the filter.
-pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a Happening> {
+pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a EventRow> {
     model.events.iter().filter(move |event| {
         ui.passes(&event.text)
             || ui.passes(event.kind)
@@ -47,7 +48,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     });
 }
 
-fn row(canvas: &Canvas<'_>, event: &Happening) -> Vec<Cell> {
+fn row(canvas: &Canvas<'_>, event: &EventRow) -> Vec<Cell> {
     let role = match event.kind {
         "down" | "refused" => Role::Bad,
         "up" => Role::Good,

@@ -2,9 +2,10 @@
 
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, Target, below};
+use super::canvas::{Canvas, below};
 use super::head::{role, sign};
 use crate::model::{Finding, Model};
+use crate::mouse::Target;
 use crate::pane::Pane;
 use crate::theme::Role;
 use crate::ui::Ui;
@@ -43,12 +44,12 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
                 command,
                 (3, 0),
                 &format!("$ {}", finding.command),
-                canvas.look.style(Role::Accent),
+                canvas.skin.style(Role::Accent),
             );
         }
         if place == canvas.ui.line {
             for x in 0..line.width {
-                tint(canvas.buf, line, (x, 0), canvas.look.style(Role::Selected));
+                tint(canvas.buf, line, (x, 0), canvas.skin.style(Role::Selected));
             }
         }
         left = below(left, 2);

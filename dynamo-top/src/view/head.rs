@@ -1,14 +1,16 @@
-//! Head: the first line says which cluster, which moment, and how it stands; the lines below it what is wrong.
+//! Draws the headline, and the worst findings below it.
 
 use ratatui::layout::Rect;
 
-use super::Canvas;
 use super::canvas::{below, split};
 use crate::clock::Mode;
-use crate::model::{Finding, Freshness, Severity};
+use crate::freshness::Freshness;
+use crate::model::{Finding, Severity};
+use crate::mouse::Target;
 use crate::pane::Pane;
 use crate::text;
 use crate::theme::Role;
+use crate::view::canvas::Canvas;
 use crate::widget::paint::{put, shortened, width};
 
 /// So much of a filter is shown, so that it does not push out what it filters.
@@ -49,8 +51,8 @@ fn draw_first(canvas: &mut Canvas<'_>, area: Rect) {
     }
     let mut x = 1;
     for (_, text, role) in &pieces {
-        let text = shortened(text, area.width.saturating_sub(x), canvas.look.glyphs.cut());
-        x = put(canvas.buf, area, (x, 0), &text, canvas.look.style(*role)).saturating_add(2);
+        let text = shortened(text, area.width.saturating_sub(x), canvas.skin.glyphs.cut());
+        x = put(canvas.buf, area, (x, 0), &text, canvas.skin.style(*role)).saturating_add(2);
     }
 }
 
@@ -84,7 +86,7 @@ fn pieces(canvas: &Canvas<'_>) -> Vec<Piece> {
         pieces.push((2, format!("vs {}", text::time(at_ms, canvas.zone)), Role::Baseline));
     }
     if let Some(filter) = canvas.ui.filter_in_force() {
-        let filter = shortened(filter, FILTER_WIDTH_MAX, canvas.look.glyphs.cut());
+        let filter = shortened(filter, FILTER_WIDTH_MAX, canvas.skin.glyphs.cut());
         pieces.push((1, format!("/{filter}"), Role::Accent));
     }
     pieces.push((8, format!("{:.1}s", head.delay_s), Role::Dim));
@@ -128,7 +130,7 @@ fn draw_findings(canvas: &mut Canvas<'_>, area: Rect) {
     if area.is_empty() {
         return;
     }
-    canvas.hits.add(area, super::Target::Pane(Pane::Findings));
+    canvas.hits.add(area, Target::Pane(Pane::Findings));
     let findings = &canvas.model.findings;
     if findings.is_empty() && canvas.model.head.age_ms.is_some() {
         canvas.line(area, " nothing is wrong as far as can be seen", Role::Dim);
@@ -143,7 +145,7 @@ fn draw_findings(canvas: &mut Canvas<'_>, area: Rect) {
     let others: Vec<&str> = findings.iter().skip(alone).map(|finding| finding.text.as_str()).collect();
     if let Some(worst) = findings.get(alone).map(|finding| finding.severity) {
         let begin = format!(" {} ", sign(worst));
-        let others = joined(&others, left.width.saturating_sub(width(&begin)), canvas.look.glyphs.cut());
+        let others = joined(&others, left.width.saturating_sub(width(&begin)), canvas.skin.glyphs.cut());
         canvas.line(left, &(begin + &others), role(worst));
     }
 }
@@ -172,10 +174,10 @@ pub fn draw_finding(canvas: &mut Canvas<'_>, area: Rect, finding: &Finding) {
     let command = format!("$ {}", finding.command);
     let (room, needed) = (area.width, width(&command) + 2);
     let fits = !finding.command.is_empty() && width(&line).saturating_add(needed) < room;
-    let text = shortened(&line, room, canvas.look.glyphs.cut());
-    put(canvas.buf, area, (0, 0), &text, canvas.look.style(role(finding.severity)));
+    let text = shortened(&line, room, canvas.skin.glyphs.cut());
+    put(canvas.buf, area, (0, 0), &text, canvas.skin.style(role(finding.severity)));
     if fits {
-        put(canvas.buf, area, (room - needed + 1, 0), &command, canvas.look.style(Role::Accent));
+        put(canvas.buf, area, (room - needed + 1, 0), &command, canvas.skin.style(Role::Accent));
     }
 }
 

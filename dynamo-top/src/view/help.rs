@@ -26,7 +26,7 @@ const SIGNS: [&str; 11] = [
 pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     canvas.hits.clear();
     let sections = keymap.help(Context::Pane(canvas.ui.pane));
-    let glyphs = canvas.look.glyphs;
+    let glyphs = canvas.skin.glyphs;
     let marks = [
         format!("on ring  {} no quorum, {} a quorum, but no owner to spare,", glyphs.lost(), glyphs.short()),
         format!("         {} moving, {} siblings", glyphs.transfer(), glyphs.siblings()),
@@ -37,7 +37,7 @@ pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
         sections: &sections,
         notes: &notes,
         scroll: canvas.ui.help_scroll,
-        look: canvas.look,
+        skin: canvas.skin,
     };
     let scroll = help.scroll.min(help.scroll_max(area));
     (&Help { scroll, ..help }).render(area, canvas.buf);

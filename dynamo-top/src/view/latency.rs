@@ -3,11 +3,14 @@
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-use super::canvas::{Canvas, Target, split, split_left};
+use super::canvas::{Canvas, split, split_left};
 use crate::digest::Digest;
-use crate::model::axis::{Axis, Marker, MarkerKind};
+use crate::event_log::MarkerKind;
+use crate::model::Model;
+use crate::model::axis::{Axis, Marker};
 use crate::model::latency::{Latency, decides_too_often};
-use crate::model::{Kind, Model};
+use crate::mouse::Target;
+use crate::op_kind::OpKind;
 use crate::pane::Pane;
 use crate::scale::Scale;
 use crate::text;
@@ -22,8 +25,8 @@ const TICK_COLUMNS: usize = 15;
 /// The pane alone.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let (first, second) = match canvas.ui.kind {
-        Kind::Writes => (Kind::Writes, Kind::Reads),
-        Kind::Reads => (Kind::Reads, Kind::Writes),
+        OpKind::Writes => (OpKind::Writes, OpKind::Reads),
+        OpKind::Reads => (OpKind::Reads, OpKind::Writes),
     };
     if area.height < 14 {
         return section(canvas, area, first);
@@ -43,13 +46,13 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 /// One heat map with its title.
-pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: Kind) {
+pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let latency = canvas.model.latency(kind);
     let reads_out = readout(canvas, area, latency);
     let says = reads_out.unwrap_or_else(|| headline(canvas.model, latency));
     let name = match kind {
-        Kind::Reads => "QUORUM LATENCY R",
-        Kind::Writes => "QUORUM LATENCY W",
+        OpKind::Reads => "QUORUM LATENCY R",
+        OpKind::Writes => "QUORUM LATENCY W",
     };
     let rest = canvas.title(area, Pane::Latency, name, &says, "");
     with_map(canvas, latency, |canvas, map| {
@@ -68,7 +71,7 @@ fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<Str
         let row = row.min(map.plan(inner).rows.count().saturating_sub(1));
         let column = map.columns.len().saturating_sub(1);
         let reading = map.read(inner, Cursor { column, row: Some(row) });
-        let bound = |us: f64| text::with_unit(crate::widget::paint::millis(us));
+        let bound = |us: f64| text::with_unit(text::short_millis(us));
         let count = reading.count.map_or_else(|| "no data".to_owned(), |count| text::amount(Some(count)));
         said = Some(format!("{} to {}: {count}", bound(reading.low_us), bound(reading.high_us)));
     });
@@ -119,7 +122,7 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
         marks: &marks,
         ticks: &ticks,
         cursor,
-        look: canvas.look,
+        skin: canvas.skin,
     };
     draw(canvas, &map);
 }
@@ -151,10 +154,10 @@ fn ticks(canvas: &Canvas<'_>, axis: &Axis, unknown: usize) -> Vec<Tick> {
 }
 
 /// Ranks of acknowledgements, and who decided, with their title.
-pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: Kind) {
+pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let name = match kind {
-        Kind::Reads => "ACKNOWLEDGEMENTS R",
-        Kind::Writes => "ACKNOWLEDGEMENTS W",
+        OpKind::Reads => "ACKNOWLEDGEMENTS R",
+        OpKind::Writes => "ACKNOWLEDGEMENTS W",
     };
     let axis = &canvas.model.axis;
     let known = axis.columns.saturating_sub(axis.unknown) as u64;
@@ -188,7 +191,7 @@ pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: Kind) {
             },
         })
         .collect();
-    (&Ranks { ranks: &ranks, deciders: &deciders, look: canvas.look }).render(rest, canvas.buf);
+    (&Ranks { ranks: &ranks, deciders: &deciders, skin: canvas.skin }).render(rest, canvas.buf);
 }
 
 fn ordinal(rank: usize) -> String {

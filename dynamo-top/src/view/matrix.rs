@@ -5,8 +5,8 @@ use ratatui::widgets::Widget;
 use shared::wire::look::Liveness;
 
 use super::canvas::{Canvas, rows, split};
-use crate::model::Kind;
 use crate::model::matrix::Cell as Answers;
+use crate::op_kind::OpKind;
 use crate::pane::Pane;
 use crate::text;
 use crate::theme::Role;
@@ -27,8 +27,8 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 fn answers(canvas: &mut Canvas<'_>, area: Rect) {
     let matrix = &canvas.model.matrix;
     let (answers, kind) = match canvas.ui.kind {
-        Kind::Reads => (&matrix.reads, "R"),
-        Kind::Writes => (&matrix.writes, "W"),
+        OpKind::Reads => (&matrix.reads, "R"),
+        OpKind::Writes => (&matrix.writes, "W"),
     };
     let (row, column) = canvas.ui.cell;
     let under = answers.get(row).and_then(|row| row.get(column)).copied().flatten();
@@ -55,7 +55,7 @@ fn answers(canvas: &mut Canvas<'_>, area: Rect) {
         columns: &matrix.names,
         cells: &cells,
         cursor: Some(canvas.ui.cell),
-        look: canvas.look,
+        skin: canvas.skin,
     };
     (&matrix).render(rest, canvas.buf);
 }
@@ -96,7 +96,7 @@ fn seen(canvas: &mut Canvas<'_>, area: Rect) {
         columns: &names,
         cells: &cells,
         cursor: None,
-        look: canvas.look,
+        skin: canvas.skin,
     };
     (&matrix).render(rest, canvas.buf);
 }

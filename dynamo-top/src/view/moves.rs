@@ -2,9 +2,10 @@
 
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, Target};
+use super::canvas::Canvas;
 use crate::model::Model;
 use crate::model::moves::{OperationRow, TransferRow};
+use crate::mouse::Target;
 use crate::pane::Pane;
 use crate::text;
 use crate::theme::Role;

@@ -2,40 +2,18 @@
 
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, Target, below, split};
+use super::canvas::{Canvas, below, split};
+use crate::freshness::Freshness;
+use crate::model::Model;
 use crate::model::nodes::NodeRow;
-use crate::model::{Freshness, Model};
-use crate::pane::Pane;
+use crate::mouse::Target;
+use crate::pane::{NODE_COLUMNS, Pane};
 use crate::text;
 use crate::theme::Role;
 use crate::ui::Ui;
 use crate::widget::bullet::{Amounts, Bullet};
 use crate::widget::paint::width;
 use crate::widget::table::{Cell, Column, Content, Hit, order};
-
-/// The columns; by each of them rows can be sorted.
-pub const COLUMNS: [Column; 20] = [
-    Column::words("NODE", 6, 21),
-    Column::words("ST", 2, 2),
-    Column::numbers("OWN%", 5).gives_way(4),
-    Column::numbers("STORED", 6).gives_way(3),
-    Column { title: "own/load/target", width_min: 10, width_max: 30, is_right: false, gives_way: 2 },
-    Column::numbers("op/s", 5).gives_way(1),
-    Column::numbers("W p99", 5).gives_way(1),
-    Column::numbers("R p99", 5).gives_way(1),
-    Column::numbers("decides", 7).gives_way(3),
-    Column::numbers("HINT", 5).gives_way(2),
-    Column::numbers("fail/s", 6).gives_way(5),
-    Column::numbers("get/s", 5).gives_way(6),
-    Column::numbers("put/s", 5).gives_way(6),
-    Column { title: "op/s over time", width_min: 12, width_max: 40, is_right: false, gives_way: 7 },
-    Column::numbers("CONFL", 5).gives_way(8),
-    Column::numbers("DISK", 5).gives_way(9),
-    Column::numbers("FREE", 5).gives_way(9),
-    Column::numbers("MEM", 5).gives_way(10),
-    Column::words("ZONE", 4, 12).gives_way(11),
-    Column::words("UP", 6, 7).gives_way(12),
-];
 
 /// The pane alone: the table, the legend, and everything of the chosen node.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
@@ -58,7 +36,7 @@ pub fn chosen<'a>(model: &'a Model, ui: &Ui) -> Option<&'a NodeRow> {
 pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let nodes = &canvas.model.nodes;
     let skew = nodes.skew.map(|skew| format!("skew max/mean {skew:.2}")).unwrap_or_default();
-    let legend = if area.width >= 100 { Bullet::legend(canvas.look) } else { String::new() };
+    let legend = if area.width >= 100 { Bullet::legend(canvas.skin) } else { String::new() };
     // Where there is only room for rows, there is no title.
     let rest = if area.height >= 3 { canvas.title(area, Pane::Nodes, "NODES", &skew, &legend) } else { area };
     let shown = ordered(canvas.model, canvas.ui);
@@ -93,7 +71,7 @@ pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
 /// The columns, the first as wide as the longest name, if there is still room for the state: names and addresses often differ in
 /// their ends only.
 fn columns(rows: &[&NodeRow], room: u16) -> [Column; 20] {
-    let mut columns = COLUMNS;
+    let mut columns = NODE_COLUMNS;
     let [name, ..] = &mut columns;
     let longest = rows.iter().map(|row| width(&row.name)).max().unwrap_or(0);
     name.width_min = longest.min(room.saturating_sub(5)).clamp(name.width_min, name.width_max);

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, rows, split, split_left};
 use super::{events, latency, moves, nodes, ring};
-use crate::model::Kind;
+use crate::op_kind::OpKind;
 
 /// From this width on there are two columns, if it is also high.
 const TWO_COLUMNS_WIDTH: u16 = 140;
@@ -55,7 +55,7 @@ fn beside(canvas: &mut Canvas<'_>, area: Rect) {
     events::section(canvas, of_events);
     let (writes, rest) = split(right, right.height.saturating_mul(2) / 5);
     let (reads, ranks) = split(rest, rest.height.saturating_mul(3) / 5);
-    latency::section(canvas, writes, Kind::Writes);
-    latency::section(canvas, reads, Kind::Reads);
+    latency::section(canvas, writes, OpKind::Writes);
+    latency::section(canvas, reads, OpKind::Reads);
     latency::ranks(canvas, ranks, canvas.ui.kind);
 }

@@ -3,9 +3,10 @@
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-use super::canvas::{Canvas, Target, split};
+use super::canvas::{Canvas, split};
 use crate::model::Model;
 use crate::model::ring::{HotKey, Mark, RangeCell, median};
+use crate::mouse::Target;
 use crate::pane::Pane;
 use crate::text;
 use crate::ui::Ui;
@@ -62,7 +63,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let hot =
         hot.map(|hot| format!("; range {} hot x{:.0}", hot.range, hot.times_median)).unwrap_or_default();
     let owners = if ring.is_known { "" } else { "; owners of now" };
-    let [usual, most] = [USUAL, 1.0].map(|level| canvas.look.glyphs.shade(level));
+    let [usual, most] = [USUAL, 1.0].map(|level| canvas.skin.glyphs.shade(level));
     let says = format!("({} ranges; {shade}: {usual} median, {most} x3{hot}{owners})", ring.ranges.len());
     let rest = canvas.title(area, Pane::Ring, "RING LOAD", &says, "");
     let cells = cells(canvas.model, canvas.ui);
@@ -80,7 +81,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
         cursor: is_focused.then_some(canvas.ui.range),
         readout: (rest.height > 2).then_some(readout.as_str()),
         notes: &notes,
-        look: canvas.look,
+        skin: canvas.skin,
     };
     (&strip).render(rest, canvas.buf);
     if let Some(unrolled) = strip.unrolled(rest) {

@@ -2,9 +2,10 @@
 
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, Target, rows, split, split_left};
+use super::canvas::{Canvas, rows, split, split_left};
 use crate::model::Model;
 use crate::model::upkeep::{Comparison, HintRow};
+use crate::mouse::Target;
 use crate::pane::Pane;
 use crate::text;
 use crate::theme::Role;

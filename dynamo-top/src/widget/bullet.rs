@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-use super::Look;
+use super::Skin;
 use super::paint::{cells, dot};
 use crate::theme::Role;
 
@@ -28,13 +28,13 @@ pub struct Bullet {
     /// What it shows.
     pub amounts: Amounts,
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 impl Bullet {
     /// What its parts mean, for a legend.
-    pub fn legend(look: Look) -> String {
-        let glyphs = look.glyphs;
+    pub fn legend(skin: Skin) -> String {
+        let glyphs = skin.glyphs;
         let (full, over, under, target) =
             (glyphs.filling(1.0), glyphs.over(), glyphs.under(), glyphs.target());
         format!("{full} load  {over} over owned  {under} up to owned  {target} target")
@@ -47,10 +47,10 @@ impl Bullet {
 
 impl Widget for &Bullet {
     fn render(self, area: Rect, buf: &mut Buffer) {
-        let (glyphs, width) = (self.look.glyphs, area.width);
+        let (glyphs, width) = (self.skin.glyphs, area.width);
         let Some(load) = self.amounts.load else {
             for x in 0..width {
-                dot(buf, area, (x, 0), glyphs.under(), self.look.style(Role::Gap));
+                dot(buf, area, (x, 0), glyphs.under(), self.skin.style(Role::Gap));
             }
             return;
         };
@@ -67,11 +67,11 @@ impl Widget for &Bullet {
                 x if x >= load_end && x < owned_end => (glyphs.under(), Role::Dim),
                 _ => (' ', Role::Text),
             };
-            dot(buf, area, (x, 0), glyph, self.look.style(role));
+            dot(buf, area, (x, 0), glyph, self.skin.style(role));
         }
         if self.amounts.target.is_some() && width > 0 {
             let x = cells(self.share(self.amounts.target), width).min(width - 1);
-            dot(buf, area, (x, 0), glyphs.target(), self.look.style(Role::Objective));
+            dot(buf, area, (x, 0), glyphs.target(), self.skin.style(Role::Objective));
         }
     }
 }

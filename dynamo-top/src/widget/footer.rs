@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};
 
-use super::Look;
+use super::Skin;
 use super::paint::{put, width};
 use crate::theme::Role;
 
@@ -38,7 +38,7 @@ pub struct Footer<'a> {
     /// The most wanted first; the last one is always shown.
     pub hints: &'a [Hint],
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 impl Footer<'_> {
@@ -66,8 +66,8 @@ impl Widget for &Footer<'_> {
         Clear.render(area.intersection(buf.area), buf);
         for (index, place) in self.places(area) {
             let Some(hint) = self.hints.get(index) else { continue };
-            let x = put(buf, place, (0, 0), &hint.key, self.look.style(Role::Accent));
-            put(buf, place, (x + hint.gap(), 0), &hint.does, self.look.style(Role::Dim));
+            let x = put(buf, place, (0, 0), &hint.key, self.skin.style(Role::Accent));
+            put(buf, place, (x + hint.gap(), 0), &hint.does, self.skin.style(Role::Dim));
         }
     }
 }

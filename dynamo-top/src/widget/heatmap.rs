@@ -10,12 +10,13 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::widgets::Widget;
 
+use super::Skin;
+use super::paint::{dot, fit, put, tint};
+use crate::text::short_millis;
+use crate::theme::Role;
+
 pub use axis::{Mark, Tick};
 pub use rows::{Bucket, Rows};
-
-use super::Look;
-use super::paint::{dot, fit, millis, put, tint};
-use crate::theme::Role;
 
 /// Columns for the durations and the line beside them.
 const GUTTER: u16 = 7;
@@ -65,7 +66,7 @@ pub struct Heatmap<'a> {
     /// The cell that is read out.
     pub cursor: Option<Cursor>,
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 /// Where the parts of a heat map lie.
@@ -145,13 +146,13 @@ impl Heatmap<'_> {
             // Every row when there are few; every second one when they lie close.
             if is_objective || plan.rows.count() <= 8 || row % 2 == 0 {
                 let role = if is_objective { Role::Objective } else { Role::Dim };
-                let label = format!("{:>5}", millis(plan.rows.bounds(row).0));
-                put(buf, area, (0, y), &label, self.look.style(role));
+                let label = format!("{:>5}", short_millis(plan.rows.bounds(row).0));
+                put(buf, area, (0, y), &label, self.skin.style(role));
                 if is_objective {
-                    dot(buf, area, (0, y), self.look.glyphs.objective(), self.look.style(role));
+                    dot(buf, area, (0, y), self.skin.glyphs.objective(), self.skin.style(role));
                 }
             }
-            dot(buf, area, (6, y), self.look.glyphs.upright(), self.look.style(Role::Dim));
+            dot(buf, area, (6, y), self.skin.glyphs.upright(), self.skin.style(Role::Dim));
         }
     }
 
@@ -179,8 +180,8 @@ impl Heatmap<'_> {
                     buf,
                     plan.cells,
                     (x, bottom - row),
-                    self.look.glyphs.shade(level),
-                    self.look.theme.heat(level),
+                    self.skin.glyphs.shade(level),
+                    self.skin.theme.heat(level),
                 );
             }
         }
@@ -188,7 +189,7 @@ impl Heatmap<'_> {
 
     fn draw_gap(&self, buf: &mut Buffer, plan: &Plan, x: u16) {
         for y in 0..plan.cells.height {
-            dot(buf, plan.cells, (x, y), self.look.glyphs.gap(), self.look.style(Role::Gap));
+            dot(buf, plan.cells, (x, y), self.skin.glyphs.gap(), self.skin.style(Role::Gap));
         }
     }
 
@@ -197,13 +198,13 @@ impl Heatmap<'_> {
         let Some(row) = self.objective_us.and_then(|us| plan.rows.row_of(us)) else { return };
         let Some(y) = plan.cells.height.checked_sub(1 + row) else { return };
         for x in 0..plan.cells.width {
-            dot(buf, plan.cells, (x, y), self.look.glyphs.objective(), self.look.style(Role::Objective));
+            dot(buf, plan.cells, (x, y), self.skin.glyphs.objective(), self.skin.style(Role::Objective));
         }
     }
 
     fn draw_cursor(&self, buf: &mut Buffer, plan: &Plan, cursor: Cursor) {
         let Some(x) = plan.x(cursor.column) else { return };
-        let selected = self.look.style(Role::Selected);
+        let selected = self.skin.style(Role::Selected);
         match cursor.row {
             Some(row) => {
                 let bottom = plan.cells.height.saturating_sub(1);
@@ -226,7 +227,7 @@ impl Widget for &Heatmap<'_> {
         }
         self.draw_objective(buf, &plan);
         self.draw_cells(buf, &plan);
-        axis::draw(buf, &plan, self.ticks, self.marks, self.look);
+        axis::draw(buf, &plan, self.ticks, self.marks, self.skin);
         if let Some(cursor) = self.cursor {
             self.draw_cursor(buf, &plan, cursor);
         }

@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};
 
-use super::Look;
+use super::Skin;
 use super::paint::{dot, fit, put, shortened, width};
 use crate::theme::Role;
 
@@ -24,7 +24,7 @@ pub struct Help<'a> {
     /// How many lines are scrolled away.
     pub scroll: usize,
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 /// One line of it.
@@ -81,19 +81,19 @@ impl Help<'_> {
     }
 
     fn draw_line(&self, buf: &mut Buffer, place: Rect, line: &Line<'_>) {
-        let cut = self.look.glyphs.cut();
+        let cut = self.skin.glyphs.cut();
         match line {
             Line::Heading(name) => {
-                put(buf, place, (0, 0), name, self.look.style(Role::Title));
+                put(buf, place, (0, 0), name, self.skin.style(Role::Title));
             }
             Line::Key(key, says) => {
                 let keys = self.key_width().min(place.width / 2);
-                put(buf, place, (0, 0), &shortened(key, keys, cut), self.look.style(Role::Accent));
+                put(buf, place, (0, 0), &shortened(key, keys, cut), self.skin.style(Role::Accent));
                 let says = shortened(says, place.width.saturating_sub(keys + 2), cut);
-                put(buf, place, (keys + 2, 0), &says, self.look.style(Role::Text));
+                put(buf, place, (keys + 2, 0), &says, self.skin.style(Role::Text));
             }
             Line::Note(note) => {
-                put(buf, place, (0, 0), &shortened(note, place.width, cut), self.look.style(Role::Dim));
+                put(buf, place, (0, 0), &shortened(note, place.width, cut), self.skin.style(Role::Dim));
             }
             Line::Blank => {}
         }
@@ -105,9 +105,9 @@ impl Widget for &Help<'_> {
         let area = area.intersection(buf.area);
         Clear.render(area, buf);
         for x in 0..area.width {
-            dot(buf, area, (x, 0), self.look.glyphs.level(), self.look.style(Role::Dim));
+            dot(buf, area, (x, 0), self.skin.glyphs.level(), self.skin.style(Role::Dim));
         }
-        put(buf, area, (2, 0), &format!(" {} ", self.title), self.look.style(Role::Focus));
+        put(buf, area, (2, 0), &format!(" {} ", self.title), self.skin.style(Role::Focus));
         let inner = inner(area);
         if inner.is_empty() {
             return;
@@ -126,7 +126,7 @@ impl Widget for &Help<'_> {
         if scroll + usize::from(inner.height) < per_column {
             let more = format!(" {} more ", per_column - scroll - usize::from(inner.height));
             let x = area.width.saturating_sub(fit(more.len()) + 1);
-            put(buf, area, (x, 0), &more, self.look.style(Role::Accent));
+            put(buf, area, (x, 0), &more, self.skin.style(Role::Accent));
         }
     }
 }

@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::widgets::Widget;
 
-use super::Look;
+use super::Skin;
 use super::paint::{fit, put, shortened, width};
 use crate::theme::Role;
 
@@ -29,10 +29,10 @@ pub enum Shade {
 }
 
 impl Shade {
-    fn style(self, look: Look) -> Style {
+    fn style(self, skin: Skin) -> Style {
         match self {
-            Self::Role(role) => look.style(role),
-            Self::Heat(level) => look.theme.heat(level),
+            Self::Role(role) => skin.style(role),
+            Self::Heat(level) => skin.theme.heat(level),
         }
     }
 }
@@ -51,7 +51,7 @@ pub struct Matrix<'a> {
     /// Row and column of the cursor.
     pub cursor: Option<(usize, usize)>,
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 /// Longest name of a row or of a column that is written out.
@@ -104,7 +104,7 @@ impl Matrix<'_> {
 impl Widget for &Matrix<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
         let plan = self.plan(area);
-        let (glyphs, dim) = (self.look.glyphs, self.look.style(Role::Dim));
+        let (glyphs, dim) = (self.skin.glyphs, self.skin.style(Role::Dim));
         put(buf, area, (0, 0), &shortened(self.corner, plan.names, glyphs.cut()), dim);
         let shown = self.columns.iter().enumerate().skip(plan.first_column).take(plan.columns);
         for (place, (_, name)) in shown.clone().enumerate() {
@@ -117,13 +117,13 @@ impl Widget for &Matrix<'_> {
         for (y, row) in (plan.first_row..plan.first_row + plan.rows).enumerate() {
             let y = fit(y + 1);
             let name = self.rows.get(row).map(|name| shortened(name, plan.names, glyphs.cut()));
-            put(buf, area, (0, y), &name.unwrap_or_default(), self.look.style(Role::Text));
+            put(buf, area, (0, y), &name.unwrap_or_default(), self.skin.style(Role::Text));
             for (place, (column, _)) in shown.clone().enumerate() {
                 let Some(cell) = self.cells.get(row).and_then(|cells| cells.get(column)) else { continue };
                 let style = if self.cursor == Some((row, column)) {
-                    cell.shade.style(self.look).patch(self.look.style(Role::Selected))
+                    cell.shade.style(self.skin).patch(self.skin.style(Role::Selected))
                 } else {
-                    cell.shade.style(self.look)
+                    cell.shade.style(self.skin)
                 };
                 put(buf, area, (right(&plan, place, &cell.text), y), &cell.text, style);
             }

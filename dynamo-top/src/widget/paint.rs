@@ -87,27 +87,10 @@ pub fn shortened(text: &str, columns: u16, mark: char) -> String {
     short
 }
 
-/// A duration in milliseconds, at most five columns: `0.25`, `3.1`, `22`, `1.5s`, `2m`. Input in microseconds.
-pub fn millis(duration_us: f64) -> String {
-    let ms = duration_us / 1000.0;
-    if !ms.is_finite() || ms < 0.0 {
-        return "...".to_owned();
-    }
-    match ms {
-        ms if ms < 0.995 => format!("{ms:.2}"),
-        ms if ms < 9.95 => format!("{ms:.1}"),
-        ms if ms < 999.5 => format!("{ms:.0}"),
-        ms if ms < 9_950.0 => format!("{:.1}s", ms / 1000.0),
-        ms if ms < 99_500.0 => format!("{:.0}s", ms / 1000.0),
-        ms if ms < 5_999_500.0 => format!("{:.0}m", ms / 60_000.0),
-        ms if ms < 3.6e9 => format!("{:.0}h", ms / 3_600_000.0),
-        _ => "long".to_owned(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::short_millis;
 
     #[test]
     fn nothing_is_set_outside() {
@@ -125,10 +108,10 @@ mod tests {
 
     #[test]
     fn durations_stay_short() {
-        let shown =
-            [0.0, 250.0, 996.0, 3_140.0, 22_000.0, 999_600.0, 12_345_678.0, 150e6, 9e9, 1e30].map(millis);
+        let shown = [0.0, 250.0, 996.0, 3_140.0, 22_000.0, 999_600.0, 12_345_678.0, 150e6, 9e9, 1e30]
+            .map(short_millis);
         assert_eq!(shown, ["0.00", "0.25", "1.0", "3.1", "22", "1.0s", "12s", "2m", "2h", "long"]);
-        assert_eq!(millis(f64::NAN), "...");
+        assert_eq!(short_millis(f64::NAN), "...");
     }
 
     #[test]

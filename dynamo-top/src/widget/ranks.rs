@@ -5,8 +5,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-use super::Look;
-use super::paint::{cells, dot, fit, millis, put, shortened, width};
+use super::Skin;
+use super::paint::{cells, dot, fit, put, shortened, width};
+use crate::text::short_millis;
 use crate::theme::Role;
 
 /// The acknowledgements that came as the n-th.
@@ -41,7 +42,7 @@ pub struct Ranks<'a> {
     /// The one that decided most often first.
     pub deciders: &'a [Decider<'a>],
     /// With what they are drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 /// Columns of a rank before its interval: label, p50, p99.
@@ -63,11 +64,11 @@ impl Ranks<'_> {
     }
 
     fn draw_rank(&self, buf: &mut Buffer, area: Rect, y: u16, rank: &Rank<'_>, scale: Scale) {
-        let (text, dim) = (self.look.style(Role::Text), self.look.style(Role::Dim));
-        let shown = |us: Option<f64>| us.map_or_else(|| "...".to_owned(), millis);
-        let sign = if rank.makes_quorum { self.look.glyphs.chosen() } else { ' ' };
-        dot(buf, area, (0, y), sign, self.look.style(Role::Accent));
-        put(buf, area, (1, y), &shortened(rank.label, 4, self.look.glyphs.cut()), text);
+        let (text, dim) = (self.skin.style(Role::Text), self.skin.style(Role::Dim));
+        let shown = |us: Option<f64>| us.map_or_else(|| "...".to_owned(), short_millis);
+        let sign = if rank.makes_quorum { self.skin.glyphs.chosen() } else { ' ' };
+        dot(buf, area, (0, y), sign, self.skin.style(Role::Accent));
+        put(buf, area, (1, y), &shortened(rank.label, 4, self.skin.glyphs.cut()), text);
         put(buf, area, (5, y), &format!("{:>6}", shown(rank.p50_us)), text);
         put(buf, area, (11, y), &format!("{:>6}", shown(rank.p99_us)), text);
         let bar = area.width.saturating_sub(RANK_TEXT);
@@ -77,11 +78,11 @@ impl Ranks<'_> {
         }
         let place = |us: f64| RANK_TEXT + cells(scale.share(us), bar - 1);
         let (from, to) = (place(p50), place(p99.max(p50)));
-        let [left, right, between] = self.look.glyphs.interval();
+        let [left, right, between] = self.skin.glyphs.interval();
         for x in RANK_TEXT..from {
-            dot(buf, area, (x, y), self.look.glyphs.under(), dim);
+            dot(buf, area, (x, y), self.skin.glyphs.under(), dim);
         }
-        let style = self.look.style(if rank.makes_quorum { Role::Accent } else { Role::Text });
+        let style = self.skin.style(if rank.makes_quorum { Role::Accent } else { Role::Text });
         for x in from..=to {
             let glyph = match x {
                 x if x == from => left,
@@ -93,13 +94,13 @@ impl Ranks<'_> {
     }
 
     fn draw_decider(&self, buf: &mut Buffer, area: Rect, y: u16, decider: &Decider<'_>, names: u16) {
-        let style = self.look.style(decider.role);
+        let style = self.skin.style(decider.role);
         put(
             buf,
             area,
             (1, y),
-            &shortened(decider.name, names, self.look.glyphs.cut()),
-            self.look.style(Role::Text),
+            &shortened(decider.name, names, self.skin.glyphs.cut()),
+            self.skin.style(Role::Text),
         );
         let percent = format!("{:>4.0}%", decider.share.clamp(0.0, 1.0) * 100.0);
         put(buf, area, (names + 1, y), &percent, style);
@@ -107,7 +108,7 @@ impl Ranks<'_> {
         let bar = area.width.saturating_sub(start);
         let filled = decider.share.clamp(0.0, 1.0) * f64::from(bar);
         for x in 0..bar {
-            let glyph = self.look.glyphs.filling((filled - f64::from(x)).clamp(0.0, 1.0));
+            let glyph = self.skin.glyphs.filling((filled - f64::from(x)).clamp(0.0, 1.0));
             dot(buf, area, (start + x, y), glyph, style);
         }
     }
@@ -126,7 +127,7 @@ impl Widget for &Ranks<'_> {
         }
         // Where it gets tight, the deciders say by their percentages what they are.
         if area.height >= self.height() {
-            put(buf, area, (0, y), "decided the quorum", self.look.style(Role::Dim));
+            put(buf, area, (0, y), "decided the quorum", self.skin.style(Role::Dim));
             y += 1;
         }
         let longest = self.deciders.iter().map(|decider| width(decider.name)).max().unwrap_or(0);

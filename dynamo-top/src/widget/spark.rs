@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
-use super::Look;
+use super::Skin;
 use super::paint::{dot, fit, number};
 use crate::glyphs::Glyphs;
 use crate::theme::Role;
@@ -20,12 +20,12 @@ pub struct Spark<'a> {
     /// What it means.
     pub role: Role,
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 impl Widget for &Spark<'_> {
     fn render(self, area: Rect, buf: &mut Buffer) {
-        let per_column = if self.look.glyphs == Glyphs::Braille { 2 } else { 1 };
+        let per_column = if self.skin.glyphs == Glyphs::Braille { 2 } else { 1 };
         let shown = usize::from(area.width) * per_column;
         let values = self.values.get(self.values.len().saturating_sub(shown)..).unwrap_or_default();
         let top = self.top.unwrap_or_else(|| values.iter().flatten().copied().fold(0.0, f64::max));
@@ -44,21 +44,21 @@ impl Spark<'_> {
     fn draw_column(&self, buf: &mut Buffer, area: Rect, x: u16, values: &[Option<f64>], top: f64) {
         if values.iter().all(Option::is_none) {
             let bottom = area.height.saturating_sub(1);
-            return dot(buf, area, (x, bottom), self.look.glyphs.gap(), self.look.style(Role::Gap));
+            return dot(buf, area, (x, bottom), self.skin.glyphs.gap(), self.skin.style(Role::Gap));
         }
         let heights: Vec<f64> =
             values.iter().map(|value| share(*value, top) * f64::from(area.height)).collect();
         for y in 0..area.height {
             let below = f64::from(area.height - 1 - y);
             let fillings: Vec<f64> = heights.iter().map(|height| (height - below).clamp(0.0, 1.0)).collect();
-            let glyph = match (self.look.glyphs, fillings.as_slice()) {
+            let glyph = match (self.skin.glyphs, fillings.as_slice()) {
                 (Glyphs::Braille, [right]) => braille(0.0, *right),
                 (Glyphs::Braille, [left, right, ..]) => braille(*left, *right),
                 (glyphs, [level, ..]) => glyphs.rising(*level),
                 (_, []) => ' ',
             };
             if glyph != ' ' {
-                dot(buf, area, (x, y), glyph, self.look.style(self.role));
+                dot(buf, area, (x, y), glyph, self.skin.style(self.role));
             }
         }
     }

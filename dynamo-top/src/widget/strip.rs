@@ -9,7 +9,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 use ratatui::widgets::Widget;
 
-use super::Look;
+use super::Skin;
 use super::paint::{self, fit, put};
 use crate::glyphs::Glyphs;
 use crate::theme::Role;
@@ -76,7 +76,7 @@ pub struct Strip<'a> {
     /// Written beside the strip if there is room: a note a row.
     pub notes: &'a [String],
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 /// How the ranges lie in an area.
@@ -174,11 +174,11 @@ impl Strip<'_> {
         let (x, y) = unrolled.place(index);
         let load = ranges.iter().filter_map(|range| range.load).reduce(f64::max);
         let marks = ranges.iter().fold(Marks::default(), |marks, range| marks.with(range.marks));
-        let sign = marks.sign(self.look.glyphs);
+        let sign = marks.sign(self.skin.glyphs);
         let has_cursor = self.cursor.is_some_and(|at| at / unrolled.merged == index);
         let (glyph, style) = match load {
-            None => (self.look.glyphs.under(), self.look.style(Role::Gap)),
-            Some(load) => (self.look.glyphs.shade(load), self.look.theme.heat(load)),
+            None => (self.skin.glyphs.under(), self.skin.style(Role::Gap)),
+            Some(load) => (self.skin.glyphs.shade(load), self.skin.theme.heat(load)),
         };
         for column in x..x.saturating_add(unrolled.cell_width) {
             paint::dot(buf, area, (column, y), glyph, style);
@@ -186,7 +186,7 @@ impl Strip<'_> {
         let below = y + unrolled.lines - 1;
         if let Some((glyph, role)) = sign {
             // Without a line of its own a mark lies over its cell.
-            paint::dot(buf, area, (x, below), glyph, self.look.style(role));
+            paint::dot(buf, area, (x, below), glyph, self.skin.style(role));
         }
         if has_cursor {
             self.draw_cursor(buf, area, unrolled, (x, y), sign.is_some());
@@ -202,12 +202,12 @@ impl Strip<'_> {
         is_marked: bool,
     ) {
         for column in x..x.saturating_add(unrolled.cell_width) {
-            paint::tint(buf, area, (column, y), self.look.style(Role::Selected));
+            paint::tint(buf, area, (column, y), self.skin.style(Role::Selected));
         }
         if unrolled.lines > 1 && !is_marked {
-            paint::dot(buf, area, (x, y + 1), self.look.glyphs.cursor(), self.look.style(Role::Accent));
+            paint::dot(buf, area, (x, y + 1), self.skin.glyphs.cursor(), self.skin.style(Role::Accent));
         } else if unrolled.lines > 1 {
-            paint::tint(buf, area, (x, y + 1), self.look.style(Role::Selected));
+            paint::tint(buf, area, (x, y + 1), self.skin.style(Role::Selected));
         }
     }
 }
@@ -217,8 +217,8 @@ impl Widget for &Strip<'_> {
         let Some(unrolled) = self.unrolled(area) else { return };
         if unrolled.gutter > 0 {
             for row in 0..unrolled.rows {
-                let label = fraction(row, unrolled.rows, self.look.glyphs);
-                put(buf, area, (0, fit(row) * unrolled.lines), &label, self.look.style(Role::Dim));
+                let label = fraction(row, unrolled.rows, self.skin.glyphs);
+                put(buf, area, (0, fit(row) * unrolled.lines), &label, self.skin.style(Role::Dim));
             }
         }
         for (index, ranges) in self.cells.chunks(unrolled.merged).enumerate() {
@@ -226,23 +226,23 @@ impl Widget for &Strip<'_> {
         }
         let beside = unrolled.width() + 2;
         if area.width >= beside + NOTE_WIDTH_MIN {
-            let (room, cut) = (area.width - beside, self.look.glyphs.cut());
+            let (room, cut) = (area.width - beside, self.skin.glyphs.cut());
             let wrapped: Vec<String> = self.notes.iter().flat_map(|note| wrapped(note, room)).collect();
             let has_room = wrapped.len() <= usize::from(unrolled.height());
             let lines = if has_room { &wrapped } else { self.notes };
             for (y, line) in (0..unrolled.height()).zip(lines) {
                 let line = paint::shortened(line, room, cut);
-                put(buf, area, (beside, y), &line, self.look.style(Role::Text));
+                put(buf, area, (beside, y), &line, self.skin.style(Role::Text));
             }
         }
         if let Some(readout) = self.readout.filter(|_| area.height > 2) {
-            let text = paint::shortened(readout, area.width, self.look.glyphs.cut());
+            let text = paint::shortened(readout, area.width, self.skin.glyphs.cut());
             put(
                 buf,
                 area,
                 (0, unrolled.height()),
                 &text,
-                self.look.style(Role::Text).add_modifier(Modifier::BOLD),
+                self.skin.style(Role::Text).add_modifier(Modifier::BOLD),
             );
         }
     }

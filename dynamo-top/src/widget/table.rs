@@ -12,7 +12,7 @@ use ratatui::widgets::Widget;
 pub use columns::Column;
 pub use order::{Sort, natural, order};
 
-use super::Look;
+use super::Skin;
 use super::bullet::{Amounts, Bullet};
 use super::paint::{put, shortened, width};
 use super::spark::Spark;
@@ -71,7 +71,7 @@ pub struct Table<'a> {
     /// The chosen row; the table scrolls so that it is shown.
     pub selected: Option<usize>,
     /// With what it is drawn.
-    pub look: Look,
+    pub skin: Skin,
 }
 
 /// What of a table was hit.
@@ -113,12 +113,12 @@ impl Table<'_> {
     }
 
     fn draw_heading(&self, buf: &mut Buffer, area: Rect, laid: &columns::Laid, column: &Column) {
-        let glyphs = self.look.glyphs;
+        let glyphs = self.skin.glyphs;
         let title = shortened(column.title, laid.width, glyphs.cut());
         let shift = if column.is_right { laid.width.saturating_sub(width(&title)) } else { 0 };
         let x = MARGIN + laid.x + shift;
         let sort = self.sort.filter(|sort| sort.column == laid.column);
-        let style = self.look.style(if sort.is_some() { Role::Accent } else { Role::Dim });
+        let style = self.skin.style(if sort.is_some() { Role::Accent } else { Role::Dim });
         if let Some(sort) = sort {
             // In the blank before the title, so that it is not cut.
             let sign = if sort.descends { glyphs.descending() } else { glyphs.ascending() };
@@ -130,20 +130,20 @@ impl Table<'_> {
     fn draw_cell(&self, buf: &mut Buffer, area: Rect, cell: &Cell, is_right: bool, is_selected: bool) {
         match &cell.content {
             Content::Text(text) => {
-                let text = shortened(text, area.width, self.look.glyphs.cut());
+                let text = shortened(text, area.width, self.skin.glyphs.cut());
                 let shift = if is_right { area.width.saturating_sub(width(&text)) } else { 0 };
-                let style = self.look.style(cell.role);
+                let style = self.skin.style(cell.role);
                 put(buf, area, (shift, 0), &text, style.patch(self.selected_style(is_selected)));
             }
-            Content::Bullet(amounts) => (&Bullet { amounts: *amounts, look: self.look }).render(area, buf),
+            Content::Bullet(amounts) => (&Bullet { amounts: *amounts, skin: self.skin }).render(area, buf),
             Content::Spark(values) => {
-                (&Spark { values, top: None, role: cell.role, look: self.look }).render(area, buf);
+                (&Spark { values, top: None, role: cell.role, skin: self.skin }).render(area, buf);
             }
         }
     }
 
     fn selected_style(&self, is_selected: bool) -> Style {
-        if is_selected { self.look.style(Role::Selected) } else { Style::new() }
+        if is_selected { self.skin.style(Role::Selected) } else { Style::new() }
     }
 }
 
@@ -160,13 +160,13 @@ impl Widget for &Table<'_> {
             let is_selected = self.selected == Some(index);
             if is_selected {
                 let line = Rect { y: area.y + y, height: 1, ..area }.intersection(buf.area);
-                buf.set_style(line, self.look.style(Role::Selected));
+                buf.set_style(line, self.skin.style(Role::Selected));
                 put(
                     buf,
                     area,
                     (0, y),
-                    &self.look.glyphs.chosen().to_string(),
-                    self.look.style(Role::Selected),
+                    &self.skin.glyphs.chosen().to_string(),
+                    self.skin.style(Role::Selected),
                 );
             }
             for laid in &laid {
@@ -179,9 +179,9 @@ impl Widget for &Table<'_> {
             }
         }
         if first + usize::from(area.height.saturating_sub(1)) < self.rows.len() && area.height > 1 {
-            let more = self.look.glyphs.cut().to_string();
+            let more = self.skin.glyphs.cut().to_string();
             // Beside the sign of the chosen row, which may be the last that is shown.
-            put(buf, area, (1, area.height - 1), &more, self.look.style(Role::Dim));
+            put(buf, area, (1, area.height - 1), &more, self.skin.style(Role::Dim));
         }
     }
 }

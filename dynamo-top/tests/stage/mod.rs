@@ -14,7 +14,7 @@ use dynamo_top::keymap::Keymap;
 use dynamo_top::model::Model;
 use dynamo_top::theme::{Depth, Scheme, Theme};
 use dynamo_top::view;
-use dynamo_top::widget::Look;
+use dynamo_top::widget::Skin;
 use jiff::tz::TimeZone;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -41,8 +41,8 @@ pub(crate) const DEATH_S: u64 = 45;
 pub(crate) const SECOND_DEATH_S: u64 = 100;
 
 /// How nodes are drawn in blocks, without colours.
-pub(crate) const PLAIN: Look =
-    Look { glyphs: Glyphs::Blocks, theme: Theme { scheme: Scheme::Dark, depth: Depth::Mono } };
+pub(crate) const PLAIN: Skin =
+    Skin { glyphs: Glyphs::Blocks, theme: Theme { scheme: Scheme::Dark, depth: Depth::Mono } };
 
 /// Where a node is.
 pub(crate) fn address(n: u64) -> SocketAddr {

@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 
 use super::Plan;
 use crate::theme::Role;
-use crate::widget::Look;
+use crate::widget::Skin;
 use crate::widget::paint::{dot, put, width};
 
 /// Something that happened.
@@ -28,7 +28,7 @@ pub struct Tick {
     pub label: String,
 }
 
-pub(super) fn draw(buf: &mut Buffer, plan: &Plan, ticks: &[Tick], marks: &[Mark], look: Look) {
+pub(super) fn draw(buf: &mut Buffer, plan: &Plan, ticks: &[Tick], marks: &[Mark], skin: Skin) {
     let places: Vec<u16> = marks.iter().filter_map(|mark| plan.x(mark.column)).collect();
     let mut free = 0;
     for tick in ticks {
@@ -36,17 +36,17 @@ pub(super) fn draw(buf: &mut Buffer, plan: &Plan, ticks: &[Tick], marks: &[Mark]
         let end = x.saturating_add(width(&tick.label));
         // Half a time would be a wrong one, and so would one with a letter in it.
         if end <= plan.axis.width && !places.iter().any(|place| (x..end).contains(place)) {
-            free = put(buf, plan.axis, (x, 0), &tick.label, look.style(Role::Dim)) + 1;
+            free = put(buf, plan.axis, (x, 0), &tick.label, skin.style(Role::Dim)) + 1;
         }
     }
     for mark in marks {
         let Some(x) = plan.x(mark.column) else { continue };
-        dot(buf, plan.axis, (x, 0), mark.letter, look.style(mark.role));
+        dot(buf, plan.axis, (x, 0), mark.letter, skin.style(mark.role));
         for y in 0..plan.cells.height {
             let is_free =
                 buf.cell((plan.cells.x + x, plan.cells.y + y)).is_some_and(|cell| cell.symbol() == " ");
             if is_free {
-                dot(buf, plan.cells, (x, y), look.glyphs.upright(), look.style(mark.role));
+                dot(buf, plan.cells, (x, y), skin.glyphs.upright(), skin.style(mark.role));
             }
         }
     }

@@ -1,16 +1,15 @@
-//! Chronicle: what happened, each thing once, whoever told it: nodes that went down and came back, starts, plans and
-//! operations, the audit. Markers on time axes and the pane of events are made of it.
+//! The log of events: nodes that went down, came back or started, plans, operations and audit lines. An event appears once,
+//! however many nodes report it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::Serialize;
 use shared::id::{Boot, NodeId};
 use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
 use shared::wire::cluster::ClusterView;
 use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::telemetry::{Resolution, StateSample};
-
-use crate::model::axis::MarkerKind;
 
 /// How many are kept; the oldest go.
 const KEPT: usize = 1_000;
@@ -23,7 +22,7 @@ const SILENT_MAX_MS: u64 = 30_000;
 
 /// What kind of thing happened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Deed {
+pub enum EntryKind {
     /// A node went down, as others saw it.
     Down,
     /// It came back.
@@ -48,7 +47,7 @@ pub struct Entry {
     /// When, milliseconds since 1970.
     pub at_ms: u64,
     /// What kind.
-    pub deed: Deed,
+    pub kind: EntryKind,
     /// The node that it is about, or that told it.
     pub node: Option<NodeId>,
     /// In words; the node is not named in them.
@@ -57,7 +56,7 @@ pub struct Entry {
 
 /// Everything that is known to have happened.
 #[derive(Debug, Clone, Default)]
-pub struct Chronicle {
+pub struct EventLog {
     entries: BTreeSet<Entry>,
     /// Whom each observer saw down last, by how finely it was heard.
     down: BTreeMap<(NodeId, Resolution), BTreeSet<NodeId>>,
@@ -65,7 +64,7 @@ pub struct Chronicle {
     starts: BTreeSet<(NodeId, Boot)>,
 }
 
-impl Deed {
+impl EntryKind {
     /// A stable name for it.
     pub fn name(self) -> &'static str {
         match self {
@@ -94,10 +93,10 @@ impl Deed {
     }
 }
 
-impl Chronicle {
+impl EventLog {
     /// Everything between two moments, in order.
     pub fn between(&self, from_ms: u64, to_ms: u64) -> impl DoubleEndedIterator<Item = &Entry> {
-        let first = |at_ms| Entry { at_ms, deed: Deed::Down, node: None, text: String::new() };
+        let first = |at_ms| Entry { at_ms, kind: EntryKind::Down, node: None, text: String::new() };
         self.entries.range(first(from_ms)..first(to_ms.max(from_ms)))
     }
 
@@ -123,18 +122,18 @@ impl Chronicle {
             if !before.contains(node) {
                 let heard_ms = heard_ms(*node, *since_ms).map(|heard_ms| heard_ms.min(*since_ms));
                 let heard_ms = heard_ms.filter(|heard_ms| since_ms - heard_ms <= SILENT_MAX_MS);
-                self.note_once(heard_ms.unwrap_or(*since_ms), Deed::Down, *node, resolution);
+                self.note_once(heard_ms.unwrap_or(*since_ms), EntryKind::Down, *node, resolution);
             }
         }
         for node in before.iter().filter(|node| !down.contains_key(node)) {
-            self.note_once(end_ms, Deed::Up, *node, resolution);
+            self.note_once(end_ms, EntryKind::Up, *node, resolution);
         }
     }
 
     /// A node's start, as far as its clocks tell; each is told of once.
     pub fn started(&mut self, node: NodeId, boot: Boot, at_ms: u64) {
         if self.starts.insert((node, boot)) {
-            self.note(at_ms, Deed::Start, Some(node), "started".to_owned());
+            self.note(at_ms, EntryKind::Start, Some(node), "started".to_owned());
         }
     }
 
@@ -142,16 +141,16 @@ impl Chronicle {
     pub fn learn(&mut self, view: &ClusterView) {
         for staged in &view.staged {
             let text = format!("{} staged by {}", staged.change, staged.author.name);
-            self.note(staged.staged_ms, Deed::Plan, None, text);
+            self.note(staged.staged_ms, EntryKind::Plan, None, text);
         }
         for operation in &view.operations {
             let what = changes(operation);
             let by = &operation.author.name;
             let text = format!("{what} committed by {by}: operation {}", operation.id);
-            self.note(operation.started_ms, Deed::Commit, None, text);
+            self.note(operation.started_ms, EntryKind::Commit, None, text);
             if let Some(ended_ms) = operation.ended_ms {
                 let how = if operation.state == OperationState::Cancelled { "cancelled" } else { "done" };
-                self.note(ended_ms, Deed::Done, None, format!("{what} {how}"));
+                self.note(ended_ms, EntryKind::Done, None, format!("{what} {how}"));
             }
         }
     }
@@ -162,14 +161,14 @@ impl Chronicle {
             let Ok(entry) = serde_json::from_str::<AuditEntry<serde::de::IgnoredAny>>(&line.text) else {
                 continue;
             };
-            let deed = match entry.event.kind {
-                AuditKind::Answered => Deed::Audit,
-                AuditKind::Refused => Deed::Refused,
+            let kind = match entry.event.kind {
+                AuditKind::Answered => EntryKind::Audit,
+                AuditKind::Refused => EntryKind::Refused,
                 AuditKind::Asked => continue,
                 AuditKind::Note => {
                     match start_noted(&entry.event.what) {
                         Some(boot) => self.started(node, boot, entry.at_ms),
-                        None => self.note(entry.at_ms, Deed::Audit, Some(node), entry.event.what),
+                        None => self.note(entry.at_ms, EntryKind::Audit, Some(node), entry.event.what),
                     }
                     continue;
                 }
@@ -177,17 +176,20 @@ impl Chronicle {
             let who = entry.event.who.as_deref().or(entry.event.from.as_deref()).unwrap_or("somebody");
             let outcome = entry.event.outcome.as_deref().unwrap_or("refused");
             let text = format!("{who}: {}: {outcome}", entry.event.what);
-            self.note(entry.at_ms, deed, Some(node), text);
+            self.note(entry.at_ms, kind, Some(node), text);
         }
     }
 
     /// Notes that a node went down or came back, unless somebody has said so.
-    fn note_once(&mut self, at_ms: u64, deed: Deed, node: NodeId, resolution: Resolution) {
-        let (opposite, text) =
-            if deed == Deed::Down { (Deed::Up, "went down") } else { (Deed::Down, "came back") };
-        let moments = |wanted: Deed| {
+    fn note_once(&mut self, at_ms: u64, kind: EntryKind, node: NodeId, resolution: Resolution) {
+        let (opposite, text) = if kind == EntryKind::Down {
+            (EntryKind::Up, "went down")
+        } else {
+            (EntryKind::Down, "came back")
+        };
+        let moments = |wanted: EntryKind| {
             let near = self.between(at_ms.saturating_sub(SAME_MS), at_ms.saturating_add(SAME_MS));
-            near.filter(move |entry| entry.deed == wanted && entry.node == Some(node))
+            near.filter(move |entry| entry.kind == wanted && entry.node == Some(node))
                 .map(|entry| entry.at_ms)
         };
         // A node that fell twice came back in between. Tens are too coarse to tell.
@@ -196,13 +198,13 @@ impl Chronicle {
             resolution == Resolution::Second
                 && moments(opposite).any(|moment_ms| between.contains(&moment_ms))
         };
-        if moments(deed).all(is_another) {
-            self.note(at_ms, deed, Some(node), text.to_owned());
+        if moments(kind).all(is_another) {
+            self.note(at_ms, kind, Some(node), text.to_owned());
         }
     }
 
-    fn note(&mut self, at_ms: u64, deed: Deed, node: Option<NodeId>, text: String) {
-        self.entries.insert(Entry { at_ms, deed, node, text });
+    fn note(&mut self, at_ms: u64, kind: EntryKind, node: Option<NodeId>, text: String) {
+        self.entries.insert(Entry { at_ms, kind, node, text });
         if self.entries.len() > KEPT {
             self.entries.pop_first();
         }
@@ -219,6 +221,38 @@ fn start_noted(what: &str) -> Option<Boot> {
 pub fn changes(operation: &Operation) -> String {
     let changes: Vec<String> = operation.changes.iter().map(ToString::to_string).collect();
     changes.join(", ")
+}
+
+/// What is marked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum MarkerKind {
+    /// A node went down.
+    Down,
+    /// A node came back.
+    Up,
+    /// A node started.
+    Start,
+    /// Changes were staged.
+    Plan,
+    /// A plan was committed.
+    Commit,
+    /// An operation ended: the ring is another.
+    Done,
+}
+
+impl MarkerKind {
+    /// One ASCII letter for it.
+    pub fn letter(self) -> char {
+        match self {
+            Self::Down => 'D',
+            Self::Up => 'U',
+            Self::Start => 'S',
+            Self::Plan => 'P',
+            Self::Commit => 'C',
+            Self::Done => 'E',
+        }
+    }
 }
 
 #[cfg(test)]
@@ -244,16 +278,16 @@ mod tests {
         None
     }
 
-    fn told(chronicle: &Chronicle) -> Vec<(u64, Deed, u64)> {
-        chronicle.between(0, u64::MAX).map(|entry| (entry.at_ms, entry.deed, entry.node.unwrap().0)).collect()
+    fn told(event_log: &EventLog) -> Vec<(u64, EntryKind, u64)> {
+        event_log.between(0, u64::MAX).map(|entry| (entry.at_ms, entry.kind, entry.node.unwrap().0)).collect()
     }
 
     #[test]
     fn what_several_see_happens_once() {
-        let mut chronicle = Chronicle::default();
+        let mut event_log = EventLog::default();
         for observer in [1, 2] {
             let mut observe = |end_ms, down: &[(u64, u64)]| {
-                chronicle.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), unheard);
+                event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), unheard);
             };
             observe(60_000, &[]);
             observe(61_000 + observer, &[(3, 1_000)]);
@@ -261,49 +295,49 @@ mod tests {
             observe(90_000, &[]);
         }
         // The same again, out of the tens.
-        chronicle.observe(NodeId(1), Resolution::Ten, 70_000, &state(&[(3, 10_000)]), unheard);
-        chronicle.observe(NodeId(1), Resolution::Ten, 100_000, &state(&[]), unheard);
-        assert_eq!(told(&chronicle), [(60_001, Deed::Down, 3), (90_000, Deed::Up, 3)]);
+        event_log.observe(NodeId(1), Resolution::Ten, 70_000, &state(&[(3, 10_000)]), unheard);
+        event_log.observe(NodeId(1), Resolution::Ten, 100_000, &state(&[]), unheard);
+        assert_eq!(told(&event_log), [(60_001, EntryKind::Down, 3), (90_000, EntryKind::Up, 3)]);
     }
 
     #[test]
     fn a_node_goes_down_when_it_falls_silent_and_not_when_others_give_it_up() {
-        let mut chronicle = Chronicle::default();
+        let mut event_log = EventLog::default();
         let heard = |node: NodeId, _: u64| (node == NodeId(3)).then_some(55_000);
-        chronicle.observe(NodeId(1), Resolution::Second, 61_000, &state(&[(3, 1_000), (4, 1_000)]), heard);
-        assert_eq!(told(&chronicle), [(55_000, Deed::Down, 3), (60_000, Deed::Down, 4)]);
+        event_log.observe(NodeId(1), Resolution::Second, 61_000, &state(&[(3, 1_000), (4, 1_000)]), heard);
+        assert_eq!(told(&event_log), [(55_000, EntryKind::Down, 3), (60_000, EntryKind::Down, 4)]);
     }
 
     #[test]
     fn a_node_that_falls_again_and_again_is_told_of_each_time() {
-        let mut chronicle = Chronicle::default();
+        let mut event_log = EventLog::default();
         for observer in [1, 2] {
             for (end_ms, down) in [(10_000, true), (14_000, false), (18_000, true), (22_000, false)] {
                 let down: &[(u64, u64)] = if down { &[(3, 0)] } else { &[] };
-                chronicle.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), unheard);
+                event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), unheard);
             }
         }
-        let (down, up) = (Deed::Down, Deed::Up);
+        let (down, up) = (EntryKind::Down, EntryKind::Up);
         assert_eq!(
-            told(&chronicle),
+            told(&event_log),
             [(10_000, down, 3), (14_000, up, 3), (18_000, down, 3), (22_000, up, 3)]
         );
     }
 
     #[test]
     fn the_oldest_are_forgotten() {
-        let mut chronicle = Chronicle::default();
+        let mut event_log = EventLog::default();
         for at_s in 0..1_200 {
-            chronicle.started(NodeId(1), Boot(at_s), at_s * 60_000);
+            event_log.started(NodeId(1), Boot(at_s), at_s * 60_000);
         }
-        let told = told(&chronicle);
+        let told = told(&event_log);
         assert_eq!(told.len(), KEPT);
-        assert_eq!(told.last(), Some(&(1_199 * 60_000, Deed::Start, 1)));
+        assert_eq!(told.last(), Some(&(1_199 * 60_000, EntryKind::Start, 1)));
     }
 
     #[test]
     fn an_audit_tells_who_did_what() {
-        let mut chronicle = Chronicle::default();
+        let mut event_log = EventLog::default();
         let line = |text: &str| AuditLine { sequence: 1, text: text.to_owned() };
         let lines = [
             line(
@@ -317,10 +351,10 @@ mod tests {
             ),
             line("nonsense"),
         ];
-        chronicle.audit(NodeId(1), &lines);
+        event_log.audit(NodeId(1), &lines);
         // It has said the same with its samples.
-        chronicle.started(NodeId(1), Boot(4), 8);
-        let texts: Vec<&str> = chronicle.between(0, 10).map(|entry| entry.text.as_str()).collect();
+        event_log.started(NodeId(1), Boot(4), 8);
+        let texts: Vec<&str> = event_log.between(0, 10).map(|entry| entry.text.as_str()).collect();
         assert_eq!(texts, ["admin ann: pause transfers: done", "the end was cut off", "started"]);
     }
 }
