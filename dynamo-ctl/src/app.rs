@@ -7,6 +7,7 @@ use clap::parser::ValueSource;
 use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::{Administrator, Client, Looker, Profile, Profiles, Settings};
 use dynamo_transport::Role;
+use serde::Serialize;
 use shared::id::{ClusterId, Name};
 use shared::wire::Plane;
 
@@ -41,7 +42,8 @@ pub struct App {
 }
 
 /// Where a setting came from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Origin {
     /// The command line.
     Flag,
@@ -51,18 +53,6 @@ pub enum Origin {
     File,
     /// Nobody said anything.
     Default,
-}
-
-impl Origin {
-    /// In one word.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Flag => "flag",
-            Self::Environment => "environment",
-            Self::File => "file",
-            Self::Default => "default",
-        }
-    }
 }
 
 /// The members of a cluster that were met before. A test that runs in this process meets nobody: others run beside it.

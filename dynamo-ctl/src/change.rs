@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use crate::cli::Invocation;
 use crate::output::{Format, Shape};
-use crate::problem::{Left, Problem};
+use crate::problem::{Problem, StateAfter};
 use crate::verb::{Effect, Headings};
 
 /// Every field of every command's machine output.
@@ -59,7 +59,7 @@ impl<'a> Change<'a> {
             return problem;
         }
         let why = problem.cause.take().map_or_else(String::new, |why| format!("; {why}"));
-        problem.outcome = Left::Changed;
+        problem.outcome = StateAfter::Changed;
         let done =
             if self.is_stream { "what was changed until then stays changed" } else { "the change was made" };
         problem.because(format!("{done}, and what came of it cannot be shown{why}"))
@@ -138,7 +138,7 @@ mod tests {
     fn what_cannot_be_shown_afterwards_does_not_hide_the_change() {
         let failed = Problem::new(crate::exit::Exit::Other, "filter-failed", "it fails").because("why");
         let told = Change::of(&parse("x put k v")).unwrap().annotate(failed);
-        assert_eq!(told.outcome, Left::Changed);
+        assert_eq!(told.outcome, StateAfter::Changed);
         let cause = told.cause.unwrap();
         assert!(cause.starts_with("the change was made") && cause.ends_with("why"), "{cause}");
         let other = Problem::usage("wrong");

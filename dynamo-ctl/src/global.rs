@@ -7,7 +7,7 @@ use clap::{ArgAction, Args};
 use shared::id::Name;
 
 use crate::output::{Colour, Format, Shape};
-use crate::text;
+use crate::units;
 
 /// What every command understands.
 #[derive(Debug, Clone, Args)]
@@ -20,7 +20,7 @@ pub struct Global {
     #[arg(long, global = true, value_name = "FILE", env = "DYNAMO_CONFIG")]
     pub config: Option<PathBuf>,
     /// How long anything that crosses the network may take [default: 10s].
-    #[arg(long, global = true, value_name = "DURATION", env = "DYNAMO_TIMEOUT", value_parser = text::duration)]
+    #[arg(long, global = true, value_name = "DURATION", env = "DYNAMO_TIMEOUT", value_parser = units::duration)]
     pub timeout: Option<Duration>,
     /// How results are written.
     #[arg(short, long, global = true, value_name = "FORMAT", env = "DYNAMO_OUTPUT")]

@@ -1,11 +1,10 @@
-//! Where handouts go: to a user's own folders or to the system's, and away again.
+//! Installs and uninstalls manual pages and completions, for one user or for the system.
 //!
 //! Only files that this program has written are written over or removed: each carries a mark by which it is known. No file of
 //! anybody's settings is touched; what still has to be told to a shell is said.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use clap::Args;
 use dynamo_handouts::page::MANUAL;
@@ -16,7 +15,7 @@ use serde::Serialize;
 use crate::app::App;
 use crate::exit::Exit;
 use crate::problem::{Problem, Stop};
-use crate::text::count;
+use crate::units::count;
 
 /// What the packager and the user say.
 #[derive(Debug, Args)]

@@ -1,30 +1,23 @@
 //! The administrator's tool of Dynamo, as a library for its own `main.rs` and its tests.
 //!
-//! | room | noun |
+//! | module | purpose |
 //! |---|---|
-//! | [`cli`] | the command tree: the only source of manual pages and completions |
-//! | [`app`] | what every command needs: settings, profile, links |
-//! | [`members`] | the cluster as its members tell it: whom to ask, and what they are called |
-//! | [`command`] | one verb a file |
-//! | [`form`] | the shapes of machine output that several commands share, and of plan files |
-//! | [`completion`] | what shells complete: words of the tree, names of the cluster |
-//! | [`install`] | where handouts go, and taking them back |
-//! | [`consent`] | whether somebody agrees to a change |
-//! | [`change`] | what a change can be shown by, and that a result which cannot be shown does not hide it |
-//! | [`progress`] | how far an operation is: the reckoning, and bars, lines or JSON of it |
-//! | [`dump`] | what `export` writes and `import` reads |
-//! | [`interrupt`] | Ctrl-C, where a command has something to bring home first |
-//! | [`output`] | the only room that prints, but for the bars of `progress` |
-//! | [`problem`] | what went wrong, for people and for programs |
-//! | [`exit`] | the table of exit codes |
-//! | [`text`] | between bytes and text |
-//! | [`stdio`] | values and contexts out of and into files and pipes |
-//! | [`handouts`] | completions and manual pages |
+//! | `verb`, `command` | the trait that a command implements; the commands, one file a verb |
+//! | [`cli`], [`global`] | builds the parser from the list of commands; the options of every command |
+//! | [`app`] | the context of a command: settings, profile, connections |
+//! | [`members`], [`lookup`] | asks the cluster through any member; finds a node by name or id |
+//! | [`output`], [`form`] | prints tables, JSON and CSV; row types that several commands share |
+//! | `change`, [`consent`] | checks the output options before a change; asks for confirmation |
+//! | `watch`, `poll`, `pages` | `--watch` and `--until`; waits for a condition; walks a paged list |
+//! | [`progress`], [`interrupt`] | shows the progress of long work; handles Ctrl-C |
+//! | [`dump`] | the format of `export` and `import` |
+//! | [`problem`], [`exit`] | errors; exit codes |
+//! | [`text`], [`units`], [`stdio`] | bytes as text; counts, sizes, durations and dates; files and pipes |
+//! | [`packaging`], [`install`], [`completion`] | generates and installs manual pages and completions; answers the shell |
 //!
 //! Deliberately absent: any knowledge of the protocol; that is `dynamo-client`'s.
 
 pub mod app;
-pub mod called;
 mod change;
 pub mod cli;
 mod command;
@@ -32,21 +25,25 @@ pub mod completion;
 pub mod consent;
 pub mod dump;
 pub mod exit;
+#[cfg(test)]
+mod fake;
 pub mod form;
 pub mod global;
-pub mod handouts;
 pub mod install;
 pub mod interrupt;
+pub mod lookup;
 pub mod members;
 pub mod output;
+pub mod packaging;
+mod pages;
+mod poll;
 pub mod problem;
 pub mod progress;
-#[cfg(test)]
-mod stage;
 pub mod stdio;
 #[cfg(test)]
 mod tests;
 pub mod text;
+pub mod units;
 mod verb;
 mod watch;
 

@@ -16,16 +16,16 @@ use shared::wire::look::{Liveness, NodeStatus, Whoami};
 use shared::wire::operation::{Operation, Transfer};
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
 use tokio::task::JoinSet;
-use tokio::time::Instant;
 
 use crate::app::{App, acquaintances};
-use crate::called;
 use crate::exit::Exit;
-use crate::problem::{Left, Problem, Stop};
+use crate::lookup;
+use crate::poll::Poller;
+use crate::problem::{Problem, StateAfter, Stop};
 use crate::text::few;
 
 /// Between two looks at whether a change has reached everybody.
-const BETWEEN_LOOKS: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How long one node may take to say what it knows: one that is gone is not waited for.
 const SPREAD_LOOK_MAX: Duration = Duration::from_millis(500);
@@ -132,7 +132,7 @@ impl Members {
         let asked = administrator.with_timeout(app.timeout()).ask_first_of(&self.order, change).await;
         asked.map_err(|error| {
             let mut problem = what_to_try_apart(Problem::from(error));
-            if problem.outcome == Left::Unknown {
+            if problem.outcome == StateAfter::Unknown {
                 let told = std::mem::replace(
                     &mut problem.error,
                     "outcome unknown: the change may or may not have been made".to_owned(),
@@ -182,7 +182,7 @@ impl Members {
         let members: Vec<&NodeView> = members.collect();
         let addresses: Vec<SocketAddr> = members.iter().map(|node| node.address).collect();
         let looker = self.looker.clone().with_timeout(SPREAD_LOOK_MAX);
-        let begun = Instant::now();
+        let poller = Poller::new(POLL_INTERVAL, Some(within));
         loop {
             let answers = looker.whoami_of_all(&addresses).await;
             let is_behind = |answer: &Result<Whoami, ClientError>| {
@@ -190,10 +190,9 @@ impl Members {
             };
             let behind = members.iter().zip(&answers).filter(|(_, (_, answer))| is_behind(answer));
             let behind: Vec<Name> = behind.map(|(node, _)| node.name.clone()).collect();
-            if behind.is_empty() || begun.elapsed() >= within {
+            if behind.is_empty() || !poller.again().await {
                 return behind;
             }
-            tokio::time::sleep(BETWEEN_LOOKS).await;
         }
     }
 
@@ -214,19 +213,19 @@ impl Members {
 
     /// The member that a name or an id means.
     pub fn member(&self, typed: &Name) -> Result<&NodeView, Problem> {
-        called::find(&self.view.nodes, typed, called::For::Members)
+        lookup::find(&self.view.nodes, typed, lookup::Candidates::Members)
     }
 
     /// The node that waits and is meant by a name or an id. It can join under its name.
     pub fn newcomer(&self, typed: &Name) -> Result<&NodeView, Problem> {
-        let node = called::find(&self.view.nodes, typed, called::For::Newcomers)?;
-        called::has_own_name(&self.view.nodes, node)?;
+        let node = lookup::find(&self.view.nodes, typed, lookup::Candidates::Newcomers)?;
+        lookup::has_own_name(&self.view.nodes, node)?;
         Ok(node)
     }
 
     /// The node that a name or an id means, member or not.
     pub fn known(&self, typed: &Name) -> Result<&NodeView, Problem> {
-        called::find(&self.view.nodes, typed, called::For::Anybody)
+        lookup::find(&self.view.nodes, typed, lookup::Candidates::Anybody)
     }
 
     /// The operation whose id begins so.

@@ -1,4 +1,4 @@
-//! The only room that prints. Results go to standard output, everything else to standard error.
+//! All printing. Results go to standard output, everything else to standard error.
 //!
 //! A command hands over a [`Document`]: what belongs to the whole, and items. From it come the table that people read and
 //! the JSON, JSON lines, CSV and names that programs read. The table may change; the rest only grows.
@@ -216,7 +216,7 @@ impl Output {
 
     /// From here on what is written is kept, as one look of several.
     pub fn begin_frame(&mut self) {
-        self.frame = Some(Frame::new(&crate::text::now()));
+        self.frame = Some(Frame::new(&crate::units::now()));
     }
 
     /// Has what is waited for judged by this document, because people are shown another.

@@ -1,9 +1,8 @@
 //! What went wrong, as people and scripts are told: what, why, what to try, and the exit code.
 
 use std::borrow::Cow;
-use std::fmt;
-use std::io;
 use std::path::Path;
+use std::{fmt, io};
 
 use dynamo_client::{ClientError, ProfileError};
 use dynamo_transport::AuthorityError;
@@ -31,12 +30,13 @@ pub struct Problem {
     /// What to try.
     pub hint: Option<String>,
     /// Whether something was changed all the same.
-    pub outcome: Left,
+    pub outcome: StateAfter,
 }
 
 /// What a command that went wrong has left behind.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Left {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum StateAfter {
     /// All is as it was.
     Unchanged,
     /// Nobody can say.
@@ -45,17 +45,7 @@ pub enum Left {
     Changed,
 }
 
-impl Left {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Unchanged => "unchanged",
-            Self::Unknown => "unknown",
-            Self::Changed => "changed",
-        }
-    }
-}
-
-impl From<Outcome> for Left {
+impl From<Outcome> for StateAfter {
     fn from(outcome: Outcome) -> Self {
         match outcome {
             Outcome::Unchanged => Self::Unchanged,
@@ -74,7 +64,7 @@ struct Machine<'a> {
     error: &'a str,
     cause: Option<Cow<'a, str>>,
     hint: Option<&'a str>,
-    outcome: &'static str,
+    outcome: StateAfter,
 }
 
 impl Problem {
@@ -87,7 +77,7 @@ impl Problem {
             cause: None,
             said_by: None,
             hint: None,
-            outcome: Left::Unchanged,
+            outcome: StateAfter::Unchanged,
         }
     }
 
@@ -119,7 +109,7 @@ impl Problem {
     /// The same problem, after something was changed.
     #[must_use]
     pub fn after_a_change(mut self) -> Self {
-        self.outcome = Left::Changed;
+        self.outcome = StateAfter::Changed;
         self
     }
 
@@ -149,7 +139,7 @@ impl Problem {
             error: &self.error,
             cause: self.cause_in_words(),
             hint: self.hint.as_deref(),
-            outcome: self.outcome.as_str(),
+            outcome: self.outcome,
         };
         // Numbers and strings are all there is in it.
         serde_json::to_string(&machine).unwrap_or_default()

@@ -15,8 +15,8 @@ use shared::wire::admin::{Admin, Commit};
 use shared::wire::operation::OperationState;
 use shared::wire::plan::{Blocker, Change};
 
+use crate::fake::FakeCluster;
 use crate::form::sample;
-use crate::stage::Stage;
 use crate::{as_help, asks_for_json, cli, usage, without_long_words};
 
 #[test]
@@ -70,7 +70,7 @@ fn help_is_asked_for_as_elsewhere() {
 
 #[tokio::test]
 async fn a_node_is_staged_planned_committed_and_waited_for() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let listed = stage.run("node list").await;
     assert!(listed.err.contains("`dynamo-ctl node join node-4` stages who waits"), "{listed:?}");
     assert_eq!(stage.run("plan show").await.code, 4, "nothing is staged");
@@ -100,7 +100,7 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
 
     stage.with(|fake| {
         fake.transfers = vec![sample::transfer(600)];
-        fake.steps.extend((0..6).map(|_| -> crate::stage::Step { Box::new(|_| {}) }));
+        fake.steps.extend((0..6).map(|_| -> crate::fake::Step { Box::new(|_| {}) }));
         fake.steps.push_back(Box::new(|fake| {
             let operation = &mut fake.view.operations[0];
             (operation.state, operation.settled, operation.joint) = (OperationState::Done, 2, 0);
@@ -117,7 +117,7 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
 
 #[tokio::test]
 async fn what_stands_in_the_way_is_told_and_may_be_overridden_where_it_may() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.run("node leave node-1").await;
     stage.with(|fake| fake.plan.blockers = sample::plan().blockers);
     let blocked = stage.run("plan commit --yes").await;
@@ -139,7 +139,7 @@ async fn what_stands_in_the_way_is_told_and_may_be_overridden_where_it_may() {
 
 #[tokio::test]
 async fn another_plan_than_the_one_that_was_read_is_not_committed() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.run("node join node-4").await;
     stage.run("node leave node-1").await;
     let stale = stage.run("plan commit 000000000000feed --yes -o json").await;
@@ -159,7 +159,7 @@ async fn another_plan_than_the_one_that_was_read_is_not_committed() {
 
 #[tokio::test]
 async fn a_plan_goes_into_a_file_and_comes_back_only_to_the_ring_that_it_was_made_for() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     assert_eq!(stage.run("plan export {}/plan.json").await.code, 4, "nothing is staged");
     stage.run("node join node-4").await;
     assert_eq!(stage.run("plan export {}/plan.json").await.code, 0);
@@ -201,7 +201,7 @@ async fn a_plan_goes_into_a_file_and_comes_back_only_to_the_ring_that_it_was_mad
 
 #[tokio::test]
 async fn what_is_severe_wants_the_name_of_what_is_at_stake() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     for line in ["node remove node-3", "node replace node-3 --by node-4"] {
         let unasked = stage.run(line).await;
         assert_eq!(unasked.code, 2, "{unasked:?}");
@@ -225,7 +225,7 @@ async fn what_is_severe_wants_the_name_of_what_is_at_stake() {
 
 #[tokio::test]
 async fn a_lost_majority_is_gone_without_from_a_file() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.run("node join node-4").await;
     stage.run("plan export {}/plan.json").await;
     stage.run("plan clear").await;
@@ -237,7 +237,7 @@ async fn a_lost_majority_is_gone_without_from_a_file() {
 
 #[tokio::test]
 async fn names_that_are_not_known_are_answered_with_those_that_are() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     for (code, line, said) in [
         (4, "node join node-44", "did you mean node-4?"),
         (4, "node show nobody", "`dynamo-ctl node list` shows members"),
@@ -258,7 +258,7 @@ async fn names_that_are_not_known_are_answered_with_those_that_are() {
 
 #[tokio::test]
 async fn waiting_ends_with_its_time_but_the_operation_goes_on() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.with(|fake| fake.view.operations = vec![sample::operation()]);
     let late = stage.run("op wait 0123 --timeout 1s -o json").await;
     assert_eq!(late.code, 8, "{late:?}");
@@ -273,10 +273,10 @@ async fn waiting_ends_with_its_time_but_the_operation_goes_on() {
 
 #[tokio::test]
 async fn waiting_outlives_the_node_that_is_asked() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.with(|fake| {
         fake.view.operations = vec![sample::operation()];
-        fake.steps.extend((0..6).map(|_| -> crate::stage::Step { Box::new(|_| {}) }));
+        fake.steps.extend((0..6).map(|_| -> crate::fake::Step { Box::new(|_| {}) }));
         fake.steps.push_back(Box::new(|fake| fake.view.operations[0].state = OperationState::Done));
     });
     let begun = Instant::now();
@@ -286,7 +286,7 @@ async fn waiting_outlives_the_node_that_is_asked() {
 
 #[tokio::test]
 async fn what_was_cancelled_is_no_success() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.with(|fake| fake.view.operations = vec![sample::operation()]);
     let dry = stage.run("op cancel 0123 --dry-run").await;
     assert!(dry.err.contains("1 partition stay where they were, 1 move back"), "{dry:?}");
@@ -302,7 +302,7 @@ async fn what_was_cancelled_is_no_success() {
 
 #[tokio::test]
 async fn limits_are_shown_and_set() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let limits = stage.run("transfer limit").await;
     assert_eq!(limits.out, "up to 32.0MiB/s into each node, 4 partitions at once in the cluster\n");
     let dry = stage.run("transfer limit --bytes-per-second none --dry-run").await;
@@ -320,7 +320,7 @@ async fn limits_are_shown_and_set() {
 
 #[tokio::test]
 async fn members_that_cannot_tell_of_their_transfers_make_the_list_partial() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.with(|fake| fake.transfers = vec![sample::transfer(600)]);
     let listed = stage.run("transfer list").await;
     assert_eq!(listed.code, 3, "node-3 is down: {listed:?}");
@@ -330,7 +330,7 @@ async fn members_that_cannot_tell_of_their_transfers_make_the_list_partial() {
 
 #[tokio::test]
 async fn the_ring_is_shown_now_and_as_it_was() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     assert!(stage.run("ring show").await.out.contains("1 partition on the move"));
     assert_eq!(stage.run("ring diff -o name").await.out, "0\n1\n");
     assert_eq!(stage.run("ring history -o name").await.out, "3\n1\n");

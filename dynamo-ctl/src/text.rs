@@ -1,10 +1,8 @@
-//! Between bytes and text: keys as they are typed, bytes as they stand in JSON, what a terminal may be shown,
-//! durations, sizes and dates.
+//! Converts between bytes and text: typed keys, bytes in JSON, text that is safe for a terminal, and lists.
 
 use std::borrow::Cow;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -12,7 +10,6 @@ use bytes::Bytes;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use shared::key::Key;
-use shared::quantity;
 use unicode_width::UnicodeWidthStr;
 
 /// How keys are written on the command line.
@@ -143,66 +140,9 @@ pub fn preview(bytes: &[u8], characters_max: usize) -> String {
     shown.chars().take(characters_max.saturating_sub(1)).chain(['…']).collect()
 }
 
-/// A duration as people type it ([`quantity`]), and longer than nothing.
-pub fn duration(text: &str) -> Result<Duration, String> {
-    let duration = quantity::duration(text).map_err(|error| error.to_string())?;
-    if duration.is_zero() { Err("it must be longer than nothing".to_owned()) } else { Ok(duration) }
-}
-
-/// The same, or `none`, which is no time at all.
-pub fn duration_or_none(text: &str) -> Result<Duration, String> {
-    if text == "none" { Ok(Duration::ZERO) } else { duration(text) }
-}
-
-/// A number of bytes as people type it ([`quantity`]).
-pub fn size(text: &str) -> Result<u64, String> {
-    quantity::size(text).map_err(|error| error.to_string())
-}
-
-/// A number of bytes for people.
-pub fn bytes_for_people(bytes: u64) -> String {
-    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
-    let unit = UNITS.into_iter().find(|(_, unit)| bytes >= *unit);
-    match unit {
-        None => format!("{bytes}B"),
-        Some((name, unit)) => {
-            let tenths = u128::from(bytes) * 10 / u128::from(unit);
-            format!("{}.{}{name}", tenths / 10, tenths % 10)
-        }
-    }
-}
-
-/// When a value hides, for programs: many of them keep no number exactly that is larger than 2^53-1, and nobody lives to see that
-/// moment.
-pub fn until(expires_ms: Option<u64>) -> Option<u64> {
-    expires_ms.filter(|expires_ms| *expires_ms < 1 << 53)
-}
-
-/// Milliseconds for people, in whole units of the two largest.
-pub fn duration_for_people(ms: u64) -> String {
-    let seconds = ms / 1000;
-    let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
-    match (days, hours, minutes) {
-        (0, 0, 0) => format!("{seconds}s"),
-        (0, 0, _) => format!("{minutes}m{}s", seconds % 60),
-        (0, ..) => format!("{hours}h{minutes}m"),
-        _ => format!("{days}d{hours}h"),
-    }
-}
-
-/// Thousandths of a whole, for people.
-pub fn percent(permille: u64) -> String {
-    format!("{}.{}%", permille / 10, permille % 10)
-}
-
 /// A value before and after; once, where it stays.
 pub fn becomes(before: &str, after: &str) -> String {
     if before == after { after.to_owned() } else { format!("{before} -> {after}") }
-}
-
-/// So many of them: `1 partition`, `2 partitions`.
-pub fn count(number: u64, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 /// The first few of many, and how many more there are.
@@ -232,25 +172,8 @@ pub fn padded(text: &str, width: usize) -> String {
     format!("{text}{}", " ".repeat(width.saturating_sub(text.width())))
 }
 
-/// A moment for people and machines alike: RFC 3339, in UTC, to the second.
-pub fn moment(ms: u64) -> String {
-    let known = i64::try_from(ms / 1000).ok().and_then(|second| jiff::Timestamp::from_second(second).ok());
-    known.map_or_else(|| format!("{ms} ms after 1970"), |timestamp| timestamp.to_string())
-}
-
-/// This moment, by the clock of this machine, in the same form.
-pub fn now() -> String {
-    moment(now_ms())
-}
-
-/// This moment, by the clock of this machine, in milliseconds since 1970.
-pub fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
-}
-
 /// The name that machine output gives to a value of an enum without fields.
-pub fn name_of(value: &impl Serialize) -> String {
+pub fn variant_name(value: &impl Serialize) -> String {
     match serde_json::to_value(value) {
         Ok(serde_json::Value::String(name)) => name,
         _ => String::new(),
@@ -313,28 +236,10 @@ mod tests {
     }
 
     #[test]
-    fn numbers_lists_and_columns_are_for_people() {
-        assert_eq!((percent(1000), percent(7)), ("100.0%".into(), "0.7%".into()));
+    fn lists_and_columns_are_for_people() {
         assert_eq!((becomes("1", "1"), becomes("1", "2")), ("1".into(), "1 -> 2".into()));
-        assert_eq!((count(1, "node"), count(0, "node")), ("1 node".into(), "0 nodes".into()));
         assert_eq!((few(&[1, 2], 2), few(&[1, 2, 3, 4], 2)), ("1, 2".into(), "1, 2 and 2 more".into()));
         let rows = [vec!["a".to_owned(), "bcd".into(), "e".into()], vec!["äöü".into(), "b".into()]];
         assert_eq!(aligned(&rows), ["a    bcd  e", "äöü  b"]);
-    }
-
-    #[test]
-    fn sizes_and_durations_as_people_write_them() {
-        assert!(duration("0s").is_err() && duration("soon").is_err());
-        for bytes in [12, 1 << 20, 3 << 29] {
-            assert_eq!(size(&bytes_for_people(bytes)), Ok(bytes), "what is shown can be typed");
-        }
-        for ms in [12_000, 61_000, 3_660_000, 90_000_000] {
-            assert_eq!(duration(&duration_for_people(ms)), Ok(Duration::from_millis(ms)));
-        }
-        assert_eq!(bytes_for_people(1536), "1.5KiB");
-        assert_eq!(bytes_for_people(12), "12B");
-        assert_eq!(duration_for_people(90_061_000), "1d1h");
-        assert_eq!(duration_for_people(61_000), "1m1s");
-        assert_eq!(moment(1_700_000_000_123), "2023-11-14T22:13:20Z");
     }
 }

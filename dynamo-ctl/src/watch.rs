@@ -1,21 +1,22 @@
-//! Looking again and again: redrawn on a terminal, handed on piece by piece in a pipe, until a condition holds.
+//! `--watch` and `--until`: repeats a verb, and redraws the terminal or appends to the pipe each time.
 //!
 //! Deliberately absent: anything that is looked at; that is each verb's, which runs here as it does alone.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::Args;
 
 use crate::app::App;
 use crate::exit::Exit;
 use crate::output::{Filter, Format, Frame};
+use crate::poll::Poller;
 use crate::problem::{Problem, Stop};
 use crate::stdio;
-use crate::text::duration;
+use crate::units::duration;
 use crate::verb::AnyVerb;
 
 /// Between two looks where nobody said anything.
-const BETWEEN_LOOKS: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Whether to look once, or again and again.
 #[derive(Debug, Clone, Default, Args)]
@@ -49,18 +50,17 @@ pub(crate) async fn run(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) 
 async fn watch(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result<Exit, Stop> {
     let condition = watching.until.as_deref().map(Filter::new).transpose()?;
     let wait_max = if condition.is_some() { app.take_timeout() } else { None };
-    let interval = watching.watch.unwrap_or(BETWEEN_LOOKS);
+    let interval = watching.watch.unwrap_or(POLL_INTERVAL);
     if watching.watch.is_some() && !app.output.is_terminal && app.output.format.is_none() {
         // Tables one below the other are for nobody.
         app.output.format = Some(Format::Json);
     }
     let mut show = Show { is_shown: watching.watch.is_some(), looks: 0, notes: String::new(), interval };
-    let begun = Instant::now();
+    let poller = Poller::new(interval, wait_max);
     let mut told = None;
     loop {
-        let left = wait_max.map(|wait_max| wait_max.saturating_sub(begun.elapsed()));
         app.output.begin_frame();
-        let looked = look(verb, app, left).await;
+        let looked = look(verb, app, poller.left()).await;
         let frame = app.output.end_frame();
         let looked = match looked {
             Some(Err(Stop::ClosedPipe)) => return Err(Stop::ClosedPipe),
@@ -82,12 +82,10 @@ async fn watch(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result
         if looked.is_some() {
             told = holds;
         }
-        let left = wait_max.map(|wait_max| wait_max.saturating_sub(begun.elapsed()));
-        if left.is_some_and(|left| left.is_zero()) {
+        if !poller.again().await {
             let text = condition.as_ref().map_or("", Filter::text);
             return Err(did_not_come(text, told, looked).into());
         }
-        tokio::time::sleep(left.map_or(interval, |left| left.min(interval))).await;
     }
 }
 

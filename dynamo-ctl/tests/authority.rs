@@ -5,7 +5,7 @@
 
 mod site;
 
-use dynamo_ctl::handouts::{AUTHORITY, FIRST_CLUSTER};
+use dynamo_ctl::packaging::{AUTHORITY, FIRST_CLUSTER};
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;

@@ -5,7 +5,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use dynamo_ctl::handouts::RECIPES;
+use dynamo_ctl::packaging::RECIPES;
 use dynamo_testkit::{Lab, Output};
 
 /// What the programs of other stores write, for the same two keys.

@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use clap::Command;
-use dynamo_ctl::{cli, handouts};
+use dynamo_ctl::{cli, packaging};
 use dynamo_handouts::manual::examples_of;
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
@@ -119,7 +119,7 @@ fn example(line: &str) -> Step {
 
 fn of_the_tree(command: &Command, found: &mut Vec<Step>) {
     // A group repeats examples of its verbs, which are typed in their own order.
-    if !command.has_subcommands() || command.get_name() == handouts::PROGRAM {
+    if !command.has_subcommands() || command.get_name() == packaging::PROGRAM {
         found.extend(examples_of(command).iter().map(|line| example(line)));
     }
     for below in command.get_subcommands() {
@@ -143,8 +143,8 @@ fn of_the_manual() -> Vec<Step> {
     tree.build();
     let mut found = Vec::new();
     of_the_tree(&tree, &mut found);
-    for page in handouts::whole_manual(cli::command()) {
-        if page.section() == Some("1") && !page.name.starts_with(handouts::PROGRAM) {
+    for page in packaging::whole_manual(cli::command()) {
+        if page.section() == Some("1") && !page.name.starts_with(packaging::PROGRAM) {
             found.extend(of_a_page(&page.contents));
         }
     }
@@ -217,7 +217,7 @@ impl<'a> Plan<'a> {
 }
 
 /// Where the examples are typed, and what was found there.
-struct Desk {
+struct Runner {
     lab: Lab,
     findings: Mutex<String>,
 }
@@ -231,7 +231,7 @@ const PLAIN: &[(&str, &str)] = &[("EDITOR", "true")];
 /// A key that was ever there has something for a new value to be beside; the README begins with none.
 const STORY: &[(&str, &str)] = &[("EDITOR", "true"), ("DYNAMO_BUCKET", "story")];
 
-impl Desk {
+impl Runner {
     fn typed(&self, line: &str, settings: &[(&str, &str)]) -> Output {
         self.lab.shell_in(self.lab.path(), line, settings)
     }
@@ -297,15 +297,15 @@ impl Desk {
 }
 
 /// What the manual shows, lane by lane.
-fn follow_the_manual(desk: &Desk, steps: Steps<'_>) {
+fn follow_the_manual(runner: &Runner, steps: Steps<'_>) {
     let (looks, steps) = of_lane(steps, Lane::Looks);
     let (stops, steps) = of_lane(steps, Lane::Stops);
     let (beside, main) = of_lane(steps, Lane::Beside);
     thread::scope(|scope| {
-        scope.spawn(|| desk.follow_several(&stops, 2, OWN_PROFILE));
-        scope.spawn(|| desk.follow_several(&beside, 1, OWN_PROFILE));
-        desk.follow_several(&looks, 3, OWN_PROFILE);
-        desk.follow_several(&main, 1, PLAIN);
+        scope.spawn(|| runner.follow_several(&stops, 2, OWN_PROFILE));
+        scope.spawn(|| runner.follow_several(&beside, 1, OWN_PROFILE));
+        runner.follow_several(&looks, 3, OWN_PROFILE);
+        runner.follow_several(&main, 1, PLAIN);
     });
 }
 
@@ -331,29 +331,29 @@ fn every_example_does_what_it_shows() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "32"]);
     cluster.add(None);
-    let desk = Desk { lab, findings: Mutex::default() };
-    let has_jq = desk.typed("command -v jq", PLAIN).code == 0;
+    let runner = Runner { lab, findings: Mutex::default() };
+    let has_jq = runner.typed("command -v jq", PLAIN).code == 0;
     if !has_jq {
         eprintln!("jq is not there: examples with it are not checked");
     }
     for rule in &rules.0 {
         if let What::Setup(line) = &rule.what {
-            desk.must("everything", line, PLAIN);
+            runner.must("everything", line, PLAIN);
         }
     }
     let is_run =
         |(step, plan): &(&Step, Plan<'_>)| !plan.is_skipped && (has_jq || !step.command.contains("jq "));
     let planned = |step| (step, Plan::of(&rules, step));
-    follow_the_manual(&desk, manual.iter().map(planned).filter(is_run).collect());
+    follow_the_manual(&runner, manual.iter().map(planned).filter(is_run).collect());
     for rule in &rules.0 {
         if let What::Story(line) = &rule.what {
-            desk.must("the README", line, PLAIN);
+            runner.must("the README", line, PLAIN);
         }
     }
     for (step, plan) in readme.iter().map(planned).filter(is_run) {
-        desk.follow(step, &Plan { before: Vec::new(), after: Vec::new(), ..plan }, STORY);
+        runner.follow(step, &Plan { before: Vec::new(), after: Vec::new(), ..plan }, STORY);
     }
-    let findings = desk.findings.lock().unwrap();
+    let findings = runner.findings.lock().unwrap();
     assert!(
         findings.is_empty(),
         "examples.txt is where what is special about an example is said:\n{findings}"

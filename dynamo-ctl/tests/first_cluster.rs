@@ -8,7 +8,7 @@ mod site;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use dynamo_ctl::handouts::FIRST_CLUSTER;
+use dynamo_ctl::packaging::FIRST_CLUSTER;
 use dynamo_testkit::transcript::steps;
 use site::Site;
 

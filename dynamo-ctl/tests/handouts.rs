@@ -8,7 +8,7 @@
 
 use std::path::{Path, PathBuf};
 
-use dynamo_ctl::{cli, handouts};
+use dynamo_ctl::{cli, packaging};
 use dynamo_testkit::handout::{check, compare};
 
 fn folder(name: &str) -> PathBuf {
@@ -17,15 +17,22 @@ fn folder(name: &str) -> PathBuf {
 
 #[test]
 fn completions_and_manual_pages_are_fresh() {
-    let programs = ["dynamo-ctl", "dynamo.", "dynamo-first-cluster", "dynamo-upgrade", "dynamo-authority"];
-    compare(&folder("completions"), &programs, &handouts::completions());
-    compare(&folder("man"), &programs, &handouts::manual(cli::command()));
+    let programs = [
+        "dynamo-ctl",
+        "dynamo.",
+        "dynamo-first-cluster",
+        "dynamo-operations",
+        "dynamo-upgrade",
+        "dynamo-authority",
+    ];
+    compare(&folder("completions"), &programs, &packaging::completions());
+    compare(&folder("man"), &programs, &packaging::manual(cli::command()));
 }
 
 #[test]
 fn every_page_and_script_of_the_repository_is_carried_along() {
     for (name, carried) in
-        [("man", handouts::whole_manual(cli::command())), ("completions", handouts::all_completions())]
+        [("man", packaging::whole_manual(cli::command())), ("completions", packaging::all_completions())]
     {
         let carried: Vec<&str> = carried.iter().map(|page| page.name.as_str()).collect();
         for file in std::fs::read_dir(folder(name)).unwrap() {
@@ -37,7 +44,7 @@ fn every_page_and_script_of_the_repository_is_carried_along() {
 
 #[test]
 fn handouts_are_understood_by_mandoc_and_the_shells() {
-    for missing in check(&handouts::manual(cli::command()), &handouts::completions()) {
+    for missing in check(&packaging::manual(cli::command()), &packaging::completions()) {
         eprintln!("{missing} is not there: not checked");
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use dynamo_ctl::handouts::FIRST_CLUSTER;
+use dynamo_ctl::packaging::FIRST_CLUSTER;
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Lab, await_until};
 use dynamo_transport::{Authority, Subject, Window};

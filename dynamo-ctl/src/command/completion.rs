@@ -7,8 +7,8 @@ use dynamo_handouts::{Page, Shell};
 
 use crate::app::App;
 use crate::exit::Exit;
-use crate::handouts;
 use crate::install::{Install, Placed, Places};
+use crate::packaging;
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
 
@@ -59,12 +59,12 @@ impl Verb for Completion {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if let Some(shell) = self.shell {
-            app.output.bytes(handouts::completion(shell.into()).contents.as_bytes())?;
+            app.output.bytes(packaging::completion(shell.into()).contents.as_bytes())?;
             return Ok(Exit::Ok);
         }
         let places = self.install.places()?;
         let placed = |page: Page| Placed { path: place(&places, &page), contents: page.contents };
-        let files: Vec<Placed> = handouts::all_completions().into_iter().map(placed).collect();
+        let files: Vec<Placed> = packaging::all_completions().into_iter().map(placed).collect();
         self.install.run(app, "completions", &files, &what_is_left(&places))
     }
 }
@@ -95,7 +95,7 @@ fn what_is_left(places: &Places) -> Vec<String> {
     vec![
         format!(
             "bash: new shells have them where the package bash-completion is installed; where not, add to ~/.bashrc: \
-             source {data}/bash-completion/completions/dynamo-ctl"
+             for program in ctl node top; do source {data}/bash-completion/completions/dynamo-$program; done"
         ),
         format!(
             "zsh: where `print $fpath` does not show it, add to ~/.zshrc, before compinit: fpath=({} $fpath)",

@@ -8,7 +8,7 @@ use dynamo_client::{DeleteOptions, GetOptions};
 
 use crate::app::App;
 use crate::command::get::not_found;
-use crate::command::place::{Place, Whereabouts, WriteArgs};
+use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::command::put::{Done, would_write};
 use crate::exit::Exit;
 use crate::output::NoItem;
@@ -76,7 +76,7 @@ impl Verb for Delete {
             got.context
         };
         if self.dry_run {
-            let whereabouts = Whereabouts::of(&client, bucket, &key)?;
+            let whereabouts = KeyLocation::of(&client, bucket, &key)?;
             return would_write(&mut app.output, "delete", whereabouts, 0).map_err(Stop::from);
         }
         let receipt = self.context_out.as_deref().map(ContextFile::open).transpose()?;

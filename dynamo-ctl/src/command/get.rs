@@ -18,7 +18,8 @@ use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::output::{Column, Document, Item, Output, cell};
 use crate::problem::{Problem, Stop};
 use crate::stdio::ContextFile;
-use crate::text::{JsonBytes, bytes_for_people, is_fit_for_a_terminal, moment, name_of, preview, until};
+use crate::text::{JsonBytes, is_fit_for_a_terminal, preview, variant_name};
+use crate::units::{bytes_for_people, moment, until};
 use crate::verb::{Effect, Verb};
 
 /// Print the value of a key.
@@ -197,12 +198,12 @@ struct Found {
     replicas: u8,
     clock: Vec<EntryForm>,
     #[serde(skip)]
-    items: Vec<Shown>,
+    items: Vec<SiblingRow>,
 }
 
 /// One sibling, for people and programs.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct SiblingRow {
     sibling: usize,
     value: Option<JsonBytes>,
     deleted: bool,
@@ -220,7 +221,7 @@ impl Found {
     fn new(bucket: &Name, key: &Key, got: &Got, name_of: &dyn Fn(&ClockEntry) -> Option<String>) -> Self {
         let shown = |(number, sibling): (usize, &Sibling)| {
             let bytes = sibling.value.as_ref().map(shared::key::Value::as_bytes);
-            Shown {
+            SiblingRow {
                 sibling: number,
                 value: bytes.map(JsonBytes::from),
                 deleted: bytes.is_none(),
@@ -233,7 +234,7 @@ impl Found {
                 preview: bytes.map_or_else(|| "(deleted)".to_owned(), |bytes| preview(bytes, 40)),
             }
         };
-        let mut items: Vec<Shown> = (1..).zip(&got.siblings).map(shown).collect();
+        let mut items: Vec<SiblingRow> = (1..).zip(&got.siblings).map(shown).collect();
         let mut clock: Vec<EntryForm> =
             got.clock.iter().map(|entry| EntryForm::new(entry, name_of)).collect();
         tell_starts_apart(items.iter_mut().map(|item| &mut item.dot).chain(&mut clock));
@@ -247,7 +248,7 @@ impl Found {
         }
     }
 
-    fn document(mut self) -> Document<Self, Shown> {
+    fn document(mut self) -> Document<Self, SiblingRow> {
         let items = std::mem::take(&mut self.items);
         let clock = clock_for_people(&self.clock);
         let count = match items.len() {
@@ -258,7 +259,7 @@ impl Found {
     }
 }
 
-impl Item for Shown {
+impl Item for SiblingRow {
     const KIND: &str = "sibling";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("#", |row| cell(row.sibling)),
@@ -267,7 +268,7 @@ impl Item for Shown {
         Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes as u64))),
         Column::wide("ACTOR", |row| cell(&row.dot.actor)),
         Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),
-        Column::wide("POLICY", |row| cell(name_of(&row.policy))),
+        Column::wide("POLICY", |row| cell(variant_name(&row.policy))),
         Column::new("VALUE", |row| cell(&row.preview)),
     ];
 

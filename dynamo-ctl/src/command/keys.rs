@@ -43,14 +43,14 @@ pub(super) struct Keys {
 
 /// One key, for programs. There may be a million of them: what is written of it is made when it is written.
 #[derive(Debug, Serialize)]
-struct Listed {
+struct KeyRow {
     #[serde(serialize_with = "as_json_bytes")]
     key: Key,
     #[serde(skip)]
     encoding: KeyEncoding,
 }
 
-impl Listed {
+impl KeyRow {
     fn written(&self) -> Vec<u8> {
         self.encoding.encode(self.key.as_bytes())
     }
@@ -60,7 +60,7 @@ fn as_json_bytes<S: Serializer>(key: &Key, serializer: S) -> Result<S::Ok, S::Er
     JsonBytes::from(key.as_bytes()).serialize(serializer)
 }
 
-impl Item for Listed {
+impl Item for KeyRow {
     const KIND: &str = "key";
     const COLUMNS: &[Column<Self>] = &[Column::new("KEY", |row| cell(row.name()))];
 
@@ -100,7 +100,7 @@ impl Verb for Keys {
             .decode(&self.prefix)
             .map_err(|wrong| Problem::usage("this is no prefix").because(wrong))?;
         let after = self.after.as_ref().map(|key| self.place.key(key)).transpose()?;
-        app.output.shape.check(&Listed::headings(true), &["key".to_owned()], app.output.format())?;
+        app.output.shape.check(&KeyRow::headings(true), &["key".to_owned()], app.output.format())?;
         let client = app.client().await?;
         let options = KeysOptions { prefix, after, timeout: Some(app.timeout()) };
         let mut stream = client.keys(&self.place.bucket, &options).await?;
@@ -136,7 +136,7 @@ impl Keys {
         {
             listed += 1;
             match output.format() {
-                Format::Jsonl => output.json_line(Listed::KIND, &self.listed(next.clone()))?,
+                Format::Jsonl => output.json_line(KeyRow::KIND, &self.listed(next.clone()))?,
                 _ => lines.print(output, &self.place.key_encoding.encode(next.as_bytes()))?,
             }
             last = Some(next);
@@ -216,8 +216,8 @@ impl Keys {
         }
     }
 
-    fn listed(&self, key: Key) -> Listed {
-        Listed { key, encoding: self.place.key_encoding }
+    fn listed(&self, key: Key) -> KeyRow {
+        KeyRow { key, encoding: self.place.key_encoding }
     }
 }
 

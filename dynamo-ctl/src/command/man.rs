@@ -7,8 +7,8 @@ use dynamo_handouts::Page;
 
 use crate::app::App;
 use crate::exit::Exit;
-use crate::handouts;
 use crate::install::{Install, Placed, Places};
+use crate::packaging;
 use crate::problem::{Problem, Stop};
 use crate::verb::{Effect, Verb};
 
@@ -39,7 +39,7 @@ impl Verb for ManPages {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let pages = handouts::whole_manual((app.parser)());
+        let pages = packaging::whole_manual((app.parser)());
         if self.install.is_wanted() {
             let places = self.install.places()?;
             let folder = places.data.join("man");

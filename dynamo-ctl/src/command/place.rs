@@ -15,7 +15,8 @@ use shared::token::Token;
 use crate::exit::Exit;
 use crate::output::Output;
 use crate::problem::Problem;
-use crate::text::{JsonBytes, KeyEncoding, count, is_fit_for_a_terminal, preview};
+use crate::text::{JsonBytes, KeyEncoding, is_fit_for_a_terminal, preview};
+use crate::units::count;
 
 /// As much of a key as a note has room for.
 const KEY_TOLD_MAX: usize = 80;
@@ -145,7 +146,7 @@ pub(super) fn unknown_bucket(map: &ClusterMap, bucket: &Name) -> Problem {
 
 /// Where a key lies.
 #[derive(Debug, Serialize)]
-pub(crate) struct Whereabouts {
+pub(crate) struct KeyLocation {
     bucket: Name,
     key: JsonBytes,
     token: String,
@@ -153,7 +154,7 @@ pub(crate) struct Whereabouts {
     owners: Vec<String>,
 }
 
-impl Whereabouts {
+impl KeyLocation {
     /// Where the client's map says that it lies.
     pub(crate) fn of(client: &Client, bucket: &Name, key: &Key) -> Result<Self, Problem> {
         let map = client.map();

@@ -14,12 +14,13 @@ use shared::level::Durability;
 use shared::wire::client::Written;
 
 use crate::app::App;
-use crate::command::place::{Place, Whereabouts, WriteArgs};
+use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::exit::Exit;
 use crate::output::{Document, NoItem, Output};
 use crate::problem::{Problem, Stop};
 use crate::stdio::{self, ContextFile};
-use crate::text::{JsonBytes, bytes_for_people, duration_or_none, preview};
+use crate::text::{JsonBytes, preview};
+use crate::units::{bytes_for_people, duration_or_none};
 use crate::verb::{Effect, Verb};
 
 /// Write a value.
@@ -83,7 +84,7 @@ impl Verb for Put {
         };
         let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
         if self.dry_run {
-            let whereabouts = Whereabouts::of(&client, &self.place.bucket, &key)?;
+            let whereabouts = KeyLocation::of(&client, &self.place.bucket, &key)?;
             return would_write(&mut app.output, "put", whereabouts, value.len()).map_err(Stop::from);
         }
         let receipt = self.context_out.as_deref().map(ContextFile::open).transpose()?;
@@ -138,14 +139,14 @@ struct WouldWrite {
     verb: &'static str,
     value_bytes: usize,
     #[serde(flatten)]
-    whereabouts: Whereabouts,
+    whereabouts: KeyLocation,
 }
 
 /// Says what a write would do.
 pub(crate) fn would_write(
     output: &mut Output,
     verb: &'static str,
-    whereabouts: Whereabouts,
+    whereabouts: KeyLocation,
     value_bytes: usize,
 ) -> std::io::Result<Exit> {
     let what = if verb == "put" { bytes_for_people(value_bytes as u64) } else { "a deletion".to_owned() };
@@ -257,7 +258,7 @@ mod tests {
     use super::*;
     use crate::output::Format;
     use crate::output::tests::captured;
-    use crate::problem::Left;
+    use crate::problem::StateAfter;
 
     fn told(siblings: u32, had_context: bool, format: Option<Format>) -> (String, String) {
         told_of(siblings, 64, had_context, format)
@@ -307,7 +308,7 @@ mod tests {
         let receipt = ContextFile::open(&seen).unwrap();
         let ended = done(&written).tell_and_keep(&mut output, true, Some(receipt), &written);
         let Err(Stop::Problem(problem)) = ended else { panic!("{ended:?}") };
-        assert_eq!((problem.exit.code(), problem.outcome), (5, Left::Changed));
+        assert_eq!((problem.exit.code(), problem.outcome), (5, StateAfter::Changed));
         assert!(err.text().contains("`cart:42` has 2 siblings now"), "{}", err.text());
         assert_eq!(std::fs::read_to_string(&seen).unwrap(), "");
     }

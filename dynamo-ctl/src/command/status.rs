@@ -19,17 +19,17 @@ use shared::wire::cluster::{ClusterView, NodeView, Status as Standing};
 use shared::wire::look::NodeStatus;
 
 use crate::app::App;
-use crate::called;
 use crate::command::health::CUT_OFF;
 use crate::command::status::together::Together;
 use crate::command::status::waiting::waiting;
 use crate::exit::Exit;
 use crate::form::operation::OperationForm;
 use crate::form::repair::{ReapingForm, held_up};
+use crate::lookup;
 use crate::members::Members;
 use crate::output::{Cell, Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
-use crate::text::{bytes_for_people, count, duration_for_people, percent};
+use crate::units::{bytes_for_people, count, duration_for_people, percent};
 use crate::verb::{Effect, Verb};
 
 /// How long one node may take to answer before it counts as down, unless --timeout says otherwise.
@@ -110,7 +110,7 @@ impl Verb for Status {
 
 /// The cluster as a whole.
 #[derive(Debug, Serialize)]
-struct Head {
+struct StatusHead {
     cluster: String,
     id: String,
     n: u8,
@@ -129,7 +129,7 @@ struct Head {
     staged: Vec<String>,
 }
 
-impl Head {
+impl StatusHead {
     fn exit(&self) -> Exit {
         match self.health {
             HEALTHY => Exit::Ok,
@@ -145,7 +145,7 @@ const UNAVAILABLE: &str = "unavailable";
 
 /// One node.
 #[derive(Debug, Serialize)]
-struct Line {
+struct StatusRow {
     code: String,
     name: String,
     id: String,
@@ -158,14 +158,14 @@ struct Line {
     partitions_owned: u64,
     /// Unknown where the node does not answer.
     #[serde(flatten)]
-    told: Option<Told>,
+    told: Option<NodeReport>,
     /// Why it is down.
     error: Option<String>,
 }
 
 /// What a node that answers says of itself.
 #[derive(Debug, Serialize)]
-struct Told {
+struct NodeReport {
     records: u64,
     /// Bytes of its records, without their keys.
     stored_bytes: u64,
@@ -189,7 +189,7 @@ struct Told {
     reaping: ReapingForm,
 }
 
-impl Told {
+impl NodeReport {
     fn new(status: &NodeStatus, map: &ClusterMap) -> Self {
         let store = &status.store;
         Self {
@@ -219,10 +219,11 @@ fn document(
     answers: Answers<NodeStatus>,
     view: &ClusterView,
     together: &Together,
-) -> Document<Head, Line> {
+) -> Document<StatusHead, StatusRow> {
     let twins = twins(nodes, &answers);
     let answers = nodes.iter().zip(answers);
-    let mut items: Vec<Line> = answers.map(|(node, (_, answer))| line(map, node, answer, together)).collect();
+    let mut items: Vec<StatusRow> =
+        answers.map(|(node, (_, answer))| line(map, node, answer, together)).collect();
     items.sort_by(|one, other| one.name.cmp(&other.name));
     let mut findings = findings(map, &items, together);
     findings.extend(twins);
@@ -256,7 +257,7 @@ fn document(
     if !staged.is_empty() {
         lines.push(format!("staged: {}", staged.join(", ")));
     }
-    let head = Head {
+    let head = StatusHead {
         cluster: map.name.to_string(),
         id: map.cluster.to_string(),
         n: map.quorum.n(),
@@ -303,7 +304,7 @@ fn line(
     node: &NodeView,
     answer: Result<NodeStatus, ClientError>,
     together: &Together,
-) -> Line {
+) -> StatusRow {
     let owned = map.replicas.iter().filter(|owners| owners.contains(&node.node)).count() as u64;
     let partitions = u64::from(map.partitions.count());
     let target_permille = match &together.targets {
@@ -312,7 +313,7 @@ fn line(
     };
     let is_cut_off = together.cut_off.contains(&node.name);
     let (told, error) = match answer {
-        Ok(status) => (Some(Told::new(&status, map)), is_cut_off.then(|| CUT_OFF.to_owned())),
+        Ok(status) => (Some(NodeReport::new(&status, map)), is_cut_off.then(|| CUT_OFF.to_owned())),
         Err(error) => (None, Some(error.cause().unwrap_or_else(|| error.to_string()))),
     };
     let state = match &told {
@@ -320,7 +321,7 @@ fn line(
         Some(told) if told.draining && letter(node.status) == 'N' => 'D',
         _ => letter(node.status),
     };
-    Line {
+    StatusRow {
         code: format!("{}{state}", if error.is_none() { 'U' } else { 'D' }),
         name: node.name.to_string(),
         id: node.node.to_string(),
@@ -335,7 +336,7 @@ fn line(
 }
 
 /// What is amiss, each in one line.
-fn findings(map: &ClusterMap, lines: &[Line], together: &Together) -> Vec<String> {
+fn findings(map: &ClusterMap, lines: &[StatusRow], together: &Together) -> Vec<String> {
     let mut findings = Vec::new();
     for line in lines {
         let name = &line.name;
@@ -373,7 +374,7 @@ fn findings(map: &ClusterMap, lines: &[Line], together: &Together) -> Vec<String
 }
 
 /// What waits for somebody, each in one line: deleted keys that cannot go, records that were set aside, nodes that are drained.
-fn notices(lines: &[Line], view: &ClusterView) -> Vec<String> {
+fn notices(lines: &[StatusRow], view: &ClusterView) -> Vec<String> {
     let told = || lines.iter().filter_map(|line| Some((&line.name, line.told.as_ref()?)));
     let mut notices = held_up(told().map(|(_, told)| &told.reaping));
     notices.extend(told().filter(|(_, told)| told.quarantined > 0).map(|(name, told)| {
@@ -389,11 +390,11 @@ fn notices(lines: &[Line], view: &ClusterView) -> Vec<String> {
         let programs = programs.into_iter().collect::<Vec<_>>().join(" and ");
         notices.push(format!("members run the releases {programs}; `dynamo-ctl upgrade show` tells who"));
     }
-    let is_staged = |node: &NodeView| view.staged.iter().any(|staged| called::is_about(&staged.change, node));
+    let is_staged = |node: &NodeView| view.staged.iter().any(|staged| lookup::is_about(&staged.change, node));
     let waiting = view.nodes.iter().filter(|node| node.status == Standing::Waiting && !is_staged(node));
     notices.extend(waiting.map(|node| {
-        let (name, typed) = (&node.name, called::to_type(&view.nodes, node));
-        match called::owner_of_name(&view.nodes, node).map(|other| other.status) {
+        let (name, typed) = (&node.name, lookup::to_type(&view.nodes, node));
+        match lookup::owner_of_name(&view.nodes, node).map(|other| other.status) {
             None => format!("{name} waits to be admitted; `dynamo-ctl node join {typed}` stages that"),
             Some(Standing::Left) => format!(
                 "{name} waits under the name of a former member, which is not used again; `dynamo-ctl node show {typed}` tells what helps"
@@ -406,14 +407,14 @@ fn notices(lines: &[Line], view: &ClusterView) -> Vec<String> {
     notices
 }
 
-impl Line {
+impl StatusRow {
     /// A cell of the node's own report, or a dash if the node did not answer.
-    fn reported(&self, read: fn(&Told) -> Cell) -> Cell {
+    fn reported(&self, read: fn(&NodeReport) -> Cell) -> Cell {
         self.told.as_ref().map_or_else(|| cell("-"), read)
     }
 }
 
-impl Item for Line {
+impl Item for StatusRow {
     const KIND: &str = "node";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("", |row| match row.code.as_str() {

@@ -12,15 +12,16 @@ use shared::level::Durability;
 use shared::wire::trace::{Trace as Traced, TraceStep};
 
 use crate::app::App;
-use crate::command::place::{Place, Strictness, Whereabouts};
+use crate::command::place::{KeyLocation, Place, Strictness};
 use crate::command::put::would_write;
 use crate::exit::Exit;
-use crate::form::trace::{EventForm, LEGEND, events, time};
+use crate::form::trace::{EventForm, LEGEND, events};
 use crate::form::verdict::Verdict;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
 use crate::stdio;
-use crate::text::{duration_or_none, preview};
+use crate::text::preview;
+use crate::units::{duration_or_none, micros_for_people};
 use crate::verb::{Effect, Verb};
 
 /// Read or write a key, and show each replica's answer and when the quorum was met.
@@ -134,7 +135,7 @@ impl Trace {
         let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
         let bucket = &self.place.bucket;
         if self.dry_run {
-            let whereabouts = Whereabouts::of(&client, bucket, key)?;
+            let whereabouts = KeyLocation::of(&client, bucket, key)?;
             would_write(&mut app.output, "put", whereabouts, value.len())?;
             return Ok(None);
         }
@@ -160,10 +161,10 @@ impl Trace {
         client: &Client,
         key: &Key,
         trace: &Traced,
-    ) -> Result<Document<Head, EventForm>, Problem> {
+    ) -> Result<Document<TraceHead, EventForm>, Problem> {
         let (map, is_write) = (client.map(), self.put.is_some());
         let verdict = Verdict::of(trace);
-        let whereabouts = Whereabouts::of(client, &self.place.bucket, key)?;
+        let whereabouts = KeyLocation::of(client, &self.place.bucket, key)?;
         let at_us = |wanted: fn(&TraceStep) -> bool| {
             trace.events.iter().find(|event| wanted(&event.step)).map(|event| event.at_us)
         };
@@ -172,7 +173,7 @@ impl Trace {
         let coordinator = map.name_of(trace.coordinator);
         let answered = quorum_us.map_or_else(
             || "the quorum never stood".to_owned(),
-            |us| format!("the quorum stood after {}", time(us)),
+            |us| format!("the quorum stood after {}", micros_for_people(us)),
         );
         let lines = vec![
             format!(
@@ -183,7 +184,7 @@ impl Trace {
             ),
             format!("{}; {answered}", verdict.line()),
         ];
-        let head = Head {
+        let head = TraceHead {
             request,
             whereabouts,
             coordinator,
@@ -199,10 +200,10 @@ impl Trace {
 
 /// The request as a whole, for programs.
 #[derive(Debug, Serialize)]
-struct Head {
+struct TraceHead {
     request: &'static str,
     #[serde(flatten)]
-    whereabouts: Whereabouts,
+    whereabouts: KeyLocation,
     coordinator: String,
     /// The owners by the coordinator's own state.
     owners_asked: Vec<String>,

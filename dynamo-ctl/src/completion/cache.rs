@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use shared::id::Name;
 
 use crate::completion::Subject;
+use crate::text::variant_name;
 
 /// For so long nobody is asked again: long enough for the keys that are pressed on one line.
 const FRESH: Duration = Duration::from_secs(5);
@@ -42,7 +43,7 @@ impl Cache {
     /// The cache of a profile.
     pub(super) fn of(name: &Name, profile: &Profile, subject: Subject) -> Self {
         let folder = etcetera::choose_base_strategy().ok().map(|base| base.cache_dir());
-        let file = format!("{name}-{}.json", subject.as_str());
+        let file = format!("{name}-{}.json", variant_name(&subject));
         let path = folder.map(|folder| folder.join("dynamo").join("completion").join(file));
         Self { path, addresses: profile.addresses.clone() }
     }

@@ -12,10 +12,10 @@ use shared::wire::conflict::ConflictsAsked;
 use shared::wire::look::{Liveness, Look, Seen};
 use tokio::task::JoinSet;
 
-use crate::called;
 use crate::completion::cache::Names;
 use crate::completion::{Kind, Subject};
-use crate::text::is_fit_for_a_terminal;
+use crate::lookup;
+use crate::text::{is_fit_for_a_terminal, variant_name};
 
 /// More than anybody chooses from.
 const KEYS_MAX: u32 = 200;
@@ -66,7 +66,7 @@ async fn first(looker: &Looker, look: Look) -> Option<Seen> {
 fn names(view: &ClusterView, map: &ClusterMap) -> Names {
     // A member is meant by its name, also where another node waits under it.
     let typed = |node: &NodeView| match node.status {
-        Status::Waiting => called::to_type(&view.nodes, node),
+        Status::Waiting => lookup::to_type(&view.nodes, node),
         _ => node.name.to_string(),
     };
     let nodes = |is_wanted: &dyn Fn(&NodeView) -> bool| -> Vec<(String, String)> {
@@ -90,7 +90,7 @@ fn names(view: &ClusterView, map: &ClusterMap) -> Names {
         (Kind::Operation, operations.collect()),
         (Kind::Staged, staged.collect()),
     ]
-    .map(|(kind, names)| (kind.as_str().to_owned(), names))
+    .map(|(kind, names)| (variant_name(&kind), names))
     .into()
 }
 
@@ -141,5 +141,5 @@ async fn keys(looker: &Looker, kind: Kind) -> Option<Names> {
         keys.extend(told.into_iter().filter(|(key, _)| is_fit_for_a_terminal(key)));
     }
     let keys = keys.into_iter().map(|(key, about)| (String::from_utf8_lossy(&key).into_owned(), about));
-    has_answered.then(|| [(kind.as_str().to_owned(), keys.collect())].into())
+    has_answered.then(|| [(variant_name(&kind), keys.collect())].into())
 }

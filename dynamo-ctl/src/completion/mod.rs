@@ -15,18 +15,21 @@ use dynamo_client::Profiles;
 use dynamo_client::findings::Code;
 use dynamo_client::findings::thresholds::{KNOBS, Knob};
 use dynamo_handouts::{Candidate, Wanted, script};
+use serde::Serialize;
 use shared::id::Name;
 
 use crate::cli;
 use crate::command::explain;
 use crate::completion::cache::Cache;
+use crate::text::variant_name;
 
 /// How long the cluster may take. With the start of the program and of the shell's own subprocess, an answer is there
 /// within 150 ms.
 const PATIENCE: Duration = Duration::from_millis(100);
 
 /// What a value is the name of.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
 enum Kind {
     Profile,
     Member,
@@ -45,7 +48,8 @@ enum Kind {
 }
 
 /// What is asked for at once, and kept together.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
 enum Subject {
     /// Nodes, zones, buckets, operations and staged changes.
     Cluster,
@@ -86,34 +90,6 @@ impl Kind {
             }
             Self::Conflict => Some(Subject::Conflicts),
             Self::Quarantined => Some(Subject::Quarantine),
-        }
-    }
-
-    /// As the cache calls it.
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Profile => "profile",
-            Self::Member => "member",
-            Self::Waiting => "waiting",
-            Self::Zone => "zone",
-            Self::Bucket => "bucket",
-            Self::Operation => "operation",
-            Self::Staged => "staged",
-            Self::Conflict => "conflict",
-            Self::Quarantined => "quarantined",
-            Self::Code => "code",
-            Self::Finding => "finding",
-            Self::Threshold => "threshold",
-        }
-    }
-}
-
-impl Subject {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Cluster => "cluster",
-            Self::Conflicts => "conflicts",
-            Self::Quarantine => "quarantine",
         }
     }
 }
@@ -167,7 +143,7 @@ fn found(wanted: &Wanted<'_>, kind: Kind) -> Option<Vec<Candidate>> {
             None => cache.old()?,
         },
     };
-    let words = names.get(kind.as_str())?;
+    let words = names.get(&variant_name(&kind))?;
     Some(words.iter().map(|(word, about)| Candidate::new(word, about)).collect())
 }
 

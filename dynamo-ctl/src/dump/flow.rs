@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::progress::rate::Rate;
 use crate::progress::{Gauge, Progress};
-use crate::text::{bytes_for_people, count, duration_for_people};
+use crate::units::{bytes_for_people, count, duration_for_people};
 
 /// How fast records and bytes flow.
 #[derive(Debug, Default)]

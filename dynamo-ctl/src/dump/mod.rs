@@ -17,11 +17,3 @@ pub mod line;
 pub mod pace;
 pub mod ranges;
 pub mod sibling;
-
-use std::time::{SystemTime, UNIX_EPOCH};
-
-/// The wall clock, in milliseconds since 1970.
-pub fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH);
-    since.map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
-}

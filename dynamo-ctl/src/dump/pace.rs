@@ -1,8 +1,8 @@
-//! So many a second, and no more: when the next may go. Time is handed in.
+//! A rate limiter. The caller supplies the time.
 
 use std::time::Duration;
 
-use crate::text::size;
+use crate::units::size;
 
 /// What was missed is made up for, but no more than so much of it: a pause is no licence for a burst.
 const CREDIT_MAX: Duration = Duration::from_millis(100);

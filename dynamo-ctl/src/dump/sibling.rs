@@ -8,7 +8,8 @@ use shared::key::Value;
 use shared::map::ClusterMap;
 use shared::wire::client::Sibling;
 
-use crate::text::{JsonBytes, until};
+use crate::text::JsonBytes;
+use crate::units::until;
 
 /// Two moments at which a value hides are the same if they are no further apart: clocks differ.
 const EXPIRY_TOLERANCE_MS: u64 = 60_000;

@@ -6,7 +6,8 @@ use shared::level::Durability;
 use shared::map::{Bucket, ClusterMap, ConflictPolicy};
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
-use crate::text::{aligned, becomes, bytes_for_people, duration_for_people};
+use crate::text::{aligned, becomes, variant_name};
+use crate::units::{bytes_for_people, duration_for_people};
 
 /// Where a setting comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -99,7 +100,7 @@ impl BucketForm {
             ("w", self.w.to_string(), self.w_from),
             ("quorum", strictness(self.strict).to_owned(), self.strict_from),
             ("durability", self.durability.to_string(), self.durability_from),
-            ("conflicts", policy(self.conflict_policy).to_owned(), Source::Bucket),
+            ("conflicts", variant_name(&self.conflict_policy), Source::Bucket),
             ("value-max", bytes_for_people(self.value_bytes_max), self.value_bytes_max_from),
             ("ttl", time_to_live(self.time_to_live_ms), self.time_to_live_from),
             ("siblings-max", self.siblings_max.to_string(), self.siblings_max_from),
@@ -108,7 +109,8 @@ impl BucketForm {
 
     /// One setting a line, below the bucket's name.
     pub fn lines(&self) -> Vec<String> {
-        let rows = self.settings().map(|(name, value, from)| vec![name.to_owned(), value, source(from)]);
+        let rows =
+            self.settings().map(|(name, value, from)| vec![name.to_owned(), value, variant_name(&from)]);
         let mut lines = vec![self.title()];
         lines.extend(aligned(&rows));
         lines.extend(self.warning().map(|warning| format!("! {warning}")));
@@ -119,7 +121,7 @@ impl BucketForm {
     pub fn lines_since(&self, before: &Self) -> Vec<String> {
         let rows =
             before.settings().into_iter().zip(self.settings()).map(|((name, was, _), (_, is, from))| {
-                vec![name.to_owned(), becomes(&was, &is), source(from)]
+                vec![name.to_owned(), becomes(&was, &is), variant_name(&from)]
             });
         let rows: Vec<Vec<String>> = rows.collect();
         let mut lines = vec![self.title()];
@@ -142,25 +144,8 @@ impl BucketForm {
     }
 }
 
-fn source(source: Source) -> String {
-    match source {
-        Source::Bucket => "bucket",
-        Source::Cluster => "cluster",
-        Source::Default => "default",
-    }
-    .to_owned()
-}
-
 fn strictness(strict: bool) -> &'static str {
     if strict { "strict" } else { "sloppy" }
-}
-
-/// In one word.
-pub fn policy(policy: ConflictPolicy) -> &'static str {
-    match policy {
-        ConflictPolicy::Siblings => "siblings",
-        ConflictPolicy::Lww => "lww",
-    }
 }
 
 fn time_to_live(ms: Option<u64>) -> String {
@@ -178,7 +163,7 @@ impl Item for BucketForm {
         Column::new("W", |row| row.setting("w").warning_if(!row.overlaps)),
         Column::new("QUORUM", |row| row.setting("quorum")),
         Column::new("DURABILITY", |row| row.setting("durability")),
-        Column::new("CONFLICTS", |row| cell(policy(row.conflict_policy))),
+        Column::new("CONFLICTS", |row| cell(variant_name(&row.conflict_policy))),
         Column::new("VALUE MAX", |row| row.setting("value-max")),
         Column::new("TTL", |row| row.setting("ttl")),
         Column::new("SIBLINGS MAX", |row| row.setting("siblings-max")),

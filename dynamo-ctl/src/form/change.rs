@@ -5,7 +5,7 @@ use shared::id::Name;
 use shared::wire::plan::{Change, Staged};
 
 use crate::output::{Column, Item, cell, or_dash};
-use crate::text::moment;
+use crate::units::moment;
 
 /// What is to become different.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use serde::Serialize;
 use shared::map::ClusterMap;
 use shared::wire::client::ClockEntry;
 
-use crate::text::moment;
+use crate::units::moment;
 
 /// Digits that tell two starts of a node apart.
 const START_DIGITS: usize = 4;

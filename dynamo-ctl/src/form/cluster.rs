@@ -4,7 +4,8 @@ use serde::Serialize;
 use shared::level::Durability;
 use shared::map::ClusterSettings;
 
-use crate::text::{aligned, becomes, bytes_for_people};
+use crate::text::{aligned, becomes};
+use crate::units::bytes_for_people;
 
 /// The settings, with N.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

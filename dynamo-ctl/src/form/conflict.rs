@@ -7,7 +7,8 @@ use shared::map::ClusterMap;
 use shared::wire::conflict::Cause;
 
 use crate::output::{Column, Item, cell};
-use crate::text::{JsonBytes, KeyEncoding, bytes_for_people, duration_for_people, moment, preview};
+use crate::text::{JsonBytes, KeyEncoding, preview};
+use crate::units::{bytes_for_people, duration_for_people, moment};
 
 /// Longest key that a table shows.
 const KEY_SHOWN_MAX: usize = 60;

@@ -4,9 +4,10 @@ use serde::Serialize;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::look::Liveness;
 
-use crate::called;
+use crate::lookup;
 use crate::output::{Cell, Column, Item, cell, or_dash};
-use crate::text::{bytes_for_people, duration_for_people};
+use crate::text::variant_name;
+use crate::units::{bytes_for_people, duration_for_people};
 
 /// A node, as one member sees it.
 #[derive(Debug, Clone, Serialize)]
@@ -42,7 +43,7 @@ pub struct NodeForm {
 impl NodeForm {
     /// The node, and what the view has staged for it.
     pub fn new(node: &NodeView, view: &ClusterView) -> Self {
-        let staged = view.staged.iter().filter(|staged| called::is_about(&staged.change, node));
+        let staged = view.staged.iter().filter(|staged| lookup::is_about(&staged.change, node));
         let is_known = node.status != Status::Left;
         Self {
             name: node.name.to_string(),
@@ -63,7 +64,7 @@ impl NodeForm {
             stored_bytes: node.stored_bytes,
             disk_free_bytes: node.disk_free_bytes,
             staged: staged.map(|staged| staged.change.to_string()).collect(),
-            typed: called::to_type(&view.nodes, node),
+            typed: lookup::to_type(&view.nodes, node),
         }
     }
 
@@ -85,18 +86,6 @@ impl NodeForm {
     }
 }
 
-/// In one word.
-pub fn status(status: Status) -> &'static str {
-    match status {
-        Status::Waiting => "waiting",
-        Status::Joining => "joining",
-        Status::Active => "active",
-        Status::Leaving => "leaving",
-        Status::Lost => "lost",
-        Status::Left => "left",
-    }
-}
-
 fn is_member(status: Status) -> bool {
     matches!(status, Status::Joining | Status::Active | Status::Leaving | Status::Lost)
 }
@@ -107,7 +96,7 @@ impl Item for NodeForm {
         Column::new("NODE", |row| cell(&row.name)),
         Column::new("ADDRESS", |row| or_dash(row.address.as_ref())),
         Column::new("ZONE", |row| or_dash(row.zone.as_ref())),
-        Column::new("STATUS", |row| cell(status(row.status)).warning_if(row.status != Status::Active)),
+        Column::new("STATUS", |row| cell(variant_name(&row.status)).warning_if(row.status != Status::Active)),
         Column::new("SEEN", Self::seen),
         Column::new("WEIGHT", |row| cell(row.weight).dash_if(!is_member(row.status))),
         Column::new("REPLICAS", |row| cell(row.replicas).dash_if(!is_member(row.status))),

@@ -7,7 +7,8 @@ use shared::wire::operation::{Operation, OperationState};
 use crate::form::change::{ChangeForm, in_words};
 use crate::members::name_of;
 use crate::output::{Column, Item, cell, or_dash};
-use crate::text::{count, duration_for_people, moment, percent};
+use crate::text::variant_name;
+use crate::units::{count, duration_for_people, moment, percent};
 
 /// An operation, as one member tells it.
 #[derive(Debug, Clone, Serialize)]
@@ -58,7 +59,12 @@ impl OperationForm {
     /// For people, line by line.
     pub fn lines(&self) -> Vec<String> {
         let mut lines = vec![
-            format!("operation {}  {}  {}", self.operation, state(&self.state), in_words(&self.changes)),
+            format!(
+                "operation {}  {}  {}",
+                self.operation,
+                variant_name(&self.state),
+                in_words(&self.changes)
+            ),
             format!("plan {}, committed by {} at {}", self.plan, self.author, self.started),
             format!(
                 "{}: {} waiting, {} joint, {} handed over, {} settled",
@@ -87,7 +93,7 @@ impl OperationForm {
         format!(
             "operation {}  {}  {}  {}{stalled}",
             self.operation,
-            state(&self.state),
+            variant_name(&self.state),
             self.progress(),
             in_words(&self.changes)
         )
@@ -102,22 +108,12 @@ impl OperationForm {
     }
 }
 
-/// In one word.
-pub fn state(state: &OperationState) -> &'static str {
-    match state {
-        OperationState::Running => "running",
-        OperationState::Cancelling => "cancelling",
-        OperationState::Done => "done",
-        OperationState::Cancelled => "cancelled",
-    }
-}
-
 impl Item for OperationForm {
     const KIND: &str = "operation";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("OPERATION", |row| cell(&row.operation)),
         Column::new("STATE", |row| {
-            let word = cell(state(&row.state));
+            let word = cell(variant_name(&row.state));
             match (&row.state, &row.stalled) {
                 (_, Some(_)) | (OperationState::Cancelling | OperationState::Cancelled, None) => {
                     word.warning()

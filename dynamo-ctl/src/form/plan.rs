@@ -9,7 +9,7 @@ use shared::wire::plan::{Blocker, Plan, Share};
 use crate::form::change::ChangeForm;
 use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::SCHEMA;
-use crate::text::{bytes_for_people, percent};
+use crate::units::{bytes_for_people, percent};
 
 /// What the JSON calls a plan.
 pub const KIND: &str = "plan";

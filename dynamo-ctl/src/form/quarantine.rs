@@ -5,7 +5,8 @@ use shared::map::ClusterMap;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
 
 use crate::output::{Column, Item, cell};
-use crate::text::{JsonBytes, bytes_for_people, moment, preview, until};
+use crate::text::{JsonBytes, preview};
+use crate::units::{bytes_for_people, moment, until};
 
 /// A record that a node has set aside.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

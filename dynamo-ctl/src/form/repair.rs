@@ -8,8 +8,8 @@ use shared::wire::repair::{
 };
 
 use crate::output::{Cell, Column, Item, cell};
-use crate::progress::tasks::name;
-use crate::text::{bytes_for_people, count, duration_for_people, moment, percent};
+use crate::text::variant_name;
+use crate::units::{bytes_for_people, count, duration_for_people, moment, percent};
 
 /// What a task covers; null: everything.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -122,7 +122,7 @@ impl TaskForm {
             (None, None) => format!("since {}", self.started),
         };
         let far = format!("{} of {}", self.done, self.total);
-        vec![node.to_owned(), name(self.task).to_owned(), self.scope.in_words(), far, self.found(), state]
+        vec![node.to_owned(), variant_name(&self.task), self.scope.in_words(), far, self.found(), state]
     }
 }
 

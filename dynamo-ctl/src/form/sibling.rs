@@ -8,7 +8,8 @@ use shared::wire::conflict::Circumstances;
 
 use super::clock::{EntryForm, tell_starts_apart};
 use crate::output::{Column, Item, cell, or_unknown};
-use crate::text::{JsonBytes, bytes_for_people, moment, name_of, until};
+use crate::text::{JsonBytes, variant_name};
+use crate::units::{bytes_for_people, moment, until};
 
 /// Digits of a sibling's name.
 const NAME_DIGITS: usize = 6;
@@ -113,7 +114,7 @@ impl Item for SiblingForm {
         Column::new("NODES", |row| or_unknown(row.nodes.as_ref().map(|nodes| nodes.join(",")))),
         Column::wide("ACTOR", |row| cell(&row.dot.actor)),
         Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),
-        Column::wide("POLICY", |row| cell(name_of(&row.policy))),
+        Column::wide("POLICY", |row| cell(variant_name(&row.policy))),
     ];
 
     fn name(&self) -> String {

@@ -11,6 +11,7 @@ use shared::wire::trace::{Trace, TraceEvent, TraceStep};
 
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::output::{Column, Item, Tone, cell};
+use crate::units::micros_for_people;
 
 /// Cells of a bar.
 const BAR: u64 = 28;
@@ -62,7 +63,7 @@ enum Part {
 /// Everything that happened, in order.
 pub fn events(trace: &Trace, is_write: bool, map: &ClusterMap) -> Vec<EventForm> {
     let end_us = trace.events.iter().map(|event| event.at_us).max().unwrap_or(0);
-    let width = time(end_us).len();
+    let width = micros_for_people(end_us).len();
     let mut asked_us = BTreeMap::<NodeId, u64>::new();
     let form = |event: &TraceEvent| {
         if matches!(event.step, TraceStep::Asked { .. }) {
@@ -71,7 +72,7 @@ pub fn events(trace: &Trace, is_write: bool, map: &ClusterMap) -> Vec<EventForm>
         let since_us = asked_us.get(&event.node).copied();
         EventForm {
             bar: bar(event, since_us, end_us),
-            time: format!("{:>width$}", time(event.at_us)),
+            time: format!("{:>width$}", micros_for_people(event.at_us)),
             part: match (is_write, event.node == trace.coordinator) {
                 (false, false) => Part::Read,
                 (false, true) => Part::OwnRead,
@@ -224,15 +225,6 @@ fn bar(event: &TraceEvent, since_us: Option<u64>, end_us: u64) -> String {
     cells.collect()
 }
 
-/// Microseconds for people.
-pub fn time(us: u64) -> String {
-    match us {
-        0..1_000 => format!("{us}us"),
-        1_000..1_000_000 => format!("{}.{:02}ms", us / 1_000, us / 10 % 100),
-        _ => format!("{}.{:02}s", us / 1_000_000, us / 10_000 % 100),
-    }
-}
-
 impl Item for EventForm {
     const KIND: &str = "event";
     const COLUMNS: &[Column<Self>] = &[
@@ -374,7 +366,7 @@ pub(crate) mod tests {
     #[test]
     fn times_are_short() {
         assert_eq!(
-            [0, 999, 1_000, 12_345, 2_500_000].map(time),
+            [0, 999, 1_000, 12_345, 2_500_000].map(micros_for_people),
             ["0us", "999us", "1.00ms", "12.34ms", "2.50s"]
         );
     }

@@ -5,7 +5,7 @@ use shared::key::Value;
 use shared::level::Durability;
 use shared::wire::trace::{Trace, TracedAnswer};
 
-use crate::text::{bytes_for_people, count};
+use crate::units::{bytes_for_people, count};
 
 /// How a traced request ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

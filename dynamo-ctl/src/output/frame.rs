@@ -1,4 +1,4 @@
-//! One look of several that follow one another: what it wrote, kept until all of it is there.
+//! The buffered output of one repetition of `--watch`.
 
 use serde_json::Value;
 

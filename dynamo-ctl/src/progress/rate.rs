@@ -1,4 +1,4 @@
-//! How fast a number grows, over the last moments, and when it will be where it should.
+//! Estimates the recent rate of a counter, and the time left.
 
 use std::collections::VecDeque;
 

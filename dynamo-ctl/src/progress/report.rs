@@ -3,9 +3,9 @@
 use serde::Serialize;
 use shared::wire::operation::OperationState;
 
-use crate::form::operation::state;
 use crate::progress::{Gauge, Progress};
-use crate::text::{aligned, bytes_for_people, count, duration_for_people, percent};
+use crate::text::{aligned, variant_name};
+use crate::units::{bytes_for_people, count, duration_for_people, percent};
 
 /// Pairs of nodes that a plain report names.
 const PAIRS_TOLD_MAX: usize = 8;
@@ -113,7 +113,7 @@ impl Report {
     /// The operation in one line, without its name, beside its bar.
     pub fn text(&self) -> String {
         let mut parts = vec![
-            state(&self.state).to_owned(),
+            variant_name(&self.state),
             format!("{} of {}", self.partitions_moved, count(self.partitions.into(), "partition")),
         ];
         parts.extend(self.stalled.iter().map(|reason| format!("stalled: {reason}")));

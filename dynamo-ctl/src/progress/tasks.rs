@@ -4,7 +4,8 @@ use serde::Serialize;
 use shared::wire::repair::TaskKind;
 
 use crate::progress::{Gauge, Progress};
-use crate::text::{aligned, bytes_for_people, count, duration_for_people, percent};
+use crate::text::{aligned, variant_name};
+use crate::units::{bytes_for_people, count, duration_for_people, percent};
 
 /// How far all of them are.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -86,7 +87,8 @@ impl Progress for TasksReport {
     }
 
     fn lines(&self) -> Vec<String> {
-        let mut lines = vec![format!("{}  {}  {}", name(self.task), percent(self.permille), self.text())];
+        let mut lines =
+            vec![format!("{}  {}  {}", variant_name(&self.task), percent(self.permille), self.text())];
         let cells = |node: &NodeReport| vec![format!("  {}", node.node), percent(node.permille), node.text()];
         let rows: Vec<Vec<String>> = self.under_way().map(cells).collect();
         lines.extend(aligned(&rows));
@@ -94,7 +96,7 @@ impl Progress for TasksReport {
     }
 
     fn whole(&self) -> Gauge {
-        Gauge { name: name(self.task).to_owned(), permille: Some(self.permille), text: self.text() }
+        Gauge { name: variant_name(&self.task), permille: Some(self.permille), text: self.text() }
     }
 
     fn parts(&self) -> Vec<Gauge> {
@@ -104,14 +106,6 @@ impl Progress for TasksReport {
             text: node.text(),
         };
         self.under_way().map(gauge).collect()
-    }
-}
-
-/// In one word.
-pub fn name(task: TaskKind) -> &'static str {
-    match task {
-        TaskKind::Repair => "repair",
-        TaskKind::Verify => "verify",
     }
 }
 

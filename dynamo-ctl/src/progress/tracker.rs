@@ -1,4 +1,4 @@
-//! The reckoning: from what nodes say now, and said before, to how far each pair of nodes is.
+//! Computes the progress of each pair of nodes from their present and earlier reports.
 //!
 //! Nodes tell of the partitions that they copy at this moment; what is to come and what is done with is read from the ring.
 //! A partition that is copied counts for the pair that the plan named: whose copy is given up, and who takes it in,

@@ -5,9 +5,9 @@ use shared::id::BucketId;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
 
-use crate::stage::Stage;
+use crate::fake::FakeCluster;
 
-fn with_carts(stage: &Stage) {
+fn with_carts(stage: &FakeCluster) {
     stage.with(|fake| {
         let carts = Bucket { w: Some(3), ..Bucket::plain("carts".parse().unwrap()) };
         fake.buckets.insert(BucketId(0xca), carts);
@@ -16,7 +16,7 @@ fn with_carts(stage: &Stage) {
 
 #[tokio::test]
 async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     with_carts(&stage);
     let dry = stage.run("bucket set clicks --conflicts lww --ttl 1h --dry-run").await;
     assert!(dry.out.starts_with("would create:\nbucket clicks\n"), "{dry:?}");
@@ -60,7 +60,7 @@ async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one(
 
 #[tokio::test]
 async fn what_cannot_be_is_refused_before_anybody_is_asked() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     with_carts(&stage);
     for (code, line, said) in [
         (5, "bucket set carts --create", "there is a bucket carts already"),
@@ -83,7 +83,7 @@ async fn what_cannot_be_is_refused_before_anybody_is_asked() {
 
 #[tokio::test]
 async fn a_bucket_is_deleted_by_its_id_once_its_name_was_confirmed() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     with_carts(&stage);
     let unasked = stage.run("bucket delete carts").await;
     assert_eq!(unasked.code, 2, "{unasked:?}");
@@ -110,7 +110,7 @@ async fn a_bucket_is_deleted_by_its_id_once_its_name_was_confirmed() {
 
 #[tokio::test]
 async fn a_bucket_that_goes_while_it_is_listed_is_gone() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.with(|fake| fake.requests = Box::new(|_| Err(Failure::UnknownBucket)));
     let listed = stage.run("keys").await;
     assert_eq!((listed.code, listed.out.as_str()), (4, ""), "{listed:?}");

@@ -15,11 +15,11 @@ use shared::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
 use shared::wire::look::{Look, Seen};
 
 use crate::command::conflict::sample;
-use crate::stage::Stage;
+use crate::fake::FakeCluster;
 
 /// Two members that own everything.
-fn two_members() -> Stage {
-    let stage = Stage::new();
+fn two_members() -> FakeCluster {
+    let stage = FakeCluster::new();
     stage.with(|fake| {
         fake.view.nodes.truncate(2);
         for partition in &mut fake.ring.partitions {
@@ -42,7 +42,7 @@ fn conflict(key: &str, siblings: u32) -> Conflict {
 }
 
 /// Both know of these, and the second of this one as well.
-fn index(stage: &Stage, both: &[&str], second: &str) {
+fn index(stage: &FakeCluster, both: &[&str], second: &str) {
     let mut known = vec![both.iter().map(|key| conflict(key, 2)).collect::<Vec<_>>(); 2];
     known[1].push(conflict(second, 3));
     for conflicts in &mut known {
@@ -64,7 +64,7 @@ fn index(stage: &Stage, both: &[&str], second: &str) {
 type Log = Arc<Mutex<Vec<Put>>>;
 
 /// A cluster with these keys that takes writes, each leaving so many siblings.
-fn keys(stage: &Stage, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u32) -> Log {
+fn keys(stage: &FakeCluster, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u32) -> Log {
     let mut known: BTreeMap<String, Got> =
         keys.iter().map(|(key, values)| ((*key).to_owned(), sample::got(values))).collect();
     let written = Log::default();
@@ -100,7 +100,7 @@ fn values(written: &Log) -> Vec<Option<String>> {
     written.lock().unwrap().iter().map(|put| put.value.as_ref().map(text)).collect()
 }
 
-fn script(stage: &Stage, name: &str, text: &str) {
+fn script(stage: &FakeCluster, name: &str, text: &str) {
     fs::write(stage.path(name), format!("#!/bin/sh\n{text}\n")).unwrap();
     fs::set_permissions(stage.path(name), fs::Permissions::from_mode(0o755)).unwrap();
 }
@@ -231,7 +231,7 @@ async fn what_was_read_is_replaced_and_nothing_else() {
 }
 
 /// What `conflict show` calls the sibling in this place.
-async fn name_of(stage: &Stage, key: &str, place: usize) -> String {
+async fn name_of(stage: &FakeCluster, key: &str, place: usize) -> String {
     let shown = stage.run(&format!("conflict show {key} -o json")).await.json();
     shown["items"][place]["keep"].as_str().unwrap().to_owned()
 }

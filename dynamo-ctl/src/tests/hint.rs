@@ -6,8 +6,8 @@ use shared::wire::admin::Admin;
 use shared::wire::hint::{HintDrop, HintsKept, HintsView};
 use shared::wire::look::{Liveness, Look, Seen};
 
+use crate::fake::FakeCluster;
 use crate::form::sample;
-use crate::stage::Stage;
 
 fn kept(owner: u64, count: u64) -> HintsKept {
     let bytes = Some(count * 100);
@@ -27,7 +27,7 @@ fn drop(stays: u64, ended: bool) -> HintDrop {
 }
 
 /// What the two nodes that answer keep.
-fn tell(stage: &Stage, views: [HintsView; 2]) {
+fn tell(stage: &FakeCluster, views: [HintsView; 2]) {
     stage.with(|fake| {
         fake.looks = Box::new(move |number, look| {
             let Look::Hints = look else { return None };
@@ -45,7 +45,7 @@ fn keeping(counts: [u64; 2], drops: &[HintDrop]) -> [HintsView; 2] {
 
 #[tokio::test]
 async fn an_owner_is_a_line_with_everybody_who_keeps_something_for_it() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     tell(&stage, keeping([2, 7], &[]));
     let list = stage.run("hint list").await;
     assert_eq!(list.code, 3, "node-3 does not answer: {list:?}");
@@ -63,7 +63,7 @@ async fn an_owner_is_a_line_with_everybody_who_keeps_something_for_it() {
 
 #[tokio::test]
 async fn what_is_sent_arrives_or_it_is_said_why_it_stays() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     tell(&stage, keeping([2, 7], &[]));
     let dry = stage.run("hint send --from node-1 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");
@@ -97,7 +97,7 @@ async fn what_is_sent_arrives_or_it_is_said_why_it_stays() {
 
 #[tokio::test]
 async fn giving_up_wants_the_owners_name_and_says_what_stays() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     tell(&stage, keeping([2, 7], &[]));
     let unasked = stage.run("hint drop --owner node-3 --from node-1").await;
     assert_eq!(unasked.code, 2, "{unasked:?}");

@@ -16,12 +16,12 @@ use shared::wire::conflict::Circumstances;
 use shared::wire::look::{Look, Seen};
 use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue, RepairStatus, Scope, Task};
 
+use crate::fake::FakeCluster;
 use crate::form::sample;
-use crate::stage::Stage;
-use crate::text::now_ms;
+use crate::units::now_ms;
 
 /// Every node answers these one after the other, and the last of them from then on.
-fn tell(stage: &Stage, statuses: Vec<RepairStatus>) {
+fn tell(stage: &FakeCluster, statuses: Vec<RepairStatus>) {
     stage.with(|fake| {
         let mut left = [VecDeque::from(statuses.clone()), VecDeque::from(statuses)];
         fake.looks = Box::new(move |number, look| {
@@ -35,7 +35,7 @@ fn tell(stage: &Stage, statuses: Vec<RepairStatus>) {
 
 #[tokio::test]
 async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let dry = stage.run("repair start --partition 2 --dry-run -o name").await;
     assert_eq!((dry.code, dry.out.as_str()), (0, "node-1\nnode-2\nnode-3\n"), "{dry:?}");
     assert!(stage.with(|fake| fake.told.is_empty()));
@@ -80,7 +80,7 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
 
 #[tokio::test]
 async fn tasks_are_waited_for_and_what_they_found_is_told() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let running = sample::repair().tasks[0].clone();
     let with = |task: &Task| RepairStatus { tasks: vec![task.clone()], ..RepairStatus::default() };
     let half = Task { done: 8, stalled: Some("node-3 is down".into()), ..running.clone() };
@@ -116,7 +116,7 @@ async fn tasks_are_waited_for_and_what_they_found_is_told() {
 
 #[tokio::test]
 async fn the_status_of_repairs_names_who_holds_up_reaping_and_who_is_silent() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     tell(&stage, vec![sample::repair()]);
     let status = stage.run("repair status").await;
     assert_eq!(status.code, 3, "node-3 is down: {status:?}");
@@ -152,7 +152,7 @@ fn value(text: &str, expires_ms: Option<u64>) -> QuarantinedValue {
 }
 
 /// Both nodes that answer have these records, handed out one a page.
-fn set_aside(stage: &Stage, records: [Vec<Quarantined>; 2]) {
+fn set_aside(stage: &FakeCluster, records: [Vec<Quarantined>; 2]) {
     stage.with(|fake| {
         fake.looks = Box::new(move |number, look| {
             let Look::Quarantine { after, .. } = look else { return None };
@@ -172,7 +172,7 @@ fn set_aside(stage: &Stage, records: [Vec<Quarantined>; 2]) {
 }
 
 /// The key `there` has the value `milk`; writes are done.
-fn store(stage: &Stage) {
+fn store(stage: &FakeCluster) {
     let written = |siblings| Written {
         context: None,
         siblings,
@@ -213,7 +213,7 @@ fn store(stage: &Stage) {
 
 #[tokio::test]
 async fn what_was_set_aside_is_listed_page_by_page() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let damaged = Quarantined { values: Vec::new(), ..record(1, "b", &[]) };
     set_aside(&stage, [vec![record(1, "a", &["milk"]), damaged], vec![record(7, "a", &["eggs", "bread"])]]);
     let listed = stage.run("repair quarantine list").await;
@@ -242,7 +242,7 @@ async fn what_was_set_aside_is_listed_page_by_page() {
 
 #[tokio::test]
 async fn what_has_expired_is_not_put_back_and_the_rest_hides_when_it_was_to() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     store(&stage);
     let puts = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&puts);
@@ -270,7 +270,7 @@ async fn what_has_expired_is_not_put_back_and_the_rest_hides_when_it_was_to() {
 
 #[tokio::test]
 async fn what_was_set_aside_is_put_back_beside_what_is_there_and_then_forgotten() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     store(&stage);
     let (two, same) = (record(1, "there", &["milk", "eggs"]), record(1, "there", &["milk"]));
     set_aside(&stage, [vec![two], vec![same]]);
@@ -296,7 +296,7 @@ async fn what_was_set_aside_is_put_back_beside_what_is_there_and_then_forgotten(
 
 #[tokio::test]
 async fn what_cannot_be_put_back_stays_set_aside_and_is_told() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     store(&stage);
     stage.with(|fake| {
         let own = Bucket { conflict_policy: ConflictPolicy::Lww, ..Bucket::plain("newest".parse().unwrap()) };
@@ -338,7 +338,7 @@ async fn what_cannot_be_put_back_stays_set_aside_and_is_told() {
 
 #[tokio::test]
 async fn what_was_set_aside_is_forgotten_only_with_consent() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.with(|fake| fake.view.nodes.remove(2));
     set_aside(&stage, [vec![record(1, "a", &["x"]), record(1, "b", &[])], vec![record(1, "b", &["y"])]]);
     let unasked = stage.run("repair quarantine drop --all").await;

@@ -5,10 +5,10 @@ use shared::key::Value;
 use shared::wire::client::{Answer, Verb};
 use shared::wire::trace::{Trace, Traced};
 
+use crate::fake::FakeCluster;
 use crate::form::trace::tests::read;
-use crate::stage::Stage;
 
-fn answer(stage: &Stage, trace: Trace) {
+fn answer(stage: &FakeCluster, trace: Trace) {
     stage.with(|fake| {
         fake.requests = Box::new(move |verb| match verb {
             Verb::Trace(Traced::Put(put)) if put.value != Some(Value::from("milk")) || put.w != Some(1) => {
@@ -22,7 +22,7 @@ fn answer(stage: &Stage, trace: Trace) {
 
 #[tokio::test]
 async fn a_trace_tells_what_happened_and_not_the_value() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     answer(&stage, read());
     let traced = stage.run("trace cart:42").await;
     assert_eq!((traced.code, traced.err.as_str()), (0, ""), "{traced:?}");
@@ -48,7 +48,7 @@ async fn a_trace_tells_what_happened_and_not_the_value() {
 
 #[tokio::test]
 async fn a_request_that_failed_is_told_and_ends_as_it_would_have() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let result = Err(Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 });
     let events = read().events[..4].to_vec();
     answer(&stage, Trace { result, events, ..read() });

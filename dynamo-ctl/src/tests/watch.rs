@@ -2,12 +2,12 @@
 
 use shared::wire::operation::OperationState;
 
+use crate::fake::{FakeCluster, Step};
 use crate::form::sample;
-use crate::stage::{Stage, Step};
 
 #[tokio::test]
 async fn what_is_waited_for_comes_or_does_not() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     stage.with(|fake| {
         fake.view.operations = vec![sample::operation()];
         fake.steps.extend((0..2).map(|_| -> Step { Box::new(|_| {}) }));
@@ -35,7 +35,7 @@ async fn what_is_waited_for_comes_or_does_not() {
 
 #[tokio::test]
 async fn a_pipe_gets_a_json_line_a_look_unless_something_else_is_asked_for() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let watched = stage.run("node list --watch=10ms --until .cluster==\"prod\"").await;
     assert_eq!(watched.code, 0, "{watched:?}");
     assert_eq!(watched.json()["kind"], "nodes", "{watched:?}");
@@ -45,7 +45,7 @@ async fn a_pipe_gets_a_json_line_a_look_unless_something_else_is_asked_for() {
 
 #[tokio::test]
 async fn what_is_waited_for_is_judged_by_what_programs_see() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let ring = stage.run("ring show --until .moving==1").await;
     assert_eq!(ring.code, 0, "the table has no such field: {ring:?}");
     assert!(ring.out.contains("NODE"), "{ring:?}");
@@ -53,7 +53,7 @@ async fn what_is_waited_for_is_judged_by_what_programs_see() {
 
 #[tokio::test]
 async fn filters_and_columns_are_for_every_command() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     let names = stage.run("node list --jq .items[].name").await;
     assert_eq!((names.code, names.out.as_str()), (0, "node-1\nnode-2\nnode-3\nnode-4\n"));
     let columns = stage.run("node list --columns node,id --sort-by -node --no-headers").await;

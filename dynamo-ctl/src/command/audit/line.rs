@@ -5,14 +5,15 @@ use serde_json::Value;
 use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
-use crate::text::{moment, preview};
+use crate::text::preview;
+use crate::units::moment;
 
 /// Of a damaged line, so much is shown.
 const DAMAGED_CHARACTERS_MAX: usize = 60;
 
 /// One line. Every field is always there.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub(super) struct Line {
+pub(super) struct AuditRow {
     pub(super) node: String,
     pub(super) sequence: u64,
     pub(super) at: Option<String>,
@@ -32,7 +33,7 @@ pub(super) struct Line {
     pub(super) times: Option<u64>,
 }
 
-impl Line {
+impl AuditRow {
     pub(super) fn new(node: &str, line: &AuditLine, entry: Option<AuditEntry<Value>>) -> Self {
         let Some(AuditEntry { sequence, at, at_ms, event, .. }) = entry else {
             return Self::damaged(node, line);
@@ -101,7 +102,7 @@ impl Line {
     }
 }
 
-impl Item for Line {
+impl Item for AuditRow {
     const KIND: &str = "audit-line";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("WHEN", |row| or_dash(row.at_ms.map(moment))),

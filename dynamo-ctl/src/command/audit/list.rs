@@ -6,14 +6,13 @@ use clap::Args;
 use serde::Serialize;
 use shared::id::Name;
 
-use super::line::Line;
-use super::read::{self, Audit, Summary, Whole};
+use super::line::AuditRow;
+use super::read::{self, Audit, AuditLog, Summary};
 use crate::app::App;
-use crate::dump::now_ms;
 use crate::exit::Exit;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
-use crate::text::duration;
+use crate::units::{duration, now_ms};
 use crate::verb::{Effect, Verb};
 
 /// How many lines are shown unless --limit says otherwise.
@@ -56,7 +55,7 @@ pub(super) struct AuditList {
 
 /// What belongs to all of it.
 #[derive(Debug, Serialize)]
-struct Head {
+struct AuditHead {
     /// Whether every chain that was read holds; not said where nobody asked.
     holds: Option<bool>,
     nodes: Vec<Summary>,
@@ -109,28 +108,28 @@ impl AuditList {
         }
     }
 
-    fn document(&self, audits: Vec<Audit>) -> Document<Head, Line> {
+    fn document(&self, audits: Vec<Audit>) -> Document<AuditHead, AuditRow> {
         let nodes: Vec<Summary> = audits.iter().map(Audit::summary).collect();
         let holds = |audits: &[Audit]| {
             audits.iter().flat_map(|audit| &audit.read).all(|whole| whole.breaks.is_empty())
         };
         let holds = self.verify.then(|| holds(&audits));
         let words = audits.iter().filter_map(|audit| self.words(audit)).collect();
-        let mut items: Vec<Line> = audits.into_iter().flat_map(|audit| self.lines(audit)).collect();
+        let mut items: Vec<AuditRow> = audits.into_iter().flat_map(|audit| self.lines(audit)).collect();
         items.retain(|line| self.is_wanted(line));
         // A damaged line has lost its time: it stays where it stands, behind the line before it.
         items.sort_by_key(|line| line.at_ms);
         let left_out = if self.limit == 0 { 0 } else { items.len().saturating_sub(self.limit) };
         items.drain(..left_out);
-        Document { kind: "audit", head: Head { holds, nodes, left_out }, lines: words, items }
+        Document { kind: "audit", head: AuditHead { holds, nodes, left_out }, lines: words, items }
     }
 
-    fn lines(&self, audit: Audit) -> Vec<Line> {
-        let Ok(Whole { lines, .. }) = audit.read else { return Vec::new() };
+    fn lines(&self, audit: Audit) -> Vec<AuditRow> {
+        let Ok(AuditLog { lines, .. }) = audit.read else { return Vec::new() };
         let mut shown = Vec::new();
         let mut at_ms = None;
         for (line, entry) in lines {
-            let mut line = Line::new(&audit.node, &line, entry);
+            let mut line = AuditRow::new(&audit.node, &line, entry);
             at_ms = line.at_ms.or(at_ms);
             line.at_ms = at_ms;
             shown.push(line);
@@ -143,7 +142,7 @@ impl AuditList {
     }
 
     /// Whether a line is one of those that were asked for. A damaged one could be any.
-    fn is_wanted(&self, line: &Line) -> bool {
+    fn is_wanted(&self, line: &AuditRow) -> bool {
         let has = |text: Option<&str>, part: &Option<String>| {
             let part = part.as_ref().map(|part| part.to_lowercase());
             part.is_none_or(|part| text.is_some_and(|text| text.to_lowercase().contains(&part)))
@@ -190,7 +189,7 @@ mod tests {
     /// A node's audit of such events, at seconds that are given.
     fn audit(node: &str, events: &[(u64, &str)]) -> Audit {
         let mut chain = Chain::default();
-        let mut whole = Whole::default();
+        let mut whole = AuditLog::default();
         for (second, event) in events {
             let (sequence, previous) = (chain.sequence() + 1, chain.hash());
             let text = format!(
@@ -248,15 +247,19 @@ mod tests {
     #[test]
     fn a_chain_that_does_not_hold_is_said_when_asked() {
         let whole = audit("n1", &[(1, NOTE), (2, NOTE), (3, NOTE)]);
-        let Ok(Whole { lines, .. }) = whole.read else { unreachable!() };
-        let mut damaged = Whole::default();
+        let Ok(AuditLog { lines, .. }) = whole.read else { unreachable!() };
+        let mut damaged = AuditLog::default();
         for (number, (line, _)) in lines.into_iter().enumerate() {
             let text = if number == 1 { "garbage".to_owned() } else { line.text };
             damaged.take(AuditLine { text, ..line });
         }
         let audits = || {
             vec![
-                Audit { node: "n1".into(), address: ([127, 0, 0, 1], 1).into(), read: Ok(Whole::default()) },
+                Audit {
+                    node: "n1".into(),
+                    address: ([127, 0, 0, 1], 1).into(),
+                    read: Ok(AuditLog::default()),
+                },
                 audit("n2", &[(1, NOTE)]),
             ]
         };

@@ -13,6 +13,7 @@ use shared::wire::look::{Look, Seen};
 use tokio::task::JoinSet;
 
 use crate::members::not_done_by;
+use crate::pages::Pages;
 use crate::problem::{Problem, Stop};
 
 /// Lines that are asked for at once.
@@ -22,12 +23,12 @@ const PAGE_LINES: u32 = 1000;
 pub(super) struct Audit {
     pub(super) node: String,
     pub(super) address: SocketAddr,
-    pub(super) read: Result<Whole, Problem>,
+    pub(super) read: Result<AuditLog, Problem>,
 }
 
 /// All that a node has.
 #[derive(Default)]
-pub(super) struct Whole {
+pub(super) struct AuditLog {
     /// Each line, and what stands in it; `None`: it is damaged.
     pub(super) lines: Vec<(AuditLine, Option<AuditEntry<Value>>)>,
     pub(super) chain: Chain,
@@ -50,7 +51,7 @@ pub(super) struct Summary {
 
 impl Audit {
     pub(super) fn summary(&self) -> Summary {
-        let empty = Whole::default();
+        let empty = AuditLog::default();
         let whole = self.read.as_ref().unwrap_or(&empty);
         let first = whole.lines.first().map(|(line, _)| line.sequence);
         Summary {
@@ -112,18 +113,18 @@ async fn nodes(looker: &Looker) -> Result<BTreeMap<SocketAddr, (String, Option<N
     Ok(nodes)
 }
 
-async fn whole(looker: &Looker, address: SocketAddr) -> Result<Whole, ClientError> {
-    let mut whole = Whole::default();
-    let mut after = 0;
-    loop {
+async fn whole(looker: &Looker, address: SocketAddr) -> Result<AuditLog, ClientError> {
+    let mut whole = AuditLog::default();
+    let mut pages = Pages::new(0);
+    while let Some(after) = pages.cursor() {
         let page = page(looker, address, after).await?;
-        match page.last() {
-            // A node that does not get any further would be asked for ever.
-            Some(last) if last.sequence > after => after = last.sequence,
-            _ => return Ok(whole),
+        let next = page.last().map(|last| last.sequence).filter(|last| *last > after);
+        if next.is_some() {
+            page.into_iter().for_each(|line| whole.take(line));
         }
-        page.into_iter().for_each(|line| whole.take(line));
+        pages.advance(next);
     }
+    Ok(whole)
 }
 
 async fn page(looker: &Looker, address: SocketAddr, after: u64) -> Result<Vec<AuditLine>, ClientError> {
@@ -134,7 +135,7 @@ async fn page(looker: &Looker, address: SocketAddr, after: u64) -> Result<Vec<Au
     }
 }
 
-impl Whole {
+impl AuditLog {
     pub(super) fn take(&mut self, line: AuditLine) {
         if let Err(broken) = self.chain.follow(line.text.as_bytes()) {
             self.breaks.push(broken.to_string());

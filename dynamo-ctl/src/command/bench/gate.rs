@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::measure::Measured;
-use crate::text::duration;
+use crate::units::duration;
 
 /// What has to hold.
 #[derive(Debug, Clone, PartialEq)]

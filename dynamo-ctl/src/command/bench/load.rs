@@ -1,4 +1,4 @@
-//! The load: operations, one after the other by so many workers, or at a fixed rate whatever becomes of those before.
+//! Runs the load: a closed loop of workers, or an open loop at a fixed rate.
 //!
 //! At a fixed rate every operation has a moment at which it is to begin, and its latency counts from there, also when all
 //! workers were busy then: what a slow cluster makes wait is not left out of the numbers (coordinated omission).
@@ -18,9 +18,9 @@ use shared::wire::client::Got;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-use super::chance::{Chooser, Dice, Sizes};
 use super::measure::Measuring;
 use super::own;
+use super::random::{Chooser, Rng, Sizes};
 use crate::exit::Exit;
 use crate::problem::Problem;
 
@@ -103,7 +103,7 @@ impl Load {
 
     /// Writes a key for the first time.
     pub(super) async fn fill(&self, number: u64) -> Result<(), Problem> {
-        let mut dice = Dice::of(!self.seed, number);
+        let mut dice = Rng::of(!self.seed, number);
         self.write(number, self.value(&mut dice)).await
     }
 
@@ -122,7 +122,7 @@ impl Load {
 
     /// The operation of this number: whether it is a read, and what came of it.
     async fn operate(&self, operation: u64) -> (bool, Result<(), Problem>) {
-        let mut dice = Dice::of(self.seed, operation);
+        let mut dice = Rng::of(self.seed, operation);
         let is_read = dice.below(100) < self.reads_percent;
         let number = self.chooser.choose(operation, &mut dice);
         let ended =
@@ -130,7 +130,7 @@ impl Load {
         (is_read, ended)
     }
 
-    fn value(&self, dice: &mut Dice) -> Value {
+    fn value(&self, dice: &mut Rng) -> Value {
         let length = usize::try_from(dice.length(&self.sizes)).unwrap_or(usize::MAX).min(self.filling.len());
         Value::from(self.filling.slice(..length))
     }
@@ -186,7 +186,7 @@ impl Load {
 
 /// How it went.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Went {
+pub(super) struct RunOutcome {
     /// From the end of the warming up to the end of the last operation that counts.
     pub(super) took: Duration,
     /// The longest that an operation had to wait for a worker after the moment at which it was to begin.
@@ -196,7 +196,7 @@ pub(super) struct Went {
 }
 
 /// Runs the load to its end, or until [`Load::is_over`] is set.
-pub(super) async fn run(load: Arc<Load>, schedule: Schedule, measuring: Arc<Measuring>) -> Went {
+pub(super) async fn run(load: Arc<Load>, schedule: Schedule, measuring: Arc<Measuring>) -> RunOutcome {
     match schedule.per_second {
         None => closed(load, schedule, measuring).await,
         Some(per_second) => open(load, schedule, per_second, measuring).await,
@@ -204,7 +204,7 @@ pub(super) async fn run(load: Arc<Load>, schedule: Schedule, measuring: Arc<Meas
 }
 
 /// Each worker begins its next operation once its last has ended.
-async fn closed(load: Arc<Load>, schedule: Schedule, measuring: Arc<Measuring>) -> Went {
+async fn closed(load: Arc<Load>, schedule: Schedule, measuring: Arc<Measuring>) -> RunOutcome {
     let began = Instant::now();
     let counts_from = began + schedule.warm_up;
     let ends_at = schedule.duration.map(|duration| counts_from + duration);
@@ -231,11 +231,11 @@ async fn closed(load: Arc<Load>, schedule: Schedule, measuring: Arc<Measuring>) 
         });
     }
     while workers.join_next().await.is_some() {}
-    Went { took: counts_from.elapsed(), ..Went::default() }
+    RunOutcome { took: counts_from.elapsed(), ..RunOutcome::default() }
 }
 
 /// Every operation begins at its own moment, or as soon after it as a worker is free.
-async fn open(load: Arc<Load>, schedule: Schedule, per_second: f64, measuring: Arc<Measuring>) -> Went {
+async fn open(load: Arc<Load>, schedule: Schedule, per_second: f64, measuring: Arc<Measuring>) -> RunOutcome {
     let began = Instant::now();
     let counts_from = began + schedule.warm_up;
     let late_max_us = Arc::new(AtomicU64::new(0));
@@ -254,7 +254,7 @@ async fn open(load: Arc<Load>, schedule: Schedule, per_second: f64, measuring: A
     let (mut operations, is_too_much) = paced.unwrap_or_default();
     while operations.join_next().await.is_some() {}
     let late_max = Duration::from_micros(late_max_us.load(Relaxed));
-    Went { took: counts_from.elapsed(), late_max, is_too_much }
+    RunOutcome { took: counts_from.elapsed(), late_max, is_too_much }
 }
 
 struct Pacer {

@@ -108,11 +108,11 @@ pub(super) struct Failed {
 /// What is being measured, by many at the same time.
 #[derive(Debug, Default)]
 pub(super) struct Measuring {
-    books: Mutex<Books>,
+    books: Mutex<Totals>,
 }
 
 #[derive(Debug, Default)]
-struct Books {
+struct Totals {
     read: Stats,
     write: Stats,
     failures: BTreeMap<&'static str, (u64, String)>,

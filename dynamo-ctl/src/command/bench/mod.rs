@@ -1,11 +1,11 @@
-//! `bench`: a load of one's own making, and what it felt like.
+//! `bench`: generates load, and measures throughput and latency.
 
-mod chance;
 mod gate;
 mod load;
 mod measure;
 mod own;
 mod percentiles;
+mod random;
 mod report;
 
 use std::ffi::OsString;
@@ -23,13 +23,13 @@ use shared::quantity;
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
-use self::chance::{Chooser, Distribution, Sizes};
 use self::gate::{Gate, Verdict};
-use self::load::{Load, Schedule, Went};
+use self::load::{Load, RunOutcome, Schedule};
 use self::measure::{Measured, Measuring};
-use self::report::{Head, Live, Would, rows};
+use self::random::{Chooser, Distribution, Sizes};
+use self::report::{BenchHead, BenchPlan, Live, rows};
 use crate::app::App;
-use crate::command::bench::report::Row;
+use crate::command::bench::report::BenchRow;
 use crate::command::place::{Place, WriteArgs, unknown_bucket};
 use crate::dump::pace;
 use crate::exit::Exit;
@@ -37,7 +37,8 @@ use crate::output::Document;
 use crate::problem::{Problem, Stop};
 use crate::progress::rate::Rate;
 use crate::progress::{Display, Mode};
-use crate::text::{self, count, few};
+use crate::text::{self, few, variant_name};
+use crate::units::{self, count};
 use crate::verb::{Effect, Verb};
 
 /// Operations at the same time in a closed loop, unless --concurrency says otherwise.
@@ -98,7 +99,7 @@ pub(super) struct Bench {
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=65_536))]
     concurrency: Option<u32>,
     /// How long [default: 10s, unless --count].
-    #[arg(long, value_name = "DURATION", value_parser = text::duration)]
+    #[arg(long, value_name = "DURATION", value_parser = units::duration)]
     duration: Option<Duration>,
     /// How many operations.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
@@ -158,7 +159,7 @@ fn exponent(text: &str) -> Result<f64, String> {
 }
 
 impl Verb for Bench {
-    const EFFECT: Effect = Effect::changes::<Row>();
+    const EFFECT: Effect = Effect::changes::<BenchRow>();
     const IS_PARALLEL: bool = true;
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl bench --cleanup",
@@ -203,7 +204,7 @@ impl Verb for Bench {
             is_interrupted = filled?;
         }
         let measuring = Arc::<Measuring>::default();
-        let mut went = Went::default();
+        let mut went = RunOutcome::default();
         if !is_interrupted {
             (went, is_interrupted) = self.measure(app, &mut display, &load, &measuring).await?;
         }
@@ -267,7 +268,7 @@ impl Bench {
             let keys = count(keys_taken as u64, "key");
             lines.push(format!("{keys} have values that no bench has written, and would only be read"));
         }
-        let head = Would {
+        let head = BenchPlan {
             verb: "bench",
             bucket: load.bucket.clone(),
             prefix: load.prefix.as_ref().into(),
@@ -400,7 +401,7 @@ impl Bench {
         display: &mut Display,
         load: &Arc<Load>,
         measuring: &Arc<Measuring>,
-    ) -> Result<(Went, bool), Stop> {
+    ) -> Result<(RunOutcome, bool), Stop> {
         let duration = self.duration.or_else(|| self.count.is_none().then_some(DURATION));
         let schedule = Schedule {
             concurrency: self.concurrency(),
@@ -467,7 +468,7 @@ impl Bench {
         app: &mut App,
         load: &Load,
         measured: &Measured,
-        went: Went,
+        went: RunOutcome,
         is_interrupted: bool,
     ) -> Result<Vec<String>, Stop> {
         let verdicts: Vec<Verdict> = self.gates.iter().map(|gate| gate.judge(measured)).collect();
@@ -479,11 +480,11 @@ impl Bench {
             .filter(|(_, verdict)| !verdict.is_met)
             .map(|(words, _)| words.clone())
             .collect();
-        let head = Head {
+        let head = BenchHead {
             bucket: load.bucket.clone(),
             prefix: load.prefix.as_ref().into(),
             keys: self.keys,
-            distribution: self.distribution.as_str(),
+            distribution: variant_name(&self.distribution),
             reads_percent: self.reads,
             value_bytes_min: *self.value_size.0.start(),
             value_bytes_max: *self.value_size.0.end(),
@@ -521,7 +522,7 @@ impl Bench {
         &self,
         app: &mut App,
         measured: &Measured,
-        went: Went,
+        went: RunOutcome,
         is_interrupted: bool,
         missed: &[String],
     ) -> Result<Exit, Stop> {
@@ -545,7 +546,7 @@ impl Bench {
         Ok(Exit::Ok)
     }
 
-    fn lines(&self, load: &Load, head: &Head) -> Vec<String> {
+    fn lines(&self, load: &Load, head: &BenchHead) -> Vec<String> {
         let how = match self.rate {
             Some(rate) => format!("open loop, {rate}/s, at most {} at a time", head.concurrency),
             None => format!("closed loop, {} at a time", head.concurrency),

@@ -6,7 +6,7 @@ use shared::wire::client::Got;
 
 use crate::exit::Exit;
 use crate::problem::Problem;
-use crate::text::count;
+use crate::units::count;
 
 /// A value that is shorter may be the alphabet by chance, unless values are to be as short.
 const TELLING_BYTES: usize = 8;

@@ -10,14 +10,15 @@ use super::measure::{Failed, Measured, Stats};
 use crate::output::{Column, Item, cell};
 use crate::progress::{Gauge, Progress};
 use crate::text::JsonBytes;
+use crate::units::millis_rounded;
 
 /// All of it, for programs. Every field is always there.
 #[derive(Debug, Serialize)]
-pub(super) struct Head {
+pub(super) struct BenchHead {
     pub(super) bucket: Name,
     pub(super) prefix: JsonBytes,
     pub(super) keys: u64,
-    pub(super) distribution: &'static str,
+    pub(super) distribution: String,
     pub(super) reads_percent: u64,
     pub(super) value_bytes_min: u64,
     pub(super) value_bytes_max: u64,
@@ -38,7 +39,7 @@ pub(super) struct Head {
 
 /// What a bench would do, for programs.
 #[derive(Debug, Serialize)]
-pub(super) struct Would {
+pub(super) struct BenchPlan {
     pub(super) verb: &'static str,
     pub(super) bucket: Name,
     pub(super) prefix: JsonBytes,
@@ -51,7 +52,7 @@ pub(super) struct Would {
 
 /// One kind of operation.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub(crate) struct Row {
+pub(crate) struct BenchRow {
     operation: &'static str,
     done: u64,
     failed: u64,
@@ -67,7 +68,7 @@ pub(crate) struct Row {
     max_us: Option<u64>,
 }
 
-impl Row {
+impl BenchRow {
     fn new(operation: &'static str, stats: &Stats, took: Duration) -> Self {
         let at = |percentile| stats.us_at(percentile);
         Self {
@@ -89,32 +90,26 @@ impl Row {
 }
 
 /// A row for each kind, and one for both.
-pub(super) fn rows(measured: &Measured) -> Vec<Row> {
+pub(super) fn rows(measured: &Measured) -> Vec<BenchRow> {
     let kinds = [("all", &measured.all), ("read", &measured.read), ("write", &measured.write)];
-    kinds.map(|(operation, stats)| Row::new(operation, stats, measured.took)).to_vec()
+    kinds.map(|(operation, stats)| BenchRow::new(operation, stats, measured.took)).to_vec()
 }
 
-/// Microseconds for people.
-#[expect(clippy::cast_precision_loss, reason = "for people")]
-fn ms(us: Option<u64>) -> String {
-    us.map_or_else(|| "-".to_owned(), |us| format!("{:.2}ms", us as f64 / 1000.0))
-}
-
-impl Item for Row {
+impl Item for BenchRow {
     const KIND: &str = "bench-row";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("OPERATION", |row| cell(row.operation)),
         Column::new("DONE", |row| cell(row.done)),
         Column::new("FAILED", |row| cell(row.failed).bad_if(row.failed > 0)),
         Column::new("PER SECOND", |row| cell(format!("{:.1}", row.per_second))),
-        Column::new("P50", |row| cell(ms(row.p50_us))),
-        Column::new("P99", |row| cell(ms(row.p99_us))),
-        Column::new("P99.9", |row| cell(ms(row.p99_9_us))),
-        Column::new("MAX", |row| cell(ms(row.max_us))),
-        Column::wide("MIN", |row| cell(ms(row.min_us))),
-        Column::wide("P90", |row| cell(ms(row.p90_us))),
-        Column::wide("P95", |row| cell(ms(row.p95_us))),
-        Column::wide("P99.99", |row| cell(ms(row.p99_99_us))),
+        Column::new("P50", |row| cell(millis_rounded(row.p50_us))),
+        Column::new("P99", |row| cell(millis_rounded(row.p99_us))),
+        Column::new("P99.9", |row| cell(millis_rounded(row.p99_9_us))),
+        Column::new("MAX", |row| cell(millis_rounded(row.max_us))),
+        Column::wide("MIN", |row| cell(millis_rounded(row.min_us))),
+        Column::wide("P90", |row| cell(millis_rounded(row.p90_us))),
+        Column::wide("P95", |row| cell(millis_rounded(row.p95_us))),
+        Column::wide("P99.99", |row| cell(millis_rounded(row.p99_99_us))),
     ];
 
     fn name(&self) -> String {
@@ -141,7 +136,7 @@ impl Live {
         let mut parts = vec![format!("{} done", self.done)];
         parts.extend(self.per_second.map(|rate| format!("{rate}/s")));
         if self.p50_us.is_some() {
-            parts.push(format!("p50 {}  p99 {}", ms(self.p50_us), ms(self.p99_us)));
+            parts.push(format!("p50 {}  p99 {}", millis_rounded(self.p50_us), millis_rounded(self.p99_us)));
         }
         if self.failed > 0 {
             parts.push(format!("{} failed", self.failed));

@@ -1,4 +1,4 @@
-//! `bucket delete`: a bucket goes, with everything in it.
+//! `bucket delete`: deletes a bucket and its keys.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::exit::Exit;
 use crate::members::{Members, strange, until_known};
 use crate::output::NoItem;
 use crate::problem::Stop;
-use crate::text::count;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
 /// Nobody wants to wait longer to hear how many keys there are.

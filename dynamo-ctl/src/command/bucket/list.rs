@@ -36,16 +36,16 @@ impl Verb for BucketList {
 
 /// The cluster that they belong to.
 #[derive(Debug, Serialize)]
-struct Head {
+struct BucketsHead {
     cluster: String,
     version: u64,
 }
 
-fn document(map: &ClusterMap) -> Document<Head, BucketForm> {
+fn document(map: &ClusterMap) -> Document<BucketsHead, BucketForm> {
     let mut items: Vec<BucketForm> =
         map.buckets.iter().map(|(id, bucket)| BucketForm::new(Some(*id), bucket, map)).collect();
     items.sort_by(|one, other| one.bucket.cmp(&other.bucket));
-    let head = Head { cluster: map.name.to_string(), version: map.version };
+    let head = BucketsHead { cluster: map.name.to_string(), version: map.version };
     Document { kind: "buckets", head, lines: Vec::new(), items }
 }
 

@@ -66,7 +66,7 @@ impl Verb for BucketSet {
         check(&patch, &map)?;
         let was = before.map_or_else(|| Bucket::plain(self.bucket.clone()), |(_, bucket)| bucket.clone());
         let is = patched(&was, &patch);
-        let mut change = Change {
+        let mut change = BucketChange {
             dry_run: self.dry_run,
             created: before.is_none(),
             changed: before.is_none() || was != is,
@@ -110,7 +110,7 @@ impl BucketSet {
 
 /// What becomes different.
 #[derive(Debug, Serialize)]
-struct Change {
+struct BucketChange {
     dry_run: bool,
     /// Whether there was none of that name.
     created: bool,
@@ -121,7 +121,7 @@ struct Change {
     after: BucketForm,
 }
 
-impl Change {
+impl BucketChange {
     fn lines(&self) -> Vec<String> {
         let what = match (self.changed, self.created, self.dry_run) {
             (false, ..) => "it is so already:",
@@ -140,7 +140,7 @@ impl Change {
 }
 
 /// Says beside the result what people regret not to have known.
-fn warn(output: &mut Output, was: &Bucket, is: &Bucket, change: &Change) {
+fn warn(output: &mut Output, was: &Bucket, is: &Bucket, change: &BucketChange) {
     if let Some(warning) = change.after.warning() {
         output.note(&warning);
     }

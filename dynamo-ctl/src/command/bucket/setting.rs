@@ -8,11 +8,11 @@ use shared::wire::admin::BucketPatch;
 
 use crate::exit::Exit;
 use crate::problem::Problem;
-use crate::text::{bytes_for_people, duration, size};
+use crate::units::{bytes_for_people, duration, size};
 
 /// A value of the bucket's own, or none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Own<T>(Option<T>);
+pub(super) struct Override<T>(Option<T>);
 
 /// What happens to concurrent values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -29,40 +29,40 @@ pub(super) enum Policy {
 pub(super) struct Settings {
     /// Answers that a get waits for, from 1 to N; `default`: as the cluster says.
     #[arg(long, value_name = "COUNT", value_parser = replicas, allow_negative_numbers = true)]
-    r: Option<Own<u8>>,
+    r: Option<Override<u8>>,
     /// Replicas that a put waits for, from 1 to N; `default`: as the cluster says.
     #[arg(long, value_name = "COUNT", value_parser = replicas, allow_negative_numbers = true)]
-    w: Option<Own<u8>>,
+    w: Option<Override<u8>>,
     /// Only owners of a key count, never fallbacks; `--strict=default`: as the cluster says.
     #[arg(
         long, value_name = "default", value_parser = strict, num_args = 0..=1, require_equals = true,
         default_missing_value = "true", conflicts_with = "sloppy"
     )]
-    strict: Option<Own<bool>>,
+    strict: Option<Override<bool>>,
     /// Fallbacks count where owners are missing.
     #[arg(long)]
     sloppy: bool,
     /// What counts as written: synced or buffered; `default`: as the cluster says.
     #[arg(long, value_name = "LEVEL", value_parser = durability)]
-    durability: Option<Own<Durability>>,
+    durability: Option<Override<Durability>>,
     /// What happens to concurrent values.
     #[arg(long, value_name = "POLICY")]
     conflicts: Option<Policy>,
     /// Longest value, no more than the cluster's; `default`: the cluster's.
     #[arg(long, value_name = "SIZE", value_parser = value_max)]
-    value_max: Option<Own<u64>>,
+    value_max: Option<Override<u64>>,
     /// Values expire after this time, unless the put says otherwise; `none`: never.
     #[arg(long, value_name = "DURATION", value_parser = time_to_live)]
-    ttl: Option<Own<u64>>,
+    ttl: Option<Override<u64>>,
     /// Most siblings that a key may have; `default`: as the cluster says.
     #[arg(long, value_name = "COUNT", value_parser = siblings, allow_negative_numbers = true)]
-    siblings_max: Option<Own<u32>>,
+    siblings_max: Option<Override<u32>>,
 }
 
 impl Settings {
     /// What is to change.
     pub(super) fn patch(&self) -> BucketPatch {
-        let own = |own: Own<u8>| own.0;
+        let own = |own: Override<u8>| own.0;
         BucketPatch {
             r: self.r.map(own),
             w: self.w.map(own),
@@ -111,26 +111,26 @@ pub(super) fn check(patch: &BucketPatch, map: &ClusterMap) -> Result<(), Problem
     }
 }
 
-fn own<T>(text: &str, word: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Own<T>, String> {
-    if text == word { Ok(Own(None)) } else { parse(text).map(|value| Own(Some(value))) }
+fn own<T>(text: &str, word: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Override<T>, String> {
+    if text == word { Ok(Override(None)) } else { parse(text).map(|value| Override(Some(value))) }
 }
 
-fn replicas(text: &str) -> Result<Own<u8>, String> {
+fn replicas(text: &str) -> Result<Override<u8>, String> {
     own(text, "default", |text| match text.parse() {
         Ok(0) | Err(_) => Err("a number from 1 to N is wanted, or `default`".to_owned()),
         Ok(count) => Ok(count),
     })
 }
 
-fn strict(text: &str) -> Result<Own<bool>, String> {
+fn strict(text: &str) -> Result<Override<bool>, String> {
     own(text, "default", |text| text.parse().map_err(|_| "nothing is wanted, or `default`".to_owned()))
 }
 
-fn durability(text: &str) -> Result<Own<Durability>, String> {
+fn durability(text: &str) -> Result<Override<Durability>, String> {
     own(text, "default", |text| text.parse().map_err(|error| format!("{error}, or `default`")))
 }
 
-fn value_max(text: &str) -> Result<Own<u64>, String> {
+fn value_max(text: &str) -> Result<Override<u64>, String> {
     own(text, "default", |text| match size(text)? {
         0 => Err("nothing could be written then".to_owned()),
         bytes if bytes > VALUE_BYTES_MAX as u64 => {
@@ -140,7 +140,7 @@ fn value_max(text: &str) -> Result<Own<u64>, String> {
     })
 }
 
-fn time_to_live(text: &str) -> Result<Own<u64>, String> {
+fn time_to_live(text: &str) -> Result<Override<u64>, String> {
     own(text, "none", |text| {
         let ms = duration(text)?.as_millis();
         match u64::try_from(ms) {
@@ -151,7 +151,7 @@ fn time_to_live(text: &str) -> Result<Own<u64>, String> {
     })
 }
 
-fn siblings(text: &str) -> Result<Own<u32>, String> {
+fn siblings(text: &str) -> Result<Override<u32>, String> {
     own(text, "default", |text| match text.parse() {
         Ok(count) if (1..=SIBLINGS_MAX_MOST).contains(&count) => Ok(count),
         _ => Err(format!("a number from 1 to {SIBLINGS_MAX_MOST} is wanted, or `default`")),

@@ -11,7 +11,7 @@ use crate::command::cert::sealed;
 use crate::exit::Exit;
 use crate::output::Output;
 use crate::problem::Problem;
-use crate::text::{count, moment};
+use crate::units::{count, moment};
 
 /// The two files of an authority.
 pub(super) fn authority_in(folder: &Path) -> (PathBuf, PathBuf) {

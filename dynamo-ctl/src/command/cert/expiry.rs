@@ -6,7 +6,7 @@ use dynamo_client::findings::authorities::{EARLIER, newest};
 use dynamo_transport::authority::Believed;
 use dynamo_transport::{Clock, files};
 
-use crate::text::{count, duration_for_people};
+use crate::units::{count, duration_for_people};
 
 /// From so many days on somebody should renew a certificate.
 pub(crate) const SOON_DAYS: u64 = 30;

@@ -10,10 +10,10 @@ use shared::id::ClusterId;
 
 use crate::app::App;
 use crate::command::cert::expiry;
-use crate::command::cert::report::{Described, not_an_identity, show};
+use crate::command::cert::report::{CertificateForm, not_an_identity, show};
 use crate::exit::Exit;
 use crate::problem::{Problem, Stop};
-use crate::text::moment;
+use crate::units::moment;
 use crate::verb::{Effect, Verb};
 
 /// Show the identity in a certificate, and when it expires.
@@ -49,7 +49,7 @@ impl Verb for CertInspect {
         }
         let identity = Identity::from_pem(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
         let names = names_of(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
-        let head = Described::new(&identity, &Clock::system(), &names);
+        let head = CertificateForm::new(&identity, &Clock::system(), &names);
         if !head.valid {
             app.output.note("the certificate is not valid now");
         } else if let Some(warning) = expiry::warning("the", identity.not_after, &Clock::system()) {
@@ -63,7 +63,7 @@ impl Verb for CertInspect {
 
 /// An authority's own certificate.
 #[derive(Debug, Serialize)]
-struct OfAnAuthority {
+struct AuthorityForm {
     role: &'static str,
     cluster: String,
     not_before: String,
@@ -74,7 +74,7 @@ struct OfAnAuthority {
 
 fn of_an_authority(app: &mut App, cluster: ClusterId, window: Window) -> Result<(), Stop> {
     let now = Clock::system().now();
-    let head = OfAnAuthority {
+    let head = AuthorityForm {
         role: "authority",
         cluster: cluster.to_string(),
         not_before: moment(window.not_before.saturating_mul(1000)),

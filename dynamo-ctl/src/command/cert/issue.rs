@@ -11,7 +11,7 @@ use shared::id::{Name, NodeId};
 use crate::app::App;
 use crate::command::cert::authority::{authority, random, refuse_to_replace, window};
 use crate::command::cert::passphrase::PassphraseArgs;
-use crate::command::cert::report::{Described, show};
+use crate::command::cert::report::{CertificateForm, show};
 use crate::exit::Exit;
 use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
@@ -65,12 +65,12 @@ enum RoleName {
 
 /// A new certificate.
 #[derive(Debug, Serialize)]
-struct New {
+struct NewCertificate {
     certificate: PathBuf,
     key: PathBuf,
     ca: PathBuf,
     #[serde(flatten)]
-    described: Described,
+    described: CertificateForm,
 }
 
 impl Verb for CertIssue {
@@ -104,10 +104,10 @@ impl Verb for CertIssue {
             std::fs::write(&ca_beside, authority.certificate_pem())
                 .map_err(|error| Problem::file("write", &ca_beside, &error))?;
         }
-        let described = Described::new(&issued.identity, &clock, &self.names);
+        let described = CertificateForm::new(&issued.identity, &clock, &self.names);
         let mut lines = described.lines();
         lines.push(format!("written to  {}, {}", certificate.display(), key.display()));
-        let head = New { certificate, key, ca: ca_beside, described };
+        let head = NewCertificate { certificate, key, ca: ca_beside, described };
         show(&mut app.output, head, lines, issued.identity.name.as_str())?;
         Ok(Exit::Ok)
     }

@@ -104,7 +104,7 @@ async fn typed(output: &mut Output, question: &str) -> Result<Passphrase, Proble
             .try_this("--passphrase-file FILE names a file that holds it; - is standard input"));
     }
     output.ask(question);
-    let unseen = Unseen::begin().map_err(|error| {
+    let unseen = NoEcho::begin().map_err(|error| {
         wrong("the terminal shows what is typed, and cannot be told not to").because(error.to_string())
     })?;
     let line = stdio::line().await;
@@ -114,9 +114,9 @@ async fn typed(output: &mut Output, question: &str) -> Result<Passphrase, Proble
 }
 
 /// As long as it lives, the terminal does not show what is typed; also when whoever types gives up with Ctrl-C.
-struct Unseen(Termios);
+struct NoEcho(Termios);
 
-impl Unseen {
+impl NoEcho {
     fn begin() -> io::Result<Self> {
         let before = tcgetattr(io::stdin())?;
         let mut unseen = before.clone();
@@ -126,7 +126,7 @@ impl Unseen {
     }
 }
 
-impl Drop for Unseen {
+impl Drop for NoEcho {
     fn drop(&mut self) {
         // A terminal that is gone shows nothing either.
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0);

@@ -1,4 +1,4 @@
-//! `cert renew`: a certificate for whoever had one, with a new key and new days.
+//! `cert renew`: issues a certificate again, with a new key and a new expiry.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use serde::Serialize;
 use crate::app::App;
 use crate::command::cert::authority::{authority, window};
 use crate::command::cert::passphrase::PassphraseArgs;
-use crate::command::cert::report::{Described, not_an_identity, show};
+use crate::command::cert::report::{CertificateForm, not_an_identity, show};
 use crate::exit::Exit;
 use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
@@ -53,7 +53,7 @@ struct Renewed {
     old_not_after: String,
     dry_run: bool,
     #[serde(flatten)]
-    described: Described,
+    described: CertificateForm,
 }
 
 impl Verb for CertRenew {
@@ -91,8 +91,8 @@ impl Verb for CertRenew {
                 dir.display()
             ));
         }
-        let old_described = Described::new(&old, &clock, &names);
-        let described = Described::new(&issued.identity, &clock, &names);
+        let old_described = CertificateForm::new(&old, &clock, &names);
+        let described = CertificateForm::new(&issued.identity, &clock, &names);
         let mut lines = described.lines();
         lines.push(format!("before      until {}", old_described.not_after));
         let verb = if self.dry_run { "would go to" } else { "written to " };

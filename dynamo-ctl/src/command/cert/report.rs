@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::output::Output;
 use crate::problem::Problem;
-use crate::text::moment;
+use crate::units::moment;
 
 /// A file that should be a certificate of somebody.
 pub(super) fn not_an_identity(file: &Path, error: &NotAnIdentity) -> Problem {
@@ -27,7 +27,7 @@ pub(super) fn show(
 
 /// Whom a certificate speaks for, for programs.
 #[derive(Debug, Serialize)]
-pub(super) struct Described {
+pub(super) struct CertificateForm {
     pub(super) role: &'static str,
     pub(super) name: String,
     pub(super) cluster: String,
@@ -41,7 +41,7 @@ pub(super) struct Described {
     pub(super) san: Vec<String>,
 }
 
-impl Described {
+impl CertificateForm {
     pub(super) fn new(identity: &Identity, clock: &Clock, names: &[String]) -> Self {
         let now = clock.now();
         Self {

@@ -1,4 +1,4 @@
-//! `cert retire`: the authorities before this one are believed no more.
+//! `cert retire`: removes earlier authorities from `ca.pem`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! `cert revoke`: certificates that the cluster is to believe no more.
+//! `cert revoke` and `cert list-revoked`: the certificates that the cluster refuses.
 
 use std::path::{Path, PathBuf};
 
@@ -245,7 +245,7 @@ impl RevokedForm {
         Self {
             serial: revoked.serial.clone(),
             holder: revoked.holder.clone(),
-            revoked: crate::text::moment(revoked.at_ms),
+            revoked: crate::units::moment(revoked.at_ms),
             by: revoked.by.clone(),
         }
     }

@@ -18,8 +18,8 @@ use shared::wire::look::Whoami;
 use crate::app::App;
 use crate::exit::Exit;
 use crate::output::{Column, Document, Item, cell};
-use crate::problem::{Left, Problem, Stop};
-use crate::text::{bytes_for_people, size};
+use crate::problem::{Problem, StateAfter, Stop};
+use crate::units::{bytes_for_people, size};
 use crate::verb::{Effect, Verb};
 
 /// Create a cluster out of waiting nodes.
@@ -138,7 +138,7 @@ impl ClusterInit {
 /// What to do where it is not known whether a cluster was created: there is no key yet that could be read.
 fn not_known(error: ClientError) -> Problem {
     let mut problem = Problem::from(error);
-    if problem.outcome == Left::Unknown {
+    if problem.outcome == StateAfter::Unknown {
         "outcome unknown: the cluster may or may not have been created".clone_into(&mut problem.error);
         problem.hint = Some(
             "`dynamo-ctl status` tells whether there is one; if not, see whether the nodes reach each other, and try again in 20 s".to_owned(),

@@ -13,7 +13,7 @@ use crate::form::cluster::SettingsForm;
 use crate::members::{Members, strange, until_known};
 use crate::output::{NoItem, Output};
 use crate::problem::{Problem, Stop};
-use crate::text::{bytes_for_people, size};
+use crate::units::{bytes_for_people, size};
 use crate::verb::{Effect, Verb};
 
 /// Change the cluster's settings, which buckets and requests may override.
@@ -75,7 +75,7 @@ impl Verb for ClusterSet {
         self.refuse_stale(&map)?;
         check(after, &map)?;
         let n = map.quorum.n();
-        let mut change = Change {
+        let mut change = SettingsChange {
             dry_run: self.dry_run,
             changed: before != after,
             version: None,
@@ -155,7 +155,7 @@ fn value_max(text: &str) -> Result<u64, String> {
 
 /// What becomes different.
 #[derive(Debug, Serialize)]
-struct Change {
+struct SettingsChange {
     dry_run: bool,
     changed: bool,
     /// The version of the declared state that has it so; null: nothing was changed.
@@ -164,7 +164,7 @@ struct Change {
     after: SettingsForm,
 }
 
-impl Change {
+impl SettingsChange {
     fn lines(&self) -> Vec<String> {
         let what = match (self.changed, self.dry_run) {
             (false, _) => "it is so already:".to_owned(),
@@ -176,7 +176,7 @@ impl Change {
 }
 
 /// Says beside the result what people regret not to have known.
-fn warn(output: &mut Output, before: ClusterSettings, after: ClusterSettings, change: &Change) {
+fn warn(output: &mut Output, before: ClusterSettings, after: ClusterSettings, change: &SettingsChange) {
     if let Some(warning) = change.after.warning() {
         output.note(&warning);
     }
@@ -191,11 +191,11 @@ fn warn(output: &mut Output, before: ClusterSettings, after: ClusterSettings, ch
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stage::Stage;
+    use crate::fake::FakeCluster;
 
     #[tokio::test]
     async fn what_is_named_is_set_against_what_was_read_and_a_stale_version_changes_nothing() {
-        let stage = Stage::new();
+        let stage = FakeCluster::new();
         let dry = stage.run("cluster set --w 3 --siblings-max 8 --dry-run").await;
         assert_eq!(dry.code, 0, "{dry:?}");
         assert!(dry.out.starts_with("would change:\n"), "{dry:?}");

@@ -13,7 +13,7 @@ use crate::exit::Exit;
 use crate::members::Members;
 use crate::output::{Column, Document, Item, cell};
 use crate::problem::Stop;
-use crate::text::{bytes_for_people, count, duration_for_people};
+use crate::units::{bytes_for_people, count, duration_for_people};
 use crate::verb::{Effect, Verb};
 
 /// Show the declared members, buckets and settings.
@@ -83,7 +83,7 @@ struct DeclaredBucket {
 
 /// A member.
 #[derive(Debug, Serialize)]
-struct Declaration {
+struct MemberRow {
     name: String,
     id: String,
     address: String,
@@ -91,7 +91,7 @@ struct Declaration {
     partitions_owned: usize,
 }
 
-fn document(map: &ClusterMap, view: &ClusterView) -> Document<Declared, Declaration> {
+fn document(map: &ClusterMap, view: &ClusterView) -> Document<Declared, MemberRow> {
     let buckets: Vec<DeclaredBucket> = map
         .buckets
         .iter()
@@ -129,10 +129,10 @@ fn document(map: &ClusterMap, view: &ClusterView) -> Document<Declared, Declarat
         lines.push(format!("{revoked} revoked: `dynamo-ctl cert list-revoked` names them"));
     }
     lines.extend(map.buckets.values().map(|bucket| format!("bucket {}", for_people(bucket))));
-    let mut items: Vec<Declaration> = map
+    let mut items: Vec<MemberRow> = map
         .members
         .iter()
-        .map(|(node, member)| Declaration {
+        .map(|(node, member)| MemberRow {
             name: member.name.to_string(),
             id: node.to_string(),
             address: member.address.to_string(),
@@ -181,7 +181,7 @@ fn for_people(bucket: &Bucket) -> String {
     if own.is_empty() { bucket.name.to_string() } else { format!("{}: {}", bucket.name, own.join(", ")) }
 }
 
-impl Item for Declaration {
+impl Item for MemberRow {
     const KIND: &str = "member";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),

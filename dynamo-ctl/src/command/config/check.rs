@@ -13,7 +13,7 @@ use crate::app::App;
 use crate::exit::Exit;
 use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::{Problem, Stop};
-use crate::text::count;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
 /// Check the file of profiles: its syntax, its names, and the certificates it points to.
@@ -34,7 +34,7 @@ struct Finding {
 
 /// All of it.
 #[derive(Debug, Serialize)]
-struct Head {
+struct CheckHead {
     file: String,
     profiles: usize,
     is_good: bool,
@@ -51,7 +51,7 @@ impl Verb for ConfigCheck {
         let path = profiles.path().to_owned();
         let text = files::read_text(&path).map_err(|error| Problem::file("read", &path, &error))?;
         let items = findings(&profiles, &path, &text);
-        let head = Head {
+        let head = CheckHead {
             file: path.display().to_string(),
             profiles: profiles.iter().count(),
             is_good: items.is_empty(),

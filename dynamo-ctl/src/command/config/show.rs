@@ -9,6 +9,7 @@ use crate::app::{App, Origin};
 use crate::exit::Exit;
 use crate::output::{Colour, Column, Document, Format, Item, cell};
 use crate::problem::Stop;
+use crate::text::variant_name;
 use crate::verb::{Effect, Verb};
 
 /// Show the settings in effect: a flag overrides the environment, which overrides the file.
@@ -27,7 +28,7 @@ struct Setting {
     name: Cow<'static, str>,
     value: String,
     #[serde(skip_serializing_if = "Option::is_none")]
-    origin: Option<&'static str>,
+    origin: Option<Origin>,
 }
 
 impl Verb for ConfigShow {
@@ -43,7 +44,7 @@ impl Verb for ConfigShow {
         let setting = |name: &'static str, value, origin: Origin| Setting {
             name: name.into(),
             value,
-            origin: self.origin.then(|| origin.as_str()),
+            origin: self.origin.then_some(origin),
         };
         let mut items = vec![setting("config", profiles.path().display().to_string(), app.origin("config"))];
         let profile_origin = if app.global.profile.is_some() { app.origin("profile") } else { Origin::File };
@@ -72,7 +73,7 @@ impl Verb for ConfigShow {
         let thresholds = profiles.thresholds().iter().map(|one| Setting {
             name: format!("thresholds.{}", one.knob.name).into(),
             value: one.knob.unit.text(one.value),
-            origin: self.origin.then(|| Origin::File.as_str()),
+            origin: self.origin.then_some(Origin::File),
         });
         items.extend(thresholds);
         app.output.document(&Document { kind: "config", head: (), lines: Vec::new(), items })?;
@@ -93,7 +94,7 @@ impl Item for Setting {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("SETTING", |row| cell(&row.name)),
         Column::new("VALUE", |row| cell(&row.value)),
-        Column::new("ORIGIN", |row| cell(row.origin.unwrap_or_default())),
+        Column::new("ORIGIN", |row| cell(row.origin.as_ref().map(variant_name).unwrap_or_default())),
     ];
 
     fn name(&self) -> String {

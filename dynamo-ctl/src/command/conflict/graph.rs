@@ -14,7 +14,7 @@ use crate::form::sibling::SiblingForm;
 
 /// What lines are drawn with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Pen {
+pub(super) struct Glyphs {
     only: &'static str,
     first: &'static str,
     middle: &'static str,
@@ -24,13 +24,13 @@ pub(super) struct Pen {
 }
 
 /// Box characters.
-const BOXES: Pen =
-    Pen { only: "──▶", first: "┬─▶", middle: "├─▶", last: "└─▶", bar: "│" };
+const BOXES: Glyphs =
+    Glyphs { only: "──▶", first: "┬─▶", middle: "├─▶", last: "└─▶", bar: "│" };
 
 /// What every terminal has.
-const ASCII: Pen = Pen { only: "-->", first: "+->", middle: "+->", last: "+->", bar: "|" };
+const ASCII: Glyphs = Glyphs { only: "-->", first: "+->", middle: "+->", last: "+->", bar: "|" };
 
-impl Pen {
+impl Glyphs {
     /// The pen for a terminal of this environment: box characters where the locale is UTF-8 and the terminal is not dumb.
     pub(super) fn of(variable: impl Fn(&str) -> Option<String>) -> Self {
         let given = |name: &str| variable(name).filter(|value| !value.is_empty());
@@ -58,7 +58,7 @@ pub(super) fn replaced(got: &Got, form: impl Fn(&ClockEntry) -> EntryForm) -> Ve
 }
 
 /// The graph, line by line.
-pub(super) fn graph(replaced: &[EntryForm], siblings: &[SiblingForm], pen: Pen) -> Vec<String> {
+pub(super) fn graph(replaced: &[EntryForm], siblings: &[SiblingForm], pen: Glyphs) -> Vec<String> {
     let (of_nothing, of_past): (Vec<&SiblingForm>, Vec<&SiblingForm>) =
         siblings.iter().partition(|sibling| sibling.circumstances.blind);
     let past = past(replaced);
@@ -84,7 +84,7 @@ fn past(replaced: &[EntryForm]) -> String {
     format!("[{known}...]")
 }
 
-fn branch(root: &str, siblings: &[&SiblingForm], pen: Pen) -> Vec<String> {
+fn branch(root: &str, siblings: &[&SiblingForm], pen: Glyphs) -> Vec<String> {
     let last = siblings.len() - 1;
     let blank = " ".repeat(root.chars().count());
     let labels: Vec<Vec<String>> = siblings.iter().map(|sibling| label(sibling)).collect();
@@ -113,7 +113,7 @@ mod tests {
     use super::super::sample;
     use super::*;
 
-    fn drawn(got: &Got, pen: Pen) -> String {
+    fn drawn(got: &Got, pen: Glyphs) -> String {
         let map = crate::form::sample::map();
         let forms = SiblingForm::all(&got.siblings, &map);
         graph(&replaced(got, |entry| EntryForm::of(entry, &map)), &forms, pen).join("\n")
@@ -144,7 +144,7 @@ mod tests {
         let pen = |variables: &[(&str, &str)]| {
             let variables: Vec<(String, String)> =
                 variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-            Pen::of(move |wanted| {
+            Glyphs::of(move |wanted| {
                 variables.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.clone())
             })
         };

@@ -15,7 +15,7 @@ use crate::exit::Exit;
 use crate::form::conflict::ConflictForm;
 use crate::output::{Document, Format, Item, Output};
 use crate::problem::{Problem, Stop};
-use crate::text::{count, now_ms};
+use crate::units::{count, now_ms};
 use crate::verb::{Effect, Verb};
 
 /// List the keys that have siblings.
@@ -48,7 +48,7 @@ pub(super) struct ConflictList {
 
 /// What belongs to all of them.
 #[derive(Debug, Serialize)]
-struct Head {
+struct ConflictsHead {
     /// Null: all of them.
     bucket: Option<Name>,
     /// Whether --limit left any out.
@@ -146,7 +146,7 @@ impl ConflictList {
         let mut items = output.sorted(items)?;
         items.truncate(limit);
         let coverage = survey.end();
-        let head = Head {
+        let head = ConflictsHead {
             bucket: (!self.all_buckets).then(|| self.bucket.clone()),
             has_more,
             partitions_missing: coverage.missing,

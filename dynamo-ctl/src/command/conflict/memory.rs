@@ -1,4 +1,4 @@
-//! What is remembered of conflicts from one look to the next, and what happened in between.
+//! Remembers conflicts between polls, and works out which arose, changed or were resolved.
 //!
 //! A conflict that nobody tells of any more is resolved, unless nobody who knew of it was heard: then nothing is known of it.
 //! Memory is bounded; what has no room lies in the last part of the ring, and is not watched.
@@ -21,7 +21,7 @@ const ENTRY_BYTES: usize = 160;
 /// What happened to a conflict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Happening {
+pub(super) enum TransitionKind {
     /// It was there in the beginning.
     Existing,
     /// It was not there before.
@@ -34,8 +34,8 @@ pub(super) enum Happening {
 
 /// Something that happened. Who knows of it is told by the place in the list of nodes of the last look.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Happened {
-    pub(super) what: Happening,
+pub(super) struct Transition {
+    pub(super) what: TransitionKind,
     pub(super) conflict: KnownConflict,
 }
 
@@ -68,7 +68,7 @@ impl Seen {
         self.key.as_bytes().len() + self.by.len() * size_of::<NodeId>() + ENTRY_BYTES
     }
 
-    fn happened(&self, what: Happening) -> Happened {
+    fn happened(&self, what: TransitionKind) -> Transition {
         let Self { token, bucket, key, note, .. } = self;
         let conflict = KnownConflict {
             token: *token,
@@ -77,7 +77,7 @@ impl Seen {
             note: *note,
             known: Vec::new(),
         };
-        Happened { what, conflict }
+        Transition { what, conflict }
     }
 }
 
@@ -115,7 +115,7 @@ pub(super) struct Look<'a> {
     gone: Vec<Seen>,
     /// What was told of with less than before, as it was: its place in the memory.
     lessened: Vec<(usize, Seen, KnownConflict)>,
-    happened: Vec<Happened>,
+    happened: Vec<Transition>,
     bytes: usize,
 }
 
@@ -138,21 +138,22 @@ impl Look<'_> {
         match before.filter(|old| old.is_followed) {
             None if !fits => {}
             None => {
-                let what = if self.memory.has_begun { Happening::Arisen } else { Happening::Existing };
-                self.happened.push(Happened { what, conflict: next });
+                let what =
+                    if self.memory.has_begun { TransitionKind::Arisen } else { TransitionKind::Existing };
+                self.happened.push(Transition { what, conflict: next });
             }
             Some(old) if old.note == seen.note => {}
             Some(old) if fullness(&seen.note) < fullness(&old.note) => {
                 self.lessened.push((self.memory.seen.len(), old, next));
             }
-            Some(_) => self.happened.push(Happened { what: Happening::Changed, conflict: next }),
+            Some(_) => self.happened.push(Transition { what: TransitionKind::Changed, conflict: next }),
         }
         self.memory.seen.push(seen);
         true
     }
 
     /// What happened since the look before, these nodes not having been heard to their end.
-    pub(super) fn end(mut self, silent: &BTreeSet<NodeId>) -> Vec<Happened> {
+    pub(super) fn end(mut self, silent: &BTreeSet<NodeId>) -> Vec<Transition> {
         if !self.memory.is_full {
             self.gone.extend(self.before);
         }
@@ -161,13 +162,13 @@ impl Look<'_> {
             let is_unsure = old.by.iter().any(|node| silent.contains(node));
             match self.memory.seen.get_mut(place) {
                 Some(seen) if is_unsure => *seen = old,
-                _ => self.happened.push(Happened { what: Happening::Changed, conflict: next }),
+                _ => self.happened.push(Transition { what: TransitionKind::Changed, conflict: next }),
             }
         }
         for old in self.gone {
             let heard = old.by.iter().any(|node| !silent.contains(node));
             if heard && old.is_followed {
-                self.happened.push(old.happened(Happening::Resolved));
+                self.happened.push(old.happened(TransitionKind::Resolved));
             } else if !heard {
                 self.memory.seen.push(old);
             }
@@ -196,7 +197,11 @@ mod tests {
     }
 
     /// What happens when these are there, and these nodes are silent.
-    fn look(memory: &mut Memory, there: Vec<KnownConflict>, silent: &[NodeId]) -> Vec<(Happening, String)> {
+    fn look(
+        memory: &mut Memory,
+        there: Vec<KnownConflict>,
+        silent: &[NodeId],
+    ) -> Vec<(TransitionKind, String)> {
         look_for(memory, there, silent, 2)
     }
 
@@ -206,7 +211,7 @@ mod tests {
         mut there: Vec<KnownConflict>,
         silent: &[NodeId],
         siblings_min: u32,
-    ) -> Vec<(Happening, String)> {
+    ) -> Vec<(TransitionKind, String)> {
         there.sort_by_key(|conflict| conflict.token);
         let mut look = memory.look();
         for conflict in there {
@@ -214,7 +219,7 @@ mod tests {
             assert!(look.see(conflict, &NODES, fits));
         }
         let happened = look.end(&silent.iter().copied().collect());
-        let mut told: Vec<(Happening, String)> =
+        let mut told: Vec<(TransitionKind, String)> =
             happened.into_iter().map(|happened| (happened.what, happened.conflict.key.to_string())).collect();
         told.sort_by(|one, other| one.1.cmp(&other.1));
         told
@@ -222,7 +227,7 @@ mod tests {
 
     #[test]
     fn what_comes_changes_and_goes_is_told_once() {
-        use Happening::{Arisen, Changed, Existing, Resolved};
+        use TransitionKind::{Arisen, Changed, Existing, Resolved};
         let mut memory = Memory::default();
         let (a, b) = (conflict("a", 2, &[0, 1]), conflict("b", 2, &[0]));
         assert_eq!(look(&mut memory, vec![a.clone()], &[]), [(Existing, "a".into())]);
@@ -242,7 +247,7 @@ mod tests {
 
     #[test]
     fn what_was_told_of_is_followed_until_it_is_resolved() {
-        use Happening::{Arisen, Changed, Resolved};
+        use TransitionKind::{Arisen, Changed, Resolved};
         let mut memory = Memory::default();
         let mut look = |there: &[u32]| {
             let there = there.iter().map(|siblings| conflict("a", *siblings, &[0])).collect();
@@ -258,7 +263,7 @@ mod tests {
 
     #[test]
     fn silence_is_not_taken_for_a_resolution() {
-        use Happening::{Existing, Resolved};
+        use TransitionKind::{Existing, Resolved};
         let mut memory = Memory::default();
         let (a, b) = (conflict("a", 2, &[0]), conflict("b", 3, &[0, 1]));
         let both = [(Existing, "a".to_owned()), (Existing, "b".to_owned())];

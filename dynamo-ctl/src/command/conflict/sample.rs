@@ -9,7 +9,8 @@ use shared::wire::conflict::{Cause, Circumstances};
 
 use crate::form::conflict::ConflictForm;
 use crate::form::sample::NOON_MS;
-use crate::text::{JsonBytes, moment};
+use crate::text::JsonBytes;
+use crate::units::moment;
 
 /// So many siblings, each by a node of its own, each a second younger than the one before.
 pub(crate) fn got(values: &[Option<&[u8]>]) -> Got {

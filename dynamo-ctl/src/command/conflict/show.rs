@@ -13,19 +13,20 @@ use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::conflict::Cause;
 
 use super::columns::side_by_side;
-use super::graph::{Pen, graph, replaced};
+use super::graph::{Glyphs, graph, replaced};
 use super::read::{self, Reading};
-use super::view::{self, As};
+use super::view::{self, ValueFormat};
 use crate::app::App;
 use crate::command::get::not_found;
-use crate::command::place::{Place, Strictness, Whereabouts};
+use crate::command::place::{KeyLocation, Place, Strictness};
 use crate::exit::Exit;
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::form::conflict::cause_for_people;
 use crate::form::sibling::SiblingForm;
 use crate::output::{Document, Output};
 use crate::problem::Stop;
-use crate::text::{count, moment, preview};
+use crate::text::preview;
+use crate::units::{count, moment};
 use crate::verb::{Effect, Verb};
 
 /// How wide it may be where there is no terminal.
@@ -49,7 +50,7 @@ pub(super) struct ConflictShow {
     place: Place,
     /// How values are shown.
     #[arg(long = "as", value_name = "FORM", default_value = "auto")]
-    form: As,
+    form: ValueFormat,
     /// At most so many lines of each value.
     #[arg(long, value_name = "COUNT", default_value_t = 12)]
     lines: usize,
@@ -62,9 +63,9 @@ pub(super) struct ConflictShow {
 
 /// What belongs to the key.
 #[derive(Debug, Serialize)]
-struct Head {
+struct SiblingsHead {
     #[serde(flatten)]
-    whereabouts: Whereabouts,
+    whereabouts: KeyLocation,
     siblings: usize,
     /// Null: there is no conflict.
     cause: Option<Cause>,
@@ -108,7 +109,7 @@ impl Verb for ConflictShow {
         if reading.got.siblings.is_empty() {
             return Err(not_found(&key, &self.place.bucket).into());
         }
-        let whereabouts = Whereabouts::of(&client, &self.place.bucket, &key)?;
+        let whereabouts = KeyLocation::of(&client, &self.place.bucket, &key)?;
         let map = client.map();
         self.show(&mut app.output, &map, &key, &reading, whereabouts)?;
         Ok(Exit::Ok)
@@ -122,9 +123,9 @@ impl ConflictShow {
         map: &ClusterMap,
         key: &Key,
         reading: &Reading,
-        whereabouts: Whereabouts,
+        whereabouts: KeyLocation,
     ) -> std::io::Result<()> {
-        let pen = Pen::of_process();
+        let pen = Glyphs::of_process();
         let mut forms = reading.forms(map);
         let got = &reading.got;
         let values: Vec<Option<&[u8]>> =
@@ -163,7 +164,7 @@ impl ConflictShow {
     }
 }
 
-fn head(map: &ClusterMap, reading: &Reading, whereabouts: Whereabouts) -> Head {
+fn head(map: &ClusterMap, reading: &Reading, whereabouts: KeyLocation) -> SiblingsHead {
     let got = &reading.got;
     let form = |entry: &ClockEntry| EntryForm::of(entry, map);
     let is_conflict = got.siblings.len() > 1;
@@ -172,7 +173,7 @@ fn head(map: &ClusterMap, reading: &Reading, whereabouts: Whereabouts) -> Head {
     let holdings = holdings(map, reading);
     let has_told = |owner: &String| holdings.iter().flatten().any(|holding: &Holding| holding.node == *owner);
     let silent = |_| whereabouts.owners().iter().filter(|owner| !has_told(owner)).cloned().collect();
-    Head {
+    SiblingsHead {
         silent: holdings.as_ref().map(silent),
         siblings: got.siblings.len(),
         cause: is_conflict.then(|| Cause::of(got.siblings.iter().map(|sibling| sibling.circumstances))),
@@ -202,7 +203,7 @@ fn holdings(map: &ClusterMap, reading: &Reading) -> Option<Vec<Holding>> {
     })
 }
 
-fn lines(bucket: &Name, key: &Key, got: &Got, head: &Head) -> Vec<String> {
+fn lines(bucket: &Name, key: &Key, got: &Got, head: &SiblingsHead) -> Vec<String> {
     let name = format!("{bucket}/{}", preview(key.as_bytes(), 60));
     let what = match (head.cause, &head.since, got.siblings.as_slice()) {
         (Some(cause), Some(since), siblings) => format!(
@@ -220,7 +221,7 @@ fn lines(bucket: &Name, key: &Key, got: &Got, head: &Head) -> Vec<String> {
 }
 
 /// Replicas that do not hold what the others do, and those of which nobody knows.
-fn remarks(head: &Head) -> Vec<String> {
+fn remarks(head: &SiblingsHead) -> Vec<String> {
     let all = head.siblings;
     let behind = head.holdings.iter().flatten().filter(|holding| holding.siblings.len() < all);
     let remark = |holding: &Holding| {

@@ -14,7 +14,7 @@ use crate::exit::Exit;
 use crate::form::conflict::{ConflictForm, cause_for_people};
 use crate::output::{Column, Document, Item, cell};
 use crate::problem::Stop;
-use crate::text::{bytes_for_people, count, now_ms};
+use crate::units::{bytes_for_people, count, now_ms};
 use crate::verb::{Effect, Verb};
 
 /// Count conflicts by bucket, cause, age and number of siblings.
@@ -98,9 +98,12 @@ impl Count {
         self.known_in_part += u64::from(conflict.nodes.len() < conflict.owners);
     }
 
-    fn rows(&self) -> Vec<Row> {
-        let row =
-            |by: &'static str, name: &str, tally: &Tally| Row { by, name: name.to_owned(), tally: *tally };
+    fn rows(&self) -> Vec<StatsRow> {
+        let row = |by: &'static str, name: &str, tally: &Tally| StatsRow {
+            by,
+            name: name.to_owned(),
+            tally: *tally,
+        };
         let class = |names: &[&str], place: usize| names.get(place).copied().unwrap_or_default().to_owned();
         let ages = AGES.map(|(_, name)| name);
         let siblings = SIBLINGS.map(|(_, name)| name);
@@ -115,14 +118,14 @@ impl Count {
 
 /// One kind.
 #[derive(Debug, Serialize)]
-struct Row {
+struct StatsRow {
     by: &'static str,
     name: String,
     #[serde(flatten)]
     tally: Tally,
 }
 
-impl Item for Row {
+impl Item for StatsRow {
     const KIND: &str = "conflict-count";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("BY", |row| cell(row.by)),
@@ -140,7 +143,7 @@ impl Item for Row {
 
 /// What belongs to all of it.
 #[derive(Debug, Serialize)]
-struct Head {
+struct StatsHead {
     #[serde(flatten)]
     total: Tally,
     /// Keys that not all of their owners know to have siblings.
@@ -167,7 +170,7 @@ impl Verb for ConflictStats {
             counted.take(&next);
         }
         let coverage = survey.end();
-        let head = Head {
+        let head = StatsHead {
             total: counted.total,
             known_in_part: counted.known_in_part,
             partitions_missing: coverage.missing,

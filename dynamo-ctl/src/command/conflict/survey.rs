@@ -20,7 +20,8 @@ use crate::exit::Exit;
 use crate::form::conflict::ConflictForm;
 use crate::output::Output;
 use crate::problem::{Problem, Stop};
-use crate::text::{KeyEncoding, count, duration, few};
+use crate::text::{KeyEncoding, few};
+use crate::units::{count, duration};
 
 /// How long one node is waited for, unless --timeout says otherwise: a dead one holds up the answers of the others.
 const PAGE_MAX: Duration = Duration::from_secs(3);

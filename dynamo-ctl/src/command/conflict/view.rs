@@ -4,11 +4,12 @@ use clap::ValueEnum;
 use serde_json::Value;
 
 use super::loss::loss;
-use crate::text::{bytes_for_people, is_fit_for_a_terminal};
+use crate::text::is_fit_for_a_terminal;
+use crate::units::bytes_for_people;
 
 /// How values are shown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
-pub(super) enum As {
+pub(super) enum ValueFormat {
     /// JSON where it is an object or an array, else text where it is that, else hexadecimal.
     #[default]
     Auto,
@@ -47,7 +48,7 @@ impl Kind {
     }
 }
 
-impl As {
+impl ValueFormat {
     /// What this value is shown as.
     pub(super) fn kind(self, value: Option<&[u8]>) -> Kind {
         let Some(value) = value else { return Kind::Deletion };
@@ -135,7 +136,7 @@ mod tests {
     use super::*;
 
     fn shown(value: &[u8]) -> (Kind, Vec<String>) {
-        let kind = As::Auto.kind(Some(value));
+        let kind = ValueFormat::Auto.kind(Some(value));
         (kind, lines(Some(value), kind, 6))
     }
 
@@ -152,12 +153,12 @@ mod tests {
             ["00000000  1b 5b 32 4a 6d 69 6c 6b  .[2Jmilk", "00000008  21                       !"]
         );
         assert_eq!(shown(b"").1, ["(empty)"]);
-        assert_eq!(lines(None, As::Auto.kind(None), 6), ["(deleted)"]);
+        assert_eq!(lines(None, ValueFormat::Auto.kind(None), 6), ["(deleted)"]);
     }
 
     #[test]
     fn what_is_asked_for_counts_and_a_terminal_is_shown_nothing_that_it_would_obey() {
-        assert_eq!(As::Hex.kind(Some(b"milk")), Kind::Hex);
+        assert_eq!(ValueFormat::Hex.kind(Some(b"milk")), Kind::Hex);
         assert!(lines(Some(b"milk"), Kind::Json, 6)[0].starts_with("(no JSON: "));
         let text = lines(Some(b"\x1b[2J\na\tb"), Kind::Text, 6);
         assert_eq!(text, ["\\u{1b}[2J", "a    b"]);

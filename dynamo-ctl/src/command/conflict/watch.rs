@@ -10,16 +10,16 @@ use serde::Serialize;
 use shared::id::{BucketId, Name};
 use shared::map::ClusterMap;
 
-use super::memory::{Happened, Happening, Memory};
+use super::memory::{Memory, Transition, TransitionKind};
 use super::survey::{Conditions, Coverage, Surveyor};
 use crate::app::App;
 use crate::command::place::KeyLines;
 use crate::exit::Exit;
 use crate::form::conflict::ConflictForm;
-use crate::output::{Format, Item, Output};
+use crate::output::{Format, Output};
 use crate::problem::{Problem, Stop};
 use crate::stdio;
-use crate::text::{duration, moment, now_ms};
+use crate::units::{duration, moment, now_ms};
 use crate::verb::{Effect, Verb};
 
 /// For so long no node may answer before this ends.
@@ -59,7 +59,7 @@ pub(super) struct ConflictWatch {
 #[derive(Debug, Serialize)]
 struct Event {
     #[serde(rename = "event")]
-    what: Happening,
+    what: TransitionKind,
     /// When that was seen.
     seen: String,
     #[serde(flatten)]
@@ -114,7 +114,7 @@ impl ConflictWatch {
         surveyor: &Surveyor,
         bucket: Option<BucketId>,
         memory: &mut Memory,
-    ) -> Result<(Vec<Happened>, Coverage), Problem> {
+    ) -> Result<(Vec<Transition>, Coverage), Problem> {
         let now_ms = now_ms();
         let mut survey = surveyor.survey(&self.conditions.at_any_time().asked(bucket, now_ms)?);
         let mut look = memory.look();
@@ -134,12 +134,12 @@ impl ConflictWatch {
         output: &mut Output,
         surveyor: &Surveyor,
         names: &Names,
-        happened: &Happened,
+        happened: &Transition,
     ) -> std::io::Result<()> {
         let is_wanted = match happened.what {
-            Happening::Existing => self.existing,
-            Happening::Resolved => self.resolved,
-            Happening::Arisen | Happening::Changed => true,
+            TransitionKind::Existing => self.existing,
+            TransitionKind::Resolved => self.resolved,
+            TransitionKind::Arisen | TransitionKind::Changed => true,
         };
         if !is_wanted {
             return Ok(());

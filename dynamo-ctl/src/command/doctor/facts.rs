@@ -18,10 +18,10 @@ use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 use tokio::task::JoinSet;
 
 use crate::app::App;
-use crate::called;
+use crate::lookup;
 use crate::members::Members;
 use crate::problem::Stop;
-use crate::text::now_ms;
+use crate::units::now_ms;
 
 /// How much of the past tells how a disk fills: tens of seconds.
 const TENS: u32 = 360;
@@ -96,8 +96,8 @@ pub(super) async fn gather(
             .nodes
             .iter()
             .filter(|node| node.status == Status::Waiting)
-            .filter(|node| !view.staged.iter().any(|staged| called::is_about(&staged.change, node)))
-            .map(|node| called::newcomer(&view.nodes, node))
+            .filter(|node| !view.staged.iter().any(|staged| lookup::is_about(&staged.change, node)))
+            .map(|node| lookup::newcomer(&view.nodes, node))
             .collect(),
         former: view
             .nodes

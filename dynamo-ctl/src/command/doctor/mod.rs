@@ -1,4 +1,4 @@
-//! `doctor`: what is amiss, the worst first, each with what shows it and the command that mends it.
+//! `doctor`: lists problems, the worst first, each with its evidence and the command that fixes it.
 
 mod facts;
 mod report;
@@ -10,7 +10,7 @@ use clap::Args;
 use dynamo_client::findings::{Adjustment, Code, Finding, Severity, findings};
 use shared::id::Name;
 
-use self::thresholds::Wanted;
+use self::thresholds::Overrides;
 use crate::app::App;
 use crate::exit::Exit;
 use crate::members::Members;
@@ -35,7 +35,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 pub(super) struct Doctor {
     /// Only findings of at least this severity.
     #[arg(long, value_name = "SEVERITY", default_value = "note")]
-    severity: Least,
+    severity: MinSeverity,
     /// Only findings about these nodes.
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     node: Vec<Name>,
@@ -55,7 +55,7 @@ pub(super) struct Doctor {
 
 /// The least severe that is told.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-enum Least {
+enum MinSeverity {
     /// Only failing requests, and data with too few copies.
     Critical,
     /// Warnings too.
@@ -64,7 +64,7 @@ enum Least {
     Note,
 }
 
-impl Least {
+impl MinSeverity {
     fn covers(self, severity: Severity) -> bool {
         match self {
             Self::Critical => severity == Severity::Critical,
@@ -86,7 +86,7 @@ impl Verb for Doctor {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let wanted = Wanted::new(app.profiles()?.thresholds(), &self.threshold);
+        let wanted = Overrides::new(app.profiles()?.thresholds(), &self.threshold);
         if self.thresholds {
             app.output.document(&wanted.document())?;
             return Ok(Exit::Ok);

@@ -7,14 +7,14 @@ use serde::Serialize;
 
 use crate::output::{Column, Document, Format, Item, Output, Shape, cell, or_dash};
 use crate::problem::Stop;
-use crate::text::count;
+use crate::units::count;
 
 /// What opens every command.
 const PROGRAM: &str = "dynamo-ctl";
 
 /// How it looks on the whole.
 #[derive(Debug, Serialize)]
-pub(super) struct Head {
+pub(super) struct FindingsHead {
     critical: usize,
     warnings: usize,
     notes: usize,
@@ -25,7 +25,7 @@ pub(super) struct Head {
 
 /// A finding.
 #[derive(Debug, Serialize)]
-pub(super) struct Form {
+pub(super) struct FindingRow {
     severity: Severity,
     code: &'static str,
     /// Null: it is not one node's.
@@ -37,7 +37,7 @@ pub(super) struct Form {
     command: String,
 }
 
-impl From<Finding> for Form {
+impl From<Finding> for FindingRow {
     fn from(finding: Finding) -> Self {
         Self {
             severity: finding.severity,
@@ -57,18 +57,18 @@ pub(super) fn document(
     silent: &[String],
     members: usize,
     left_out: usize,
-) -> Document<Head, Form> {
+) -> Document<FindingsHead, FindingRow> {
     let mut counts: BTreeMap<Severity, usize> = BTreeMap::new();
     findings.iter().for_each(|finding| *counts.entry(finding.severity).or_default() += 1);
     let of = |severity| counts.get(&severity).copied().unwrap_or(0);
-    let head = Head {
+    let head = FindingsHead {
         critical: of(Severity::Critical),
         warnings: of(Severity::Warning),
         notes: of(Severity::Note),
         members,
         silent: silent.to_vec(),
     };
-    let items: Vec<Form> = findings.into_iter().map(Form::from).collect();
+    let items: Vec<FindingRow> = findings.into_iter().map(FindingRow::from).collect();
     let asked = count(members as u64, "member");
     let others = if left_out == 0 { String::new() } else { format!("; {left_out} left out") };
     let lines = vec![if items.is_empty() {
@@ -88,7 +88,7 @@ pub(super) fn document(
 }
 
 /// People get a paragraph for each, unless they want columns.
-pub(super) fn print(output: &mut Output, document: &Document<Head, Form>) -> Result<(), Stop> {
+pub(super) fn print(output: &mut Output, document: &Document<FindingsHead, FindingRow>) -> Result<(), Stop> {
     if output.format() != Format::Table || output.shape != Shape::default() {
         return Ok(output.document(document)?);
     }
@@ -98,7 +98,7 @@ pub(super) fn print(output: &mut Output, document: &Document<Head, Form>) -> Res
     Ok(output.document(&Document::plain("findings", (), lines))?)
 }
 
-fn paragraph(form: &Form) -> Vec<String> {
+fn paragraph(form: &FindingRow) -> Vec<String> {
     let mut lines =
         vec![String::new(), format!("{:<8}  {}  [{}]", word(form.severity), form.what, form.code)];
     let indented = |text: &str| format!("{:<8}  {text}", "");
@@ -116,7 +116,7 @@ fn word(severity: Severity) -> &'static str {
     }
 }
 
-impl Item for Form {
+impl Item for FindingRow {
     const KIND: &str = "finding";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("SEVERITY", |row| match row.severity {

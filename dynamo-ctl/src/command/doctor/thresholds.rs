@@ -1,4 +1,4 @@
-//! `doctor --thresholds`: from where on something is said, and who wants it so.
+//! `doctor --thresholds`: every threshold, and where it was set.
 
 use dynamo_client::findings::thresholds::KNOBS;
 use dynamo_client::findings::{Adjustment, Adjustments, Thresholds};
@@ -6,14 +6,15 @@ use serde::Serialize;
 
 use crate::app::Origin;
 use crate::output::{Column, Document, Item, cell};
+use crate::text::variant_name;
 
 /// What stands, and where it came from: the command line goes before the file of profiles.
-pub(super) struct Wanted {
+pub(super) struct Overrides {
     file: Adjustments,
     flags: Adjustments,
 }
 
-impl Wanted {
+impl Overrides {
     pub(super) fn new(file: &Adjustments, flags: &[Adjustment]) -> Self {
         Self { file: file.clone(), flags: flags.iter().copied().collect() }
     }
@@ -31,15 +32,15 @@ impl Wanted {
         }
     }
 
-    pub(super) fn document(&self) -> Document<(), Form> {
+    pub(super) fn document(&self) -> Document<(), ThresholdRow> {
         let thresholds = self.thresholds();
         let form = |knob: &'static dynamo_client::findings::thresholds::Knob| {
             let value = thresholds.get(knob.name).unwrap_or(knob.default);
-            Form {
+            ThresholdRow {
                 threshold: knob.name,
                 value: knob.unit.text(value),
                 default: knob.unit.text(knob.default),
-                origin: self.origin(knob.name).as_str(),
+                origin: variant_name(&self.origin(knob.name)),
                 number: value,
                 unit: knob.unit.base(),
                 about: knob.about,
@@ -51,25 +52,25 @@ impl Wanted {
 
 /// A threshold.
 #[derive(Debug, Serialize)]
-pub(super) struct Form {
+pub(super) struct ThresholdRow {
     threshold: &'static str,
     /// As it is typed.
     value: String,
     default: String,
-    origin: &'static str,
+    origin: String,
     /// The value as a number of the unit.
     number: u64,
     unit: &'static str,
     about: &'static str,
 }
 
-impl Item for Form {
+impl Item for ThresholdRow {
     const KIND: &str = "threshold";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("THRESHOLD", |row| cell(row.threshold)),
         Column::new("VALUE", |row| cell(&row.value)),
         Column::new("DEFAULT", |row| cell(&row.default)),
-        Column::new("ORIGIN", |row| cell(row.origin)),
+        Column::new("ORIGIN", |row| cell(&row.origin)),
         Column::wide("ABOUT", |row| cell(row.about)),
     ];
 
@@ -86,13 +87,13 @@ mod tests {
     fn the_command_line_goes_before_the_file() {
         let adjustment = |text: &str| text.parse::<Adjustment>().unwrap();
         let file: Adjustments = [adjustment("late=1s"), adjustment("skew=2x")].into_iter().collect();
-        let wanted = Wanted::new(&file, &[adjustment("late=2s"), adjustment("late=3s")]);
+        let wanted = Overrides::new(&file, &[adjustment("late=2s"), adjustment("late=3s")]);
         assert_eq!((wanted.thresholds().late_ms, wanted.thresholds().skew_permille), (3_000, 2_000));
         let shown = wanted.document().items;
         let of = |name: &str| shown.iter().find(|form| form.threshold == name).unwrap();
         assert_eq!((of("late").value.as_str(), of("late").default.as_str()), ("3s", "500ms"));
         assert_eq!(
-            [of("late").origin, of("skew").origin, of("hints-age").origin],
+            ["late", "skew", "hints-age"].map(|name| of(name).origin.as_str()),
             ["flag", "file", "default"]
         );
     }

@@ -1,4 +1,4 @@
-//! What is told of a code.
+//! The explanation of one code.
 
 use serde::Serialize;
 

@@ -1,4 +1,4 @@
-//! What nodes answer, and what becomes of asking them.
+//! Explains the errors that come from nodes, or from reaching them.
 
 use crate::command::explain::entry::{Entry, UNCHANGED, entry};
 

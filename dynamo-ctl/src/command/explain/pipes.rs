@@ -1,4 +1,4 @@
-//! What `export`, `import` and `bench` find.
+//! Explains the errors of `export`, `import` and `bench`.
 
 use crate::command::explain::entry::{Entry, UNCHANGED, entry};
 

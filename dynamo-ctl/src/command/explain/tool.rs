@@ -1,4 +1,4 @@
-//! What the tool finds itself, before or after nodes are asked.
+//! Explains the errors that the tool itself detects.
 
 use crate::command::explain::entry::{Entry, UNCHANGED, entry};
 

@@ -1,8 +1,8 @@
 //! `export`: every key of a bucket with all of its siblings, as JSON lines.
 
-mod beside;
-mod far;
 mod job;
+mod partial;
+mod resume;
 mod sink;
 
 use std::path::{Path, PathBuf};
@@ -17,20 +17,20 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
-use self::far::Far;
 use self::job::{Job, Reader};
+use self::resume::ExportCheckpoint;
 use self::sink::{Counters, Ended, Sink};
 use crate::app::{App, Origin};
 use crate::command::place::{Place, Strictness, unknown_bucket};
 use crate::dump::flow::Meter;
 use crate::dump::line::Header;
-use crate::dump::{checkpoint, now_ms, pace};
+use crate::dump::{checkpoint, pace};
 use crate::exit::Exit;
 use crate::output::{Format, Output, Shape};
 use crate::problem::{Problem, Stop};
 use crate::progress::{Display, Mode};
 use crate::stdio;
-use crate::text::moment;
+use crate::units::{moment, now_ms};
 use crate::verb::{Effect, Verb};
 
 /// Keys that are read at the same time, unless --concurrency says otherwise.
@@ -118,10 +118,10 @@ impl Verb for Export {
             return Err(Problem::usage(error).try_this("`dynamo-ctl export | jq` does").into());
         }
         let client = app.client().await?;
-        let far = self.far(&client, &mut app.output)?;
-        let jobs = far.jobs(client.map().partitions.count());
-        let counters = Arc::new(Counters::of(&far, &jobs));
-        let sink = Sink::open(far, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
+        let reached = self.reached(&client, &mut app.output)?;
+        let jobs = reached.jobs(client.map().partitions.count());
+        let counters = Arc::new(Counters::of(&reached, &jobs));
+        let sink = Sink::open(reached, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
         let reader = Reader {
             client,
             options: GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) },
@@ -143,11 +143,11 @@ impl Export {
     }
 
     /// How far it is: where it was left, or at the beginning, also where nothing was left to be done.
-    fn far(&self, client: &Client, output: &mut Output) -> Result<Far, Problem> {
+    fn reached(&self, client: &Client, output: &mut Output) -> Result<ExportCheckpoint, Problem> {
         let map = client.map();
         let begun = self.begin(&map)?;
         let left = match &self.resume {
-            Some(path) => checkpoint::load::<Far>(path)?,
+            Some(path) => checkpoint::load::<ExportCheckpoint>(path)?,
             None => None,
         };
         if let Some(left) = &left {
@@ -175,7 +175,7 @@ impl Export {
         }
     }
 
-    fn begin(&self, map: &ClusterMap) -> Result<Far, Problem> {
+    fn begin(&self, map: &ClusterMap) -> Result<ExportCheckpoint, Problem> {
         let buckets: Vec<Name> = if self.all_buckets {
             map.buckets.values().map(|bucket| bucket.name.clone()).collect()
         } else if map.bucket_named(&self.place.bucket).is_some() {
@@ -197,7 +197,7 @@ impl Export {
             began: moment(now_ms()),
         };
         let file = (self.to != Path::new("-")).then(|| self.to.clone());
-        Ok(Far::new(map.cluster, header, file))
+        Ok(ExportCheckpoint::new(map.cluster, header, file))
     }
 
     /// Has workers read and the sink write.

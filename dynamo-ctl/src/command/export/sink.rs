@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::mpsc::error::TryRecvError;
 
-use super::beside::Beside;
-use super::far::Far;
 use super::job::{Event, Job, News, What};
+use super::partial::PartialFile;
+use super::resume::ExportCheckpoint;
 use crate::dump::checkpoint;
 use crate::dump::flow::Level;
 use crate::dump::line::{self, End};
@@ -40,9 +40,9 @@ pub(super) struct Counters {
 }
 
 impl Counters {
-    pub(super) fn of(far: &Far, jobs: &[Job]) -> Self {
+    pub(super) fn of(reached: &ExportCheckpoint, jobs: &[Job]) -> Self {
         let to_list = jobs.iter().filter(|job| matches!(job.what, What::Partition { .. })).count() as u64;
-        Self { records: AtomicU64::new(far.records), to_list, ..Self::default() }
+        Self { records: AtomicU64::new(reached.records), to_list, ..Self::default() }
     }
 
     pub(super) fn level(&self) -> Level {
@@ -71,9 +71,9 @@ pub(super) struct Ended {
 /// Where the lines go.
 pub(super) struct Sink {
     out: BufWriter<Out>,
-    beside: Option<Beside>,
+    beside: Option<PartialFile>,
     is_terminal: bool,
-    far: Far,
+    reached: ExportCheckpoint,
     checkpoint: Option<PathBuf>,
     saved: Instant,
     counters: Arc<Counters>,
@@ -106,26 +106,27 @@ impl Write for Out {
 impl Sink {
     /// Opens the file. The checkpoint is there before anything is written: a file without one could not be gone on with.
     pub(super) fn open(
-        far: Far,
+        reached: ExportCheckpoint,
         checkpoint: Option<PathBuf>,
         is_terminal: bool,
         counters: Arc<Counters>,
     ) -> Result<Self, Problem> {
-        let (beside, out) = match &far.file {
+        let (beside, out) = match &reached.file {
             Some(path) => {
-                let (beside, file) = Beside::open(path, far.file_bytes, &line::header(&far.header))?;
+                let (beside, file) =
+                    PartialFile::open(path, reached.file_bytes, &line::header(&reached.header))?;
                 (Some(beside), Out::File(file))
             }
             None => (None, Out::Stdout(io::stdout())),
         };
         if let Some(path) = &checkpoint {
-            checkpoint::save(path, &far)?;
+            checkpoint::save(path, &reached)?;
         }
         Ok(Self {
             out: BufWriter::with_capacity(BUFFER_BYTES, out),
             beside,
-            is_terminal: is_terminal && far.file.is_none(),
-            far,
+            is_terminal: is_terminal && reached.file.is_none(),
+            reached,
             checkpoint,
             saved: Instant::now(),
             counters,
@@ -137,9 +138,9 @@ impl Sink {
 
     /// Writes what comes until nothing comes any more.
     pub(super) fn run(mut self, mut events: Receiver<Event>) -> Result<Ended, Stop> {
-        self.far.is_finished = false;
-        if self.far.file_bytes == 0 {
-            self.write(&line::header(&self.far.header))?;
+        self.reached.is_finished = false;
+        if self.reached.file_bytes == 0 {
+            self.write(&line::header(&self.reached.header))?;
         }
         loop {
             let event = match events.try_recv() {
@@ -168,10 +169,10 @@ impl Sink {
                     self.counters.records.fetch_add(1, Relaxed);
                 }
                 self.unread_in_a_row = 0;
-                self.far.wrote(&bucket, partition, &key, line.is_some());
+                self.reached.wrote(&bucket, partition, &key, line.is_some());
             }
             News::Unread { key, error } => {
-                self.far.could_not_read(&bucket, partition, &key);
+                self.reached.could_not_read(&bucket, partition, &key);
                 self.counters.failed.fetch_add(1, Relaxed);
                 self.first_missing.get_or_insert_with(|| format!("the key `{key}` of {bucket}: {error}"));
                 self.unread_in_a_row += 1;
@@ -187,7 +188,7 @@ impl Sink {
             News::Listed => {
                 self.counters.listed.fetch_add(1, Relaxed);
                 if let Some(partition) = partition {
-                    self.far.listed(&bucket, partition);
+                    self.reached.listed(&bucket, partition);
                 }
             }
             News::Missing { error } => {
@@ -205,7 +206,7 @@ impl Sink {
         } else {
             self.out.write_all(line)?;
         }
-        self.far.file_bytes += if self.far.file.is_some() { line.len() as u64 } else { 0 };
+        self.reached.file_bytes += if self.reached.file.is_some() { line.len() as u64 } else { 0 };
         self.counters.bytes.fetch_add(line.len() as u64, Relaxed);
         Ok(())
     }
@@ -217,7 +218,7 @@ impl Sink {
             if let Out::File(file) = self.out.get_ref() {
                 file.sync_data()?;
             }
-            checkpoint::save(path, &self.far)?;
+            checkpoint::save(path, &self.reached)?;
         }
         self.saved = Instant::now();
         Ok(())
@@ -225,27 +226,27 @@ impl Sink {
 
     fn end(mut self) -> Result<Ended, Stop> {
         let end = End {
-            records: self.far.records,
+            records: self.reached.records,
             partitions_missing: self.partitions_missing,
-            keys_missing: self.far.unread(),
+            keys_missing: self.reached.unread(),
         };
         let listed = self.counters.listed.load(Relaxed) + self.partitions_missing;
         // Whoever was interrupted has not come to the end.
         if listed == self.counters.to_list {
             self.write(&line::end(&end))?;
-            self.far.is_finished = self.partitions_missing == 0;
+            self.reached.is_finished = self.partitions_missing == 0;
         }
         self.out.flush()?;
         // In its place first: the checkpoint must not tell of a whole file that is not there.
         let stays = match (&self.beside, self.out.get_ref()) {
             (Some(beside), Out::File(file)) => {
-                beside.put_in_place(file, self.far.is_finished && end.is_whole())?
+                beside.put_in_place(file, self.reached.is_finished && end.is_whole())?
             }
             _ => None,
         };
         self.save()?;
         let first_missing = if end.is_whole() { None } else { self.first_missing };
-        Ok(Ended { records: self.far.records, end, first_missing, stays, is_interrupted: false })
+        Ok(Ended { records: self.reached.records, end, first_missing, stays, is_interrupted: false })
     }
 }
 
@@ -268,13 +269,15 @@ mod tests {
             partitions: None,
             began: "2023-11-14T22:13:20Z".into(),
         };
-        let far = Far::new(ClusterId(1), header, Some(home.path().join("out")));
-        let open = |far: &Far| Sink::open(far.clone(), Some(checkpoint.clone()), false, Arc::default());
-        drop(open(&far).unwrap());
+        let reached = ExportCheckpoint::new(ClusterId(1), header, Some(home.path().join("out")));
+        let open = |reached: &ExportCheckpoint| {
+            Sink::open(reached.clone(), Some(checkpoint.clone()), false, Arc::default())
+        };
+        drop(open(&reached).unwrap());
         assert!(file.exists());
-        assert_eq!(checkpoint::load(&checkpoint).unwrap(), Some(far.clone()));
+        assert_eq!(checkpoint::load(&checkpoint).unwrap(), Some(reached.clone()));
         std::fs::write(&file, "half a li").unwrap();
-        drop(open(&far).unwrap());
+        drop(open(&reached).unwrap());
         assert_eq!(std::fs::read(&file).unwrap(), b"", "what no checkpoint tells of is cut off");
     }
 }

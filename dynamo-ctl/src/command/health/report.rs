@@ -9,14 +9,15 @@ use shared::id::NodeId;
 use super::Question;
 use crate::exit::Exit;
 use crate::output::{Cell, Column, Document, Item, cell};
-use crate::text::{count, few};
+use crate::text::few;
+use crate::units::count;
 
 /// How many partitions are named in one line.
 const NAMED_MAX: usize = 8;
 
 /// The whole.
 #[derive(Debug, Serialize)]
-pub(super) struct Head {
+pub(super) struct HealthHead {
     /// `healthy`, `degraded` or `unavailable`.
     health: &'static str,
     n: usize,
@@ -73,7 +74,7 @@ struct Zone {
     partitions_live: usize,
 }
 
-impl Head {
+impl HealthHead {
     /// What the whole comes to.
     pub(super) fn exit(&self) -> Exit {
         match self.health {
@@ -102,14 +103,14 @@ pub(super) struct Group {
     numbers: Vec<u32>,
 }
 
-pub(super) fn document(question: &Question, all: &[PartitionHealth]) -> Document<Head, Group> {
+pub(super) fn document(question: &Question, all: &[PartitionHealth]) -> Document<HealthHead, Group> {
     let head = head(question, all);
     let items = groups(question, all);
     let lines = lines(&head);
     Document { kind: "health", head, lines, items }
 }
 
-fn head(question: &Question, all: &[PartitionHealth]) -> Head {
+fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
     let of = |is: &dyn Fn(&PartitionHealth) -> bool| all.iter().filter(|partition| is(partition)).count();
     let whole = of(&PartitionHealth::is_whole);
     let unavailable = of(&PartitionHealth::is_unavailable);
@@ -123,7 +124,7 @@ fn head(question: &Question, all: &[PartitionHealth]) -> Head {
     let names_of = |is: &dyn Fn(&super::NodeFacts) -> bool| {
         nodes.iter().filter(|node| is(node)).map(|node| node.view.name.to_string()).collect()
     };
-    Head {
+    HealthHead {
         health: match (unavailable, whole) {
             (0, whole) if whole == all.len() => "healthy",
             (0, _) => "degraded",
@@ -222,8 +223,8 @@ fn word(service: Service) -> &'static str {
     }
 }
 
-fn lines(head: &Head) -> Vec<String> {
-    let Head { r, w, n, partitions, .. } = head;
+fn lines(head: &HealthHead) -> Vec<String> {
+    let HealthHead { r, w, n, partitions, .. } = head;
     let bucket = head.bucket.as_ref().map_or_else(String::new, |bucket| format!("bucket {bucket}  "));
     let strict = if head.strict { "  strict" } else { "" };
     let mut lines = vec![format!("{}  {bucket}N={n} R={r} W={w}{strict}  Q={partitions}", head.health)];

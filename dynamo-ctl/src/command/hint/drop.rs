@@ -1,4 +1,4 @@
-//! `hint drop`: what is kept for an owner that is away is given up.
+//! `hint drop`: drops the hints for an absent owner.
 
 use clap::Args;
 use shared::id::Name;
@@ -6,14 +6,14 @@ use shared::wire::admin::Admin;
 use shared::wire::cluster::NodeView;
 
 use crate::app::App;
-use crate::command::hint::follow::{Head, Line, Outcome, begin, follow, verdict};
+use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, follow, verdict};
 use crate::command::hint::read::{Kept, standing};
 use crate::consent::Confirm;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
-use crate::text::count;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
 /// Drop the hints for an absent owner.
@@ -43,7 +43,7 @@ pub(super) struct HintDrop {
 }
 
 impl Verb for HintDrop {
-    const EFFECT: Effect = Effect::changes::<Line>();
+    const EFFECT: Effect = Effect::changes::<DeliveryRow>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl hint drop --owner node-3 --dry-run",
         "dynamo-ctl hint drop --owner node-3 --confirm=node-3",
@@ -57,7 +57,7 @@ impl Verb for HintDrop {
         let mut kept = Kept::read(&members, self.from.as_ref()).await?;
         // What it keeps itself is for others, and that it is away is why this is done.
         kept.silent.retain(|(node, _)| node.node != owner.node);
-        let mut lines = Line::all(&members, &kept, Some(owner.node));
+        let mut lines = DeliveryRow::all(&members, &kept, Some(owner.node));
         if lines.is_empty() {
             app.output.note(&format!("nothing is kept for {}", owner.name));
         }
@@ -68,7 +68,7 @@ impl Verb for HintDrop {
             self.give_up(app, &members, &kept, &owner, &mut lines).await?;
         }
         let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "are not given up yet") };
-        let head = Head::of(&lines, self.dry_run);
+        let head = DeliveryHead::of(&lines, self.dry_run);
         app.output.document(&Document { kind: "hints-dropped", head, lines: Vec::new(), items: lines })?;
         match (judged, kept.missing()) {
             (Ok(exit), None) => Ok(exit),
@@ -103,7 +103,7 @@ impl HintDrop {
         members: &Members,
         kept: &Kept,
         owner: &NodeView,
-        lines: &mut [Line],
+        lines: &mut [DeliveryRow],
     ) -> Result<(), Stop> {
         let change = Admin::DropHints { owner: owner.node, accepts_loss: self.accept_loss };
         let keepers = kept.keepers(Some(owner.node));

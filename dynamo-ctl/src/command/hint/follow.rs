@@ -1,6 +1,6 @@
-//! Following what nodes do with what they keep, until nothing more happens; and what came of it at each.
+//! Waits while nodes deliver or drop hints, and reports the outcome for each.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde::Serialize;
 use shared::id::NodeId;
@@ -13,11 +13,11 @@ use crate::command::hint::read::Kept;
 use crate::exit::Exit;
 use crate::members::{Members, strange};
 use crate::output::{Column, Item, cell, or_dash};
+use crate::poll::Poller;
 use crate::problem::{Problem, Stop};
-use crate::text::count;
+use crate::units::count;
 
-/// Between two looks.
-const BETWEEN_LOOKS: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What becomes of what one node keeps for one owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -37,7 +37,7 @@ pub(super) enum Outcome {
 
 /// A node, an owner, and what became of it.
 #[derive(Debug, Serialize)]
-pub(crate) struct Line {
+pub(crate) struct DeliveryRow {
     pub(super) node: String,
     pub(super) owner: String,
     #[serde(skip)]
@@ -55,7 +55,7 @@ pub(crate) struct Line {
     pub(super) problem: Option<Problem>,
 }
 
-impl Line {
+impl DeliveryRow {
     /// Asks what is to be done with everything that is kept for this owner, or for anybody.
     pub(super) fn all(members: &Members, kept: &Kept, owner: Option<NodeId>) -> Vec<Self> {
         let of_node = |(node, view): &(NodeView, HintsView)| {
@@ -89,7 +89,7 @@ pub(super) async fn begin(
     members: &Members,
     nodes: &[NodeView],
     change: &Admin,
-    lines: &mut [Line],
+    lines: &mut [DeliveryRow],
 ) -> Result<(), Stop> {
     let answers = members.change_each(app, nodes, change).await?;
     for (node, answer) in nodes.iter().zip(answers) {
@@ -114,16 +114,17 @@ pub(super) async fn follow(
     app: &mut App,
     members: &Members,
     nodes: &[NodeView],
-    lines: &mut [Line],
-    judge: impl Fn(&mut Line, &HintsView),
+    lines: &mut [DeliveryRow],
+    judge: impl Fn(&mut DeliveryRow, &HintsView),
 ) {
     app.if_interrupted =
         Some("it goes on in the nodes; `dynamo-ctl hint list` tells how far it is".to_owned());
-    let until = Instant::now() + app.timeout();
+    let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
     loop {
         let kept = Kept::of(members, nodes.to_vec()).await;
         for (node, view) in &kept.told {
-            let of_node = |line: &&mut Line| line.node_id == node.node && line.outcome == Outcome::Begun;
+            let of_node =
+                |line: &&mut DeliveryRow| line.node_id == node.node && line.outcome == Outcome::Begun;
             for line in lines.iter_mut().filter(of_node) {
                 let still = view.kept.iter().find(|kept| kept.owner == line.owner_id);
                 line.left = still.map_or(0, |kept| kept.count);
@@ -131,16 +132,15 @@ pub(super) async fn follow(
             }
         }
         let is_over = lines.iter().all(|line| line.outcome != Outcome::Begun);
-        if is_over || Instant::now() >= until {
+        if is_over || !poller.again().await {
             break;
         }
-        tokio::time::sleep(BETWEEN_LOOKS).await;
     }
     app.if_interrupted = None;
 }
 
 /// Whether everything was done that was asked for.
-pub(super) fn verdict(lines: &[Line], not_finished: &str) -> Result<Exit, Problem> {
+pub(super) fn verdict(lines: &[DeliveryRow], not_finished: &str) -> Result<Exit, Problem> {
     let of = |outcome: Outcome| lines.iter().filter(move |line| line.outcome == outcome);
     let failed = of(Outcome::Failed).count();
     if failed > 0
@@ -173,20 +173,20 @@ pub(super) fn verdict(lines: &[Line], not_finished: &str) -> Result<Exit, Proble
 
 /// What was asked for, for programs.
 #[derive(Debug, Serialize)]
-pub(super) struct Head {
+pub(super) struct DeliveryHead {
     pub(super) dry_run: bool,
     pub(super) before: u64,
     pub(super) left: u64,
 }
 
-impl Head {
-    pub(super) fn of(lines: &[Line], dry_run: bool) -> Self {
-        let sum = |read: fn(&Line) -> u64| lines.iter().map(read).sum();
+impl DeliveryHead {
+    pub(super) fn of(lines: &[DeliveryRow], dry_run: bool) -> Self {
+        let sum = |read: fn(&DeliveryRow) -> u64| lines.iter().map(read).sum();
         Self { dry_run, before: sum(|line| line.before), left: sum(|line| line.left) }
     }
 }
 
-impl Item for Line {
+impl Item for DeliveryRow {
     const KIND: &str = "hints";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.node)),

@@ -12,7 +12,7 @@ use crate::exit::Exit;
 use crate::members::Members;
 use crate::output::{Cell, Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
-use crate::text::{bytes_for_people, duration_for_people};
+use crate::units::{bytes_for_people, duration_for_people};
 use crate::verb::{Effect, Verb};
 
 /// List hints: writes that nodes hold for absent owners.
@@ -44,13 +44,13 @@ impl Verb for HintList {
         let kept = Kept::read(&members, self.from.as_ref()).await?;
         let is_wanted = |(of, _): &(NodeId, _)| owner.is_none_or(|owner| owner == *of);
         let owners = kept.by_owner().into_iter().filter(is_wanted);
-        let mut items: Vec<Line> =
-            owners.map(|(owner, keepers)| Line::new(&members, owner, &keepers)).collect();
+        let mut items: Vec<HintRow> =
+            owners.map(|(owner, keepers)| HintRow::new(&members, owner, &keepers)).collect();
         items.sort_by(|one, other| one.owner.cmp(&other.owner));
         if items.is_empty() {
             app.output.note("nothing is kept for others");
         }
-        let head = Head {
+        let head = HintsHead {
             hints: items.iter().map(|line| line.hints).sum(),
             silent: kept.silent.iter().map(|(node, _)| node.name.to_string()).collect(),
         };
@@ -61,7 +61,7 @@ impl Verb for HintList {
 
 /// What belongs to all of it.
 #[derive(Debug, Serialize)]
-struct Head {
+struct HintsHead {
     hints: u64,
     /// Who did not answer.
     silent: Vec<String>,
@@ -69,7 +69,7 @@ struct Head {
 
 /// What is kept for one owner.
 #[derive(Debug, Serialize)]
-struct Line {
+struct HintRow {
     owner: String,
     id: String,
     /// How the owner stands: up, suspect, down, given up, left, unknown.
@@ -81,12 +81,12 @@ struct Line {
     oldest_ms: u64,
     /// Whether some may be older, because a node that keeps them was started since.
     is_older: bool,
-    keepers: Vec<Keeper>,
+    keepers: Vec<Holder>,
 }
 
 /// A node that keeps something.
 #[derive(Debug, Serialize)]
-struct Keeper {
+struct Holder {
     node: String,
     hints: u64,
     bytes: Option<u64>,
@@ -96,11 +96,11 @@ struct Keeper {
     delivered: Option<u64>,
 }
 
-impl Line {
+impl HintRow {
     fn new(members: &Members, owner: NodeId, keepers: &[(&NodeView, &HintsKept)]) -> Self {
         let node = members.view.nodes.iter().find(|node| node.node == owner);
         let bytes: Vec<u64> = keepers.iter().filter_map(|(_, kept)| kept.bytes).collect();
-        let keeper = |(node, kept): &(&NodeView, &HintsKept)| Keeper {
+        let keeper = |(node, kept): &(&NodeView, &HintsKept)| Holder {
             node: node.name.to_string(),
             hints: kept.count,
             bytes: kept.bytes,
@@ -129,7 +129,7 @@ impl Line {
     }
 }
 
-impl Item for Line {
+impl Item for HintRow {
     const KIND: &str = "hint";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("OWNER", |row| cell(&row.owner)),

@@ -1,4 +1,4 @@
-//! Asking nodes what they keep for others.
+//! Asks nodes for their hints.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -11,7 +11,7 @@ use shared::wire::look::{Liveness, Look, Seen};
 use crate::exit::Exit;
 use crate::members::{Members, not_done_by, strange};
 use crate::problem::Problem;
-use crate::text::count;
+use crate::units::count;
 
 /// What nodes keep, and who did not say.
 pub(super) struct Kept {

@@ -1,4 +1,4 @@
-//! `hint send`: what is kept for others goes home now.
+//! `hint send`: delivers hints now.
 
 use clap::Args;
 use shared::id::Name;
@@ -7,7 +7,7 @@ use shared::wire::cluster::Status;
 use shared::wire::look::Liveness;
 
 use crate::app::App;
-use crate::command::hint::follow::{Head, Line, Outcome, begin, follow, verdict};
+use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, follow, verdict};
 use crate::command::hint::read::{Kept, standing};
 use crate::exit::Exit;
 use crate::members::Members;
@@ -34,7 +34,7 @@ pub(super) struct HintSend {
 }
 
 impl Verb for HintSend {
-    const EFFECT: Effect = Effect::changes::<Line>();
+    const EFFECT: Effect = Effect::changes::<DeliveryRow>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl hint send",
         "dynamo-ctl hint send --owner node-3 --timeout 10m",
@@ -45,14 +45,14 @@ impl Verb for HintSend {
         let members = Members::find(app).await?;
         let owner = self.owner.as_ref().map(|name| members.member(name)).transpose()?.map(|node| node.node);
         let kept = Kept::read(&members, self.from.as_ref()).await?;
-        let mut lines = Line::all(&members, &kept, owner);
+        let mut lines = DeliveryRow::all(&members, &kept, owner);
         if lines.is_empty() {
             app.output.note("nothing is kept for others");
         }
         if !self.dry_run && !lines.is_empty() {
             let keepers = kept.keepers(owner);
             begin(app, &members, &keepers, &Admin::SendHints { owner }, &mut lines).await?;
-            let away = |line: &Line| {
+            let away = |line: &DeliveryRow| {
                 let node = members.view.nodes.iter().find(|node| node.node == line.owner_id);
                 let is_away = |node: &&_| {
                     let node: &shared::wire::cluster::NodeView = node;
@@ -71,7 +71,7 @@ impl Verb for HintSend {
             .await;
         }
         let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "are still on their way") };
-        let head = Head::of(&lines, self.dry_run);
+        let head = DeliveryHead::of(&lines, self.dry_run);
         app.output.document(&Document { kind: "hints-sent", head, lines: Vec::new(), items: lines })?;
         match (judged, kept.missing()) {
             (Ok(exit), None) => Ok(exit),

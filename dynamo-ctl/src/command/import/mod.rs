@@ -1,9 +1,9 @@
 //! `import`: JSON, CSV and TSV into the cluster.
 
-mod carry;
-mod far;
+mod apply;
 mod input;
 mod policy;
+mod resume;
 mod tally;
 
 use std::collections::HashSet;
@@ -19,10 +19,10 @@ use shared::key::Key;
 use tokio::task::JoinSet;
 use tokio::time::{interval, sleep_until};
 
-use self::carry::{How, Told, Work, carry_out};
-use self::far::Far;
+use self::apply::{ImportOptions, LineResult, Work, carry_out};
 use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, Numbered};
 use self::policy::PolicyArgs;
+use self::resume::ImportCheckpoint;
 use self::tally::Tally;
 use crate::app::App;
 use crate::command::place::{WriteArgs, unknown_bucket};
@@ -128,15 +128,15 @@ impl Verb for Import {
         {
             return Err(unknown_bucket(&client.map(), bucket).into());
         }
-        let far = self.far(&client)?;
+        let reached = self.reached(&client)?;
         // It is read all the same: another export may lie there now.
-        let was_finished = far.is_finished;
+        let was_finished = reached.is_finished;
         let input = Input::open(&self.from, &self.format).await?;
         if let Some(taken_for) = &input.taken_for {
             app.output.note(&format!("read as {taken_for}"));
         }
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
-        let how = How {
+        let how = ImportOptions {
             policy: self.policy.policy(),
             get: GetOptions { r: None, strict, timeout },
             put: PutOptions {
@@ -154,7 +154,7 @@ impl Verb for Import {
             client,
             how,
             input,
-            tally: Tally::new(far, self.resume.clone(), self.dry_run, self.only_failures),
+            tally: Tally::new(reached, self.resume.clone(), self.dry_run, self.only_failures),
             display: Display::new(self.progress.quiet_off_a_terminal(), &app.output),
             meter: Meter::default(),
             began: Instant::now(),
@@ -180,10 +180,15 @@ impl Verb for Import {
 }
 
 impl Import {
-    fn far(&self, client: &Client) -> Result<Far, Problem> {
-        let asked = Far::new(client.map().cluster, &self.from, self.policy.policy(), self.bucket.clone());
+    fn reached(&self, client: &Client) -> Result<ImportCheckpoint, Problem> {
+        let asked = ImportCheckpoint::new(
+            client.map().cluster,
+            &self.from,
+            self.policy.policy(),
+            self.bucket.clone(),
+        );
         let left = match &self.resume {
-            Some(path) => checkpoint::load::<Far>(path)?,
+            Some(path) => checkpoint::load::<ImportCheckpoint>(path)?,
             None => None,
         };
         match left {
@@ -237,7 +242,7 @@ impl Import {
 struct Running<'a> {
     verb: &'a Import,
     client: Client,
-    how: How,
+    how: ImportOptions,
     input: Input,
     tally: Tally,
     display: Display,
@@ -245,7 +250,7 @@ struct Running<'a> {
     began: Instant,
     pace: Pace,
     pace_of_bytes: Pace,
-    under_way: JoinSet<(Told, Name, Key)>,
+    under_way: JoinSet<(LineResult, Name, Key)>,
     /// The keys of those: two lines of one key are carried out one after the other.
     keys: HashSet<(Name, Key)>,
     /// The bytes of those.
@@ -290,7 +295,7 @@ impl Running<'_> {
     }
 
     fn show(&mut self, app: &mut App, is_over: bool) -> Result<(), Stop> {
-        let level = self.tally.level(self.input.far());
+        let level = self.tally.level(self.input.reached());
         let flow = self.meter.read("import", self.began.elapsed(), level, is_over);
         Ok(self.display.show(&flow, &mut app.output)?)
     }
@@ -362,7 +367,7 @@ impl Running<'_> {
             }
             Err(error) => {
                 self.tally.read_record();
-                self.tell(Told::bad_line(number, error), app);
+                self.tell(LineResult::bad_line(number, error), app);
             }
         }
     }
@@ -389,7 +394,7 @@ impl Running<'_> {
 
     fn ended(
         &mut self,
-        ended: Result<(Told, Name, Key), tokio::task::JoinError>,
+        ended: Result<(LineResult, Name, Key), tokio::task::JoinError>,
         app: &mut App,
     ) -> Result<(), Problem> {
         let (told, bucket, key) = ended.map_err(|error| {
@@ -401,8 +406,8 @@ impl Running<'_> {
         Ok(())
     }
 
-    fn tell(&mut self, told: Told, app: &mut App) {
-        let told = Told { noun: self.input.noun, ..told };
+    fn tell(&mut self, told: LineResult, app: &mut App) {
+        let told = LineResult { noun: self.input.noun, ..told };
         let ends_it = self.verb.fail_fast && told.code.is_some();
         let words = told.in_words();
         if let Err(problem) = self.tally.took(told, &mut app.output, &self.display) {

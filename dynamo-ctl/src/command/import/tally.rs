@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use super::carry::Told;
-use super::far::Far;
+use super::apply::LineResult;
 use super::policy::Fate;
+use super::resume::ImportCheckpoint;
 use crate::dump::checkpoint;
 use crate::dump::flow::Level;
 use crate::dump::line::{End, Header};
@@ -15,7 +15,7 @@ use crate::exit::Exit;
 use crate::output::{Format, Item, Output};
 use crate::problem::{Problem, Stop};
 use crate::progress::Display;
-use crate::text::{bytes_for_people, count};
+use crate::units::{bytes_for_people, count};
 
 /// Between two checkpoints.
 const BETWEEN_CHECKPOINTS: Duration = Duration::from_secs(1);
@@ -134,7 +134,7 @@ pub(super) struct FirstFailure {
 /// All lines together.
 pub(super) struct Tally {
     pub(super) summary: Summary,
-    far: Far,
+    reached: ImportCheckpoint,
     checkpoint: Option<PathBuf>,
     saved: Instant,
     part: Option<Part>,
@@ -143,16 +143,21 @@ pub(super) struct Tally {
     only_failures: bool,
     /// Whether somebody still reads what is told.
     is_heard: bool,
-    pub(super) failures: Vec<Told>,
+    pub(super) failures: Vec<LineResult>,
     pub(super) first_failure: Option<FirstFailure>,
     in_a_row: u32,
 }
 
 impl Tally {
-    pub(super) fn new(far: Far, checkpoint: Option<PathBuf>, dry_run: bool, only_failures: bool) -> Self {
+    pub(super) fn new(
+        reached: ImportCheckpoint,
+        checkpoint: Option<PathBuf>,
+        dry_run: bool,
+        only_failures: bool,
+    ) -> Self {
         Self {
             summary: Summary { dry_run, ..Summary::default() },
-            far,
+            reached,
             checkpoint: checkpoint.filter(|_| !dry_run),
             saved: Instant::now(),
             part: None,
@@ -167,7 +172,7 @@ impl Tally {
 
     /// Whether a line need not be looked at any more.
     pub(super) fn is_done(&mut self, line: u64) -> bool {
-        let is_done = self.far.done.contains(line);
+        let is_done = self.reached.done.contains(line);
         self.summary.done_before += u64::from(is_done);
         if is_done {
             self.read_record();
@@ -182,7 +187,7 @@ impl Tally {
 
     /// Lines of an export follow.
     pub(super) fn header(&mut self, header: &Header) -> Result<(), Problem> {
-        self.far.is_of(&header.export)?;
+        self.reached.is_of(&header.export)?;
         if let Some(before) = self.part.take_if(|part| part.export != header.export) {
             self.is_cut_off |= !before.is_whole();
         }
@@ -215,7 +220,12 @@ impl Tally {
     }
 
     /// A line has come to its end. Says what stops the whole, if anything does.
-    pub(super) fn took(&mut self, told: Told, output: &mut Output, display: &Display) -> Result<(), Problem> {
+    pub(super) fn took(
+        &mut self,
+        told: LineResult,
+        output: &mut Output,
+        display: &Display,
+    ) -> Result<(), Problem> {
         self.summary.lines += 1;
         *self.summary.counter(told.result) += 1;
         self.summary.siblings_written += told.siblings_written;
@@ -231,7 +241,7 @@ impl Tally {
                 exit: told.exit,
             });
         } else if !self.summary.dry_run {
-            self.far.done.insert(told.line);
+            self.reached.done.insert(told.line);
         }
         let heard = if self.is_heard { self.tell(&told, output, display) } else { Ok(()) };
         let mut unfit = None;
@@ -263,10 +273,10 @@ impl Tally {
         unfit.or(stops).map_or(Ok(()), Err)
     }
 
-    fn tell(&self, told: &Told, output: &mut Output, display: &Display) -> std::io::Result<()> {
+    fn tell(&self, told: &LineResult, output: &mut Output, display: &Display) -> std::io::Result<()> {
         let has_failed = told.result == Fate::Failed;
         match output.format() {
-            Format::Jsonl if has_failed || !self.only_failures => output.json_line(Told::KIND, told)?,
+            Format::Jsonl if has_failed || !self.only_failures => output.json_line(LineResult::KIND, told)?,
             format if has_failed && format.is_table() => display.above(output, &[told.in_words()]),
             _ => {}
         }
@@ -285,7 +295,7 @@ impl Tally {
 
     pub(super) fn save(&mut self) -> Result<(), Problem> {
         if let Some(path) = &self.checkpoint {
-            checkpoint::save(path, &self.far)?;
+            checkpoint::save(path, &self.reached)?;
         }
         self.saved = Instant::now();
         Ok(())
@@ -296,7 +306,7 @@ impl Tally {
         self.summary.took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
         self.summary.export_is_whole = self.is_whole();
         let is_whole = self.summary.export_is_whole != Some(false);
-        self.far.is_finished = is_to_the_end && is_whole && self.summary.failed == 0;
+        self.reached.is_finished = is_to_the_end && is_whole && self.summary.failed == 0;
         self.save()
     }
 

@@ -4,7 +4,7 @@ use serde::Serialize;
 use shared::wire::telemetry::{Histogram, OperationSample, Sample};
 
 use super::Memories;
-use crate::text::{duration_for_people, moment};
+use crate::units::{duration_for_people, micros_short, moment};
 
 /// Most columns.
 const COLUMNS_MAX: usize = 100;
@@ -90,7 +90,7 @@ impl Heat {
                 column.as_ref().map_or(GAP, |counts| shade(counts.get(row).copied().unwrap_or(0), most))
             };
             let cells: String = self.columns.iter().map(cell).collect();
-            lines.push(format!("{:>7} │{}", label(*upper_us), cells.trim_end()));
+            lines.push(format!("{:>7} │{}", micros_short(*upper_us), cells.trim_end()));
         }
         let width = self.columns.len();
         let ago = duration_for_people(self.column_ms * width as u64);
@@ -113,14 +113,6 @@ fn shade(count: u64, most: u64) -> char {
     let bits = |number: u64| u64::from(u64::BITS - number.leading_zeros());
     let place = (bits(count) * 4).checked_div(bits(most)).unwrap_or(0).saturating_sub(1);
     SHADES.get(usize::try_from(place).unwrap_or(0)).copied().unwrap_or(' ')
-}
-
-fn label(us: u32) -> String {
-    match us {
-        0..1_000 => format!("{us}us"),
-        1_000..1_000_000 => format!("{}.{}ms", us / 1_000, us % 1_000 / 100),
-        _ => format!("{}.{}s", us / 1_000_000, us % 1_000_000 / 100_000),
-    }
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use crate::app::App;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
-use crate::text::{count, duration, now_ms};
+use crate::units::{count, duration, now_ms};
 use crate::verb::{Effect, Verb};
 
 /// How long one node may take for a page of what it remembers, unless --timeout says otherwise.
@@ -135,7 +135,7 @@ impl Memories {
 
     fn in_words(&self) -> String {
         let nodes = count(self.nodes.len() as u64, "coordinator");
-        let seconds = crate::text::duration_for_people(self.seconds() * 1000);
+        let seconds = crate::units::duration_for_people(self.seconds() * 1000);
         format!("{seconds} remembered by {nodes}")
     }
 }

@@ -8,6 +8,7 @@ use super::heat::{Heat, heat};
 use super::{By, Memories};
 use crate::output::{Column, Document, Item, Output, cell, or_dash, terminal_columns};
 use crate::problem::{Problem, Stop};
+use crate::units::millis_truncated;
 
 /// How wide a heat map is where there is no terminal.
 const WIDTH: usize = 80;
@@ -16,7 +17,7 @@ const WIDTH: usize = 80;
 const MARGIN: usize = 10;
 
 #[derive(Debug, Serialize)]
-struct Head {
+struct LatencyHead {
     from: String,
     to: String,
     /// How fine what was remembered is.
@@ -37,7 +38,7 @@ struct Heats {
 
 /// How long one kind of thing took.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(super) struct Row {
+pub(super) struct LatencyRow {
     /// `get` or `put`; deletes are puts.
     operation: &'static str,
     /// `all`, `coordinator`, `rank` or `replica`.
@@ -62,7 +63,7 @@ pub(super) struct Row {
     decided_permille: Option<u64>,
 }
 
-impl Row {
+impl LatencyRow {
     fn new(operation: &'static str, by: &'static str, name: String, times: &Histogram) -> Self {
         let quantile = |of_million| times.quantile_us(of_million);
         Self {
@@ -107,7 +108,8 @@ pub(super) fn print(
     silent: &[(String, Problem)],
 ) -> Result<(), Stop> {
     let operations = operations(memories);
-    let items: Vec<Row> = operations.iter().flat_map(|operation| rows(memories, operation, by)).collect();
+    let items: Vec<LatencyRow> =
+        operations.iter().flat_map(|operation| rows(memories, operation, by)).collect();
     let width = terminal_columns().map_or(WIDTH, |columns| columns.saturating_sub(MARGIN));
     let heats = Heats {
         get: heat(memories, |sample| &sample.gets, width),
@@ -126,9 +128,9 @@ pub(super) fn print(
     } else {
         Vec::new()
     };
-    let head = Head {
-        from: crate::text::moment(memories.from_ms),
-        to: crate::text::moment(memories.to_ms),
+    let head = LatencyHead {
+        from: crate::units::moment(memories.from_ms),
+        to: crate::units::moment(memories.to_ms),
         resolution_seconds: memories.resolution.seconds(),
         remembered_seconds: memories.seconds(),
         coordinators: memories.nodes.iter().map(|(node, _)| node.name.to_string()).collect(),
@@ -155,7 +157,7 @@ fn operations(memories: &Memories) -> [Operation; 2] {
     ]
 }
 
-fn rows(memories: &Memories, operation: &Operation, by: Option<By>) -> Vec<Row> {
+fn rows(memories: &Memories, operation: &Operation, by: Option<By>) -> Vec<LatencyRow> {
     let sums: Vec<(String, Sample)> = memories
         .nodes
         .iter()
@@ -164,19 +166,19 @@ fn rows(memories: &Memories, operation: &Operation, by: Option<By>) -> Vec<Row> 
     let mut all = Sample::default();
     sums.iter().for_each(|(_, sum)| all.absorb(sum));
     let whole = (operation.of)(&all);
-    let mut rows = vec![Row::of_requests(operation.name, "all", String::new(), whole)];
+    let mut rows = vec![LatencyRow::of_requests(operation.name, "all", String::new(), whole)];
     let wants = |what| by.is_none_or(|by| by == what);
     if by == Some(By::Coordinator) {
         let coordinators = sums.iter().map(|(name, sum)| {
-            Row::of_requests(operation.name, "coordinator", name.clone(), (operation.of)(sum))
+            LatencyRow::of_requests(operation.name, "coordinator", name.clone(), (operation.of)(sum))
         });
         rows.extend(coordinators);
     }
     if wants(By::Rank) {
         let ranks = whole.ranks.iter().enumerate().filter(|(_, times)| !times.is_empty());
-        rows.extend(ranks.map(|(place, times)| Row {
+        rows.extend(ranks.map(|(place, times)| LatencyRow {
             is_quorum: place + 1 == usize::from(operation.needed),
-            ..Row::new(operation.name, "rank", (place + 1).to_string(), times)
+            ..LatencyRow::new(operation.name, "rank", (place + 1).to_string(), times)
         }));
     }
     if wants(By::Replica) {
@@ -185,21 +187,22 @@ fn rows(memories: &Memories, operation: &Operation, by: Option<By>) -> Vec<Row> 
     rows
 }
 
-fn replicas(memories: &Memories, operation: &Operation, peers: &[PeerSample]) -> Vec<Row> {
+fn replicas(memories: &Memories, operation: &Operation, peers: &[PeerSample]) -> Vec<LatencyRow> {
     let decided: u64 = peers.iter().map(|peer| (operation.of_peer)(peer).decided).sum();
-    let row = |(node, answers): (NodeId, &AnswerSample)| Row {
+    let row = |(node, answers): (NodeId, &AnswerSample)| LatencyRow {
         decided: Some(answers.decided),
         decided_permille: (answers.decided * 1000).checked_div(decided),
-        ..Row::new(operation.name, "replica", memories.name_of(node), &answers.latencies)
+        ..LatencyRow::new(operation.name, "replica", memories.name_of(node), &answers.latencies)
     };
     let answered = peers.iter().map(|peer| (peer.node, (operation.of_peer)(peer)));
-    let mut rows: Vec<Row> = answered.filter(|(_, answers)| !answers.latencies.is_empty()).map(row).collect();
+    let mut rows: Vec<LatencyRow> =
+        answered.filter(|(_, answers)| !answers.latencies.is_empty()).map(row).collect();
     rows.sort_by(|one, other| one.name.cmp(&other.name));
     rows
 }
 
 /// Who decides, and who is slowest.
-fn in_words(operation: &Operation, rows: &[Row]) -> Option<String> {
+fn in_words(operation: &Operation, rows: &[LatencyRow]) -> Option<String> {
     let replicas =
         || rows.iter().filter(|row| row.operation == operation.name && row.by == "replica" && row.count > 0);
     let deciding = replicas().max_by_key(|row| row.decided)?;
@@ -208,17 +211,13 @@ fn in_words(operation: &Operation, rows: &[Row]) -> Option<String> {
         "{}s: {} decides {}, {} is the slowest replica (p99 {})",
         operation.name,
         deciding.name,
-        crate::text::percent(deciding.decided_permille.unwrap_or(0)),
+        crate::units::percent(deciding.decided_permille.unwrap_or(0)),
         slowest.name,
-        in_ms(slowest.p99_us)
+        millis_truncated(slowest.p99_us)
     ))
 }
 
-fn in_ms(us: Option<u32>) -> String {
-    us.map_or_else(|| "-".to_owned(), |us| format!("{}.{:02}ms", us / 1000, us % 1000 / 10))
-}
-
-impl Item for Row {
+impl Item for LatencyRow {
     const KIND: &str = "latency-row";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("OPERATION", |row| cell(row.operation)),
@@ -232,12 +231,12 @@ impl Item for Row {
             let failed = row.failed.map(|failed| failed.saturating_add(row.unknown.unwrap_or(0)));
             or_dash(failed).warning_if(failed.is_some_and(|failed| failed > 0))
         }),
-        Column::new("P50", |row| cell(in_ms(row.p50_us))),
-        Column::new("P90", |row| cell(in_ms(row.p90_us))),
-        Column::new("P99", |row| cell(in_ms(row.p99_us))),
-        Column::new("P99.9", |row| cell(in_ms(row.p999_us))),
-        Column::new("MAX", |row| cell(in_ms(row.max_us))),
-        Column::new("DECIDED", |row| or_dash(row.decided_permille.map(crate::text::percent))),
+        Column::new("P50", |row| cell(millis_truncated(row.p50_us))),
+        Column::new("P90", |row| cell(millis_truncated(row.p90_us))),
+        Column::new("P99", |row| cell(millis_truncated(row.p99_us))),
+        Column::new("P99.9", |row| cell(millis_truncated(row.p999_us))),
+        Column::new("MAX", |row| cell(millis_truncated(row.max_us))),
+        Column::new("DECIDED", |row| or_dash(row.decided_permille.map(crate::units::percent))),
     ];
 
     fn name(&self) -> String {

@@ -1,6 +1,6 @@
 //! `node drain`: a node leaves its work to others, so that it can be stopped.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::Args;
 use serde::Serialize;
@@ -13,12 +13,12 @@ use crate::app::App;
 use crate::exit::Exit;
 use crate::members::{Members, not_done_by, strange};
 use crate::output::NoItem;
+use crate::poll::Poller;
 use crate::problem::{Problem, Stop};
-use crate::text::count;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
-/// Between two looks.
-const BETWEEN_LOOKS: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Move a node's work to others, so that it can be stopped without disruption.
 ///
@@ -85,16 +85,15 @@ impl NodeDrain {
         let come_back =
             format!("{} goes on draining; `node drain {} --undo` takes it back", node.name, node.name);
         app.if_interrupted = Some(come_back);
-        let until = Instant::now() + app.timeout();
+        let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
         let mut last = first;
         loop {
             if let Ok(status) = members.looker().status(node.address).await {
                 last = status;
             }
-            if last.drain.is_some_and(|drain| drain.is_drained()) || Instant::now() >= until {
+            if last.drain.is_some_and(|drain| drain.is_drained()) || !poller.again().await {
                 break;
             }
-            tokio::time::sleep(BETWEEN_LOOKS).await;
         }
         app.if_interrupted = None;
         last

@@ -5,13 +5,13 @@ use serde::Serialize;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 
 use crate::app::App;
-use crate::called;
 use crate::exit::Exit;
 use crate::form::node::NodeForm;
+use crate::lookup;
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::Stop;
-use crate::text::count;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
 /// List members, and nodes that wait to join.
@@ -45,11 +45,11 @@ impl Verb for NodeList {
 
 /// What one would do about those who wait.
 fn notes(view: &ClusterView) -> Vec<String> {
-    let is_staged = |node: &NodeView| view.staged.iter().any(|staged| called::is_about(&staged.change, node));
+    let is_staged = |node: &NodeView| view.staged.iter().any(|staged| lookup::is_about(&staged.change, node));
     let waiting = view.nodes.iter().filter(|node| node.status == Status::Waiting && !is_staged(node));
     let (can_join, cannot): (Vec<&NodeView>, Vec<&NodeView>) =
-        waiting.partition(|node| called::has_own_name(&view.nodes, node).is_ok());
-    let typed = |node: &&NodeView| called::to_type(&view.nodes, node);
+        waiting.partition(|node| lookup::has_own_name(&view.nodes, node).is_ok());
+    let typed = |node: &&NodeView| lookup::to_type(&view.nodes, node);
     let can_join: Vec<String> = can_join.iter().map(typed).collect();
     let join = (!can_join.is_empty())
         .then(|| format!("`dynamo-ctl node join {}` stages who waits", can_join.join(" ")));
@@ -65,7 +65,7 @@ fn notes(view: &ClusterView) -> Vec<String> {
 
 /// The cluster that they belong to.
 #[derive(Debug, Serialize)]
-struct Head {
+struct NodesHead {
     cluster: String,
     id: String,
     version: u64,
@@ -73,7 +73,7 @@ struct Head {
     staged: usize,
 }
 
-fn document(view: &ClusterView, all: bool) -> Document<Head, NodeForm> {
+fn document(view: &ClusterView, all: bool) -> Document<NodesHead, NodeForm> {
     let shown = view.nodes.iter().filter(|node| all || node.status != Status::Left);
     let items: Vec<NodeForm> = shown.map(|node| NodeForm::new(node, view)).collect();
     let lines = vec![format!(
@@ -87,7 +87,7 @@ fn document(view: &ClusterView, all: bool) -> Document<Head, NodeForm> {
             staged => format!("{} staged", count(staged as u64, "change")),
         }
     )];
-    let head = Head {
+    let head = NodesHead {
         cluster: view.name.to_string(),
         id: view.cluster.to_string(),
         version: view.version,

@@ -9,14 +9,15 @@ use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::plan::Change;
 
 use crate::app::App;
-use crate::called;
 use crate::command::plan::staging::{of_these, stage};
 use crate::consent::Confirm;
 use crate::exit::Exit;
 use crate::form::change::StagedForm;
+use crate::lookup;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
-use crate::text::{count, few};
+use crate::text::few;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
 /// Stage waiting nodes as new members.
@@ -51,7 +52,7 @@ impl Verb for NodeJoin {
         let members = Members::find(app).await?;
         let nodes = self.nodes.iter().map(|node| members.newcomer(node)).collect::<Result<_, _>>()?;
         let join = |node: &NodeView| Change::Join {
-            node: called::newcomer(&members.view.nodes, node),
+            node: lookup::newcomer(&members.view.nodes, node),
             weight: self.weight,
             zone: self.zone.clone(),
         };
@@ -129,7 +130,7 @@ impl Verb for NodeReplace {
         let members = Members::find(app).await?;
         let (lost, newcomer) = (members.member(&self.node)?, members.newcomer(&self.by)?);
         each_once(vec![lost, newcomer])?;
-        let by = called::newcomer(&members.view.nodes, newcomer);
+        let by = lookup::newcomer(&members.view.nodes, newcomer);
         let change = Change::Replace { node: lost.name.clone(), by };
         if !self.dry.dry_run {
             consent_to_lose(app, &members, &lost.name, &change, &self.confirm).await?;

@@ -5,13 +5,14 @@ use shared::id::Name;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 
 use crate::app::App;
-use crate::called;
 use crate::exit::Exit;
-use crate::form::node::{NodeForm, status};
+use crate::form::node::NodeForm;
+use crate::lookup;
 use crate::members::Members;
 use crate::output::Item;
 use crate::problem::{Problem, Stop};
-use crate::text::bytes_for_people;
+use crate::text::variant_name;
+use crate::units::bytes_for_people;
 use crate::verb::{Effect, Verb};
 
 /// Show a node's status, data and staged changes.
@@ -46,7 +47,7 @@ fn lines(node: &NodeForm) -> Vec<String> {
             (Some(address), Some(zone)) => format!("{}  {address}  zone {zone}", node.name),
             _ => node.name.clone(),
         },
-        format!("{}, seen: {}", status(node.status), node.seen().text),
+        format!("{}, seen: {}", variant_name(&node.status), node.seen().text),
         format!("id {}, state version {version}{boot}", node.id),
     ];
     if node.weight > 0 {
@@ -73,7 +74,7 @@ fn next(form: &NodeForm, node: &NodeView, view: &ClusterView) -> Option<String> 
     if node.status != Status::Waiting || !form.staged.is_empty() {
         return None;
     }
-    Some(match called::has_own_name(&view.nodes, node) {
+    Some(match lookup::has_own_name(&view.nodes, node) {
         Ok(()) => format!("it is no member; `dynamo-ctl node join {}` stages that", form.typed),
         Err(Problem { error, hint, .. }) => format!("{error}; {}", hint.unwrap_or_default()),
     })

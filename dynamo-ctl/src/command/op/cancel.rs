@@ -6,11 +6,12 @@ use shared::wire::admin::{Admin, Done};
 use crate::app::App;
 use crate::command::op::show::print;
 use crate::exit::Exit;
-use crate::form::operation::{OperationForm, state};
+use crate::form::operation::OperationForm;
 use crate::members::{Members, strange};
 use crate::output::NoItem;
 use crate::problem::{Problem, Stop};
-use crate::text::count;
+use crate::text::variant_name;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
 /// Cancel an operation.
@@ -41,7 +42,7 @@ impl Verb for OpCancel {
             (operation.handed_over + operation.settled, OperationForm::new(operation, &members.view));
         if operation.state.is_over() {
             return Err(Problem::new(Exit::Conflict, "operation-over", format!("operation {id} is over"))
-                .because(format!("it is {}", state(&operation.state)))
+                .because(format!("it is {}", variant_name(&operation.state)))
                 .try_this("stage the opposite to take back what it did")
                 .into());
         }

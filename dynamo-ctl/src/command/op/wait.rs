@@ -13,13 +13,13 @@ use crate::command::op::show::print;
 use crate::exit::Exit;
 use crate::form::operation::OperationForm;
 use crate::members::Members;
+use crate::poll::Poller;
 use crate::problem::{Problem, Stop};
 use crate::progress::tracker::Tracker;
 use crate::progress::{Display, Mode};
 use crate::verb::{Effect, Verb};
 
-/// Between two looks.
-const BETWEEN_LOOKS: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long one look may take, unless DYNAMO_TIMEOUT says otherwise.
 const LOOK_MAX: Duration = Duration::from_secs(2);
@@ -44,12 +44,12 @@ pub(super) struct OpWait {
     #[arg(value_name = "ID")]
     id: Option<String>,
     #[command(flatten)]
-    how: HowToWait,
+    how: WaitArgs,
 }
 
 /// How to wait.
 #[derive(Debug, Args)]
-pub(crate) struct HowToWait {
+pub(crate) struct WaitArgs {
     /// How progress is shown.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     pub progress: Mode,
@@ -80,13 +80,14 @@ pub(crate) async fn wait(
     app: &mut App,
     members: Members,
     id: OperationId,
-    how: &HowToWait,
+    how: &WaitArgs,
 ) -> Result<Exit, Stop> {
     let come_back = format!("`dynamo-ctl op wait {id}` comes back to it");
     app.if_interrupted = Some(format!("operation {id} goes on in the cluster; {come_back}"));
     let wait_max = (app.origin("timeout") == Origin::Flag).then(|| app.timeout());
     let look_max = if app.origin("timeout") == Origin::Environment { app.timeout() } else { LOOK_MAX };
     let mut display = Display::new(how.progress, &app.output);
+    let poller = Poller::new(POLL_INTERVAL, wait_max);
     let mut watch = Watch::new(id, members.with_timeout(look_max));
     loop {
         watch.look().await.map_err(|problem| problem.try_this(&come_back))?;
@@ -98,12 +99,10 @@ pub(crate) async fn wait(
                 return over(app, &operation, &watch.members);
             }
         }
-        let left = wait_max.map(|wait_max| wait_max.saturating_sub(watch.begun.elapsed()));
-        if left.is_some_and(|left| left.is_zero()) {
+        if !poller.again().await {
             display.clear();
             return Err(not_finished(id, watch.operation.as_ref()).try_this(come_back).into());
         }
-        tokio::time::sleep(left.map_or(BETWEEN_LOOKS, |left| left.min(BETWEEN_LOOKS))).await;
     }
 }
 

@@ -1,7 +1,7 @@
 //! `plan commit`: does what was planned.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::Args;
 use serde::Serialize;
@@ -11,7 +11,7 @@ use shared::wire::cluster::ClusterView;
 use shared::wire::look::Liveness;
 
 use crate::app::App;
-use crate::command::op::wait::{HowToWait, wait};
+use crate::command::op::wait::{WaitArgs, wait};
 use crate::command::plan::staging::{of_these, of_what_is_staged};
 use crate::command::plan::{file, report};
 use crate::consent::{Confirm, agreed};
@@ -19,14 +19,14 @@ use crate::exit::Exit;
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::members::{Members, strange};
 use crate::output::{NoItem, Output};
+use crate::poll::Poller;
 use crate::problem::{Problem, Stop};
 use crate::verb::{Effect, Verb};
 
 /// Who has missed answers is heard again within this time, or called down.
 const UNTIL_HEARD: Duration = Duration::from_secs(10);
 
-/// Between two looks.
-const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// What committing without a majority risks; told before it is done.
 const RISKS: [&str; 4] = [
@@ -67,7 +67,7 @@ pub(super) struct PlanCommit {
     #[arg(long)]
     wait: bool,
     #[command(flatten)]
-    how: HowToWait,
+    how: WaitArgs,
     /// Commit without the agreement of a majority, which is lost for good.
     #[arg(long, conflicts_with = "yes")]
     without_majority: bool,
@@ -144,17 +144,17 @@ impl Verb for PlanCommit {
 impl PlanCommit {
     /// The plan, once nobody stands in its way any more who has only missed answers.
     async fn once_all_are_heard(&self, members: &mut Members) -> Result<PlanForm, Problem> {
-        let begun = Instant::now();
+        let poller = Poller::new(POLL_INTERVAL, Some(UNTIL_HEARD));
         loop {
             let plan = self.chosen(members).await?.plan;
-            if self.insist || self.dry_run || begun.elapsed() >= UNTIL_HEARD {
+            if self.insist || self.dry_run || poller.is_over() {
                 return Ok(plan);
             }
             members.refresh().await?;
             if !is_only_unheard(&plan, &members.view) {
                 return Ok(plan);
             }
-            tokio::time::sleep(BETWEEN_LOOKS).await;
+            poller.again().await;
         }
     }
 

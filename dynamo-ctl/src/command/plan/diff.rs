@@ -14,7 +14,7 @@ use crate::form::plan::PlanForm;
 use crate::members::Members;
 use crate::output::{Cell, Column, Document, Item, cell};
 use crate::problem::{Problem, Stop};
-use crate::text::count;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
 /// Show which partitions change their replicas.

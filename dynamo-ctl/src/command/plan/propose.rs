@@ -11,7 +11,7 @@ use crate::form::plan::PlanFile;
 use crate::members::Members;
 use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
-use crate::text::{bytes_for_people, duration_for_people, percent};
+use crate::units::{bytes_for_people, duration_for_people, percent};
 use crate::verb::{Effect, Verb};
 
 /// Show ways to balance the cluster, side by side.

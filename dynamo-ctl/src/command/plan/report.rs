@@ -7,7 +7,8 @@ use crate::form::change::in_words;
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::output::{Format, Output};
 use crate::problem::{Problem, Stop};
-use crate::text::{aligned, becomes, bytes_for_people, count, duration_for_people, few, percent};
+use crate::text::{aligned, becomes, few};
+use crate::units::{bytes_for_people, count, duration_for_people, percent};
 
 /// Pairs that are shown unless all are asked for.
 const PAIRS_SHOWN_MAX: usize = 16;

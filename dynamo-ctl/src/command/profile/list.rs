@@ -20,9 +20,9 @@ impl Verb for ProfileList {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let profiles = app.profiles()?;
-        let items: Vec<Listed> = profiles
+        let items: Vec<ProfileRow> = profiles
             .iter()
-            .map(|(name, profile)| Listed {
+            .map(|(name, profile)| ProfileRow {
                 name: name.to_string(),
                 current: profiles.current() == Some(name),
                 protected: profile.protected,
@@ -40,7 +40,7 @@ impl Verb for ProfileList {
 
 /// One profile.
 #[derive(Debug, Serialize)]
-struct Listed {
+struct ProfileRow {
     name: String,
     current: bool,
     protected: bool,
@@ -48,7 +48,7 @@ struct Listed {
     roles: Vec<&'static str>,
 }
 
-impl Item for Listed {
+impl Item for ProfileRow {
     const KIND: &str = "profile";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("", |row| match (row.current, row.protected) {

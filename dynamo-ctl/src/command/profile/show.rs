@@ -26,7 +26,7 @@ impl Verb for ProfileShow {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let profiles = app.profiles()?;
         let (name, profile) = profiles.choose(self.name.as_ref().or(app.global.profile.as_ref()))?;
-        let shown = Shown::new(&name, profile, profiles.current() == Some(&name));
+        let shown = ProfileForm::new(&name, profile, profiles.current() == Some(&name));
         let lines = shown.lines();
         app.output.document(&Document::plain("profile", shown, lines))?;
         Ok(Exit::Ok)
@@ -35,7 +35,7 @@ impl Verb for ProfileShow {
 
 /// One profile, its paths absolute.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct ProfileForm {
     name: String,
     current: bool,
     protected: bool,
@@ -43,7 +43,7 @@ struct Shown {
     profile: Profile,
 }
 
-impl Shown {
+impl ProfileForm {
     fn new(name: &Name, profile: Profile, current: bool) -> Self {
         Self { name: name.to_string(), current, protected: profile.protected, profile }
     }

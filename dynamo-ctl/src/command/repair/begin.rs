@@ -8,25 +8,25 @@ use shared::wire::cluster::NodeView;
 use shared::wire::repair::{Task, TaskKind};
 
 use crate::app::App;
-use crate::command::op::wait::HowToWait;
-use crate::command::repair::scope::{Errand, Where, partly};
+use crate::command::op::wait::WaitArgs;
+use crate::command::repair::scope::{Assignment, ScopeArgs, partly};
 use crate::command::repair::wait::wait;
 use crate::exit::Exit;
 use crate::form::repair::{ScopeForm, TaskForm};
 use crate::members::{Members, strange};
 use crate::output::{Column, Document, Item, Output, cell, or_dash};
-use crate::problem::{Left, Problem, Stop};
-use crate::progress::tasks::name;
-use crate::text::{bytes_for_people, percent};
+use crate::problem::{Problem, StateAfter, Stop};
+use crate::text::variant_name;
+use crate::units::{bytes_for_people, percent};
 
 /// Whether to wait, and how.
 #[derive(Debug, Args)]
-pub(super) struct How {
+pub(super) struct TaskArgs {
     /// Wait until all nodes are done.
     #[arg(short, long)]
     pub(super) wait: bool,
     #[command(flatten)]
-    pub(super) progress: HowToWait,
+    pub(super) progress: WaitArgs,
     /// Only say who would be asked.
     #[arg(short = 'n', long)]
     pub(super) dry_run: bool,
@@ -36,16 +36,16 @@ pub(super) struct How {
 pub(super) async fn begin(
     app: &mut App,
     kind: TaskKind,
-    whereabouts: &Where,
+    scope_args: &ScopeArgs,
     peer: Option<&Name>,
-    how: &How,
+    how: &TaskArgs,
 ) -> Result<Exit, Stop> {
     let members = Members::find(app).await?;
     let map = members.map().await?;
-    let Errand { scope, nodes } = whereabouts.find(&members, &map, peer).await?;
-    let head = Head { task: kind, dry_run: how.dry_run, scope: ScopeForm::new(&scope, &map) };
+    let Assignment { scope, nodes } = scope_args.find(&members, &map, peer).await?;
+    let head = TasksHead { task: kind, dry_run: how.dry_run, scope: ScopeForm::new(&scope, &map) };
     if how.dry_run {
-        let would = nodes.iter().map(|node| Line::new(node, Outcome::WouldBegin)).collect();
+        let would = nodes.iter().map(|node| TaskRow::new(node, Outcome::WouldBegin)).collect();
         print(&mut app.output, head, would)?;
         return Ok(Exit::Ok);
     }
@@ -59,11 +59,11 @@ pub(super) async fn begin(
     for (node, answer) in nodes.into_iter().zip(answers) {
         match answer {
             Ok(Done::Begun) => {
-                lines.push(Line::new(&node, Outcome::Begun));
+                lines.push(TaskRow::new(&node, Outcome::Begun));
                 begun.push(node);
             }
-            Ok(_) => lines.push(Line::failed(&node, strange())),
-            Err(problem) => lines.push(Line::failed(&node, problem)),
+            Ok(_) => lines.push(TaskRow::failed(&node, strange())),
+            Err(problem) => lines.push(TaskRow::failed(&node, problem)),
         }
     }
     let ended = if how.wait && !begun.is_empty() {
@@ -126,7 +126,7 @@ impl Outcome {
 
 /// A node, and what became of its task.
 #[derive(Debug, Serialize)]
-pub(crate) struct Line {
+pub(crate) struct TaskRow {
     node: String,
     #[serde(skip)]
     pub(super) id: shared::id::NodeId,
@@ -142,7 +142,7 @@ pub(crate) struct Line {
     problem: Option<Problem>,
 }
 
-impl Line {
+impl TaskRow {
     pub(super) fn new(node: &NodeView, outcome: Outcome) -> Self {
         Self {
             node: node.name.to_string(),
@@ -158,8 +158,8 @@ impl Line {
 
     fn failed(node: &NodeView, problem: Problem) -> Self {
         let outcome = match problem.outcome {
-            Left::Unknown => Outcome::Unknown,
-            Left::Unchanged | Left::Changed => Outcome::Failed,
+            StateAfter::Unknown => Outcome::Unknown,
+            StateAfter::Unchanged | StateAfter::Changed => Outcome::Failed,
         };
         let error = problem.why().to_owned();
         let code = Some(problem.code);
@@ -168,7 +168,7 @@ impl Line {
 }
 
 /// Whether all of them did what was asked for.
-fn judge(lines: &[Line]) -> Result<(), Problem> {
+fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
     let failed: Vec<&Problem> = lines.iter().filter_map(|line| line.problem.as_ref()).collect();
     if let Some(first) = failed.first() {
         // Where nobody did it, the reason says more than the number.
@@ -178,11 +178,11 @@ fn judge(lines: &[Line]) -> Result<(), Problem> {
             partly(failed.len(), lines.len(), "could not be asked", first)
         });
     }
-    let is_gone = |line: &&Line| {
+    let is_gone = |line: &&TaskRow| {
         use Outcome::{Incomplete, Lost, Silent, Superseded};
         matches!(line.outcome, Incomplete | Lost | Silent | Superseded)
     };
-    let gone: Vec<&Line> = lines.iter().filter(is_gone).collect();
+    let gone: Vec<&TaskRow> = lines.iter().filter(is_gone).collect();
     if let Some(first) = gone.first() {
         let is_over = first.outcome == Outcome::Incomplete;
         let told = first.task.as_ref().filter(|_| is_over).and_then(|task| task.stalled.as_deref());
@@ -207,20 +207,20 @@ fn judge(lines: &[Line]) -> Result<(), Problem> {
 
 /// What was asked for, for programs.
 #[derive(Debug, Serialize)]
-struct Head {
+struct TasksHead {
     task: TaskKind,
     dry_run: bool,
     #[serde(flatten)]
     scope: ScopeForm,
 }
 
-fn print(output: &mut Output, head: Head, items: Vec<Line>) -> Result<(), Stop> {
-    let lines = vec![format!("{} of {}", name(head.task), head.scope.in_words())];
+fn print(output: &mut Output, head: TasksHead, items: Vec<TaskRow>) -> Result<(), Stop> {
+    let lines = vec![format!("{} of {}", variant_name(&head.task), head.scope.in_words())];
     output.document(&Document { kind: "tasks", head, lines, items })?;
     Ok(())
 }
 
-impl Item for Line {
+impl Item for TaskRow {
     const KIND: &str = "task";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.node)),
@@ -257,15 +257,15 @@ mod tests {
     use super::*;
     use crate::form::sample;
 
-    fn line(node: usize, outcome: Outcome) -> Line {
-        Line::new(&sample::view().nodes[node], outcome)
+    fn line(node: usize, outcome: Outcome) -> TaskRow {
+        TaskRow::new(&sample::view().nodes[node], outcome)
     }
 
     #[test]
     fn what_not_all_did_is_partly_done_and_what_nobody_did_has_a_reason() {
         let down =
             || Problem::new(Exit::NoNode, "no-node-reachable", "no node can be reached").because("no answer");
-        let failed = |node: usize| Line::failed(&sample::view().nodes[node], down());
+        let failed = |node: usize| TaskRow::failed(&sample::view().nodes[node], down());
         assert_eq!(judge(&[line(0, Outcome::Begun), line(1, Outcome::Done)]), Ok(()));
         let partly = judge(&[line(0, Outcome::Begun), failed(1)]).unwrap_err();
         assert_eq!((partly.exit.code(), partly.error.as_str()), (3, "1 of 2 nodes could not be asked"));
@@ -275,7 +275,7 @@ mod tests {
         assert_eq!(lost.cause.unwrap(), "node-2: lost: the node was started again");
         let half =
             Task { stalled: Some("node-3 does not answer".into()), ..sample::repair().tasks[0].clone() };
-        let half = judge(&[Line { task: Some(half), ..line(0, Outcome::Incomplete) }]).unwrap_err();
+        let half = judge(&[TaskRow { task: Some(half), ..line(0, Outcome::Incomplete) }]).unwrap_err();
         assert_eq!(half.cause.unwrap(), "node-1: node-3 does not answer");
     }
 
@@ -283,7 +283,7 @@ mod tests {
     fn damage_that_is_left_is_no_success() {
         let verified = |damaged: u64, refilled: u64| {
             let task = Task { damaged, refilled, ..sample::repair().tasks[0].clone() };
-            Line { task: Some(task), ..line(0, Outcome::Done) }
+            TaskRow { task: Some(task), ..line(0, Outcome::Done) }
         };
         assert_eq!(judge(&[verified(3, 3)]), Ok(()));
         let left = judge(&[verified(3, 3), verified(2, 1)]).unwrap_err();

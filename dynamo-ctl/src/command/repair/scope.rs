@@ -1,4 +1,4 @@
-//! Who is to repair, and what.
+//! The nodes, buckets and partitions that a repair covers.
 
 use clap::Args;
 use shared::id::{BucketId, Name};
@@ -11,11 +11,11 @@ use crate::command::place::unknown_bucket;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::Problem;
-use crate::text::count;
+use crate::units::count;
 
 /// What is to be looked at, and by whom.
 #[derive(Debug, Args)]
-pub(super) struct Where {
+pub(super) struct ScopeArgs {
     /// Only this bucket.
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
@@ -28,19 +28,19 @@ pub(super) struct Where {
 }
 
 /// The same with ids, and everybody who is to be asked.
-pub(super) struct Errand {
+pub(super) struct Assignment {
     pub(super) scope: Scope,
     pub(super) nodes: Vec<NodeView>,
 }
 
-impl Where {
+impl ScopeArgs {
     /// Finds the names. A partition is asked of its owners only; nobody is compared with himself.
     pub(super) async fn find(
         &self,
         members: &Members,
         map: &ClusterMap,
         peer: Option<&Name>,
-    ) -> Result<Errand, Problem> {
+    ) -> Result<Assignment, Problem> {
         let bucket = match &self.bucket {
             Some(name) => Some(map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))?.0),
             None => None,
@@ -67,7 +67,7 @@ impl Where {
         }
         let scope =
             Scope { bucket, partition: self.partition.map(PartitionId), peer: peer.map(|peer| peer.node) };
-        Ok(Errand { scope, nodes })
+        Ok(Assignment { scope, nodes })
     }
 }
 

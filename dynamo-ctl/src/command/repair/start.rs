@@ -5,8 +5,8 @@ use shared::id::Name;
 use shared::wire::repair::TaskKind;
 
 use crate::app::App;
-use crate::command::repair::begin::{How, Line, begin};
-use crate::command::repair::scope::Where;
+use crate::command::repair::begin::{TaskArgs, TaskRow, begin};
+use crate::command::repair::scope::ScopeArgs;
 use crate::exit::Exit;
 use crate::problem::Stop;
 use crate::verb::{Effect, Verb};
@@ -22,16 +22,16 @@ use crate::verb::{Effect, Verb};
 #[derive(Debug, Args)]
 pub(super) struct RepairStart {
     #[command(flatten)]
-    whereabouts: Where,
+    scope_args: ScopeArgs,
     /// Only comparisons with this node.
     #[arg(long, value_name = "NODE")]
     peer: Option<Name>,
     #[command(flatten)]
-    how: How,
+    how: TaskArgs,
 }
 
 impl Verb for RepairStart {
-    const EFFECT: Effect = Effect::changes::<Line>();
+    const EFFECT: Effect = Effect::changes::<TaskRow>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair start",
         "dynamo-ctl repair start --wait",
@@ -41,7 +41,7 @@ impl Verb for RepairStart {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        begin(app, TaskKind::Repair, &self.whereabouts, self.peer.as_ref(), &self.how).await
+        begin(app, TaskKind::Repair, &self.scope_args, self.peer.as_ref(), &self.how).await
     }
 }
 
@@ -55,13 +55,13 @@ impl Verb for RepairStart {
 #[derive(Debug, Args)]
 pub(super) struct RepairVerify {
     #[command(flatten)]
-    whereabouts: Where,
+    scope_args: ScopeArgs,
     #[command(flatten)]
-    how: How,
+    how: TaskArgs,
 }
 
 impl Verb for RepairVerify {
-    const EFFECT: Effect = Effect::changes::<Line>();
+    const EFFECT: Effect = Effect::changes::<TaskRow>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair verify --wait",
         "dynamo-ctl repair verify --node node-3 --wait --progress plain",
@@ -69,6 +69,6 @@ impl Verb for RepairVerify {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        begin(app, TaskKind::Verify, &self.whereabouts, None, &self.how).await
+        begin(app, TaskKind::Verify, &self.scope_args, None, &self.how).await
     }
 }

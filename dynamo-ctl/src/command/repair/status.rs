@@ -13,7 +13,8 @@ use crate::form::repair::{RepairForm, held_up};
 use crate::members::Members;
 use crate::output::Document;
 use crate::problem::{Problem, Stop};
-use crate::text::{aligned, duration_for_people};
+use crate::text::aligned;
+use crate::units::duration_for_people;
 use crate::verb::{Effect, Verb};
 
 /// How long a member may take before the others are shown without it.
@@ -61,7 +62,7 @@ impl Verb for RepairStatus {
 
 /// What belongs to all of it.
 #[derive(Debug, Serialize)]
-struct Head {
+struct RepairsHead {
     /// Who holds up reaping, and why.
     held_up: Vec<String>,
     /// Who did not answer.
@@ -72,7 +73,7 @@ struct Head {
 fn document(
     items: Vec<RepairForm>,
     silent: &[(String, Problem)],
-) -> (Document<Head, RepairForm>, Vec<String>) {
+) -> (Document<RepairsHead, RepairForm>, Vec<String>) {
     let held_up = held_up(items.iter().map(|form| &form.reaping));
     let mut lines = Vec::new();
     if let Some(interval_ms) = items.iter().map(|form| form.interval_ms).max() {
@@ -95,5 +96,5 @@ fn document(
         .filter(|block| !block.is_empty());
     let more = blocks.flat_map(|block| std::iter::once(String::new()).chain(block)).collect();
     let silent = silent.iter().map(|(node, _)| node.clone()).collect();
-    (Document { kind: "repairs", head: Head { held_up, silent }, lines, items }, more)
+    (Document { kind: "repairs", head: RepairsHead { held_up, silent }, lines, items }, more)
 }

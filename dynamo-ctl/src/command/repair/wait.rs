@@ -7,18 +7,19 @@ use shared::wire::cluster::NodeView;
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
 use crate::app::{App, Origin};
-use crate::command::op::wait::HowToWait;
-use crate::command::repair::begin::{Line, Outcome};
+use crate::command::op::wait::WaitArgs;
+use crate::command::repair::begin::{Outcome, TaskRow};
 use crate::exit::Exit;
 use crate::members::Members;
+use crate::poll::Poller;
 use crate::problem::{Problem, Stop};
 use crate::progress::Display;
 use crate::progress::rate::Rate;
-use crate::progress::tasks::{NodeReport, TasksReport, name};
-use crate::text::count;
+use crate::progress::tasks::{NodeReport, TasksReport};
+use crate::text::variant_name;
+use crate::units::count;
 
-/// Between two looks.
-const BETWEEN_LOOKS: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// How long one look may take, unless DYNAMO_TIMEOUT says otherwise.
 const LOOK_MAX: Duration = Duration::from_secs(2);
@@ -34,14 +35,15 @@ pub(super) async fn wait(
     kind: TaskKind,
     scope: Scope,
     nodes: Vec<NodeView>,
-    how: &HowToWait,
-    lines: &mut [Line],
+    how: &WaitArgs,
+    lines: &mut [TaskRow],
 ) -> Result<Result<(), Stop>, Stop> {
     let come_back = "`dynamo-ctl repair status` tells how far it is";
     app.if_interrupted = Some(format!("it goes on in the nodes; {come_back}"));
     let wait_max = (app.origin("timeout") == Origin::Flag).then(|| app.timeout());
     let look_max = if app.origin("timeout") == Origin::Environment { app.timeout() } else { LOOK_MAX };
     let mut display = Display::new(how.progress, &app.output);
+    let poller = Poller::new(POLL_INTERVAL, wait_max);
     let mut watch = Watch::new(kind, scope, nodes);
     let members = members.with_timeout(look_max);
     let ended = loop {
@@ -50,11 +52,9 @@ pub(super) async fn wait(
         if watch.is_over() {
             break Ok(());
         }
-        let left = wait_max.map(|wait_max| wait_max.saturating_sub(watch.begun.elapsed()));
-        if left.is_some_and(|left| left.is_zero()) {
+        if !poller.again().await {
             break Err(watch.not_finished().try_this(come_back).into());
         }
-        tokio::time::sleep(left.map_or(BETWEEN_LOOKS, |left| left.min(BETWEEN_LOOKS))).await;
     };
     display.clear();
     app.if_interrupted = None;
@@ -186,7 +186,7 @@ impl Watch {
     fn not_finished(&self) -> Problem {
         let left: Vec<&Watched> = self.nodes.iter().filter(|watched| !watched.is_over()).collect();
         let who = count(left.len() as u64, "node");
-        let error = format!("the {} is not over on {who} yet", name(self.kind));
+        let error = format!("the {} is not over on {who} yet", variant_name(&self.kind));
         let problem = Problem::new(Exit::NotFinished, "not-finished", error);
         let stalled = left.iter().find_map(|watched| {
             let reason = watched.task.as_ref()?.stalled.as_ref()?;

@@ -10,7 +10,7 @@ use crate::form::change::{ChangeForm, in_words};
 use crate::members::Members;
 use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
-use crate::text::moment;
+use crate::units::moment;
 use crate::verb::{Effect, Verb};
 
 /// List every change of the ring that is remembered, the newest first.

@@ -13,7 +13,6 @@ use shared::wire::look::Liveness;
 
 use crate::app::App;
 use crate::command::place::{Place, unknown_bucket};
-use crate::command::ring::strip::phase;
 use crate::exit::Exit;
 use crate::form::node::NodeForm;
 use crate::members::{Members, name_of};
@@ -60,22 +59,23 @@ impl RingOwners {
         map: &ClusterMap,
         view: &ClusterView,
         ring: &RingView,
-    ) -> Result<Document<Head, Line>, Problem> {
+    ) -> Result<Document<OwnersHead, OwnerRow>, Problem> {
         let bucket = &self.place.bucket;
         let (id, _) = map.bucket_named(bucket).ok_or_else(|| unknown_bucket(map, bucket))?;
         let token = Token::of(id, key);
         let partition = map.partitions.of(token);
         let at_rest = PartitionView { owners: map.owners(partition).to_vec(), next: None, phase: Phase::Old };
         let here = ring.partitions.get(partition.0 as usize).unwrap_or(&at_rest);
-        let head = Head {
+        let head = OwnersHead {
             bucket: bucket.to_string(),
             key: key.as_bytes().into(),
             token: token.to_string(),
             partition: partition.0,
-            phase: phase(here.phase),
+            phase: here.phase,
         };
         let lines = vec![format!("token {token}  partition {partition}  {}", in_words(here))];
-        let items = places(partition, here, ring).into_iter().map(|place| Line::new(place, view)).collect();
+        let items =
+            places(partition, here, ring).into_iter().map(|place| OwnerRow::new(place, view)).collect();
         Ok(Document { kind: "owners", head, lines, items })
     }
 }
@@ -116,17 +116,17 @@ fn places(id: PartitionId, here: &PartitionView, ring: &RingView) -> Vec<(Role, 
 
 /// Where the key lies.
 #[derive(Debug, Serialize)]
-struct Head {
+struct OwnersHead {
     bucket: String,
     key: JsonBytes,
     token: String,
     partition: u32,
-    phase: &'static str,
+    phase: Phase,
 }
 
 /// One node of the preference list.
 #[derive(Debug, Serialize)]
-struct Line {
+struct OwnerRow {
     name: String,
     id: String,
     role: Role,
@@ -138,7 +138,7 @@ struct Line {
     seen: Cell,
 }
 
-impl Line {
+impl OwnerRow {
     fn new((role, id): (Role, NodeId), view: &ClusterView) -> Self {
         let node = view.nodes.iter().find(|node| node.node == id);
         let form = node.map(|node| NodeForm::new(node, view));
@@ -154,7 +154,7 @@ impl Line {
     }
 }
 
-impl Item for Line {
+impl Item for OwnerRow {
     const KIND: &str = "node";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),

@@ -4,16 +4,17 @@ use clap::Args;
 use serde::Serialize;
 use shared::id::NodeId;
 use shared::token::{PartitionId, Partitions};
-use shared::wire::cluster::{ClusterView, NodeView, PartitionView, RingView, Status};
+use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingView, Status};
 
 use crate::app::App;
-use crate::command::ring::strip::{phase, strip};
+use crate::command::ring::strip::strip;
 use crate::exit::Exit;
-use crate::form::node::{NodeForm, status};
+use crate::form::node::NodeForm;
 use crate::members::{Members, name_of};
 use crate::output::{Column, Document, Format, Item, Output, cell, or_dash};
 use crate::problem::Stop;
-use crate::text::{count, percent};
+use crate::text::variant_name;
+use crate::units::{count, percent};
 use crate::verb::{Effect, Verb};
 
 /// Show how many replicas each node holds, receives and gives up.
@@ -43,11 +44,11 @@ impl Verb for RingShow {
 }
 
 fn print(output: &mut Output, view: &ClusterView, ring: &RingView) -> Result<(), Stop> {
-    let nodes: Vec<NodeLine> = view
+    let nodes: Vec<ShareRow> = view
         .nodes
         .iter()
         .filter(|node| !matches!(node.status, Status::Waiting | Status::Left))
-        .map(|node| NodeLine::new(node, view, ring))
+        .map(|node| ShareRow::new(node, view, ring))
         .collect();
     let moving = ring.partitions.iter().filter(|partition| partition.next.is_some()).count();
     let lines = vec![format!(
@@ -61,11 +62,11 @@ fn print(output: &mut Output, view: &ClusterView, ring: &RingView) -> Result<(),
             format!("{} on the move", count(moving as u64, "partition"))
         }
     )];
-    let head = Head { ring_version: ring.ring_version, partitions: ring.partitions.len(), moving, nodes };
+    let head = RingHead { ring_version: ring.ring_version, partitions: ring.partitions.len(), moving, nodes };
     let whole = Document { kind: "ring", head, lines, items: partitions(view, ring) };
     if output.format() == Format::Table {
         output.judged_by(&whole)?;
-        let Document { head: Head { nodes, .. }, mut lines, .. } = whole;
+        let Document { head: RingHead { nodes, .. }, mut lines, .. } = whole;
         lines.extend(strip(&ring.partitions));
         output.document(&Document { kind: "ring", head: (), lines, items: nodes })?;
     } else {
@@ -76,16 +77,16 @@ fn print(output: &mut Output, view: &ClusterView, ring: &RingView) -> Result<(),
 
 /// The ring as a whole, for programs.
 #[derive(Debug, Serialize)]
-struct Head {
+struct RingHead {
     ring_version: u64,
     partitions: usize,
     moving: usize,
-    nodes: Vec<NodeLine>,
+    nodes: Vec<ShareRow>,
 }
 
 /// What one node holds.
 #[derive(Debug, Serialize)]
-struct NodeLine {
+struct ShareRow {
     name: String,
     id: String,
     zone: String,
@@ -103,7 +104,7 @@ struct NodeLine {
     ideal: String,
 }
 
-impl NodeLine {
+impl ShareRow {
     fn new(node: &NodeView, view: &ClusterView, ring: &RingView) -> Self {
         let id = node.node;
         let count = |holds: &dyn Fn(&PartitionView) -> bool| {
@@ -131,12 +132,12 @@ impl NodeLine {
     }
 }
 
-impl Item for NodeLine {
+impl Item for ShareRow {
     const KIND: &str = "node";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name)),
         Column::new("ZONE", |row| cell(&row.zone)),
-        Column::new("STATUS", |row| cell(status(row.status)).warning_if(row.status != Status::Active)),
+        Column::new("STATUS", |row| cell(variant_name(&row.status)).warning_if(row.status != Status::Active)),
         Column::new("WEIGHT", |row| cell(row.weight)),
         Column::new("FIRST", |row| cell(row.replicas_first)),
         Column::new("REPLICAS", |row| cell(row.replicas)),
@@ -153,36 +154,36 @@ impl Item for NodeLine {
 
 /// One partition.
 #[derive(Debug, Serialize)]
-struct PartitionLine {
+struct PartitionRow {
     partition: u32,
     first_token: Option<String>,
     owners: Vec<String>,
     /// Null: it does not move.
     next: Option<Vec<String>>,
-    phase: &'static str,
+    phase: Phase,
 }
 
-fn partitions(view: &ClusterView, ring: &RingView) -> Vec<PartitionLine> {
+fn partitions(view: &ClusterView, ring: &RingView) -> Vec<PartitionRow> {
     let named = |nodes: &[NodeId]| nodes.iter().map(|node| name_of(view, *node)).collect();
     let all = u32::try_from(ring.partitions.len()).ok().and_then(|count| Partitions::new(count).ok());
     let numbered = ring.partitions.iter().zip(0..);
     numbered
-        .map(|(partition, number)| PartitionLine {
+        .map(|(partition, number)| PartitionRow {
             partition: number,
             first_token: all.map(|all| all.first_token(PartitionId(number)).to_string()),
             owners: named(&partition.owners),
             next: partition.next.as_deref().map(named),
-            phase: phase(partition.phase),
+            phase: partition.phase,
         })
         .collect()
 }
 
-impl Item for PartitionLine {
+impl Item for PartitionRow {
     const KIND: &str = "partition";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("PARTITION", |row| cell(row.partition)),
         Column::new("FIRST TOKEN", |row| or_dash(row.first_token.as_ref())),
-        Column::new("PHASE", |row| cell(row.phase).warning_if(row.next.is_some())),
+        Column::new("PHASE", |row| cell(variant_name(&row.phase)).warning_if(row.next.is_some())),
         Column::new("OWNERS", |row| cell(row.owners.join(" "))),
         Column::new("NEXT", |row| or_dash(row.next.as_ref().map(|next| next.join(" ")))),
     ];

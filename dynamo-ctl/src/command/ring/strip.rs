@@ -40,15 +40,6 @@ fn mark(partition: &PartitionView) -> char {
     }
 }
 
-/// In one word.
-pub(super) fn phase(phase: Phase) -> &'static str {
-    match phase {
-        Phase::Old => "old",
-        Phase::Joint => "joint",
-        Phase::Handover => "handover",
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -8,7 +8,7 @@ use dynamo_client::findings::{Thresholds, clocks};
 use shared::wire::cluster::NodeView;
 use shared::wire::telemetry::{Resolution, Since, Start};
 
-use crate::text::now_ms;
+use crate::units::now_ms;
 
 /// What is to be said of them, each in one line. `asked` are the addresses of these nodes, and how long each may take.
 pub(super) async fn wrong(

@@ -13,7 +13,8 @@ use crate::exit::Exit;
 use crate::members::Members;
 use crate::output::{Column, Document, Item, Output, cell, or_dash};
 use crate::problem::Stop;
-use crate::text::{aligned, count, duration_for_people};
+use crate::text::aligned;
+use crate::units::{count, duration_for_people};
 
 /// What stands for every member.
 const ALL: &str = "all";
@@ -30,10 +31,10 @@ pub(super) async fn run(
     let observers: Vec<NodeView> =
         if from.as_str() == ALL { nodes.clone() } else { vec![members.member(from)?.clone()] };
     let answers = members.looker().status_of_each(&census::each(&observers, within)).await;
-    let told: Vec<Told> = observers
+    let told: Vec<Observation> = observers
         .iter()
         .zip(answers)
-        .map(|(node, (_, answer))| Told { node: node.clone(), answer })
+        .map(|(node, (_, answer))| Observation { node: node.clone(), answer })
         .collect();
     let document = document(&nodes, &told, &members.view);
     print(&mut app.output, &document, &nodes, &told)?;
@@ -41,14 +42,14 @@ pub(super) async fn run(
 }
 
 /// What one node answers.
-struct Told {
+struct Observation {
     node: NodeView,
     answer: Result<NodeStatus, ClientError>,
 }
 
 /// All of it.
 #[derive(Debug, Serialize)]
-struct Head {
+struct OpinionsHead {
     /// The newest version of the declared state that anybody has.
     state_version: u64,
     /// Who did not answer, and why.
@@ -81,12 +82,12 @@ struct Opinion {
     state_version: Option<u64>,
 }
 
-fn document(nodes: &[NodeView], told: &[Told], view: &ClusterView) -> Document<Head, Opinion> {
+fn document(nodes: &[NodeView], told: &[Observation], view: &ClusterView) -> Document<OpinionsHead, Opinion> {
     let versions = told.iter().filter_map(|told| told.answer.as_ref().ok()?.whoami.state_version);
     let newest = versions.max().unwrap_or(view.version).max(view.version);
-    let mut head = Head { state_version: newest, silent: Vec::new(), behind: Vec::new(), amiss: 0 };
+    let mut head = OpinionsHead { state_version: newest, silent: Vec::new(), behind: Vec::new(), amiss: 0 };
     let mut items = Vec::new();
-    for Told { node, answer } in told {
+    for Observation { node, answer } in told {
         match answer {
             Err(error) => {
                 let error = error.cause().unwrap_or_else(|| error.to_string());
@@ -125,9 +126,9 @@ fn opinion(observer: &NodeView, status: &NodeStatus, peer: &PeerStatus, nodes: &
 /// People get a matrix, unless they want columns of a list.
 fn print(
     output: &mut Output,
-    document: &Document<Head, Opinion>,
+    document: &Document<OpinionsHead, Opinion>,
     nodes: &[NodeView],
-    told: &[Told],
+    told: &[Observation],
 ) -> Result<(), Stop> {
     if !output.format().is_table() || output.shape != crate::output::Shape::default() {
         return Ok(output.document(document)?);
@@ -137,11 +138,11 @@ fn print(
     Ok(output.document(&Document::plain("opinions", (), lines))?)
 }
 
-fn matrix(nodes: &[NodeView], told: &[Told], head: &Head) -> Vec<String> {
+fn matrix(nodes: &[NodeView], told: &[Observation], head: &OpinionsHead) -> Vec<String> {
     let heading = ["SEEN BY".to_owned()].into_iter();
     let heading = heading.chain(nodes.iter().map(|node| node.name.to_string())).chain(["STATE".to_owned()]);
     let mut rows: Vec<Vec<String>> = vec![heading.collect()];
-    for Told { node, answer } in told {
+    for Observation { node, answer } in told {
         let cells = nodes.iter().map(|other| matrix_cell(node.node, other.node, answer.as_ref().ok()));
         let ring = match answer.as_ref().map(|status| status.whoami.state_version) {
             Err(_) => "no answer".to_owned(),
@@ -227,8 +228,8 @@ mod tests {
         two.whoami.state_version = Some(4);
         two.peers = vec![peer(1, Liveness::Up, 0), peer(3, Liveness::Suspect, 2_000)];
         let answers = [Ok(one), Ok(two), Err(ClientError::NoNodeReachable { attempts: Attempts::default() })];
-        let told: Vec<Told> =
-            nodes.iter().cloned().zip(answers).map(|(node, answer)| Told { node, answer }).collect();
+        let told: Vec<Observation> =
+            nodes.iter().cloned().zip(answers).map(|(node, answer)| Observation { node, answer }).collect();
         let document = document(&nodes, &told, &view);
         assert_eq!((document.items.len(), document.head.amiss), (4, 4));
         insta::assert_snapshot!(matrix(&nodes, &told, &document.head).join("\n"));

@@ -14,10 +14,10 @@ use shared::wire::look::{Counters, Liveness, Look, PeerStatus, Seen, StoreStatus
 use shared::wire::plan::{Change, Staged};
 
 use super::*;
+use crate::fake::FakeCluster;
 use crate::form::sample;
 use crate::output::Format;
 use crate::output::tests::captured;
-use crate::stage::Stage;
 
 fn map() -> ClusterMap {
     let member = |number: u16| Member {
@@ -97,7 +97,7 @@ fn ring() -> RingView {
     RingView { partitions: map().replicas.iter().map(partition).collect(), ..sample::ring() }
 }
 
-fn result(answers: Answers<NodeStatus>) -> Document<Head, Line> {
+fn result(answers: Answers<NodeStatus>) -> Document<StatusHead, StatusRow> {
     let together = Together::of(&map(), Some(&ring()), &view().nodes, &answers);
     document(&map(), &view().nodes, answers, &view(), &together)
 }
@@ -227,7 +227,7 @@ fn what_waits_for_somebody_is_said_and_is_no_reason_to_call_the_cluster_degraded
 }
 
 /// Both nodes of a stage answer, at first with the version before the newest; whether they catch up is said.
-fn tell(stage: &Stage, catch_up: bool) {
+fn tell(stage: &FakeCluster, catch_up: bool) {
     stage.with(|fake| {
         let newest = fake.view.version;
         let nodes = fake.view.nodes.clone();
@@ -250,8 +250,8 @@ fn tell(stage: &Stage, catch_up: bool) {
 
 #[tokio::test]
 async fn who_lacks_a_version_that_is_only_just_there_is_asked_again() {
-    let stage = Stage::new();
-    let late = |ran: &crate::stage::Ran| ran.out.matches(" of the declared state, not ").count();
+    let stage = FakeCluster::new();
+    let late = |ran: &crate::fake::Ran| ran.out.matches(" of the declared state, not ").count();
     tell(&stage, true);
     let under_way = stage.run("status").await;
     assert_eq!((under_way.code, late(&under_way)), (10, 0), "node-3 is down: {under_way:?}");
@@ -262,7 +262,7 @@ async fn who_lacks_a_version_that_is_only_just_there_is_asked_again() {
 
 #[tokio::test]
 async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
-    let stage = Stage::new();
+    let stage = FakeCluster::new();
     tell(&stage, true);
     assert!(!stage.run("status").await.out.contains("the profile stage"));
     let old = stage.with(|fake| {

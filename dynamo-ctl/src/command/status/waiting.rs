@@ -16,7 +16,7 @@ pub(super) struct NoCluster {
 
 /// A node that waits, or that cannot be reached.
 #[derive(Debug, Serialize)]
-pub(super) struct WaitingLine {
+pub(super) struct WaitingRow {
     code: &'static str,
     name: Option<String>,
     id: Option<String>,
@@ -25,14 +25,14 @@ pub(super) struct WaitingLine {
     error: Option<String>,
 }
 
-pub(super) fn waiting(answers: Answers<Whoami>) -> Document<NoCluster, WaitingLine> {
+pub(super) fn waiting(answers: Answers<Whoami>) -> Document<NoCluster, WaitingRow> {
     // A node may be listed under several names of its address.
     let mut known = BTreeSet::new();
     let mut items = Vec::new();
     for (address, answer) in answers {
         let line = match answer {
             Ok(whoami) if !known.insert(whoami.node) => continue,
-            Ok(whoami) => WaitingLine {
+            Ok(whoami) => WaitingRow {
                 code: "UW",
                 name: Some(whoami.name.to_string()),
                 id: Some(whoami.node.to_string()),
@@ -40,7 +40,7 @@ pub(super) fn waiting(answers: Answers<Whoami>) -> Document<NoCluster, WaitingLi
                 zone: Some(whoami.zone.to_string()),
                 error: None,
             },
-            Err(error) => WaitingLine {
+            Err(error) => WaitingRow {
                 code: "D?",
                 name: None,
                 id: None,
@@ -55,7 +55,7 @@ pub(super) fn waiting(answers: Answers<Whoami>) -> Document<NoCluster, WaitingLi
     Document { kind: "status", head: NoCluster { health: "waiting" }, lines, items }
 }
 
-impl Item for WaitingLine {
+impl Item for WaitingRow {
     const KIND: &str = "node";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("", |row| cell(row.code).warning().bad_if(row.code != "UW")),

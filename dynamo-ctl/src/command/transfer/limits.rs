@@ -10,7 +10,7 @@ use crate::exit::Exit;
 use crate::members::{Members, strange};
 use crate::output::{NoItem, Output};
 use crate::problem::Stop;
-use crate::text::{bytes_for_people, count, size};
+use crate::units::{bytes_for_people, count, size};
 use crate::verb::{Effect, Verb};
 
 /// Set the cluster's transfer limits with immediate effect, or show them.
@@ -64,7 +64,7 @@ fn size_or_none(text: &str) -> Result<u64, String> {
 
 /// Pause all transfers.
 ///
-/// Copied data stays, and no further partition is handed over. Requests are served as before. `transfer resume` continues.
+/// Copied data stays, and only copied partitions are handed over. Requests are served as before. `transfer resume` continues.
 #[derive(Debug, Args)]
 pub(super) struct TransferPause {
     /// Only say what the limits would be.

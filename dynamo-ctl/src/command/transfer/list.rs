@@ -15,7 +15,7 @@ use crate::exit::Exit;
 use crate::members::{Members, name_of};
 use crate::output::{Column, Document, Format, Item, Output, cell, or_dash};
 use crate::problem::{Problem, Stop};
-use crate::text::{bytes_for_people, count, duration_for_people};
+use crate::units::{bytes_for_people, count, duration_for_people};
 use crate::verb::{Effect, Verb};
 
 /// How long a member may take before the others are shown without it.
@@ -189,7 +189,7 @@ impl TransferForm {
 
 /// Everything between two nodes.
 #[derive(Debug, Default, Serialize)]
-struct PairLine {
+struct PairRow {
     source: String,
     target: String,
     partitions: u64,
@@ -201,14 +201,14 @@ struct PairLine {
     reason: Option<String>,
 }
 
-fn by_pair(transfers: &[TransferForm]) -> Vec<PairLine> {
-    let mut pairs: BTreeMap<(String, String), PairLine> = BTreeMap::new();
+fn by_pair(transfers: &[TransferForm]) -> Vec<PairRow> {
+    let mut pairs: BTreeMap<(String, String), PairRow> = BTreeMap::new();
     for transfer in transfers {
         let (source, target) = transfer.ends();
-        let pair = pairs.entry((source.clone(), target.clone())).or_insert_with(|| PairLine {
+        let pair = pairs.entry((source.clone(), target.clone())).or_insert_with(|| PairRow {
             source,
             target,
-            ..PairLine::default()
+            ..PairRow::default()
         });
         pair.partitions += 1;
         pair.bytes += transfer.bytes;
@@ -222,7 +222,7 @@ fn by_pair(transfers: &[TransferForm]) -> Vec<PairLine> {
     pairs.into_values().collect()
 }
 
-impl Item for PairLine {
+impl Item for PairRow {
     const KIND: &str = "pair";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("FROM", |row| cell(&row.source)),

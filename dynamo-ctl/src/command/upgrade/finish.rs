@@ -1,4 +1,4 @@
-//! `upgrade finish`: from now on nobody goes back.
+//! `upgrade finish`: raises the cluster's protocol, which rules out a downgrade.
 
 use clap::Args;
 use serde::Serialize;
@@ -97,12 +97,12 @@ mod tests {
     use shared::wire::admin::Admin;
     use shared::wire::look::{Look, Seen};
 
+    use crate::fake::FakeCluster;
     use crate::form::sample::whoami;
-    use crate::stage::Stage;
 
     #[tokio::test]
     async fn an_upgrade_is_finished_by_whoever_says_the_name_of_the_cluster() {
-        let stage = Stage::new();
+        let stage = FakeCluster::new();
         stage.with(|fake| {
             fake.view.protocol = Protocol::FIRST;
             fake.view.nodes.truncate(2);

@@ -50,7 +50,7 @@ impl Verb for UpgradeShow {
             waits_for,
             next,
         };
-        let items = running.iter().map(Line::new).collect();
+        let items = running.iter().map(ReleaseRow::new).collect();
         app.output.document(&Document { kind: "upgrade", head, lines, items })?;
         Ok(Exit::Ok)
     }
@@ -71,7 +71,7 @@ struct Upgrade {
 
 /// What a member runs.
 #[derive(Debug, Serialize)]
-struct Line {
+struct ReleaseRow {
     name: String,
     /// Null: it does not answer.
     release: Option<String>,
@@ -80,7 +80,7 @@ struct Line {
     error: Option<String>,
 }
 
-impl Line {
+impl ReleaseRow {
     fn new((node, program): &Running) -> Self {
         let known = program.as_ref().ok();
         Self {
@@ -92,7 +92,7 @@ impl Line {
     }
 }
 
-impl Item for Line {
+impl Item for ReleaseRow {
     const KIND: &str = "release";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NODE", |row| cell(&row.name).bad_if(row.error.is_some())),

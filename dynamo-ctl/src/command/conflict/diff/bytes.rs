@@ -2,7 +2,7 @@
 //! these are bytes, of which nobody knows where anything begins.
 
 use super::super::view::{hex_row, hex_rows};
-use super::{Change, Difference};
+use crate::command::conflict::diff::difference::{Change, Difference};
 use crate::text::KeyEncoding;
 
 /// The rows that differ.

@@ -6,7 +6,7 @@ use std::time::Instant;
 use serde_json::{Map, Value};
 use similar::{Algorithm, DiffOp, capture_diff_slices_deadline};
 
-use super::{Change, Difference, LOOKED_FOR_MAX};
+use crate::command::conflict::diff::difference::{Change, Difference, LOOKED_FOR_MAX};
 use crate::text::preview;
 
 /// Longest value that people are shown of one place.

@@ -1,11 +1,11 @@
 //! `conflict diff`: what two siblings of a key differ in.
 
 mod bytes;
+mod difference;
 mod json;
 mod text;
 
 use std::ffi::OsString;
-use std::time::Duration;
 
 use clap::Args;
 use dynamo_client::GetOptions;
@@ -15,18 +15,17 @@ use shared::id::Name;
 use shared::key::Value;
 use shared::wire::client::{Got, Sibling};
 
-use super::view::{As, Kind, structured};
+use super::view::{Kind, ValueFormat, structured};
 use crate::app::App;
+use crate::command::conflict::diff::difference::{Change, Difference};
 use crate::command::get::{chosen, not_found};
 use crate::command::place::{Place, Strictness};
 use crate::exit::Exit;
-use crate::output::{Column, Document, Item, Output, cell};
+use crate::output::{Document, Output};
 use crate::problem::{Problem, Stop};
-use crate::text::{JsonBytes, count, is_fit_for_a_terminal};
+use crate::text::{JsonBytes, is_fit_for_a_terminal};
+use crate::units::count;
 use crate::verb::{Effect, Verb};
-
-/// How long a short answer is looked for; after that any answer will do.
-const LOOKED_FOR_MAX: Duration = Duration::from_secs(2);
 
 /// Tell two siblings apart.
 ///
@@ -48,7 +47,7 @@ pub(super) struct ConflictDiff {
     place: Place,
     /// How values are compared.
     #[arg(long = "as", value_name = "FORM", default_value = "auto")]
-    form: As,
+    form: ValueFormat,
     /// Answers to wait for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
@@ -56,76 +55,9 @@ pub(super) struct ConflictDiff {
     strictness: Strictness,
 }
 
-/// What happened from one to the other.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-enum Change {
-    Added,
-    Removed,
-    Changed,
-    /// Is the same in both, and stands beside what is not.
-    Same,
-}
-
-impl Change {
-    fn sign(self) -> char {
-        match self {
-            Self::Added => '+',
-            Self::Removed => '-',
-            Self::Changed => '~',
-            Self::Same => ' ',
-        }
-    }
-}
-
-/// One difference. Where it is depends on how values are compared.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-struct Difference {
-    change: Change,
-    /// In JSON: the path.
-    path: Option<String>,
-    /// In text: the number of the line in the first value, counted from 1.
-    from_line: Option<usize>,
-    /// In text: the number of the line in the second value.
-    to_line: Option<usize>,
-    /// In bytes: how many stand before.
-    offset: Option<usize>,
-    /// What is there in the first value.
-    from: Option<Json>,
-    /// What is there in the second value.
-    to: Option<Json>,
-    /// The same for people.
-    #[serde(skip)]
-    lines: Vec<String>,
-}
-
-impl Difference {
-    fn new(change: Change) -> Self {
-        Self {
-            change,
-            path: None,
-            from_line: None,
-            to_line: None,
-            offset: None,
-            from: None,
-            to: None,
-            lines: Vec::new(),
-        }
-    }
-}
-
-impl Item for Difference {
-    const KIND: &str = "difference";
-    const COLUMNS: &[Column<Self>] = &[Column::new("DIFFERENCE", |row| cell(row.name()))];
-
-    fn name(&self) -> String {
-        self.lines.join("\n")
-    }
-}
-
 /// What belongs to all of them.
 #[derive(Debug, Serialize)]
-struct Head {
+struct DiffHead {
     bucket: Name,
     key: JsonBytes,
     from: usize,
@@ -155,7 +87,7 @@ impl Verb for ConflictDiff {
         let (from, to) = self.numbers(&got, &mut app.output)?;
         let (one, other) = (bytes_of(chosen(&got, from)?), bytes_of(chosen(&got, to)?));
         let (kind, differences) = compare(self.form, one, other)?;
-        let head = Head {
+        let head = DiffHead {
             bucket: self.place.bucket.clone(),
             key: key.as_bytes().into(),
             from,
@@ -194,14 +126,18 @@ fn bytes_of(sibling: &Sibling) -> Option<&[u8]> {
 }
 
 /// The differences, and as what the values were compared. A deletion has nothing, as nothing has.
-fn compare(form: As, one: Option<&[u8]>, other: Option<&[u8]>) -> Result<(Kind, Vec<Difference>), Problem> {
+fn compare(
+    form: ValueFormat,
+    one: Option<&[u8]>,
+    other: Option<&[u8]>,
+) -> Result<(Kind, Vec<Difference>), Problem> {
     let values = || [one, other].into_iter().flatten();
     let kind = match form {
-        As::Json => Kind::Json,
-        As::Text => Kind::Text,
-        As::Auto if values().all(|value| structured(value).is_some()) => Kind::Json,
-        As::Auto if values().all(is_fit_for_a_terminal) => Kind::Text,
-        As::Hex | As::Auto => Kind::Hex,
+        ValueFormat::Json => Kind::Json,
+        ValueFormat::Text => Kind::Text,
+        ValueFormat::Auto if values().all(|value| structured(value).is_some()) => Kind::Json,
+        ValueFormat::Auto if values().all(is_fit_for_a_terminal) => Kind::Text,
+        ValueFormat::Hex | ValueFormat::Auto => Kind::Hex,
     };
     let differences = match kind {
         Kind::Json => json::compare(parsed(one)?.as_ref(), parsed(other)?.as_ref()),
@@ -219,7 +155,7 @@ fn parsed(value: Option<&[u8]>) -> Result<Option<Json>, Problem> {
     serde_json::from_slice(value).map(Some).map_err(no_json)
 }
 
-fn print(output: &mut Output, head: Head, differences: Vec<Difference>) -> Result<(), Stop> {
+fn print(output: &mut Output, head: DiffHead, differences: Vec<Difference>) -> Result<(), Stop> {
     if output.format().is_table() {
         let mut lines = vec![title(&head, &differences)];
         lines.extend(differences.into_iter().flat_map(|difference| difference.lines));
@@ -228,8 +164,8 @@ fn print(output: &mut Output, head: Head, differences: Vec<Difference>) -> Resul
     Ok(output.document(&Document { kind: "conflict-diff", head, lines: Vec::new(), items: differences })?)
 }
 
-fn title(head: &Head, differences: &[Difference]) -> String {
-    let Head { from, to, compared_as, same, .. } = head;
+fn title(head: &DiffHead, differences: &[Difference]) -> String {
+    let DiffHead { from, to, compared_as, same, .. } = head;
     if *same {
         return format!("sibling {from} and {to} have the same value");
     }
@@ -248,7 +184,7 @@ mod tests {
 
     fn told(one: Option<&str>, other: Option<&str>) -> (Kind, String) {
         let (kind, differences) =
-            compare(As::Auto, one.map(str::as_bytes), other.map(str::as_bytes)).unwrap();
+            compare(ValueFormat::Auto, one.map(str::as_bytes), other.map(str::as_bytes)).unwrap();
         let lines: Vec<String> = differences.into_iter().flat_map(|difference| difference.lines).collect();
         (kind, lines.join("\n"))
     }
@@ -260,6 +196,6 @@ mod tests {
         assert_eq!(told(Some("[1]"), Some("\u{1b}")).0, Kind::Hex);
         assert_eq!(told(None, Some("milk")), (Kind::Text, "+ milk".into()), "a deletion is nothing");
         assert_eq!(told(Some("[1]"), None), (Kind::Json, "- (all of it)  [1]".into()));
-        assert_eq!(compare(As::Json, Some(b"milk"), None).unwrap_err().exit.code(), 9);
+        assert_eq!(compare(ValueFormat::Json, Some(b"milk"), None).unwrap_err().exit.code(), 9);
     }
 }

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use similar::{ChangeTag, TextDiff};
 
-use super::{Change, Difference, LOOKED_FOR_MAX};
+use crate::command::conflict::diff::difference::{Change, Difference, LOOKED_FOR_MAX};
 use crate::text::is_fit_for_a_terminal;
 
 /// Lines before and behind a difference.

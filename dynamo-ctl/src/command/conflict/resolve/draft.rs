@@ -11,11 +11,11 @@ use tempfile::NamedTempFile;
 use tokio::process::Command;
 
 use super::from::Target;
-use super::way::{Choice, time_left};
+use super::strategy::{Choice, time_left};
 use crate::exit::Exit;
 use crate::form::sibling::SiblingForm;
 use crate::problem::Problem;
-use crate::text::now_ms;
+use crate::units::now_ms;
 
 /// Shortest marker; longer where a value has lines that look like one.
 const MARKER_MIN: usize = 7;
@@ -179,8 +179,8 @@ fn marker_of(line: &str) -> usize {
 mod tests {
     use shared::key::Key;
 
-    use super::super::super::sample;
     use super::*;
+    use crate::command::conflict::sample;
 
     fn text(values: &[Option<&[u8]>]) -> Result<Merge, Problem> {
         let target = Target { bucket: "default".parse().unwrap(), key: Key::new("cart:42").unwrap() };

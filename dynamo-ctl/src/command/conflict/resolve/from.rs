@@ -38,7 +38,7 @@ pub(super) struct Target {
 
 /// What of a JSON line counts. Lines that are of another kind have no key.
 #[derive(Deserialize)]
-struct Line {
+struct KeyLine {
     schema: u32,
     bucket: Option<Name>,
     key: Option<JsonBytes>,
@@ -68,7 +68,7 @@ pub(super) async fn read(
 
 /// Whether the name of this key is a line of the other format.
 pub(super) fn looks_like_json(target: &Target) -> bool {
-    serde_json::from_slice::<Line>(target.key.as_bytes()).is_ok_and(|line| line.key.is_some())
+    serde_json::from_slice::<KeyLine>(target.key.as_bytes()).is_ok_and(|line| line.key.is_some())
 }
 
 fn parse(list: &[u8], place: &Place, format: ListFormat, separator: u8) -> Result<Vec<Target>, Problem> {
@@ -94,7 +94,7 @@ fn parse(list: &[u8], place: &Place, format: ListFormat, separator: u8) -> Resul
     Ok(targets)
 }
 
-fn of_json(Line { schema, bucket, key }: Line, place: &Place) -> Result<Option<Target>, String> {
+fn of_json(KeyLine { schema, bucket, key }: KeyLine, place: &Place) -> Result<Option<Target>, String> {
     if schema > crate::problem::SCHEMA {
         return Err(format!("it is of schema {schema}, which this program does not know"));
     }

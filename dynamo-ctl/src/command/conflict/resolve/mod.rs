@@ -4,8 +4,8 @@ mod draft;
 mod from;
 mod one;
 mod report;
+mod strategy;
 mod union;
-mod way;
 mod with;
 
 use std::collections::VecDeque;
@@ -21,18 +21,16 @@ use tokio::task::JoinHandle;
 use self::from::{ListFormat, Target};
 use self::one::Ended;
 use self::report::Report;
-use self::way::{Prefer, Way};
+use self::strategy::{Prefer, Strategy};
 use crate::app::App;
+use crate::command::conflict::resolve::one::ResolveOptions;
 use crate::command::conflict::resolve::report::Resolution;
 use crate::command::place::{Place, WriteArgs};
 use crate::consent::agreed;
 use crate::exit::Exit;
 use crate::problem::{Problem, Stop};
-use crate::text::{count, duration_or_none};
+use crate::units::{count, duration_or_none};
 use crate::verb::{Effect, Verb};
-
-/// How many keys are resolved at the same time.
-const AT_ONCE: usize = 8;
 
 /// Replace the siblings of a key with one value.
 ///
@@ -111,16 +109,6 @@ pub(super) struct ConflictResolve {
     yes: bool,
 }
 
-/// How every key is resolved.
-#[derive(Debug)]
-struct How {
-    way: Way,
-    get: GetOptions,
-    /// Its context is the one that is read.
-    put: PutOptions,
-    dry_run: bool,
-}
-
 impl Verb for ConflictResolve {
     const EFFECT: Effect = Effect::streams::<Resolution>();
     const EXAMPLES: &[&str] = &[
@@ -147,9 +135,9 @@ impl Verb for ConflictResolve {
 }
 
 impl ConflictResolve {
-    fn how(&self, timeout: Duration) -> How {
+    fn how(&self, timeout: Duration) -> ResolveOptions {
         let (strict, timeout) = (self.write.strictness.wanted(), Some(timeout));
-        How {
+        ResolveOptions {
             way: self.way(),
             get: GetOptions { r: self.r, strict, timeout },
             put: PutOptions {
@@ -164,24 +152,24 @@ impl ConflictResolve {
         }
     }
 
-    fn way(&self) -> Way {
+    fn way(&self) -> Strategy {
         if let Some(name) = &self.keep {
-            Way::Keep(name.clone())
+            Strategy::Keep(name.clone())
         } else if let Some(command) = &self.with {
-            Way::With(command.clone())
+            Strategy::With(command.clone())
         } else if self.newest {
-            Way::Newest
+            Strategy::Newest
         } else if self.union {
-            Way::Union(self.prefer)
+            Strategy::Union(self.prefer)
         } else if self.edit {
-            Way::Edit
+            Strategy::Edit
         } else {
             // Invariant: the command line has exactly one way.
-            Way::Delete
+            Strategy::Delete
         }
     }
 
-    async fn many(&self, app: &mut App, path: &Path, how: Arc<How>) -> Result<Exit, Stop> {
+    async fn many(&self, app: &mut App, path: &Path, how: Arc<ResolveOptions>) -> Result<Exit, Stop> {
         if self.edit && path == Path::new("-") {
             let wrong = Problem::usage("an editor wants the standard input that the keys come from");
             return Err(wrong.try_this("--from FILE").into());
@@ -220,7 +208,7 @@ impl ConflictResolve {
 
 type UnderWay = JoinHandle<(Target, Result<Ended, Problem>)>;
 
-fn begin(client: Client, target: Target, how: Arc<How>) -> UnderWay {
+fn begin(client: Client, target: Target, how: Arc<ResolveOptions>) -> UnderWay {
     tokio::spawn(async move {
         let ended = one::resolve(&client, &target, &how).await;
         (target, ended)

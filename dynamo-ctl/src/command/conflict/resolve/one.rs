@@ -1,14 +1,14 @@
 //! One key: read, decided, written over exactly what was read.
 
-use dynamo_client::{Client, DeleteOptions, PutOptions};
+use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
 use shared::context::Context;
 use shared::key::Value;
 use shared::wire::client::Written;
 
-use super::How;
 use super::draft::Draft;
 use super::from::Target;
-use super::way::Choice;
+use super::strategy::Choice;
+use crate::command::conflict::resolve::strategy::Strategy;
 use crate::problem::Problem;
 use crate::text::preview;
 
@@ -38,7 +38,11 @@ pub(super) struct Made {
 }
 
 /// Makes one value of a key's siblings, or says what it would be.
-pub(super) async fn resolve(client: &Client, target: &Target, how: &How) -> Result<Ended, Problem> {
+pub(super) async fn resolve(
+    client: &Client,
+    target: &Target,
+    how: &ResolveOptions,
+) -> Result<Ended, Problem> {
     let got = client.get(&target.bucket, &target.key, &how.get).await?;
     let siblings = got.siblings.len();
     if siblings < 2 {
@@ -80,4 +84,14 @@ async fn write(
 fn of_key(target: &Target, problem: Problem) -> Problem {
     let error = format!("`{}` is left as it is: {}", preview(target.key.as_bytes(), 80), problem.error);
     Problem { error, ..problem }
+}
+
+/// How every key is resolved.
+#[derive(Debug)]
+pub(super) struct ResolveOptions {
+    pub(super) way: Strategy,
+    pub(super) get: GetOptions,
+    /// Its context is the one that is read.
+    pub(super) put: PutOptions,
+    pub(super) dry_run: bool,
 }

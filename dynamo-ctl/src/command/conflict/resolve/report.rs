@@ -6,12 +6,13 @@ use shared::key::{Key, Value};
 
 use super::from::Target;
 use super::one::{Ended, Made};
-use super::way::Way;
-use crate::command::conflict::view::{self, As};
+use super::strategy::Strategy;
+use crate::command::conflict::view::{self, ValueFormat};
 use crate::exit::Exit;
 use crate::output::{Cell, Column, Document, Format, Item, Output, cell, or_dash, or_unknown};
-use crate::problem::{Left, Problem, Stop};
-use crate::text::{JsonBytes, KeyEncoding, bytes_for_people, count, preview};
+use crate::problem::{Problem, StateAfter, Stop};
+use crate::text::{JsonBytes, KeyEncoding, preview};
+use crate::units::{bytes_for_people, count};
 
 /// Lines of a value that people are shown of what would be written.
 const LINES_MAX: usize = 40;
@@ -175,7 +176,12 @@ impl Item for Resolution {
 }
 
 /// Tells what became of one key.
-pub(super) fn tell_one(output: &mut Output, target: &Target, way: &Way, ended: Ended) -> Result<Exit, Stop> {
+pub(super) fn tell_one(
+    output: &mut Output,
+    target: &Target,
+    way: &Strategy,
+    ended: Ended,
+) -> Result<Exit, Stop> {
     let name = preview(target.key.as_bytes(), 80);
     match &ended {
         Ended::NoConflict { siblings: 0 } => {
@@ -205,7 +211,7 @@ fn what(value: Option<&Value>) -> String {
     value.map_or_else(|| "a deletion".to_owned(), |value| bytes_for_people(value.len() as u64))
 }
 
-fn would(name: &str, way: &Way, made: &Made) -> Vec<String> {
+fn would(name: &str, way: &Strategy, made: &Made) -> Vec<String> {
     let siblings = count(made.siblings as u64, "sibling");
     let mut lines = vec![format!(
         "would {} `{name}`: {} in place of {siblings}",
@@ -214,7 +220,7 @@ fn would(name: &str, way: &Way, made: &Made) -> Vec<String> {
     )];
     if let Some(value) = &made.value {
         let bytes = Some(value.as_bytes());
-        let shown = view::lines(bytes, As::Auto.kind(bytes), LINES_MAX);
+        let shown = view::lines(bytes, ValueFormat::Auto.kind(bytes), LINES_MAX);
         lines.extend(shown.into_iter().map(|line| format!("  {line}")));
     }
     lines
@@ -274,7 +280,7 @@ impl Report {
         // Where nothing at all was done for one and the same reason, that is what happened.
         let exit = if self.done == 0 && is_same { first.exit } else { Exit::Partly };
         let error = format!("{failed} of {} not resolved", count(all, "key"));
-        let outcome = if self.done > 0 { Left::Changed } else { first.outcome };
+        let outcome = if self.done > 0 { StateAfter::Changed } else { first.outcome };
         let problem = Problem { outcome, ..Problem::new(exit, "not-resolved", error).because(first.error) };
         Err(problem.try_this("the report says why; those that are left can be resolved again").into())
     }

@@ -7,11 +7,12 @@ use serde_json::{Map, Value as Json};
 use shared::key::Value;
 use shared::wire::client::Sibling;
 
-use super::super::loss::loss;
-use super::way::{Choice, Prefer, age, time_left};
+use super::strategy::{Choice, Prefer, age, time_left};
+use crate::command::conflict::loss::loss;
 use crate::exit::Exit;
 use crate::problem::Problem;
-use crate::text::{now_ms, preview};
+use crate::text::preview;
+use crate::units::now_ms;
 
 /// What else there is.
 const OTHERWISE: &str = "--keep, --newest, --with or --edit; `conflict show` shows what they are";
@@ -133,8 +134,8 @@ fn clash(path: &str, older: &Json, newer: &Json) -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::sample;
     use super::*;
+    use crate::command::conflict::sample;
 
     fn merged(values: &[Option<&str>], prefer: Option<Prefer>) -> Result<(String, usize), Problem> {
         let values: Vec<Option<&[u8]>> = values.iter().map(|value| value.map(str::as_bytes)).collect();

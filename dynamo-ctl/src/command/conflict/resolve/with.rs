@@ -11,8 +11,8 @@ use shared::wire::client::{Got, Sibling};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::{ChildStdout, Command};
 
-use super::super::loss::loss;
 use super::from::Target;
+use crate::command::conflict::loss::loss;
 use crate::exit::Exit;
 use crate::form::sibling::SiblingForm;
 use crate::output::{Item, Output};
@@ -21,7 +21,7 @@ use crate::text::JsonBytes;
 
 /// One sibling, as the command gets it.
 #[derive(Debug, Serialize)]
-struct Given<'a> {
+struct SiblingInput<'a> {
     bucket: &'a Name,
     key: JsonBytes,
     #[serde(flatten)]
@@ -89,7 +89,7 @@ fn given(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem
     };
     let line = |(sibling, source): (SiblingForm, &Sibling)| {
         let key = target.key.as_bytes().into();
-        let given = Given { bucket: &target.bucket, key, sibling, json: json(source) };
+        let given = SiblingInput { bucket: &target.bucket, key, sibling, json: json(source) };
         Output::json_text(SiblingForm::KIND, &given).map(|line| line + "\n")
     };
     let forms = SiblingForm::all(&got.siblings, map);
@@ -101,8 +101,8 @@ fn given(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem
 mod tests {
     use shared::key::Key;
 
-    use super::super::super::sample;
     use super::*;
+    use crate::command::conflict::sample;
 
     async fn ran(command: &str) -> Result<String, Problem> {
         let got = sample::got(&[Some(b"[\"milk\"]"), Some(b"\xff"), None]);

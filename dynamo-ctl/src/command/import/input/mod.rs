@@ -110,7 +110,7 @@ impl Input {
     }
 
     /// How many bytes were read of how many; `None`: nobody knows where the end is.
-    pub(super) fn far(&self) -> Option<(u64, u64)> {
+    pub(super) fn reached(&self) -> Option<(u64, u64)> {
         self.bytes.map(|bytes| (self.read_bytes.load(Relaxed).min(bytes), bytes))
     }
 }

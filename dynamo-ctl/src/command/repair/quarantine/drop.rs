@@ -1,4 +1,4 @@
-//! `repair quarantine drop`: forgets what was set aside.
+//! `repair quarantine drop`: deletes quarantined records.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,13 @@ use shared::wire::cluster::NodeView;
 
 use crate::app::App;
 use crate::command::repair::quarantine::read::{Held, Quarantine};
-use crate::command::repair::quarantine::report::{Line, Outcome, print};
+use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
 use crate::consent::agreed;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
-use crate::text::count;
+use crate::units::count;
 use crate::verb::{Effect, Verb};
 
 /// Keys that one request names at most.
@@ -38,7 +38,7 @@ pub(super) struct QuarantineDrop {
 }
 
 impl Verb for QuarantineDrop {
-    const EFFECT: Effect = Effect::changes::<Line>();
+    const EFFECT: Effect = Effect::changes::<OutcomeRow>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair quarantine drop cart:42",
         "dynamo-ctl repair quarantine drop --all --node node-3 --yes",
@@ -55,7 +55,8 @@ impl Verb for QuarantineDrop {
             return Err(missing.unwrap_or_else(|| wanted.not_there()).into());
         }
         let outcome = if self.dry_run { Outcome::WouldDrop } else { Outcome::Dropped };
-        let mut lines: Vec<Line> = held.iter().map(|held| Line::new(held, outcome, &map)).collect();
+        let mut lines: Vec<OutcomeRow> =
+            held.iter().map(|held| OutcomeRow::new(held, outcome, &map)).collect();
         if !self.dry_run {
             let question = format!("forget {} for good?", count(held.len() as u64, "key"));
             agreed(&mut app.output, self.yes, &question).await?;

@@ -1,4 +1,4 @@
-//! `repair quarantine list`: what nodes have set aside.
+//! `repair quarantine list`: lists quarantined records.
 
 use clap::Args;
 use serde::Serialize;
@@ -45,7 +45,7 @@ impl Verb for QuarantineList {
         let silent = quarantine.silent.iter().map(|(node, _)| node.name.to_string()).collect();
         app.output.document(&Document {
             kind: "quarantine",
-            head: Head { silent },
+            head: QuarantineHead { silent },
             lines: Vec::new(),
             items,
         })?;
@@ -59,7 +59,7 @@ fn name_of(node: &shared::wire::cluster::NodeView) -> &str {
 
 /// What belongs to all of it.
 #[derive(Debug, Serialize)]
-struct Head {
+struct QuarantineHead {
     /// Who did not answer.
     silent: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! Reading what nodes have set aside, page by page.
+//! Reads the quarantine of each node.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,6 +14,7 @@ use crate::command::put::later;
 use crate::command::repair::quarantine::selection::Wanted;
 use crate::command::repair::scope::partly;
 use crate::members::{Members, not_done_by};
+use crate::pages::Pages;
 use crate::problem::Problem;
 
 /// Records of a page.
@@ -63,23 +64,20 @@ impl Quarantine {
         for node in nodes.iter().cloned() {
             let looker = looker.clone();
             reading.spawn(async move {
-                let (mut records, mut after) = (Vec::new(), None);
-                loop {
-                    match looker.quarantine(node.address, after.clone(), PAGE).await {
+                let (mut records, mut pages) = (Vec::new(), Pages::new(None));
+                while let Some(after) = pages.cursor() {
+                    match looker.quarantine(node.address, after, PAGE).await {
                         Err(error) => {
                             let problem = not_done_by(&node.name, error);
                             return (node, records, Some(problem));
                         }
                         Ok(page) => {
                             records.extend(page.records);
-                            // A node that does not get any further would be asked for ever.
-                            if page.next.is_none() || page.next == after {
-                                return (node, records, None);
-                            }
-                            after = page.next;
+                            pages.advance(page.next.map(Some));
                         }
                     }
                 }
+                (node, records, None)
             });
         }
         let mut read = reading.join_all().await;

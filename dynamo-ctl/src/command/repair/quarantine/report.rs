@@ -1,4 +1,4 @@
-//! What came of each key that was to be put back or forgotten.
+//! Reports the outcome for each key that was to be restored or dropped.
 
 use serde::Serialize;
 use shared::map::ClusterMap;
@@ -8,11 +8,12 @@ use crate::command::repair::scope::bucket_name;
 use crate::exit::Exit;
 use crate::output::{Column, Document, Item, Output, cell, or_dash};
 use crate::problem::{Problem, Stop};
-use crate::text::{JsonBytes, count, preview};
+use crate::text::{JsonBytes, preview};
+use crate::units::count;
 
 /// A key, and what came of it.
 #[derive(Debug, Serialize)]
-pub(crate) struct Line {
+pub(crate) struct OutcomeRow {
     bucket: String,
     key: JsonBytes,
     /// Who had set it aside.
@@ -44,7 +45,7 @@ pub(super) enum Outcome {
     Failed,
 }
 
-impl Line {
+impl OutcomeRow {
     pub(super) fn new(held: &Held, outcome: Outcome, map: &ClusterMap) -> Self {
         let nodes = held.nodes.iter().chain(&held.damaged);
         Self {
@@ -73,7 +74,7 @@ impl Line {
 
 /// The whole, for programs.
 #[derive(Debug, Serialize)]
-struct Head {
+struct OutcomesHead {
     dry_run: bool,
     failed: usize,
 }
@@ -83,16 +84,16 @@ pub(super) fn print(
     output: &mut Output,
     kind: &'static str,
     dry_run: bool,
-    items: Vec<Line>,
+    items: Vec<OutcomeRow>,
     missing: Option<Problem>,
 ) -> Result<Exit, Stop> {
     let failed = items.iter().filter(|line| line.outcome == Outcome::Failed).count();
     let problem = problem(&items, failed).or(missing);
-    output.document(&Document { kind, head: Head { dry_run, failed }, lines: Vec::new(), items })?;
+    output.document(&Document { kind, head: OutcomesHead { dry_run, failed }, lines: Vec::new(), items })?;
     problem.map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
 }
 
-fn problem(items: &[Line], failed: usize) -> Option<Problem> {
+fn problem(items: &[OutcomeRow], failed: usize) -> Option<Problem> {
     let first = items.iter().find_map(|line| line.problem.as_ref().map(|problem| (line, problem)));
     let (line, first) = first?;
     if items.len() == 1 {
@@ -104,7 +105,7 @@ fn problem(items: &[Line], failed: usize) -> Option<Problem> {
     Some(Problem::new(Exit::Partly, "keys-failed", error).because(format!("`{}`: {why}", line.name)))
 }
 
-impl Item for Line {
+impl Item for OutcomeRow {
     const KIND: &str = "key";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("BUCKET", |row| cell(&row.bucket)),

@@ -1,4 +1,4 @@
-//! `repair quarantine restore`: puts back what was set aside, beside whatever is there.
+//! `repair quarantine restore`: writes quarantined values back, beside any present value.
 
 use clap::Args;
 use dynamo_client::{Client, GetOptions, PutOptions};
@@ -10,12 +10,12 @@ use crate::app::App;
 use crate::command::put::time_to_live;
 use crate::command::repair::quarantine::drop::drop_all;
 use crate::command::repair::quarantine::read::{Held, HeldValue, Quarantine};
-use crate::command::repair::quarantine::report::{Line, Outcome, print};
+use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
-use crate::text::now_ms;
+use crate::units::now_ms;
 use crate::verb::{Effect, Verb};
 
 /// Keys that are put back before they are forgotten where they were set aside.
@@ -38,7 +38,7 @@ pub(super) struct QuarantineRestore {
 }
 
 impl Verb for QuarantineRestore {
-    const EFFECT: Effect = Effect::changes::<Line>();
+    const EFFECT: Effect = Effect::changes::<OutcomeRow>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair quarantine restore cart:42",
         "dynamo-ctl repair quarantine restore --all --node node-3",
@@ -72,7 +72,12 @@ impl Verb for QuarantineRestore {
 }
 
 /// Has the records forgotten whose values are there again.
-async fn forget(app: &mut App, members: &Members, held: &[Held], lines: &mut [Line]) -> Result<(), Stop> {
+async fn forget(
+    app: &mut App,
+    members: &Members,
+    held: &[Held],
+    lines: &mut [OutcomeRow],
+) -> Result<(), Stop> {
     let restored = held.iter().zip(lines.iter()).filter(|(_, line)| line.outcome == Outcome::Restored);
     let restored: Vec<_> = restored.map(|(held, _)| (held, held.nodes.iter().collect())).collect();
     let failed = drop_all(app, members, restored.into_iter()).await?;
@@ -95,9 +100,9 @@ struct Restore {
 
 impl Restore {
     /// Puts one key back, and tells what came of it.
-    async fn line(&self, held: &Held) -> Line {
+    async fn line(&self, held: &Held) -> OutcomeRow {
         let outcome = if self.dry_run { Outcome::WouldRestore } else { Outcome::Restored };
-        let mut line = Line::new(held, outcome, &self.map);
+        let mut line = OutcomeRow::new(held, outcome, &self.map);
         match self.put_back(held, &mut line).await {
             Ok(()) if !held.damaged.is_empty() => line.fail(damaged(held)),
             Ok(()) => {}
@@ -106,7 +111,7 @@ impl Restore {
         line
     }
 
-    async fn put_back(&self, held: &Held, line: &mut Line) -> Result<(), Problem> {
+    async fn put_back(&self, held: &Held, line: &mut OutcomeRow) -> Result<(), Problem> {
         if held.nodes.is_empty() {
             return Ok(());
         }

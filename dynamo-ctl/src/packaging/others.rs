@@ -1,4 +1,4 @@
-//! What the other two programs hand out, as it stands in the repository. Nothing is made here.
+//! The pages and completions of the other two programs, embedded from the repository.
 
 use dynamo_handouts::Page;
 

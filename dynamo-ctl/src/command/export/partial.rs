@@ -12,14 +12,14 @@ use crate::problem::Problem;
 
 /// Where an export is written.
 #[derive(Debug)]
-pub(super) struct Beside {
+pub(super) struct PartialFile {
     /// What it is to be.
     path: PathBuf,
     /// What it is until then; the same where nothing can be put in its place.
     beside: PathBuf,
 }
 
-impl Beside {
+impl PartialFile {
     /// Opens it, cut back to what is known to be good of it. What is gone on with has to begin with the first line of this export: another
     /// may have taken its place since.
     pub(super) fn open(path: &Path, good_bytes: u64, first_line: &[u8]) -> Result<(Self, File), Problem> {
@@ -115,8 +115,8 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("backup");
         let write = |text: &str, is_whole| {
-            let (beside, file) = Beside::open(&path, 0, b"").unwrap();
-            assert_eq!(Beside::open(&path, 0, b"").unwrap_err().code, "file-taken");
+            let (beside, file) = PartialFile::open(&path, 0, b"").unwrap();
+            assert_eq!(PartialFile::open(&path, 0, b"").unwrap_err().code, "file-taken");
             io::Write::write_all(&mut &file, text.as_bytes()).unwrap();
             let stays = beside.put_in_place(&file, is_whole).unwrap();
             (fs::read_to_string(&path).unwrap(), stays)
@@ -132,9 +132,9 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("backup");
         fs::write(&path, "one\nmore\nhalf").unwrap();
-        assert_eq!(Beside::open(&path, 9, b"two\n").unwrap_err().code, "other-checkpoint");
+        assert_eq!(PartialFile::open(&path, 9, b"two\n").unwrap_err().code, "other-checkpoint");
         assert_eq!(fs::read(&path).unwrap(), b"one\nmore\nhalf");
-        drop(Beside::open(&path, 9, b"one\n").unwrap());
+        drop(PartialFile::open(&path, 9, b"one\n").unwrap());
         assert_eq!(fs::read(&path).unwrap(), b"one\nmore\n");
     }
 }

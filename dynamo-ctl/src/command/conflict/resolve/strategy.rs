@@ -1,4 +1,4 @@
-//! Which way siblings become one value.
+//! The strategies that make one value of siblings.
 
 use std::time::Duration;
 
@@ -7,7 +7,6 @@ use shared::key::Value;
 use shared::map::ClusterMap;
 use shared::wire::client::{Got, Sibling};
 
-use super::AT_ONCE;
 use super::draft::{self, Draft};
 use super::from::Target;
 use super::{union, with};
@@ -15,7 +14,7 @@ use crate::command::put::{later, time_to_live};
 use crate::exit::Exit;
 use crate::form::sibling::names;
 use crate::problem::Problem;
-use crate::text::now_ms;
+use crate::units::now_ms;
 
 /// Which scalar a union takes where several stand in the same place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -26,7 +25,7 @@ pub(in crate::command::conflict) enum Prefer {
 
 /// How one value is made of several.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum Strategy {
     /// The sibling that is called so.
     Keep(String),
     /// The sibling that was written last.
@@ -54,7 +53,7 @@ pub(super) struct Choice {
     pub(super) draft: Option<Draft>,
 }
 
-impl Way {
+impl Strategy {
     /// What is done to keys, in words.
     pub(super) fn in_words(&self) -> &'static str {
         match self {
@@ -129,10 +128,13 @@ fn newest(siblings: &[Sibling]) -> Option<&Sibling> {
     siblings.iter().max_by_key(|sibling| age(sibling))
 }
 
+/// How many keys are resolved at the same time.
+pub(super) const AT_ONCE: usize = 8;
+
 #[cfg(test)]
 mod tests {
-    use super::super::super::sample;
     use super::*;
+    use crate::command::conflict::sample;
 
     #[test]
     fn the_newest_is_the_one_that_was_written_last() {

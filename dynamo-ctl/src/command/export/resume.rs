@@ -18,7 +18,7 @@ use crate::text::JsonBytes;
 /// How far it is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Far {
+pub(super) struct ExportCheckpoint {
     schema: u32,
     kind: Kind,
     cluster_id: String,
@@ -52,7 +52,7 @@ struct Position {
     unread: BTreeSet<JsonBytes>,
 }
 
-impl Far {
+impl ExportCheckpoint {
     /// At the beginning.
     pub(super) fn new(cluster: ClusterId, header: Header, file: Option<PathBuf>) -> Self {
         let buckets = header.buckets.iter().map(|bucket| (bucket.clone(), Position::default())).collect();
@@ -161,7 +161,7 @@ fn key_of(bytes: &JsonBytes) -> Option<Key> {
 mod tests {
     use super::*;
 
-    fn far() -> Far {
+    fn reached() -> ExportCheckpoint {
         let header = Header {
             export: "07".into(),
             cluster: "dev".into(),
@@ -170,32 +170,33 @@ mod tests {
             partitions: None,
             began: String::new(),
         };
-        Far::new(ClusterId(7), header, None)
+        ExportCheckpoint::new(ClusterId(7), header, None)
     }
 
     #[test]
     fn what_is_left_follows_from_what_was_done() {
-        let (mut far, a) = (far(), "a".parse().unwrap());
+        let (mut reached, a) = (reached(), "a".parse().unwrap());
         let key = |text: &'static str| Key::new(text).unwrap();
-        let whose: Vec<_> = far.jobs(2).into_iter().map(|job| job.bucket.to_string()).collect();
+        let whose: Vec<_> = reached.jobs(2).into_iter().map(|job| job.bucket.to_string()).collect();
         assert_eq!(whose, ["a", "b", "a", "b"], "an empty bucket does not hold up the others");
-        far.wrote(&a, Some(0), &key("k1"), true);
-        far.could_not_read(&a, Some(0), &key("k2"));
-        far.wrote(&a, Some(1), &key("k3"), true);
-        far.listed(&a, 1);
-        let far: Far = serde_json::from_str(&serde_json::to_string(&far).unwrap()).unwrap();
+        reached.wrote(&a, Some(0), &key("k1"), true);
+        reached.could_not_read(&a, Some(0), &key("k2"));
+        reached.wrote(&a, Some(1), &key("k3"), true);
+        reached.listed(&a, 1);
+        let reached: ExportCheckpoint =
+            serde_json::from_str(&serde_json::to_string(&reached).unwrap()).unwrap();
         let left: Vec<What> =
-            far.jobs(2).into_iter().filter(|job| job.bucket == a).map(|job| job.what).collect();
+            reached.jobs(2).into_iter().filter(|job| job.bucket == a).map(|job| job.what).collect();
         let again = What::Keys(vec![key("k2")]);
         assert_eq!(left, [again, What::Partition { partition: 0, after: Some(key("k2")) }]);
-        assert_eq!((far.records, far.unread(), far.is_whole()), (2, 1, false));
+        assert_eq!((reached.records, reached.unread(), reached.is_whole()), (2, 1, false));
     }
 
     #[test]
     fn a_checkpoint_of_another_export_is_refused() {
-        let one = far();
-        assert_eq!(one.continues(&far()), Ok(()));
-        let mut other = far();
+        let one = reached();
+        assert_eq!(one.continues(&reached()), Ok(()));
+        let mut other = reached();
         other.header.prefix = b"cart:"[..].into();
         let refused = one.continues(&other).unwrap_err();
         assert_eq!(refused.exit.code(), 5);

@@ -1,4 +1,4 @@
-//! What is handed out beside the programs: completions and manual pages, out of the command tree and out of running text.
+//! Generates the completions and the manual pages, from the command tree and from Markdown.
 //!
 //! The same contents stand in the repository, under `completions/` and `man/`; a test keeps them the same. What the other
 //! two programs hand out is carried along as it stands there, so that one command installs all of it.
@@ -29,6 +29,9 @@ pub const CONCEPTS: &str = include_str!("dynamo.md");
 
 /// From empty machines to a first put: `dynamo-first-cluster(7)`.
 pub const FIRST_CLUSTER: &str = include_str!("first_cluster.md");
+
+/// Alerts, backups and maintenance: `dynamo-operations(7)`.
+const OPERATIONS: &str = include_str!("operations.md");
 
 /// From one release to the next, and back: `dynamo-upgrade(7)`.
 pub const UPGRADE: &str = include_str!("upgrade.md");
@@ -100,6 +103,7 @@ pub fn manual(command: Command) -> Vec<Page> {
     let mut pages = Manual { command, sections: &sections }.pages();
     pages.push(prose::page("dynamo", "7", CONCEPTS));
     pages.push(prose::page("dynamo-first-cluster", "7", FIRST_CLUSTER));
+    pages.push(prose::page("dynamo-operations", "7", OPERATIONS));
     pages.push(prose::page("dynamo-upgrade", "7", UPGRADE));
     pages.push(prose::page("dynamo-authority", "7", AUTHORITY));
     pages
@@ -116,11 +120,24 @@ fn sections(page: &str) -> Vec<Section> {
         PROGRAM => &[
             "dynamo(7)",
             "dynamo-first-cluster(7)",
+            "dynamo-operations(7)",
             "dynamo-upgrade(7)",
             "dynamo-authority(7)",
             "dynamo-node",
             "dynamo-top",
         ],
+        "dynamo-ctl-put" => &[
+            "dynamo-ctl-get",
+            "dynamo-ctl-delete",
+            "dynamo-ctl-conflict-resolve",
+            "dynamo-ctl-bucket-set",
+            PROGRAM,
+            "dynamo-ctl-explain",
+            "dynamo(7)",
+        ],
+        "dynamo-ctl-get" => {
+            &["dynamo-ctl-put", "dynamo-ctl-conflict-show", PROGRAM, "dynamo-ctl-explain", "dynamo(7)"]
+        }
         _ => &[PROGRAM, "dynamo-ctl-explain", "dynamo(7)"],
     };
     let mut sections = match page {
@@ -132,12 +149,21 @@ fn sections(page: &str) -> Vec<Section> {
         }
         _ => Vec::new(),
     };
-    sections.extend([
-        Section::List("EXIT STATUS", codes.collect()),
-        Section::Terms("ENVIRONMENT", ENVIRONMENT),
-        Section::Terms("FILES", FILES),
-        Section::SeeAlso(others),
-    ]);
+    // The lists that hold for every command stand in one page only.
+    sections.extend(if page == PROGRAM {
+        [
+            Section::List("EXIT STATUS", codes.collect()),
+            Section::Terms("ENVIRONMENT", ENVIRONMENT),
+            Section::Terms("FILES", FILES),
+        ]
+    } else {
+        [
+            Section::Terms("EXIT STATUS", &[("0", "Success. `dynamo-ctl`(1) lists all other codes.")]),
+            Section::Terms("ENVIRONMENT", &[("DYNAMO_*", "Defaults for options: see `dynamo-ctl`(1).")]),
+            Section::Terms("FILES", &[("config.toml", "The profiles: see `dynamo-ctl`(1).")]),
+        ]
+    });
+    sections.push(Section::SeeAlso(others));
     sections
 }
 

@@ -1,5 +1,5 @@
-//! A small stage for tests: nodes with real links on loopback that tell of a cluster which the test makes up, and the
-//! program run against them as from a shell.
+//! A fake cluster for tests: nodes on loopback that give the answers which a test prepares. Commands run against them as
+//! they do from a shell.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::Write;
@@ -59,7 +59,7 @@ pub(crate) type Requests = Box<dyn FnMut(&Verb) -> Result<Answer, Failure> + Sen
 
 pub(crate) type Step = Box<dyn FnOnce(&mut Fake) + Send>;
 
-pub(crate) struct Stage {
+pub(crate) struct FakeCluster {
     home: TempDir,
     pub(crate) fake: Arc<Mutex<Fake>>,
     endpoints: Vec<Endpoint>,
@@ -79,7 +79,7 @@ impl Ran {
     }
 }
 
-impl Stage {
+impl FakeCluster {
     /// Two members that answer, of a cluster of three and a node that waits; nothing is staged, and nothing is in the way.
     pub(crate) fn new() -> Self {
         let home = tempfile::tempdir().unwrap();

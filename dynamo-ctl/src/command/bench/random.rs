@@ -1,14 +1,16 @@
-//! Which key is next, and how long its value is: by chance that a seed repeats.
+//! Picks keys and value sizes from a seeded random generator.
 
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use clap::ValueEnum;
+use serde::Serialize;
 
-use crate::text::size;
+use crate::units::size;
 
 /// How often each key is used.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub(super) enum Distribution {
     /// All alike.
     #[default]
@@ -17,17 +19,6 @@ pub(super) enum Distribution {
     Zipf,
     /// One after the other.
     Sequential,
-}
-
-impl Distribution {
-    /// As it is typed.
-    pub(super) fn as_str(self) -> &'static str {
-        match self {
-            Self::Uniform => "uniform",
-            Self::Zipf => "zipf",
-            Self::Sequential => "sequential",
-        }
-    }
 }
 
 /// How long values are.
@@ -49,9 +40,9 @@ impl FromStr for Sizes {
 
 /// Numbers by chance (SplitMix64): good enough to choose keys by, and the same for the same seed.
 #[derive(Debug, Clone)]
-pub(super) struct Dice(u64);
+pub(super) struct Rng(u64);
 
-impl Dice {
+impl Rng {
     /// The dice of one operation: no two operations share any, and which is carried out first does not matter.
     pub(super) fn of(seed: u64, operation: u64) -> Self {
         let mut dice = Self(seed ^ operation.wrapping_mul(0x9e37_79b9_7f4a_7c15));
@@ -117,7 +108,7 @@ impl Chooser {
     }
 
     /// The key of this operation, counted from 0.
-    pub(super) fn choose(&self, operation: u64, dice: &mut Dice) -> u64 {
+    pub(super) fn choose(&self, operation: u64, dice: &mut Rng) -> u64 {
         match self {
             Self::Uniform(keys) => dice.below(*keys),
             Self::Sequential(keys) => operation % keys,
@@ -138,7 +129,7 @@ mod tests {
         let chooser = Chooser::new(distribution, keys, 0.99);
         let mut counts = vec![0; usize::try_from(keys).unwrap()];
         for operation in 0..10_000 {
-            let mut dice = Dice::of(7, operation);
+            let mut dice = Rng::of(7, operation);
             counts[usize::try_from(chooser.choose(operation, &mut dice)).unwrap()] += 1;
         }
         counts
@@ -157,7 +148,7 @@ mod tests {
 
     #[test]
     fn the_same_seed_is_the_same_again() {
-        let rolls = |seed| (0..4).map(|operation| Dice::of(seed, operation).roll()).collect::<Vec<_>>();
+        let rolls = |seed| (0..4).map(|operation| Rng::of(seed, operation).roll()).collect::<Vec<_>>();
         assert_eq!(rolls(1), rolls(1));
         assert_ne!(rolls(1), rolls(2));
     }
@@ -165,7 +156,7 @@ mod tests {
     #[test]
     fn lengths_are_one_or_a_range() {
         let sizes: Sizes = "10..12".parse().unwrap();
-        let mut dice = Dice::of(1, 1);
+        let mut dice = Rng::of(1, 1);
         let lengths: std::collections::BTreeSet<u64> = (0..100).map(|_| dice.length(&sizes)).collect();
         assert_eq!(lengths.into_iter().collect::<Vec<_>>(), [10, 11, 12]);
         assert_eq!("1KiB".parse::<Sizes>(), Ok(Sizes(1024..=1024)));

@@ -14,7 +14,7 @@ use crate::problem::{Problem, SCHEMA};
 /// How far it is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Far {
+pub(super) struct ImportCheckpoint {
     schema: u32,
     kind: Kind,
     cluster_id: String,
@@ -36,7 +36,7 @@ enum Kind {
     ImportCheckpoint,
 }
 
-impl Far {
+impl ImportCheckpoint {
     /// At the beginning.
     pub(super) fn new(cluster: ClusterId, from: &Path, policy: Policy, bucket: Option<Name>) -> Self {
         Self {
@@ -88,16 +88,20 @@ mod tests {
 
     #[test]
     fn a_checkpoint_of_another_import_is_refused() {
-        let far = |from: &str, policy| Far::new(ClusterId(7), Path::new(from), policy, None);
-        let mut left = far("a", Policy::Update);
-        assert_eq!(left.continues(&far("a", Policy::Update)), Ok(()));
+        let reached = |from: &str, policy| ImportCheckpoint::new(ClusterId(7), Path::new(from), policy, None);
+        let mut left = reached("a", Policy::Update);
+        assert_eq!(left.continues(&reached("a", Policy::Update)), Ok(()));
         assert!(
-            left.continues(&far("b", Policy::Update)).unwrap_err().error.ends_with("its input is another")
+            left.continues(&reached("b", Policy::Update))
+                .unwrap_err()
+                .error
+                .ends_with("its input is another")
         );
-        assert_eq!(left.continues(&far("a", Policy::Siblings)).unwrap_err().exit.code(), 5);
+        assert_eq!(left.continues(&reached("a", Policy::Siblings)).unwrap_err().exit.code(), 5);
         left.is_of("01").unwrap();
         left.done.insert(2);
-        let mut left: Far = serde_json::from_str(&serde_json::to_string(&left).unwrap()).unwrap();
+        let mut left: ImportCheckpoint =
+            serde_json::from_str(&serde_json::to_string(&left).unwrap()).unwrap();
         assert!(left.is_of("02").is_err() && left.is_of("01").is_ok());
     }
 }

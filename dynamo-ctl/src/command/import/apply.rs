@@ -1,4 +1,4 @@
-//! One line carried out: the key is read, and what is missing is written.
+//! Imports one line: reads the key, and writes the versions that it lacks.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -14,12 +14,12 @@ use shared::wire::client::Got;
 use super::policy::{Decision, Fate, Policy};
 use crate::command::place::unknown_bucket;
 use crate::command::put::time_to_live;
-use crate::dump::now_ms;
 use crate::dump::sibling::Wanted;
 use crate::exit::Exit;
 use crate::output::{Column, Item};
-use crate::problem::{Left, Problem};
-use crate::text::{JsonBytes, count, preview};
+use crate::problem::{Problem, StateAfter};
+use crate::text::{JsonBytes, preview};
+use crate::units::{count, now_ms};
 
 /// With this ends what the cluster says of a write that it refused.
 const NOTHING_WRITTEN: &str = "; nothing was written";
@@ -36,7 +36,7 @@ pub(super) struct Work {
 
 /// How.
 #[derive(Debug, Clone)]
-pub(super) struct How {
+pub(super) struct ImportOptions {
     pub(super) policy: Policy,
     pub(super) get: GetOptions,
     pub(super) put: PutOptions,
@@ -47,7 +47,7 @@ pub(super) struct How {
 
 /// What became of a line.
 #[derive(Debug, Serialize)]
-pub(super) struct Told {
+pub(super) struct LineResult {
     pub(super) line: u64,
     pub(super) bucket: Option<Name>,
     pub(super) key: Option<JsonBytes>,
@@ -71,7 +71,7 @@ pub(super) struct Told {
     pub(super) outcome_unknown: bool,
 }
 
-impl Told {
+impl LineResult {
     /// A line that is none.
     pub(super) fn bad_line(line: u64, error: String) -> Self {
         Self::new(line).failed(Problem::new(Exit::Usage, "bad-line", error).try_this("correct the line"))
@@ -108,7 +108,7 @@ impl Told {
             error: Some(problem.error),
             cause: problem.cause,
             hint: problem.hint,
-            outcome_unknown: problem.outcome == Left::Unknown,
+            outcome_unknown: problem.outcome == StateAfter::Unknown,
             ..self
         }
     }
@@ -133,7 +133,7 @@ impl Told {
     }
 }
 
-impl Item for Told {
+impl Item for LineResult {
     const KIND: &str = "import-line";
     const COLUMNS: &[Column<Self>] = &[];
 
@@ -143,19 +143,19 @@ impl Item for Told {
 }
 
 /// Carries a line out.
-pub(super) async fn carry_out(client: Client, mut work: Work, how: How) -> Told {
-    let mut told = Told {
+pub(super) async fn carry_out(client: Client, mut work: Work, how: ImportOptions) -> LineResult {
+    let mut told = LineResult {
         bucket: Some(work.bucket.clone()),
         key: Some(work.key.as_bytes().into()),
         bytes: work.bytes,
-        ..Told::new(work.line)
+        ..LineResult::new(work.line)
     };
     let before = work.siblings.len();
     let now = now_ms();
     work.siblings.retain(|wanted| !wanted.has_expired(now));
     told.siblings_expired = (before - work.siblings.len()) as u64;
     if work.siblings.is_empty() {
-        return Told { result: Fate::Expired, ..told };
+        return LineResult { result: Fate::Expired, ..told };
     }
     let Some(policy) = policy_of(&client, &work.bucket) else {
         return told.failed(unknown_bucket(&client.map(), &work.bucket));
@@ -165,11 +165,11 @@ pub(super) async fn carry_out(client: Client, mut work: Work, how: How) -> Told 
         Err(error) => return told.failed(error.into()),
     };
     match how.policy.decide(&got.siblings, &work.siblings, policy) {
-        Decision::Leave(fate) => Told { result: fate, ..told },
+        Decision::Leave(fate) => LineResult { result: fate, ..told },
         Decision::Occupied => told.failed(occupied()),
         Decision::KeepsOne => told.failed(keeps_one(&work.bucket)),
         Decision::Write { which, fate, .. } if how.dry_run => {
-            Told { result: fate, siblings_written: which.len() as u64, ..told }
+            LineResult { result: fate, siblings_written: which.len() as u64, ..told }
         }
         Decision::Write { which, in_place, fate } => {
             let wanted = which.iter().filter_map(|index| work.siblings.get(*index));
@@ -183,7 +183,7 @@ pub(super) async fn carry_out(client: Client, mut work: Work, how: How) -> Told 
                     Err(problem) => return told.failed(problem),
                 }
             }
-            Told { result: fate, ..told }
+            LineResult { result: fate, ..told }
         }
     }
 }
@@ -199,7 +199,7 @@ async fn write(
     work: &Work,
     wanted: &Wanted,
     in_place_of: Option<&Got>,
-    how: &How,
+    how: &ImportOptions,
 ) -> Result<(), Problem> {
     let context = in_place_of.map(|got| got.context.clone());
     let Some(value) = wanted.value.clone() else {
@@ -232,7 +232,7 @@ mod tests {
     fn a_line_whose_first_siblings_are_written_does_not_say_that_nothing_is() {
         let refused = |written| {
             let error = "the key has 64 siblings and may have 64; nothing was written";
-            let told = Told { siblings_written: written, ..Told::new(7) };
+            let told = LineResult { siblings_written: written, ..LineResult::new(7) };
             told.failed(Problem::new(Exit::Conflict, "siblings", error)).in_words()
         };
         assert_eq!(refused(0), "line 7: the key has 64 siblings and may have 64; nothing was written");

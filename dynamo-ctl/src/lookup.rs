@@ -1,4 +1,4 @@
-//! Called: which node somebody means by a name or an id, and what to type for a node.
+//! Finds the node that a name or an id refers to, and the text that identifies a node.
 //!
 //! A machine that is set up anew under its old name waits as another node beside the member of that name. Where a command is for members
 //! only, or only for nodes that wait, the name says enough. Else an id does, or the beginning of one.
@@ -16,7 +16,7 @@ const DIGITS_LEAST: usize = 4;
 
 /// Whom a command is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum For {
+pub enum Candidates {
     /// Members, and those that were.
     Members,
     /// Nodes that wait to become members.
@@ -25,7 +25,7 @@ pub enum For {
     Anybody,
 }
 
-impl For {
+impl Candidates {
     /// Of several nodes with one name those of the least rank are meant.
     fn rank(self, status: Status) -> u8 {
         match (self, status) {
@@ -39,7 +39,7 @@ impl For {
 }
 
 /// The node that is meant.
-pub fn find<'a>(nodes: &'a [NodeView], typed: &Name, whom: For) -> Result<&'a NodeView, Problem> {
+pub fn find<'a>(nodes: &'a [NodeView], typed: &Name, whom: Candidates) -> Result<&'a NodeView, Problem> {
     let named: Vec<&NodeView> = nodes.iter().filter(|node| node.name == *typed).collect();
     let least = named.iter().map(|node| whom.rank(node.status)).min();
     let meant: Vec<&NodeView> =
@@ -125,8 +125,8 @@ fn unknown(nodes: &[NodeView], typed: &Name) -> Problem {
     }
 }
 
-fn ambiguous(nodes: &[&NodeView], typed: &Name, whom: For) -> Problem {
-    let command = if whom == For::Newcomers { "node join" } else { "node show" };
+fn ambiguous(nodes: &[&NodeView], typed: &Name, whom: Candidates) -> Problem {
+    let command = if whom == Candidates::Newcomers { "node join" } else { "node show" };
     let commands = nodes.iter().map(|node| format!("`dynamo-ctl {command} {}`", node.node));
     let commands: Vec<String> = commands.collect();
     Problem::new(Exit::Usage, "ambiguous-node", format!("`{typed}` can mean {} nodes", nodes.len()))
@@ -163,43 +163,43 @@ mod tests {
         nodes
     }
 
-    fn found(nodes: &[NodeView], typed: &str, whom: For) -> Result<NodeId, Problem> {
+    fn found(nodes: &[NodeView], typed: &str, whom: Candidates) -> Result<NodeId, Problem> {
         find(nodes, &typed.parse().unwrap(), whom).map(|node| node.node)
     }
 
     #[test]
     fn a_name_of_two_nodes_means_the_one_that_the_command_is_for() {
         let nodes = nodes(2);
-        assert_eq!(found(&nodes, "node-3", For::Members), Ok(NodeId(3)));
-        assert_eq!(found(&nodes, "node-3", For::Newcomers), Ok(ANEW));
-        let problem = found(&nodes, "node-3", For::Anybody).unwrap_err();
+        assert_eq!(found(&nodes, "node-3", Candidates::Members), Ok(NodeId(3)));
+        assert_eq!(found(&nodes, "node-3", Candidates::Newcomers), Ok(ANEW));
+        let problem = found(&nodes, "node-3", Candidates::Anybody).unwrap_err();
         assert_eq!((problem.exit.code(), problem.code), (2, "ambiguous-node"));
         let hint = problem.hint.unwrap();
         for id in [NodeId(3), ANEW] {
             assert!(problem.cause.as_ref().unwrap().contains(&id.to_string()), "{:?}", problem.cause);
             assert!(hint.contains(&format!("`dynamo-ctl node show {id}`")), "{hint}");
-            assert_eq!(found(&nodes, &id.to_string(), For::Anybody), Ok(id));
+            assert_eq!(found(&nodes, &id.to_string(), Candidates::Anybody), Ok(id));
         }
     }
 
     #[test]
     fn the_beginning_of_an_id_is_enough_where_it_is_that_of_one_node() {
         let nodes = nodes(2);
-        assert_eq!(found(&nodes, "00c0", For::Members), Ok(ANEW));
-        assert_eq!(found(&nodes, "00C0ffee", For::Members), Ok(ANEW));
-        assert_eq!(found(&nodes, "0000", For::Members).unwrap_err().code, "ambiguous-node");
-        assert_eq!(found(&nodes, "00c", For::Members).unwrap_err().code, "unknown-node");
-        assert_eq!(found(&nodes, "beef", For::Members).unwrap_err().code, "unknown-node");
+        assert_eq!(found(&nodes, "00c0", Candidates::Members), Ok(ANEW));
+        assert_eq!(found(&nodes, "00C0ffee", Candidates::Members), Ok(ANEW));
+        assert_eq!(found(&nodes, "0000", Candidates::Members).unwrap_err().code, "ambiguous-node");
+        assert_eq!(found(&nodes, "00c", Candidates::Members).unwrap_err().code, "unknown-node");
+        assert_eq!(found(&nodes, "beef", Candidates::Members).unwrap_err().code, "unknown-node");
     }
 
     #[test]
     fn what_is_to_be_typed_means_one_node() {
         for node in nodes(2) {
             let typed = to_type(&nodes(2), &node);
-            assert_eq!(found(&nodes(2), &typed, For::Anybody), Ok(node.node), "{typed}");
+            assert_eq!(found(&nodes(2), &typed, Candidates::Anybody), Ok(node.node), "{typed}");
         }
         let waiting = nodes(3);
-        assert_eq!(found(&waiting, "node-4", For::Newcomers).unwrap_err().code, "ambiguous-node");
+        assert_eq!(found(&waiting, "node-4", Candidates::Newcomers).unwrap_err().code, "ambiguous-node");
         assert_eq!(newcomer(&waiting, &waiting[4]).as_str(), ANEW.to_string());
         assert_eq!(newcomer(&nodes(2), &nodes(2)[4]).as_str(), "node-3");
     }

@@ -1,0 +1,135 @@
+//! Counts, sizes, durations and dates: parses them as people type them, and formats them for people to read.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use shared::quantity;
+
+/// A duration as people type it ([`quantity`]), and longer than nothing.
+pub fn duration(text: &str) -> Result<Duration, String> {
+    let duration = quantity::duration(text).map_err(|error| error.to_string())?;
+    if duration.is_zero() { Err("it must be longer than nothing".to_owned()) } else { Ok(duration) }
+}
+
+/// The same, or `none`, which is no time at all.
+pub fn duration_or_none(text: &str) -> Result<Duration, String> {
+    if text == "none" { Ok(Duration::ZERO) } else { duration(text) }
+}
+
+/// A number of bytes as people type it ([`quantity`]).
+pub fn size(text: &str) -> Result<u64, String> {
+    quantity::size(text).map_err(|error| error.to_string())
+}
+
+/// A number of bytes for people.
+pub fn bytes_for_people(bytes: u64) -> String {
+    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
+    let unit = UNITS.into_iter().find(|(_, unit)| bytes >= *unit);
+    match unit {
+        None => format!("{bytes}B"),
+        Some((name, unit)) => {
+            let tenths = u128::from(bytes) * 10 / u128::from(unit);
+            format!("{}.{}{name}", tenths / 10, tenths % 10)
+        }
+    }
+}
+
+/// When a value hides, for programs: many of them keep no number exactly that is larger than 2^53-1, and nobody lives to see that
+/// moment.
+pub fn until(expires_ms: Option<u64>) -> Option<u64> {
+    expires_ms.filter(|expires_ms| *expires_ms < 1 << 53)
+}
+
+/// Milliseconds for people, in whole units of the two largest.
+pub fn duration_for_people(ms: u64) -> String {
+    let seconds = ms / 1000;
+    let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
+    match (days, hours, minutes) {
+        (0, 0, 0) => format!("{seconds}s"),
+        (0, 0, _) => format!("{minutes}m{}s", seconds % 60),
+        (0, ..) => format!("{hours}h{minutes}m"),
+        _ => format!("{days}d{hours}h"),
+    }
+}
+
+/// Thousandths of a whole, for people.
+pub fn percent(permille: u64) -> String {
+    format!("{}.{}%", permille / 10, permille % 10)
+}
+
+/// So many of them: `1 partition`, `2 partitions`.
+pub fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// A moment for people and machines alike: RFC 3339, in UTC, to the second.
+pub fn moment(ms: u64) -> String {
+    let known = i64::try_from(ms / 1000).ok().and_then(|second| jiff::Timestamp::from_second(second).ok());
+    known.map_or_else(|| format!("{ms} ms after 1970"), |timestamp| timestamp.to_string())
+}
+
+/// This moment, by the clock of this machine, in the same form.
+pub fn now() -> String {
+    moment(now_ms())
+}
+
+/// This moment, by the clock of this machine, in milliseconds since 1970.
+pub fn now_ms() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Microseconds in the largest unit that fits, with two decimals.
+pub fn micros_for_people(us: u64) -> String {
+    match us {
+        0..1_000 => format!("{us}us"),
+        1_000..1_000_000 => format!("{}.{:02}ms", us / 1_000, us / 10 % 100),
+        _ => format!("{}.{:02}s", us / 1_000_000, us / 10_000 % 100),
+    }
+}
+
+/// The same with one decimal, for the axis of a chart.
+pub fn micros_short(us: u32) -> String {
+    match us {
+        0..1_000 => format!("{us}us"),
+        1_000..1_000_000 => format!("{}.{}ms", us / 1_000, us % 1_000 / 100),
+        _ => format!("{}.{}s", us / 1_000_000, us % 1_000_000 / 100_000),
+    }
+}
+
+/// Microseconds as milliseconds, cut after two decimals; a dash if unknown.
+pub fn millis_truncated(us: Option<u32>) -> String {
+    us.map_or_else(|| "-".to_owned(), |us| format!("{}.{:02}ms", us / 1000, us % 1000 / 10))
+}
+
+/// Microseconds as milliseconds, rounded to two decimals; a dash if unknown.
+#[expect(clippy::cast_precision_loss, reason = "for people")]
+pub fn millis_rounded(us: Option<u64>) -> String {
+    us.map_or_else(|| "-".to_owned(), |us| format!("{:.2}ms", us as f64 / 1000.0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shares_and_counts_are_for_people() {
+        assert_eq!((percent(1000), percent(7)), ("100.0%".into(), "0.7%".into()));
+        assert_eq!((count(1, "node"), count(0, "node")), ("1 node".into(), "0 nodes".into()));
+    }
+
+    #[test]
+    fn sizes_and_durations_as_people_write_them() {
+        assert!(duration("0s").is_err() && duration("soon").is_err());
+        for bytes in [12, 1 << 20, 3 << 29] {
+            assert_eq!(size(&bytes_for_people(bytes)), Ok(bytes), "what is shown can be typed");
+        }
+        for ms in [12_000, 61_000, 3_660_000, 90_000_000] {
+            assert_eq!(duration(&duration_for_people(ms)), Ok(Duration::from_millis(ms)));
+        }
+        assert_eq!(bytes_for_people(1536), "1.5KiB");
+        assert_eq!(bytes_for_people(12), "12B");
+        assert_eq!(duration_for_people(90_061_000), "1d1h");
+        assert_eq!(duration_for_people(61_000), "1m1s");
+        assert_eq!(moment(1_700_000_000_123), "2023-11-14T22:13:20Z");
+    }
+}
