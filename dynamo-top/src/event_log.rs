@@ -21,7 +21,8 @@ const SAME_MS: u64 = 15_000;
 const SILENT_MAX_MS: u64 = 30_000;
 
 /// What kind of thing happened.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum EntryKind {
     /// A node went down, as others saw it.
     Down,
@@ -65,20 +66,6 @@ pub struct EventLog {
 }
 
 impl EntryKind {
-    /// A stable name for it.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Down => "down",
-            Self::Up => "up",
-            Self::Start => "start",
-            Self::Plan => "plan",
-            Self::Commit => "commit",
-            Self::Done => "done",
-            Self::Audit => "audit",
-            Self::Refused => "refused",
-        }
-    }
-
     /// How it is marked on a time axis; `None`: it is not.
     pub fn marker(self) -> Option<MarkerKind> {
         match self {

@@ -44,7 +44,7 @@ pub struct SiblingForm {
     pub nodes: Option<Vec<String>>,
     /// What kind of bytes it is shown as.
     #[serde(skip)]
-    pub shown_as: &'static str,
+    pub shown_as: String,
 }
 
 impl SiblingForm {
@@ -63,7 +63,7 @@ impl SiblingForm {
             policy: sibling.policy,
             circumstances: sibling.circumstances,
             nodes: None,
-            shown_as: "",
+            shown_as: String::new(),
         }
     }
 
@@ -109,7 +109,7 @@ impl Item for SiblingForm {
         Column::new("DOT", |row| cell(row.dot.for_people())),
         Column::new("WRITTEN", |row| cell(&row.written)),
         Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes as u64)).dash_if(row.deleted)),
-        Column::new("AS", |row| cell(row.shown_as)),
+        Column::new("AS", |row| cell(&row.shown_as)),
         Column::new("HOW", |row| cell(row.how())),
         Column::new("NODES", |row| or_unknown(row.nodes.as_ref().map(|nodes| nodes.join(",")))),
         Column::wide("ACTOR", |row| cell(&row.dot.actor)),

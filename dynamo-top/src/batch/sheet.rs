@@ -291,7 +291,7 @@ fn events(model: &Model) -> Sheet {
     let row = |event: &crate::model::EventRow| {
         vec![
             words(text::stamp(event.at_ms)),
-            words(event.kind),
+            words(&event.kind),
             words(event.node.clone().unwrap_or_default()),
             words(event.text.clone()),
         ]

@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::model::scene::Scene;
+use crate::text::variant_name;
 
 /// How many are shown at most.
 const SHOWN_MAX: usize = 300;
@@ -13,7 +14,7 @@ pub struct EventRow {
     /// When, milliseconds since 1970.
     pub at_ms: u64,
     /// `down`, `up`, `start`, `plan`, `commit`, `done`, `ring`, `audit`, `refused`.
-    pub kind: &'static str,
+    pub kind: String,
     /// The node that it was seen on or that it is about.
     pub node: Option<String>,
     /// In words.
@@ -27,7 +28,7 @@ pub fn of(scene: &Scene<'_>) -> Vec<EventRow> {
     entries
         .map(|entry| EventRow {
             at_ms: entry.at_ms,
-            kind: entry.kind.name(),
+            kind: variant_name(&entry.kind),
             node: entry.node.map(|node| scene.name(node)),
             text: entry.text.clone(),
         })

@@ -28,7 +28,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a EventRow> {
     model.events.iter().filter(move |event| {
         ui.passes(&event.text)
-            || ui.passes(event.kind)
+            || ui.passes(&event.kind)
             || event.node.as_ref().is_some_and(|node| ui.passes(node))
     })
 }
@@ -49,7 +49,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 fn row(canvas: &Canvas<'_>, event: &EventRow) -> Vec<Cell> {
-    let role = match event.kind {
+    let role = match event.kind.as_str() {
         "down" | "refused" => Role::Bad,
         "up" => Role::Good,
         "plan" | "commit" | "done" => Role::Transfer,
@@ -57,7 +57,7 @@ fn row(canvas: &Canvas<'_>, event: &EventRow) -> Vec<Cell> {
     };
     vec![
         Cell::text(text::day_and_time(event.at_ms, canvas.zone)).role(Role::Dim),
-        Cell::text(event.kind).role(role),
+        Cell::text(&event.kind).role(role),
         Cell::text(event.node.clone().unwrap_or_default()),
         Cell::text(event.text.clone()),
     ]

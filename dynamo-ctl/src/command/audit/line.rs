@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 use serde_json::Value;
-use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
+use shared::wire::audit::{AuditEntry, AuditLine};
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
-use crate::text::preview;
+use crate::text::{preview, variant_name};
 use crate::units::moment;
 
 /// Of a damaged line, so much is shown.
@@ -19,7 +19,7 @@ pub(super) struct AuditRow {
     pub(super) at: Option<String>,
     pub(super) at_ms: Option<u64>,
     /// `asked`, `answered`, `refused`, `note`, or `damaged`.
-    pub(super) event: &'static str,
+    pub(super) event: String,
     pub(super) who: Option<String>,
     pub(super) serial: Option<String>,
     pub(super) from: Option<String>,
@@ -43,12 +43,7 @@ impl AuditRow {
             sequence,
             at: Some(at),
             at_ms: Some(at_ms),
-            event: match event.kind {
-                AuditKind::Asked => "asked",
-                AuditKind::Answered => "answered",
-                AuditKind::Refused => "refused",
-                AuditKind::Note => "note",
-            },
+            event: variant_name(&event.kind),
             who: event.who,
             serial: event.serial,
             from: event.from,
@@ -69,7 +64,7 @@ impl AuditRow {
             sequence: line.sequence,
             at: None,
             at_ms: None,
-            event: "damaged",
+            event: "damaged".to_owned(),
             who: None,
             serial: None,
             from: None,
@@ -85,7 +80,7 @@ impl AuditRow {
     }
 
     fn outcome_for_people(&self) -> Cell {
-        match (self.event, self.outcome.as_deref()) {
+        match (self.event.as_str(), self.outcome.as_deref()) {
             (_, Some("done")) => cell("done").good(),
             (_, Some(failure)) => cell(failure).warning(),
             ("asked", None) => cell("not answered").warning(),

@@ -272,7 +272,8 @@ mod tests {
         assert_eq!(document.head.holds, Some(false));
         assert!(document.lines[0].contains("! n1: the chain does not hold: what stands in place of line 2"));
         assert!(document.lines[1].starts_with("n2: the chain of 1 lines holds; the last hash is "));
-        let shown: Vec<_> = document.items.iter().map(|line| (line.node.as_str(), line.event)).collect();
+        let shown: Vec<_> =
+            document.items.iter().map(|line| (line.node.as_str(), line.event.as_str())).collect();
         assert_eq!(shown, [("n1", "note"), ("n1", "damaged"), ("n2", "note"), ("n1", "note")]);
     }
 }

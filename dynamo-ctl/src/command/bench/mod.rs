@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use clap::Args;
 use dynamo_client::{GetOptions, PutOptions};
+use serde::Serialize;
 use shared::quantity;
 use tokio::task::JoinSet;
 use tokio::time::interval;
@@ -136,21 +137,12 @@ pub(super) struct Bench {
 }
 
 /// What is done to every key before the load or after it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
 enum Phase {
     Look,
     Fill,
     Clean,
-}
-
-impl Phase {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Look => "look",
-            Self::Fill => "fill",
-            Self::Clean => "clean",
-        }
-    }
 }
 
 fn exponent(text: &str) -> Result<f64, String> {
@@ -379,7 +371,7 @@ impl Bench {
                 _ = tick.tick() => {
                     rate.note(in_ms(began.elapsed()), done);
                     let live = Live {
-                        phase: phase.as_str(),
+                        phase: variant_name(&phase),
                         done,
                         failed: 0,
                         per_second: rate.per_second(),
@@ -451,7 +443,7 @@ impl Bench {
         let by_time = duration.map(|duration| in_ms(counted) * 1000 / in_ms(duration).max(1));
         let by_count = self.count.map(|count| done * 1000 / count);
         Live {
-            phase: if passed < self.warm_up { "warm up" } else { "bench" },
+            phase: if passed < self.warm_up { "warm up" } else { "bench" }.to_owned(),
             done,
             failed: so_far.all.failed,
             per_second: rate.per_second(),

@@ -120,7 +120,7 @@ impl Item for BenchRow {
 /// How far it is.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct Live {
-    pub(super) phase: &'static str,
+    pub(super) phase: String,
     pub(super) done: u64,
     pub(super) failed: u64,
     /// Over the last moments.
@@ -158,7 +158,7 @@ impl Progress for Live {
     }
 
     fn whole(&self) -> Gauge {
-        Gauge { name: self.phase.to_owned(), permille: self.permille, text: self.text() }
+        Gauge { name: self.phase.clone(), permille: self.permille, text: self.text() }
     }
 
     fn parts(&self) -> Vec<Gauge> {

@@ -25,7 +25,7 @@ use crate::form::conflict::cause_for_people;
 use crate::form::sibling::SiblingForm;
 use crate::output::{Document, Output};
 use crate::problem::Stop;
-use crate::text::preview;
+use crate::text::{preview, variant_name};
 use crate::units::{count, moment};
 use crate::verb::{Effect, Verb};
 
@@ -131,7 +131,7 @@ impl ConflictShow {
         let values: Vec<Option<&[u8]>> =
             got.siblings.iter().map(|sibling| sibling.value.as_ref().map(Value::as_bytes)).collect();
         for (form, value) in forms.iter_mut().zip(&values) {
-            form.shown_as = self.form.kind(*value).as_str();
+            form.shown_as = variant_name(&self.form.kind(*value));
         }
         let mut head = head(map, reading, whereabouts);
         let dots = forms.iter_mut().map(|form| &mut form.dot);

@@ -1,6 +1,7 @@
 //! A value as lines that a terminal can be shown: text, JSON or hexadecimal.
 
 use clap::ValueEnum;
+use serde::Serialize;
 use serde_json::Value;
 
 use super::loss::loss;
@@ -28,24 +29,13 @@ const HEX_ROW_BYTES: usize = 8;
 const LOOKED_AT_BYTES_MAX: usize = 256 * 1024;
 
 /// What a value is shown as.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub(super) enum Kind {
     Deletion,
     Text,
     Json,
     Hex,
-}
-
-impl Kind {
-    /// In one word.
-    pub(super) fn as_str(self) -> &'static str {
-        match self {
-            Self::Deletion => "deletion",
-            Self::Text => "text",
-            Self::Json => "json",
-            Self::Hex => "hex",
-        }
-    }
 }
 
 impl ValueFormat {

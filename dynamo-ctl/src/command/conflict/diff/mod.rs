@@ -23,7 +23,7 @@ use crate::command::place::{Place, Strictness};
 use crate::exit::Exit;
 use crate::output::{Document, Output};
 use crate::problem::{Problem, Stop};
-use crate::text::{JsonBytes, is_fit_for_a_terminal};
+use crate::text::{JsonBytes, is_fit_for_a_terminal, variant_name};
 use crate::units::count;
 use crate::verb::{Effect, Verb};
 
@@ -62,7 +62,7 @@ struct DiffHead {
     key: JsonBytes,
     from: usize,
     to: usize,
-    compared_as: &'static str,
+    compared_as: String,
     same: bool,
 }
 
@@ -92,7 +92,7 @@ impl Verb for ConflictDiff {
             key: key.as_bytes().into(),
             from,
             to,
-            compared_as: kind.as_str(),
+            compared_as: variant_name(&kind),
             same: one == other,
         };
         print(&mut app.output, head, differences)?;
