@@ -37,8 +37,8 @@ pub struct Config {
     pub advertise: Option<SocketAddr>,
     /// Where to look for nodes of the cluster as long as none is known: `host:port`, by name or by address.
     ///
-    /// A node that is not a member yet waits, and makes itself known at its seeds; a member needs them only while it misses
-    /// another at the address that was declared. Any member will do; two or three, so that one may be down. This node's own
+    /// A node that is not a member yet waits, and makes itself known at its seeds; a member needs them only if the others
+    /// have moved, or were all replaced. Any member will do; two or three, so that one may be down. This node's own
     /// address may be among them. Default: none, which is enough for the nodes that a cluster is created with.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub seeds: Vec<Seed>,

@@ -27,7 +27,7 @@ use crate::rehearsal;
 use crate::runtime::{Ended, Runtime};
 use crate::server::{self, Reception};
 use crate::store::{OpenError, Opened, Store, files};
-use crate::telemetry::{Archive, Asker, Keeper, Recorder};
+use crate::telemetry::{Archive, Archiver, Asker, Recorder};
 use crate::trouble::{Exit, Trouble};
 use crate::twin;
 
@@ -195,7 +195,7 @@ impl Daemon {
         let reception = Arc::new(Reception::new(node, identity.name.clone(), doors, audit.auditor()));
         let runtime = assemble(&config, me, opened, &endpoint, &reception, inbox)?;
         let http = match config.http.listen {
-            Some(listen) => Some(start_http(listen, runtime.keeper.asker()).await?),
+            Some(listen) => Some(start_http(listen, runtime.archiver.asker()).await?),
             None => None,
         };
         Ok(Self {
@@ -328,8 +328,8 @@ fn assemble(
     let (clocks, mut effects) = (Clocks::new(), Effects::default());
     let own = [me.address, endpoint.local_addr()];
     let peers = Peers::new(me.node, own, endpoint.clone(), reception.doors.done.clone(), &config.seeds);
-    let keeper = Keeper::start(Archive::new(me.node, durable.boot));
-    let keeper = keeper.map_err(|error| StartError::Interrupted(error.to_string()))?;
+    let archiver = Archiver::start(Archive::new(me.node, durable.boot));
+    let archiver = archiver.map_err(|error| StartError::Interrupted(error.to_string()))?;
     let node = Node::new(clocks.now(), me, config.core.clone(), durable, seed, &mut effects);
     // Before anybody asks: what is written down of a request tells the version that it found.
     reception.state_version.store(node.declared().map_or(0, |declared| declared.state.version), Relaxed);
@@ -345,7 +345,7 @@ fn assemble(
         waiting: HashMap::new(),
         calls: 0,
         recorder: Recorder::new(clocks.now()),
-        keeper,
+        archiver,
         transfers: Vec::new(),
         auditor: reception.auditor.clone(),
         audited: HashMap::new(),

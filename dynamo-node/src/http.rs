@@ -25,7 +25,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinHandle};
 
-use crate::telemetry::{Asker, Told};
+use crate::telemetry::{ArchiveInput, Asker};
 
 /// Callers at the same time. One more takes the place of the oldest, which has had more time than an answer takes: those
 /// that say nothing keep nobody out.
@@ -122,12 +122,12 @@ async fn page(method: &Method, path: &str, asker: &Asker) -> Page {
         return refused;
     }
     if path == "/metrics" {
-        return match asker.ask(Told::Exposed).await {
+        return match asker.ask(ArchiveInput::Exposed).await {
             Some(text) => of(StatusCode::OK, METRICS, text),
             None => judged(Some("its telemetry is gone".to_owned())),
         };
     }
-    match asker.ask(Told::Healthy).await {
+    match asker.ask(ArchiveInput::Healthy).await {
         None => judged(Some("its telemetry is gone".to_owned())),
         Some(health) => judged(if path == "/health/live" { health.dead } else { health.unready }),
     }

@@ -1,6 +1,6 @@
 //! Peers: one outgoing connection to every other node, kept up for as long as the node is known.
 //!
-//! The runtime owns the table and sends through it; a keeper for each node dials, notices the end, and dials again.
+//! The runtime owns the table and sends through it; a dialer for each node dials, notices the end, and dials again.
 //! An envelope that finds no link, or a full queue, is dropped and counted: losing is allowed, waiting is not. Only
 //! before the first link of a node a few are kept, so that an introduction is not followed by silence.
 //!
@@ -51,7 +51,7 @@ pub(crate) struct Peers {
 struct Peer {
     address: watch::Sender<SocketAddr>,
     nudge: Arc<Notify>,
-    keeper: AbortHandle,
+    dialer: AbortHandle,
     link: Link,
     is_member: bool,
     // The newest start that was heard of; a newer one makes the link worthless.
@@ -74,7 +74,7 @@ impl Peer {
 
 impl Drop for Peer {
     fn drop(&mut self) {
-        self.keeper.abort();
+        self.dialer.abort();
     }
 }
 
@@ -122,8 +122,7 @@ impl Peers {
             peer.is_member = members.contains_key(node);
         }
         let linked = self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node);
-        let members = members.keys().copied().filter(|&node| node != self.me).collect();
-        self.seeds.tell(&Reached { is_member: true, members, linked: linked.collect() });
+        self.seeds.tell(&Reached { is_member: true, linked: linked.collect() });
     }
 
     /// Sends if it can.
@@ -193,7 +192,7 @@ impl Peers {
     fn start(&self, node: NodeId, address: SocketAddr) -> Peer {
         let (address, addresses) = watch::channel(address);
         let nudge = Arc::new(Notify::new());
-        let keeper = Keeper {
+        let dialer = Dialer {
             node,
             endpoint: self.endpoint.clone(),
             addresses,
@@ -201,14 +200,14 @@ impl Peers {
             happened: self.happened.clone(),
             complained: String::new(),
         };
-        let keeper = tokio::spawn(keeper.keep()).abort_handle();
+        let dialer = tokio::spawn(dialer.keep()).abort_handle();
         let link = Link::Early(VecDeque::new());
-        Peer { address, nudge, keeper, link, is_member: false, boot: Boot::default() }
+        Peer { address, nudge, dialer, link, is_member: false, boot: Boot::default() }
     }
 }
 
 /// What dials one node.
-struct Keeper {
+struct Dialer {
     node: NodeId,
     endpoint: Endpoint,
     addresses: watch::Receiver<SocketAddr>,
@@ -218,7 +217,7 @@ struct Keeper {
     complained: String,
 }
 
-impl Keeper {
+impl Dialer {
     /// Until the node is forgotten, or the runtime is gone.
     async fn keep(mut self) {
         let mut failures = 0;

@@ -30,7 +30,7 @@ use crate::inbox::{Ask, BATCH_MAX, Happened, Inbox};
 use crate::peers::Peers;
 use crate::server::{self, Reception, answer};
 use crate::store::{Completion, RangeSize, Store};
-use crate::telemetry::{Keeper, Observed, Recorder};
+use crate::telemetry::{Archiver, Observed, Recorder};
 
 /// How long requests that are under way may go on when the node is told to stop.
 const FINISH_WITHIN: Duration = Duration::from_secs(5);
@@ -68,7 +68,7 @@ pub(crate) struct Runtime {
     pub(crate) waiting: HashMap<CallId, Responder>,
     pub(crate) calls: u64,
     pub(crate) recorder: Recorder,
-    pub(crate) keeper: Keeper,
+    pub(crate) archiver: Archiver,
     /// As they were at the end of the last second.
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) auditor: Auditor,
@@ -145,7 +145,7 @@ impl Runtime {
     fn take(&mut self, batch: &mut Vec<Happened>) -> Option<Ended> {
         let now = self.clocks.now();
         if let Some(second) = self.recorder.roll(now) {
-            self.keeper.add(second);
+            self.archiver.add(second);
             // The status comes last: it completes the second's sample.
             self.node.handle(now, Input::Look(OWN_TRANSFERS, Look::Transfers), &mut self.effects);
             self.node.handle(now, Input::Look(OWN_STATUS, Look::Status), &mut self.effects);
@@ -173,7 +173,7 @@ impl Runtime {
                     Input::Peer(envelope)
                 }
                 Happened::Asked(Ask::Look(Look::Telemetry(since)), responder) => {
-                    self.keeper.answer(since, responder);
+                    self.archiver.answer(since, responder);
                     continue;
                 }
                 Happened::Asked(ask, responder) => self.call(ask, responder),
@@ -346,7 +346,7 @@ impl Runtime {
                 stored: self.stored(),
             }
         });
-        self.keeper.complete(self.clocks.now().monotonic, observed);
+        self.archiver.complete(self.clocks.now().monotonic, observed);
     }
 
     fn publish(&mut self, notice: &Notice) {

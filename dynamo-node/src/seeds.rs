@@ -36,8 +36,6 @@ const LOOKUP_MAX: Duration = Duration::from_secs(5);
 pub(crate) struct Reached {
     /// Whether this node has a declared state, and with it the addresses of others.
     pub(crate) is_member: bool,
-    /// The other members.
-    pub(crate) members: BTreeSet<NodeId>,
     /// To whom links stand.
     pub(crate) linked: BTreeSet<NodeId>,
 }
@@ -45,11 +43,10 @@ pub(crate) struct Reached {
 impl Reached {
     /// Whether a seed is worth dialling at which that node answered the last time.
     ///
-    /// A node that waits makes itself known at every seed; so does a member that misses another. That it reaches some is not
-    /// enough: two groups may each have moved while the other was cut off.
+    /// A node that waits makes itself known at every seed. So does a member, whomever else it reaches: they may be a
+    /// group that has lost the rest, or have all left the cluster.
     fn wants(&self, found: Option<NodeId>) -> bool {
-        let misses_somebody = !self.is_member || !self.members.is_subset(&self.linked);
-        misses_somebody && found.is_none_or(|node| !self.linked.contains(&node))
+        found.is_none_or(|node| !self.linked.contains(&node))
     }
 }
 
@@ -247,24 +244,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_waits_wants_every_seed_and_a_member_does_while_it_misses_another() {
+    fn a_seed_is_wanted_until_whoever_answers_there_is_linked() {
         let (one, two) = (NodeId(1), NodeId(2));
         let waiting =
-            |linked: &[NodeId]| Reached { linked: linked.iter().copied().collect(), ..Reached::default() };
+            |linked: &[NodeId]| Reached { is_member: false, linked: linked.iter().copied().collect() };
         assert!(waiting(&[]).wants(None));
         assert!(waiting(&[one]).wants(None));
         assert!(waiting(&[one]).wants(Some(two)));
         assert!(!waiting(&[one]).wants(Some(one)));
-        let member = |linked: &[NodeId]| Reached {
-            is_member: true,
-            members: [one, two].into(),
-            linked: linked.iter().copied().collect(),
-        };
+        let member =
+            |linked: &[NodeId]| Reached { is_member: true, linked: linked.iter().copied().collect() };
         assert!(member(&[]).wants(None));
         assert!(member(&[]).wants(Some(one)));
-        assert!(member(&[one]).wants(None));
         assert!(member(&[one]).wants(Some(two)));
         assert!(!member(&[one]).wants(Some(one)));
-        assert!(!member(&[one, two]).wants(None));
     }
 }

@@ -99,7 +99,7 @@ pub enum Failure {
         reason: String,
     },
     /// More requests are under way than the node takes.
-    #[error("{node} has too many requests under way")]
+    #[error("{node} is overloaded: it has too many requests under way")]
     Busy {
         /// The node's name.
         node: String,
@@ -130,7 +130,7 @@ pub enum Failure {
     },
     /// A change of the cluster needs a majority of its voters, and too few have answered.
     #[error(
-        "no majority: {needed} of the {voters} voting members must agree, and there was no answer from {silent};          the outcome is unknown until a majority is back"
+        "no majority: {needed} of the {voters} voting members must agree, and there was no answer from {silent}; the outcome is unknown until a majority is back"
     )]
     NoMajority {
         /// How many must agree.

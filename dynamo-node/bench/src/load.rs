@@ -1,7 +1,7 @@
-//! Load: a closed loop, and how long each operation took.
+//! Load: operations one after the other or at a fixed rate, and how long each took.
 //!
-//! Each worker begins its next operation when its last has ended. So percentiles say what a system felt like under as much as it takes,
-//! not what it would at a rate that somebody needs; `dynamo-ctl bench --rate` tells that.
+//! In the closed loop each worker begins its next operation when its last has ended. At a rate, an operation counts from when it was due, so
+//! that a system which holds its clients up does not look the faster for it.
 
 use std::time::Duration;
 
@@ -17,6 +17,9 @@ use crate::workload::{Cell, Operation, Worker};
 
 /// An operation that takes longer has failed.
 const PATIENCE: Duration = Duration::from_secs(20);
+
+/// So many operations can be under way at a rate.
+const WORKERS_AT_A_RATE: u32 = 8_192;
 
 /// What one turn of a system has shown.
 #[derive(Debug, Clone, Default)]
@@ -50,22 +53,49 @@ pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
         for system in &mut systems {
             system.prepare(cell).await?;
         }
-        let mut turns = vec![Vec::new(); systems.len()];
-        for round in 0..options.rounds {
-            turn += 1;
-            let mut order: Vec<_> = systems.iter_mut().zip(&mut turns).collect();
-            if round % 2 == 1 {
-                // So that nobody always follows the same one.
-                order.reverse();
-            }
-            for (system, turns) in order {
-                turns.push(take_turn(system, cell, turn, options.duration).await?);
-            }
+        let closed = take_rounds(&mut systems, options, cell, &[], &mut turn).await?;
+        report.tell(cell, &closed);
+        for &percent in &options.offers {
+            let gaps: Vec<Duration> = closed.iter().map(|turns| gap(turns) * 100 / percent).collect();
+            let turns = take_rounds(&mut systems, options, cell, &gaps, &mut turn).await?;
+            report.tell(format_args!("the same, offered at {percent} % of that rate"), &turns);
         }
-        report.tell(cell, &turns);
     }
     Ok(())
 }
+
+/// The mean time from one operation to the next.
+fn gap(turns: &[Turn]) -> Duration {
+    let operations: usize = turns.iter().map(|turn| turn.done.latencies.len()).sum();
+    turns.iter().map(|turn| turn.took).sum::<Duration>()
+        / u32::try_from(operations.max(1)).unwrap_or(u32::MAX)
+}
+
+/// The turns of each system. `gaps`: for each the time from one operation to the next; none in a closed loop.
+async fn take_rounds(
+    systems: &mut [System],
+    options: &Options,
+    cell: Cell,
+    gaps: &[Duration],
+    turn: &mut u32,
+) -> Result<Vec<Vec<Turn>>, Problem> {
+    let mut turns = vec![Vec::new(); systems.len()];
+    for round in 0..options.rounds {
+        *turn += 1;
+        let mut order: Vec<_> = systems.iter_mut().zip(&mut turns).enumerate().collect();
+        if round % 2 == 1 {
+            // So that nobody always follows the same one.
+            order.reverse();
+        }
+        for (at, (system, turns)) in order {
+            turns.push(take_turn(system, options, cell, *turn, gaps.get(at).copied()).await?);
+        }
+    }
+    Ok(turns)
+}
+
+/// When a worker's next operation is due, and how long after it the one after.
+type Schedule = Option<(Instant, Duration)>;
 
 /// When a turn is measured.
 #[derive(Debug, Clone, Copy)]
@@ -74,18 +104,29 @@ struct Window {
     to: Instant,
 }
 
-async fn take_turn(system: &mut System, cell: Cell, turn: u32, duration: Duration) -> Result<Turn, Problem> {
+async fn take_turn(
+    system: &mut System,
+    options: &Options,
+    cell: Cell,
+    turn: u32,
+    gap: Option<Duration>,
+) -> Result<Turn, Problem> {
     let value = system::value(usize::try_from(cell.value_bytes)?);
-    let hands = system.take_hands(cell.in_flight).await?;
-    let from = Instant::now() + duration / 4;
+    let hands = system.take_hands(if gap.is_some() { WORKERS_AT_A_RATE } else { cell.in_flight }).await?;
+    let (start, duration) = (Instant::now(), options.duration);
+    let from = start + duration / 4;
     let window = Window { from, to: from + duration };
     let workers = (0..).zip(hands).map(|(worker, hand)| {
-        tokio::spawn(work(hand, Worker::new(cell, turn, worker), value.clone(), window))
+        let schedule = gap.map(|gap| (start + gap * worker, gap * WORKERS_AT_A_RATE));
+        tokio::spawn(work(hand, Worker::new(cell, turn, worker), value.clone(), window, schedule))
     });
     let workers: Vec<_> = workers.collect();
     sleep_until(window.from).await;
     let (began, before) = (Instant::now(), system.cost());
+    sleep_until(window.from + duration / 2).await;
+    let frozen = options.freeze.then(|| system.freeze_one());
     sleep_until(window.to).await;
+    drop(frozen);
     let (took, after) = (began.elapsed(), system.cost());
     let (mut done, mut hands) = (Done::default(), Vec::new());
     for worker in workers {
@@ -102,12 +143,22 @@ async fn take_turn(system: &mut System, cell: Cell, turn: u32, duration: Duratio
     Ok(Turn { done, took, used })
 }
 
-async fn work(mut hand: Hand, mut worker: Worker, value: Bytes, window: Window) -> (Hand, Done) {
+async fn work(
+    mut hand: Hand,
+    mut worker: Worker,
+    value: Bytes,
+    window: Window,
+    mut schedule: Schedule,
+) -> (Hand, Done) {
     let mut done = Done::default();
     loop {
-        let began = Instant::now();
-        if began >= window.to {
+        let began = schedule.map_or_else(Instant::now, |(due, _)| due);
+        if began.max(Instant::now()) >= window.to {
             return (hand, done);
+        }
+        if let Some((due, every)) = &mut schedule {
+            sleep_until(*due).await;
+            *due += *every;
         }
         let operation = worker.next();
         let ended = timeout(PATIENCE, hand.operate(&operation, &value)).await;

@@ -11,7 +11,7 @@
 //! | `workload` | which key each operation touches |
 //! | `system/` | one cluster of three under load, and how it is spoken to |
 //! | `floor/` | three nodes that do nothing but the work |
-//! | `load` | a closed loop, and how long each operation took |
+//! | `load` | a closed loop or a fixed rate, and how long each operation took |
 //! | `cost` | what processes have used: CPU, memory, disk |
 //! | `report` | the table |
 //!

@@ -86,6 +86,12 @@ pub(crate) struct Options {
     /// How many operations are under way at once.
     #[arg(long = "in-flight", value_name = "COUNT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=65_536))]
     in_flights: Vec<u32>,
+    /// After each cell, offer so many percent of the throughput that it reached, whether answers come or not: 200 is overload.
+    #[arg(long = "offer", value_name = "PERCENT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub(crate) offers: Vec<u32>,
+    /// Freeze the last server of each system in the second half of each turn.
+    #[arg(long)]
+    pub(crate) freeze: bool,
     /// How often each system has its turn.
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) rounds: u32,

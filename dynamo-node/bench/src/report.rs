@@ -5,7 +5,6 @@ use std::time::Duration;
 use crate::load::{Done, Turn};
 use crate::options::Options;
 use crate::system::System;
-use crate::workload::Cell;
 
 /// What another build of this store is called.
 pub(crate) const BEFORE: &str = "before";
@@ -48,7 +47,7 @@ impl Report {
     }
 
     /// A table of one cell: for each system what it has shown in all of its turns.
-    pub(crate) fn tell(&self, cell: Cell, turns: &[Vec<Turn>]) {
+    pub(crate) fn tell(&self, cell: impl std::fmt::Display, turns: &[Vec<Turn>]) {
         let sums: Vec<(&str, Sum)> =
             self.names.iter().map(String::as_str).zip(turns.iter().map(|turns| Sum::of(turns))).collect();
         say(&format!("\n**{cell}**\n\n{}", table(&sums)));

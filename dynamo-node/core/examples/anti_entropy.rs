@@ -39,7 +39,7 @@ fn filled(partitions: u32) -> Stage {
     let config = Config { repair_interval_ms: HOUR_MS, reap_interval_ms: HOUR_MS, ..Config::default() };
     let mut stage = Stage::cut_into(partitions, 2, Quorum::new(2, 2, 2).unwrap(), config);
     (0..KEYS).for_each(|number| stage.lay(1, &format!("key-{number}"), &record_of(number)));
-    *stage.shelf_mut(2) = stage.shelf(1).clone();
+    *stage.store_mut(2) = stage.store(1).clone();
     stage
 }
 

@@ -15,7 +15,7 @@ use std::time::Instant;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::Past;
 use shared::id::RequestId;
 use shared::map::ConflictPolicy;
@@ -30,12 +30,12 @@ fn main() {
         "writes", "bytes", "read", "copy", "mint", "merge", "write"
     );
     for writes in [1, 2, 16, 64, 1_000] {
-        let mut pen = Pen::new(Actor(5));
+        let mut minter = Minter::new(Actor(5));
         let mut record = Record::default();
-        (0..writes).for_each(|number| write(&mut record, &mut pen, number));
+        (0..writes).for_each(|number| write(&mut record, &mut minter, number));
         let bytes = record.to_canonical_bytes();
         let mut later = record.clone();
-        write(&mut later, &mut pen.clone(), writes);
+        write(&mut later, &mut minter.clone(), writes);
         let costs = [
             nanoseconds(|| {
                 black_box(decode_plain::<Record>("record", &bytes).unwrap());
@@ -43,7 +43,7 @@ fn main() {
             nanoseconds(|| {
                 black_box(record.clone());
             }),
-            nanoseconds(|| write(black_box(&mut record.clone()), &mut pen.clone(), writes)),
+            nanoseconds(|| write(black_box(&mut record.clone()), &mut minter.clone(), writes)),
             nanoseconds(|| {
                 black_box(&mut record.clone()).merge(&later);
             }),
@@ -58,7 +58,7 @@ fn main() {
 }
 
 /// A write of a KiB by somebody who has seen everything.
-fn write(record: &mut Record, pen: &mut Pen, number: u64) {
+fn write(record: &mut Record, minter: &mut Minter, number: u64) {
     let id = u128::from(number).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
     let write = Write {
         request: RequestId(id),
@@ -69,7 +69,7 @@ fn write(record: &mut Record, pen: &mut Pen, number: u64) {
         wall: Timestamp(number),
         circumstances: Circumstances::default(),
     };
-    record.mint(write, pen, Actor(0), &Bounds::NONE).unwrap();
+    record.mint(write, minter, Actor(0), &Bounds::NONE).unwrap();
 }
 
 fn nanoseconds(mut work: impl FnMut()) -> u128 {

@@ -61,6 +61,14 @@ pub struct Config {
     ///
     /// Default 16,384: at 1 KiB a value, some tens of MiB.
     pub operations_max: usize,
+    /// For how long even the fastest requests may stand in a queue before further ones are refused as too many, in milliseconds.
+    ///
+    /// Default 50: many syncs of a good disk. Clients that are refused are told to wait as long.
+    pub overload_after_ms: u64,
+    /// After how long a get asks the other replicas though this node's own store has not answered, in milliseconds.
+    ///
+    /// Default 10: beyond any read of a healthy disk. Asked later, they need not send a value that is the same here.
+    pub hedge_after_ms: u64,
     /// Longest time that a request is worked on, whatever its client says, in milliseconds.
     ///
     /// Default 60,000.
@@ -128,6 +136,8 @@ impl Default for Config {
             compare_window: 16,
             compare_page_rows: 256,
             operations_max: 16_384,
+            overload_after_ms: 50,
+            hedge_after_ms: 10,
             request_timeout_max_ms: 60_000,
             skew_max_ms: 5_000,
             probes_max: 32,

@@ -10,7 +10,7 @@ use shared::wire::plan::Author;
 use crate::ids::CallId;
 use crate::membership::load::Load;
 use crate::message::Envelope;
-use crate::store::query::Arc128;
+use crate::store::TokenRange;
 use crate::store::{Outcome, StoreFailure, Ticket};
 
 /// One thing that happened.
@@ -32,7 +32,7 @@ pub enum Input {
     Failed(Ticket, StoreFailure),
     /// The store could not read a part of a table, and has lost what lay there, somewhere in this arc: it does not know any more what
     /// it held of it. Comes before anything that the store reads without it.
-    Lost(Arc128),
+    Lost(TokenRange),
     /// A link to another node stands.
     Linked(NodeId),
     /// It is lost; what was sent may or may not have arrived.

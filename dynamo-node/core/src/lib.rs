@@ -14,15 +14,17 @@
 //!
 //! Invariants of the crate: no input or output, no clock, no randomness of its own, no threads, ordered containers only;
 //! so the same inputs give the same effects, always, and a run can be played again from its seed. Nothing here panics on
-//! what comes from outside. Rooms do not call each other; [`node`] routes between them and decides nothing.
+//! what comes from outside. Rooms do not call each other: [`node`] routes between them and decides nothing, and `look` only
+//! reads them. `tests/claims/rooms.rs` checks it.
 
 mod admin;
 mod admission;
 mod anti_entropy;
 mod backoff;
+mod comparison;
 pub mod config;
+mod context;
 mod coordinator;
-mod desk;
 pub mod durable;
 pub mod effect;
 pub mod entropy;
@@ -35,6 +37,7 @@ pub mod measure;
 pub mod membership;
 pub mod message;
 pub mod node;
+mod pending;
 mod reap;
 pub mod record;
 mod repair;
@@ -44,6 +47,8 @@ pub mod ring;
 pub mod row;
 pub mod state;
 pub mod store;
+mod tally;
 pub mod time;
 mod transfer;
 pub mod version;
+mod view;

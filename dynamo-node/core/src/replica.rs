@@ -6,62 +6,58 @@
 use shared::id::NodeId;
 use shared::level::Durability;
 
-use crate::desk::{Desk, Errand, View};
-use crate::hint::is_leaving;
+use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Body, Held, Replicate, Standing};
+use crate::message::{Body, Held, Replicate};
+use crate::pending::{Pending, ReplicaStep};
 use crate::record::RecordHash;
 use crate::row::Row;
 use crate::store::{Found, HintBody, OpKind, Outcome, Query, StoreFailure};
-
-/// What is owed to another node when the store is done.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Duty {
-    /// An acknowledgement.
-    Store { to: NodeId, op: OpId, row: Row, stands_in_for: Option<NodeId> },
-    /// What is held of a row.
-    Read { to: NodeId, op: OpId, row: Row, known: Option<RecordHash>, standing: Standing },
-}
+use crate::view::View;
 
 /// Takes a record in, as an owner or for an absent one.
-pub(crate) fn take(desk: &mut Desk<'_>, view: View<'_>, from: NodeId, asked: Replicate) {
+pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Replicate) {
     let Replicate { op, row, epoch, record, stands_in_for, durability, refills, stamped } = asked;
     if view.is_retired(&row) {
         // Its sender has not heard yet that the bucket was deleted. It will, by this very answer, and then asks no more.
-        return desk.send(from, Body::Misplaced { op });
+        return cx.send(from, Body::Misplaced { op });
     }
-    let is_holder = view.is_holder(&row, desk.me.node);
+    let is_holder = view.is_holder(&row, cx.me.node);
     // Rule P14: an older phase is refused. Of a newer one this node will hear; as a holder it may serve it meanwhile.
     let ours = view.placed(&row).epoch;
-    let is_stale = epoch < ours && !desk.config.flaws.skips_fence;
+    let is_stale = epoch < ours && !cx.config.flaws.skips_fence;
     if is_stale || (epoch > ours && !is_holder && stands_in_for.is_none()) {
-        desk.counters.misplaced_requests += 1;
-        return desk.send(from, Body::Misplaced { op });
+        cx.counters.misplaced_requests += 1;
+        return cx.send(from, Body::Misplaced { op });
+    }
+    if cx.pending.is_backlogged(cx.config.operations_max) {
+        let reason = format!("the disk of {} is too far behind", cx.me.name);
+        return cx.send(from, Body::NotStored { op, reason });
     }
     let kind = match stands_in_for {
-        Some(_) if !is_holder && is_leaving(view.state(), desk.me.node) => {
-            let reason = format!("{} is leaving, and keeps nothing for others", desk.me.name);
-            return desk.send(from, Body::NotStored { op, reason });
+        Some(_) if !is_holder && view.state().is_leaving(cx.me.node) => {
+            let reason = format!("{} is leaving, and keeps nothing for others", cx.me.name);
+            return cx.send(from, Body::NotStored { op, reason });
         }
         Some(_) if !is_holder && view.members.unheard.contains(view.partition_of(&row)) => {
             let what =
                 "has not heard yet how far the partition was reaped, and keeps nothing of it for others";
-            return desk.send(from, Body::NotStored { op, reason: format!("{} {what}", desk.me.name) });
+            return cx.send(from, Body::NotStored { op, reason: format!("{} {what}", cx.me.name) });
         }
         // Whoever owns the row takes the record as an owner, whatever the sender believed.
         Some(owner) if !is_holder => {
-            desk.counters.hints_kept += 1;
+            cx.counters.hints_kept += 1;
             OpKind::Keep { owner, body: HintBody::Full(record), stamped }
         }
         None if !is_holder => {
-            let reason = format!("{} does not own this row", desk.me.name);
-            return desk.send(from, Body::NotStored { op, reason });
+            let reason = format!("{} does not own this row", cx.me.name);
+            return cx.send(from, Body::NotStored { op, reason });
         }
         _ if refills => OpKind::Refill { record, stamped },
         _ => OpKind::Merge { record, stamped },
     };
-    let errand = Errand::Replica(Duty::Store { to: from, op, row: row.clone(), stands_in_for });
-    desk.lane(view.lane(row, durability, kind), errand);
+    let pending = Pending::Replica(ReplicaStep::Store { to: from, op, row: row.clone(), stands_in_for });
+    cx.lane(view.lane(row, durability, kind), pending);
 }
 
 /// What another node's get asks.
@@ -73,87 +69,80 @@ pub(crate) struct Asked {
 }
 
 /// Looks up what is held of a row, for another node's get. An older phase than this node's is refused (rule P14).
-pub(crate) fn read(desk: &mut Desk<'_>, view: View<'_>, from: NodeId, asked: Asked) {
+pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Asked) {
     let Asked { op, row, epoch, known } = asked;
     if view.is_retired(&row) {
-        return desk.send(from, Body::Misplaced { op });
+        return cx.send(from, Body::Misplaced { op });
     }
     let placed = view.placed(&row);
-    let is_stale = epoch < placed.epoch && !desk.config.flaws.skips_fence;
+    let is_stale = epoch < placed.epoch && !cx.config.flaws.skips_fence;
     // It is asked as a reader and does not know it yet: it will in a moment.
-    let is_early = epoch > placed.epoch && !placed.readers().contains(&desk.me.node);
+    let is_early = epoch > placed.epoch && !placed.readers().contains(&cx.me.node);
     if is_stale || is_early {
-        desk.counters.misplaced_requests += 1;
-        return desk.send(from, Body::Misplaced { op });
+        cx.counters.misplaced_requests += 1;
+        return cx.send(from, Body::Misplaced { op });
     }
-    let standing = standing(view, &row, desk.me.node);
+    let standing = view.standing(&row);
     let partition = view.partition_of(&row);
-    let duty = Duty::Read { to: from, op, row: row.clone(), known, standing };
+    let step = ReplicaStep::Read { to: from, op, row: row.clone(), known, standing };
     let query = match known {
         Some(known) => Query::HeldUnless { row, partition, known },
         None => Query::Held { row, partition },
     };
-    desk.query(query, Errand::Replica(duty));
-}
-
-/// What this node's own answer for a row is worth.
-pub(crate) fn standing(view: View<'_>, row: &Row, me: NodeId) -> Standing {
-    if view.placed(row).readers().contains(&me) {
-        view.members.caught_up.standing(view.partition_of(row))
-    } else {
-        Standing::Fallback
-    }
+    cx.query(query, Pending::Replica(step));
 }
 
 /// The store has read or applied.
-pub(crate) fn applied(desk: &mut Desk<'_>, view: View<'_>, duty: &Duty, outcome: Outcome) {
-    match (duty, outcome) {
-        (Duty::Read { to, op, row, known, standing }, Outcome::Query(found)) => {
+pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, outcome: Outcome) {
+    match (step, outcome) {
+        (ReplicaStep::Read { to, op, row, known, standing }, Outcome::Query(found)) => {
             let (held, stamped) = match found {
                 Found::Same { stamped } => (Held::Same, stamped),
-                Found::Held { record: Some(record), stamped } if *known == Some(record.hash()) => {
+                Found::Held { record: Some(record), stamped, hash }
+                    if known.is_some_and(|known| known == hash.unwrap_or_else(|| record.hash())) =>
+                {
                     (Held::Same, stamped)
                 }
-                Found::Held { record: Some(record), stamped } => (Held::Record(record), stamped),
-                Found::Held { record: None, stamped } => (Held::Nothing, stamped),
+                Found::Held { record: Some(record), stamped, .. } => (Held::Record(record), stamped),
+                Found::Held { record: None, stamped, .. } => (Held::Nothing, stamped),
                 _ => return,
             };
             // It is worth what it was worth all the while: the store may have lost something since it was asked.
-            let standing = self::standing(view, row, desk.me.node).max(*standing);
-            desk.send(*to, Body::Holding { op: *op, held, standing, stamped });
+            let standing = view.standing(row).max(*standing);
+            cx.send(*to, Body::Holding { op: *op, held, standing, stamped });
         }
-        (Duty::Store { .. }, Outcome::Lane(effected)) => {
-            desk.counters.lww_losses += effected.losses.lww;
-            desk.counters.superseded_overflow += effected.losses.superseded_overflow;
+        (ReplicaStep::Store { .. }, Outcome::Lane(effected)) => {
+            cx.counters.lww_losses += effected.losses.lww;
+            cx.counters.superseded_overflow += effected.losses.superseded_overflow;
         }
         _ => {}
     }
 }
 
 /// The store has synced: now it may be said.
-pub(crate) fn synced(desk: &mut Desk<'_>, duty: &Duty, durability: Durability) {
-    if let &Duty::Store { to, op, stands_in_for, .. } = duty {
-        desk.send(to, Body::Stored { op, stands_in_for, durability });
+pub(crate) fn synced(cx: &mut Context<'_>, step: &ReplicaStep, durability: Durability) {
+    if let &ReplicaStep::Store { to, op, stands_in_for, .. } = step {
+        cx.send(to, Body::Stored { op, stands_in_for, durability });
     }
 }
 
 /// The store has failed: that is said too.
-pub(crate) fn failed(desk: &mut Desk<'_>, duty: &Duty, failure: &StoreFailure) {
-    match *duty {
-        Duty::Store { to, op, ref row, .. } => {
+pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFailure) {
+    match *step {
+        ReplicaStep::Store { to, op, ref row, .. } => {
             if let StoreFailure::Outdated { raised, .. } = *failure {
-                desk.counters.outdated_records += 1;
-                return desk.send(to, Body::Outdated { op, raised });
+                cx.counters.outdated_records += 1;
+                return cx.send(to, Body::Outdated { op, raised });
             }
             if matches!(failure, StoreFailure::Damaged(_)) {
                 // Until it is refilled it takes nothing in, however often it is sent.
-                desk.damaged.push(row.clone());
+                cx.damaged.push(row.clone());
             }
-            desk.send(to, Body::NotStored { op, reason: failure.to_string() });
+            cx.send(to, Body::NotStored { op, reason: failure.to_string() });
         }
-        Duty::Read { to, op, standing, .. } => {
+        ReplicaStep::Read { to, op, standing, .. } => {
             // Without a record the stamp says nothing.
-            desk.send(to, Body::Holding { op, held: Held::Unreadable, standing, stamped: 0 });
+            cx.send(to, Body::Holding { op, held: Held::Unreadable, standing, stamped: 0 });
         }
     }
 }

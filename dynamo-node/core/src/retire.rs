@@ -11,23 +11,12 @@
 
 use shared::token::PartitionId;
 
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
+use crate::pending::{Pending, RetireStep};
 use crate::row::Row;
 use crate::store::{Effected, Found, OpKind, Outcome, Query, StoreOp};
 use crate::time::Instant;
-
-/// What is awaited of the store. Each names the look that it belongs to: completions of an earlier one are not counted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Duty {
-    /// Where anything lies at all.
-    Roots { look: u64 },
-    /// That everything is applied that was under way in a partition.
-    Barrier { look: u64 },
-    /// A page of it.
-    Page { look: u64 },
-    /// That a record is gone.
-    Drop { look: u64 },
-}
+use crate::view::View;
 
 /// How long the store is left alone between two pages, in milliseconds: some ten thousand rows a second are looked at, so that
 /// clients do not notice.
@@ -42,11 +31,11 @@ pub(crate) struct Retirement {
     known: usize,
     /// Partitions to look through, the next one last; the present one among them.
     ahead: Vec<PartitionId>,
-    stage: Stage,
+    stage: RetireState,
 }
 
 #[derive(Debug, Default)]
-enum Stage {
+enum RetireState {
     /// There is nothing to do.
     #[default]
     Idle,
@@ -60,7 +49,7 @@ enum Stage {
 
 impl Retirement {
     /// A version is in force: a bucket may have been deleted.
-    pub(crate) fn moved(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    pub(crate) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let state = view.state();
         if state.retired.len() <= self.known {
             return;
@@ -68,136 +57,146 @@ impl Retirement {
         self.known = state.retired.len();
         self.look += 1;
         self.ahead = state.partitions.iter().collect();
-        self.ask_roots(desk, view);
+        self.ask_roots(cx, view);
     }
 
     /// Goes on when the pause is over.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let Stage::Pause { until, after } = &mut self.stage else { return };
-        if desk.now.monotonic < *until {
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let RetireState::Pause { until, after } = &mut self.stage else { return };
+        if cx.now.monotonic < *until {
             return;
         }
         match after.take() {
-            Some(after) => self.read(desk, view, Some(after)),
-            None => self.begin_partition(desk, view),
+            Some(after) => self.read(cx, view, Some(after)),
+            None => self.begin_partition(cx, view),
         }
     }
 
     /// When this room next wants to look.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         match self.stage {
-            Stage::Pause { until, .. } => Some(until),
+            RetireState::Pause { until, .. } => Some(until),
             _ => None,
         }
     }
 
     /// The store has read or applied.
-    pub(crate) fn applied(&mut self, desk: &mut Desk<'_>, view: View<'_>, duty: Duty, outcome: Outcome) {
-        match (duty, outcome) {
-            (Duty::Roots { look }, Outcome::Query(Found::Roots(roots))) if look == self.look => {
-                let me = desk.me.node;
+    pub(crate) fn applied(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        step: RetireStep,
+        outcome: Outcome,
+    ) {
+        match (step, outcome) {
+            (RetireStep::Roots { look }, Outcome::Query(Found::Roots(roots))) if look == self.look => {
+                let me = cx.me.node;
                 let roots = std::mem::take(&mut self.ahead).into_iter().zip(roots);
                 let concerned = roots.filter(|&(partition, (root, _))| {
                     root != 0 || view.state().placed(partition).is_holder(me)
                 });
                 self.ahead = concerned.map(|(partition, _)| partition).rev().collect();
-                self.begin_partition(desk, view);
+                self.begin_partition(cx, view);
             }
-            (Duty::Page { look }, Outcome::Query(Found::Hashes { rows, next })) if look == self.look => {
-                self.page(desk, view, rows.into_iter().map(|(row, _)| row), next);
+            (RetireStep::Page { look }, Outcome::Query(Found::Hashes { rows, next }))
+                if look == self.look =>
+            {
+                self.page(cx, view, rows.into_iter().map(|(row, _)| row), next);
             }
-            (Duty::Drop { .. }, Outcome::Lane(Effected { removed: true, .. })) => {
-                desk.counters.dropped_records += 1;
+            (RetireStep::Drop { .. }, Outcome::Lane(Effected { removed: true, .. })) => {
+                cx.counters.dropped_records += 1;
             }
             _ => {}
         }
     }
 
     /// The store has synced.
-    pub(crate) fn synced(&mut self, desk: &mut Desk<'_>, view: View<'_>, duty: Duty) {
-        match duty {
-            Duty::Barrier { look } if look == self.look => self.read(desk, view, None),
-            Duty::Drop { look } if look == self.look => self.dropped(desk),
+    pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, step: RetireStep) {
+        match step {
+            RetireStep::Barrier { look } if look == self.look => self.read(cx, view, None),
+            RetireStep::Drop { look } if look == self.look => self.dropped(cx),
             _ => {}
         }
     }
 
     /// The store could not: the partition is begun again after a while, whatever has been done of it.
-    pub(crate) fn failed(&mut self, desk: &Desk<'_>, duty: Duty) {
-        let (Duty::Roots { look } | Duty::Barrier { look } | Duty::Page { look } | Duty::Drop { look }) =
-            duty;
+    pub(crate) fn failed(&mut self, cx: &Context<'_>, step: RetireStep) {
+        let (RetireStep::Roots { look }
+        | RetireStep::Barrier { look }
+        | RetireStep::Page { look }
+        | RetireStep::Drop { look }) = step;
         if look == self.look {
-            let until = desk.now.monotonic.plus_ms(desk.config.retry_after_ms);
+            let until = cx.now.monotonic.plus_ms(cx.config.retry_after_ms);
             // What else is on its way for this attempt is not waited for.
             self.look += 1;
-            self.stage = Stage::Pause { until, after: None };
+            self.stage = RetireState::Pause { until, after: None };
         }
     }
 
-    fn ask_roots(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    fn ask_roots(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let arcs = self.ahead.iter().map(|&partition| (partition, view.arc(partition))).collect();
-        self.stage = Stage::Asked;
-        desk.query(Query::Roots { partitions: arcs }, Errand::Retire(Duty::Roots { look: self.look }));
+        self.stage = RetireState::Asked;
+        cx.query(Query::Roots { partitions: arcs }, Pending::Retire(RetireStep::Roots { look: self.look }));
     }
 
-    fn begin_partition(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    fn begin_partition(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let Some(&partition) = self.ahead.last() else {
-            self.stage = Stage::Idle;
+            self.stage = RetireState::Idle;
             return;
         };
-        self.stage = Stage::Asked;
+        self.stage = RetireState::Asked;
         let barrier = StoreOp::Barrier { partition, first: view.arc(partition).first };
-        desk.store(barrier, Errand::Retire(Duty::Barrier { look: self.look }));
+        cx.store(barrier, Pending::Retire(RetireStep::Barrier { look: self.look }));
     }
 
-    fn read(&mut self, desk: &mut Desk<'_>, view: View<'_>, after: Option<Row>) {
+    fn read(&mut self, cx: &mut Context<'_>, view: View<'_>, after: Option<Row>) {
         let Some(&partition) = self.ahead.last() else { return };
-        self.stage = Stage::Asked;
-        let query = Query::Hashes { arc: view.arc(partition), after, limit: desk.config.sweep_rows };
-        desk.query(query, Errand::Retire(Duty::Page { look: self.look }));
+        self.stage = RetireState::Asked;
+        let query = Query::Hashes { arc: view.arc(partition), after, limit: cx.config.sweep_rows };
+        cx.query(query, Pending::Retire(RetireStep::Page { look: self.look }));
     }
 
     /// Drops what a page has of deleted buckets.
     fn page(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         rows: impl Iterator<Item = Row>,
         next: Option<Row>,
     ) {
         let retired: Vec<Row> = rows.filter(|row| view.is_retired(row)).collect();
         if retired.is_empty() {
-            return self.page_done(desk, view, next);
+            return self.page_done(cx, view, next);
         }
-        self.stage = Stage::Dropping { left: retired.len(), next };
+        self.stage = RetireState::Dropping { left: retired.len(), next };
         for row in retired {
-            desk.lane(view.synced(row, OpKind::Drop), Errand::Retire(Duty::Drop { look: self.look }));
+            cx.lane(view.synced(row, OpKind::Drop), Pending::Retire(RetireStep::Drop { look: self.look }));
         }
     }
 
     /// One of them is gone for good. After the last the store is left alone for a while.
-    fn dropped(&mut self, desk: &Desk<'_>) {
-        let Stage::Dropping { left, next } = &mut self.stage else { return };
+    fn dropped(&mut self, cx: &Context<'_>) {
+        let RetireState::Dropping { left, next } = &mut self.stage else { return };
         *left = left.saturating_sub(1);
         if *left == 0 {
             let after = next.take();
-            self.pause(desk, after);
+            self.pause(cx, after);
         }
     }
 
     /// A page without anything of a deleted bucket. A short one cost next to nothing.
-    fn page_done(&mut self, desk: &mut Desk<'_>, view: View<'_>, next: Option<Row>) {
+    fn page_done(&mut self, cx: &mut Context<'_>, view: View<'_>, next: Option<Row>) {
         if next.is_some() {
-            return self.pause(desk, next);
+            return self.pause(cx, next);
         }
         self.ahead.pop();
-        self.begin_partition(desk, view);
+        self.begin_partition(cx, view);
     }
 
-    fn pause(&mut self, desk: &Desk<'_>, after: Option<Row>) {
+    fn pause(&mut self, cx: &Context<'_>, after: Option<Row>) {
         if after.is_none() {
             self.ahead.pop();
         }
-        self.stage = Stage::Pause { until: desk.now.monotonic.plus_ms(PAUSE_MS), after };
+        self.stage = RetireState::Pause { until: cx.now.monotonic.plus_ms(PAUSE_MS), after };
     }
 }

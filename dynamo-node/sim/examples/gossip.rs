@@ -29,7 +29,7 @@ use dynamo_core::input::Input;
 use dynamo_core::message::{Body, Delta, Envelope};
 use dynamo_core::node::Node;
 use dynamo_core::state::Declared;
-use dynamo_core::store::{MemoryShelf, Outcome, StoreOp, answer};
+use dynamo_core::store::{MemoryStore, Outcome, StoreOp, answer};
 use dynamo_core::time::{Instant, Now, Timestamp};
 use dynamo_sim::rng::Rng;
 use dynamo_sim::setup::Setup;
@@ -59,7 +59,7 @@ struct Town {
     inputs: BTreeMap<u64, Input>,
     wakes: Vec<u64>,
     arranged: u64,
-    store: MemoryShelf,
+    store: MemoryStore,
     pairs_alone: bool,
     gossip_bytes: u64,
     probe_bytes: u64,
@@ -126,7 +126,7 @@ impl Town {
             inputs: BTreeMap::new(),
             wakes: vec![u64::MAX; size],
             arranged: 0,
-            store: MemoryShelf::default(),
+            store: MemoryStore::default(),
             pairs_alone,
             gossip_bytes: 0,
             probe_bytes: 0,

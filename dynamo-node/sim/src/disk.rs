@@ -11,10 +11,10 @@ use std::sync::Arc;
 use dynamo_core::durable::Kept;
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
-use dynamo_core::store::op::{Pens, mend_leaf};
+use dynamo_core::store::op::{Minters, mend_leaf};
 use dynamo_core::store::{
-    Change, Found, LaneOp, MemoryShelf, OpKind, Outcome, Query, Raise, SetAside, Shelf, StoreFailure, Sweep,
-    Ticket, answer, raise, run, set_aside, sweep,
+    Change, Found, LaneOp, MemoryStore, OpKind, Outcome, Quarantine, Query, Raise, StoreFailure, StoreView,
+    Sweep, Ticket, answer, quarantine, raise, run, sweep,
 };
 use shared::id::NodeId;
 use shared::level::Durability;
@@ -57,7 +57,7 @@ enum Rows {
 /// A copy of what is safe on a disk.
 #[derive(Debug, Clone)]
 pub struct Copied {
-    rows: MemoryShelf,
+    rows: MemoryStore,
     kept: Option<Kept>,
 }
 
@@ -65,15 +65,15 @@ pub struct Copied {
 #[derive(Debug)]
 pub struct Disk {
     /// What reads see.
-    pub live: MemoryShelf,
+    pub live: MemoryStore,
     /// What is safe.
-    pub durable: MemoryShelf,
+    pub durable: MemoryStore,
     /// What the node kept of itself, safely.
     pub kept: Option<Kept>,
     /// Whether it was found to be a copy that lacks data. Each start hears of it until the node has kept something.
     pub is_known_copy: bool,
     /// Who mints, in memory only.
-    pub pens: Pens,
+    pub minters: Minters,
     /// How many times slower than usual it is; 1 is usual.
     pub slowness: u64,
     /// How long it takes to write a record, in microseconds.
@@ -105,9 +105,9 @@ pub enum Task {
     /// The raising of a partition's reap epoch.
     Raise(Raise),
     /// A step of setting a partition aside.
-    SetAside(SetAside),
+    Quarantine(Quarantine),
     /// The forgetting of what was set aside of a row, in its partition.
-    ForgetAside(PartitionId, Row),
+    ForgetQuarantined(PartitionId, Row),
     /// The mending of a leaf, in its partition.
     MendLeaf(PartitionId, u32),
     /// Nothing, in its turn.
@@ -120,10 +120,10 @@ impl Task {
             Self::Run(op) => op.partition,
             Self::Sweep(step) => step.partition,
             Self::Raise(raise) => raise.partition,
-            Self::SetAside(step) => step.partition,
-            Self::ForgetAside(partition, _) | Self::MendLeaf(partition, _) | Self::Barrier(partition) => {
-                *partition
-            }
+            Self::Quarantine(step) => step.partition,
+            Self::ForgetQuarantined(partition, _)
+            | Self::MendLeaf(partition, _)
+            | Self::Barrier(partition) => *partition,
         }
     }
 
@@ -157,13 +157,13 @@ pub struct Executed {
 impl Disk {
     /// An empty disk with so many lanes.
     pub fn new(lanes: usize, mutant: Option<Mutant>) -> Self {
-        let live = mutant::empty_shelf(mutant);
+        let live = mutant::empty_store(mutant);
         Self {
             durable: live.clone(),
             live,
             kept: None,
             is_known_copy: false,
-            pens: Pens::new(),
+            minters: Minters::new(),
             slowness: 1,
             record_us: 0,
             is_full: false,
@@ -253,14 +253,14 @@ impl Disk {
     }
 
     fn run(&mut self, task: Task) -> Result<(Option<Outcome>, Vec<Change>), StoreFailure> {
-        let Self { live, pens, mutant, .. } = self;
+        let Self { live, minters, mutant, .. } = self;
         Ok(match task {
             Task::Run(op) => {
-                let (effected, changes) = mutant::run(*mutant, op, live, pens, run)?;
+                let (effected, changes) = mutant::run(*mutant, op, live, minters, run)?;
                 (Some(Outcome::Lane(effected)), changes)
             }
             Task::Sweep(step) => {
-                let (swept, changes) = sweep(&step, live, pens)?;
+                let (swept, changes) = sweep(&step, live, minters)?;
                 (Some(Outcome::Swept(swept)), changes)
             }
             Task::Raise(wanted) => {
@@ -268,11 +268,11 @@ impl Disk {
                 mutant::raising(*mutant, wanted.to, wanted.partition, &mut done);
                 (Some(Outcome::Raised(done.0)), done.1)
             }
-            Task::SetAside(step) => {
-                let (put, changes) = set_aside(&step, live, pens)?;
-                (Some(Outcome::PutAside(put)), changes)
+            Task::Quarantine(step) => {
+                let (put, changes) = quarantine(&step, live, minters)?;
+                (Some(Outcome::QuarantineProgress(put)), changes)
             }
-            Task::ForgetAside(_, row) => (None, vec![Change::Aside { row, entry: None }]),
+            Task::ForgetQuarantined(_, row) => (None, vec![Change::QuarantineEntry { row, entry: None }]),
             Task::MendLeaf(_, leaf) => {
                 let (was_wrong, changes) = mend_leaf(leaf, live)?;
                 (Some(Outcome::Mended(was_wrong)), changes)
@@ -363,7 +363,7 @@ impl Disk {
 
     /// Everything on it is gone.
     pub fn wipe(&mut self) {
-        self.durable = mutant::empty_shelf(self.mutant);
+        self.durable = mutant::empty_store(self.mutant);
         (self.kept, self.is_known_copy) = (None, false);
         self.journal.clear();
         self.forget_memory();
@@ -404,7 +404,7 @@ impl Disk {
         let damaged = std::mem::take(&mut self.live.damaged);
         self.live = self.durable.clone();
         self.live.damaged = damaged;
-        self.pens.clear();
+        self.minters.clear();
         self.written = 0;
         self.committing = None;
         for lane in &mut self.lanes {

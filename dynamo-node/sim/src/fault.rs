@@ -247,7 +247,7 @@ impl Schedule {
                 world.look_at_links();
             }
             Misfortune::Stop(machines, _) | Misfortune::Move(machines) => {
-                machines.iter().for_each(|&machine| world.start(machine))
+                machines.iter().for_each(|&machine| world.start(machine));
             }
             Misfortune::Wipe(machine) | Misfortune::Restore(machine) => world.start(machine),
             Misfortune::SlowDisk(machine, _) => {

@@ -32,7 +32,7 @@ pub struct Place {
 
 /// What a writer was told.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Told {
+pub enum WriteOutcome {
     /// Nothing that settles it: the write may or may not have been done.
     Unknown,
     /// That nothing was changed.
@@ -66,7 +66,7 @@ pub struct Wrote {
     /// The writes that its writer had seen and replaced.
     pub seen: Vec<WriteId>,
     /// What its writer was told.
-    pub told: Told,
+    pub told: WriteOutcome,
 }
 
 /// A sibling, as a reader saw it.
@@ -133,13 +133,13 @@ impl History {
     }
 
     /// A write was answered, or given up.
-    pub fn end_write(&mut self, at_us: u64, write: WriteId, told: Told) {
+    pub fn end_write(&mut self, at_us: u64, write: WriteId, told: WriteOutcome) {
         let Some(wrote) = self.writes.get_mut(write.0) else { return };
-        if matches!(wrote.told, Told::Done { .. }) {
+        if matches!(wrote.told, WriteOutcome::Done { .. }) {
             return;
         }
         wrote.told = told;
-        if matches!(told, Told::Done { .. }) {
+        if matches!(told, WriteOutcome::Done { .. }) {
             self.moments.push((at_us, Moment::Acknowledged(write)));
         }
     }

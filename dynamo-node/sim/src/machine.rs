@@ -122,7 +122,7 @@ impl Machine {
             boot: self.boot,
             recovery: if self.disk.is_known_copy { Recovery::LostData } else { self.recovery },
             kept: self.disk.kept.clone(),
-            actors: self.disk.durable.actors.iter().map(|&(_, actor)| actor).collect(),
+            actors: Vec::new(),
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::world::World;
 
 /// What a client wants done.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Errand {
+pub struct Job {
     /// The position of the place.
     pub place: usize,
     /// What.
@@ -92,7 +92,7 @@ pub struct Manners {
 
 impl Manners {
     /// What a client that remembers this wants to do next with one of so many places.
-    pub(crate) fn think_of(&self, world: &mut World, places: usize, memory: Option<&Memory>) -> Errand {
+    pub(crate) fn think_of(&self, world: &mut World, places: usize, memory: Option<&Memory>) -> Job {
         let place = self.place(world, places);
         let memory = memory.and_then(|memory| memory.get(&place));
         let writes = world.rng.chance(self.writes_per_mille);
@@ -102,14 +102,14 @@ impl Manners {
         let quorum = rng.pick(&[None, None, None, Some(1), Some(2), Some(3)]);
         let patience_ms = rng.between(400, self.patience_max_ms);
         let Some((r, w)) = self.quorums else {
-            return Errand { place, deed, strict, quorum, patience_ms };
+            return Job { place, deed, strict, quorum, patience_ms };
         };
         let quorum = Some(if writes { w } else { r });
-        Errand { place, deed, strict: Some(true), quorum, patience_ms }
+        Job { place, deed, strict: Some(true), quorum, patience_ms }
     }
 
     /// What a client that has just read a place wants to do next with it, if it wants to do away with it.
-    pub(crate) fn clear(&self, world: &mut World, place: usize, context: &Remembered) -> Option<Errand> {
+    pub(crate) fn clear(&self, world: &mut World, place: usize, context: &Remembered) -> Option<Job> {
         let rng = &mut world.rng;
         if !rng.chance(self.clears_per_mille) {
             return None;
@@ -122,7 +122,7 @@ impl Manners {
             is_forged: false,
         };
         let (strict, quorum) = (rng.pick(&[None, Some(true)]), self.quorums.map(|(_, w)| w));
-        Some(Errand { place, deed, strict, quorum, patience_ms: rng.between(400, self.patience_max_ms) })
+        Some(Job { place, deed, strict, quorum, patience_ms: rng.between(400, self.patience_max_ms) })
     }
 
     fn place(&self, world: &mut World, places: usize) -> usize {

@@ -12,14 +12,14 @@ use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, Standing, T
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::{leaf_of, leaf_share};
-use dynamo_core::store::op::Pens;
+use dynamo_core::store::op::Minters;
 use dynamo_core::store::{
-    Change, Effected, LaneOp, MemoryShelf, OpKind, Query, Raised, ReapEpoch, Shelf, StoreFailure, Ticket,
+    Change, Effected, LaneOp, MemoryStore, OpKind, Query, Raised, ReapEpoch, StoreFailure, StoreView, Ticket,
 };
-use dynamo_core::version::Dot;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
+use dynamo_core::version::{Actor, Dot};
 use shared::error::Failure;
-use shared::id::Boot;
+use shared::id::{Boot, NodeId};
 use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::client::Answer;
@@ -38,8 +38,8 @@ pub enum Mutant {
     ActorReused,
     /// P1: every start of a node has the same randomness.
     SeedReused,
-    /// P1: a pen outlives the forgetting of what it wrote.
-    PenOutlivesForgetting,
+    /// P1: a minter outlives the forgetting of what it wrote.
+    MinterOutlivesForgetting,
     /// P1: a bare write is shipped under the whole record's clock.
     BareWriteShipped,
     /// 4.4 as the paper has it: what one coordinator wrote before counts as seen by its next writer.
@@ -124,7 +124,7 @@ impl Mutant {
         (Self::SyncedTooEarly, "synced-too-early", &[Check::Survival]),
         (Self::ActorReused, "actor-reused", &[Check::OneDotOneWrite, Check::Survival]),
         (Self::SeedReused, "seed-reused", &[Check::OneDotOneWrite, Check::Survival]),
-        (Self::PenOutlivesForgetting, "pen-outlives-forgetting", &[Check::Survival]),
+        (Self::MinterOutlivesForgetting, "minter-outlives-forgetting", &[Check::Survival]),
         (Self::BareWriteShipped, "bare-write-shipped", &[Check::Survival]),
         (Self::PlainVectors, "plain-vectors", &[Check::Survival]),
         (Self::MergeOverwrites, "merge-overwrites", &[Check::Survival]),
@@ -177,11 +177,11 @@ impl Mutant {
 }
 
 /// A disk's rows before anything is written, with the mistakes that a store of the mutant makes.
-pub(crate) fn empty_shelf(mutant: Option<Mutant>) -> MemoryShelf {
-    let mut shelf = MemoryShelf::default();
-    shelf.damage_is_absence = mutant == Some(Mutant::DamageIsAbsence);
-    shelf.forgets_leaves = mutant == Some(Mutant::LeavesForgotten);
-    shelf
+pub(crate) fn empty_store(mutant: Option<Mutant>) -> MemoryStore {
+    let mut store = MemoryStore::default();
+    store.damage_is_absence = mutant == Some(Mutant::DamageIsAbsence);
+    store.forgets_leaves = mutant == Some(Mutant::LeavesForgotten);
+    store
 }
 
 type Done = Result<(Effected, Vec<Change>), StoreFailure>;
@@ -190,15 +190,15 @@ type Done = Result<(Effected, Vec<Change>), StoreFailure>;
 pub(crate) fn run(
     mutant: Option<Mutant>,
     mut op: LaneOp,
-    contents: &mut MemoryShelf,
-    pens: &mut Pens,
-    run: impl FnOnce(LaneOp, &MemoryShelf, &mut Pens) -> Done,
+    contents: &mut MemoryStore,
+    minters: &mut Minters,
+    run: impl FnOnce(LaneOp, &MemoryStore, &mut Minters) -> Done,
 ) -> Done {
     let partition = op.partition;
-    let pen = pens.get(&partition).copied();
+    let minter = minters.get(&partition).copied();
     match (mutant, &mut op.kind) {
         (Some(Mutant::PlainVectors), OpKind::Coordinate { write, .. }) => {
-            if let Some(Pen { actor, minted: counter @ 1.. }) = pen {
+            if let Some(Minter { actor, minted: counter @ 1.. }) = minter {
                 write.past.clock.insert(Dot { actor, counter }, write.wall);
             }
         }
@@ -222,12 +222,12 @@ pub(crate) fn run(
         _ => {}
     }
     let forgets = matches!(op.kind, OpKind::ForgetIf { .. });
-    let mut done = run(op, contents, pens);
+    let mut done = run(op, contents, minters);
     if let (Some(mutant), Ok((_, changes))) = (mutant, &mut done) {
         changes.retain(|change| !is_forgotten(mutant, change));
     }
-    if let (Some(Mutant::PenOutlivesForgetting), true, Some(pen)) = (mutant, forgets, pen) {
-        pens.insert(partition, pen);
+    if let (Some(Mutant::MinterOutlivesForgetting), true, Some(minter)) = (mutant, forgets, minter) {
+        minters.insert(partition, minter);
     }
     done
 }
@@ -267,7 +267,7 @@ pub(crate) fn lags(mutant: Option<Mutant>, query: &Query, ticket: Ticket) -> boo
 }
 
 /// Makes what is there of a row what a record says, as if nothing had been there.
-fn overwrite(contents: &mut MemoryShelf, row: &Row, record: &Arc<Record>) {
+fn overwrite(contents: &mut MemoryStore, row: &Row, record: &Arc<Record>) {
     let emptied = Change::Leaf {
         leaf: leaf_of(row.token()),
         delta: contents.objects.get(row).map_or(0, |before| leaf_share(row, before.hash()).wrapping_neg()),
@@ -279,15 +279,24 @@ fn overwrite(contents: &mut MemoryShelf, row: &Row, record: &Arc<Record>) {
 }
 
 /// What a start counts on from: the last actor of each partition, and the count that the disk remembers of it.
-pub(crate) fn pens_from_disk(contents: &MemoryShelf, partition_of: impl Fn(&Row) -> PartitionId) -> Pens {
-    let mut pens: Pens =
-        contents.actors.iter().map(|&(partition, actor)| (partition, Pen::new(actor))).collect();
+pub(crate) fn minters_from_disk(
+    contents: &MemoryStore,
+    me: NodeId,
+    partition_of: impl Fn(&Row) -> PartitionId,
+) -> Minters {
+    let mut minters = Minters::new();
     for (row, record) in &contents.objects {
-        if let Some(pen) = pens.get_mut(&partition_of(row)) {
-            pen.minted = pen.minted.max(record.clock.get(pen.actor));
+        let own = record.clock.entries().filter(|(dot, _)| dot.actor.tag() == Actor::tag_of(me));
+        if let Some((dot, _)) = own.max_by_key(|(_, at)| *at) {
+            minters.insert(partition_of(row), Minter::new(dot.actor));
         }
     }
-    pens
+    for (row, record) in &contents.objects {
+        if let Some(minter) = minters.get_mut(&partition_of(row)) {
+            minter.minted = minter.minted.max(record.clock.get(minter.actor));
+        }
+    }
+    minters
 }
 
 /// Changes what a node says, as the mutant would.
@@ -448,7 +457,7 @@ impl Mutant {
                 options.manners.clients = 12;
             }
             // What was written before the forgetting has to live on beside what comes after it.
-            Self::PenOutlivesForgetting => {
+            Self::MinterOutlivesForgetting => {
                 options.manners.blind_per_mille = 1_000;
                 options.manners.think_ms = 300;
             }
@@ -468,7 +477,7 @@ impl Mutant {
             Self::SyncedTooEarly | Self::BufferedSaidToBeSynced => &[Class::Blackout],
             Self::ActorReused => &[Class::PowerCut],
             Self::SeedReused => &[Class::PowerCut, Class::Kill],
-            Self::PenOutlivesForgetting => &[Class::OwnersAway],
+            Self::MinterOutlivesForgetting => &[Class::OwnersAway],
             Self::HintForgottenWhenSent => &[Class::OwnersAway, Class::Loss],
             Self::ForgetsWhatCameSince => &[Class::OneWay, Class::Split],
             Self::AbsenceAlwaysCounts => &[Class::Wipe],
@@ -510,6 +519,9 @@ impl Mutant {
     }
 
     fn needs_fallbacks(self) -> bool {
-        matches!(self, Self::PenOutlivesForgetting | Self::HintForgottenWhenSent | Self::ForgetsWhatCameSince)
+        matches!(
+            self,
+            Self::MinterOutlivesForgetting | Self::HintForgottenWhenSent | Self::ForgetsWhatCameSince
+        )
     }
 }

@@ -18,7 +18,7 @@ use crate::check::{Check, Circumstances, Left, Violation, check};
 use crate::event::Alarm;
 use crate::fault::{Misfortune, Schedule, Theatre, heal};
 use crate::history::Place;
-use crate::manners::{Deed, Errand};
+use crate::manners::{Deed, Job};
 use crate::network::Side;
 use crate::options::Options;
 use crate::platters::{differences, unreaped, written};
@@ -130,9 +130,13 @@ impl Run {
         let late_us = self.world.late_until_us.saturating_sub(self.world.now_us);
         self.pause(late_us.max(3_000_000))?;
         self.rest()?;
-        self.settle_addresses()?;
+        self.outlast(Check::Addresses, World::member_declared_elsewhere)?;
         self.converge()?;
         if self.options.is_thorough {
+            self.outlast(Check::Belief, World::member_that_has_not_met_all)?;
+            self.pause(500_000)?;
+            // Equal disks are not enough: a node that lost data counts only once it has compared every partition.
+            self.outlast(Check::Belief, World::member_that_distrusts_itself)?;
             self.world.machines.iter_mut().for_each(|machine| machine.may_lack_data = false);
             self.absence()?;
             self.rest()?;
@@ -319,11 +323,11 @@ impl Run {
     }
 
     /// Lets the first client do something, and waits until it is done or given up.
-    fn errand(&mut self, errand: Errand) -> Result<(), Violation> {
+    fn job(&mut self, job: Job) -> Result<(), Violation> {
         while !self.workload.is_idle(0) {
             self.step()?;
         }
-        self.workload.begin(&mut self.world, 0, errand);
+        self.workload.begin(&mut self.world, 0, job);
         while !self.workload.is_idle(0) {
             self.step()?;
         }
@@ -333,7 +337,7 @@ impl Run {
     fn read(&mut self, place: usize) -> Result<(), Violation> {
         let n = self.options.setup.quorum.n();
         let deed = Deed::Read { is_last: true };
-        self.errand(Errand { place, deed, strict: Some(true), quorum: Some(n), patience_ms: 4_000 })
+        self.job(Job { place, deed, strict: Some(true), quorum: Some(n), patience_ms: 4_000 })
     }
 
     fn places(&self) -> usize {
@@ -389,7 +393,7 @@ impl Run {
                 is_forged: false,
             };
             let n = self.options.setup.quorum.n();
-            self.errand(Errand { place, deed, strict: Some(true), quorum: Some(n), patience_ms: 4_000 })?;
+            self.job(Job { place, deed, strict: Some(true), quorum: Some(n), patience_ms: 4_000 })?;
             if self.answered() == before + 1 {
                 let violation =
                     self.violation(Check::Availability, format!("place {place} cannot be written"));

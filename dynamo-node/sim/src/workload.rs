@@ -22,8 +22,10 @@ use shared::wire::client::{Answer, Get, Got, Put, Request, Response, Verb};
 
 use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
-use crate::history::{History, Place, Read, ReadId, SeenSibling, Told, WriteId, Wrote, value_of, write_of};
-use crate::manners::{Deed, Errand, Manners, Memory, Remembered};
+use crate::history::{
+    History, Place, Read, ReadId, SeenSibling, WriteId, WriteOutcome, Wrote, value_of, write_of,
+};
+use crate::manners::{Deed, Job, Manners, Memory, Remembered};
 use crate::mutant::Mutant;
 use crate::setup::{LWW, SIBLINGS};
 use crate::world::World;
@@ -41,7 +43,7 @@ enum Number {
 
 #[derive(Debug)]
 struct Operation {
-    errand: Errand,
+    job: Job,
     request: Request,
     number: Number,
     call: CallId,
@@ -113,31 +115,31 @@ impl Workload {
     pub fn act(&mut self, world: &mut World, client: usize) {
         if self.is_idle(client) {
             let memory = self.clients.get(client).map(|client| &client.memory);
-            let errand = self.manners.think_of(world, self.history.places.len(), memory);
-            self.begin(world, client, errand);
+            let job = self.manners.think_of(world, self.history.places.len(), memory);
+            self.begin(world, client, job);
         }
     }
 
     /// Lets a client do this.
-    pub fn begin(&mut self, world: &mut World, client: usize, errand: Errand) {
-        let Some(place) = self.history.places.get(errand.place) else { return };
+    pub fn begin(&mut self, world: &mut World, client: usize, job: Job) {
+        let Some(place) = self.history.places.get(job.place) else { return };
         let id = RequestId(world.rng.draw_u128());
         let (bucket, key) = (place.bucket, place.key.clone());
-        let (number, verb) = match &errand.deed {
+        let (number, verb) = match &job.deed {
             Deed::Read { is_last } => {
-                let owners_only = errand.strict == Some(true) || world.machines.len() == 3;
-                let r = errand.quorum.unwrap_or(world.setup.quorum.r());
+                let owners_only = job.strict == Some(true) || world.machines.len() == 3;
+                let r = job.quorum.unwrap_or(world.setup.quorum.r());
                 let read = self.history.begin_read(Read {
                     at_us: world.now_us,
                     client,
-                    place: errand.place,
+                    place: job.place,
                     r,
                     owners_only,
                     is_last: *is_last,
                     calm_since_us: 0,
                     siblings: Vec::new(),
                 });
-                (Number::Read(read), Verb::Get(Get { bucket, key, r: errand.quorum, strict: errand.strict }))
+                (Number::Read(read), Verb::Get(Get { bucket, key, r: job.quorum, strict: job.strict }))
             }
             Deed::Write { context, deletes, lives_ms, durability, is_forged } => {
                 let seen = context.as_ref().map(|context| context.seen.clone()).unwrap_or_default();
@@ -145,19 +147,19 @@ impl Workload {
                 let hides_us = lives_ms.map(|lives_ms| (world.now_us / 1_000 + lives_ms) * 1_000);
                 let write = self.history.begin_write(Wrote {
                     at_us: world.now_us,
-                    place: errand.place,
+                    place: job.place,
                     request: id,
                     has_twins: false,
                     deletes: *deletes,
                     hides_us,
                     seen,
-                    told: Told::Unknown,
+                    told: WriteOutcome::Unknown,
                 });
                 let context = context.as_ref().map(|context| context.context.clone());
                 let token = Token::of(bucket, &key);
                 let context = context.map(|context| forge_if(world, *is_forged, token, context));
                 let value = (!deletes).then(|| Value::from(value_of(write)));
-                let (w, strict, durability) = (errand.quorum, errand.strict, *durability);
+                let (w, strict, durability) = (job.quorum, job.strict, *durability);
                 let put =
                     Put { bucket, key, value, context, w, strict, durability, time_to_live_ms: *lives_ms };
                 (Number::Write(write), Verb::Put(put))
@@ -166,9 +168,9 @@ impl Workload {
         let is_told = world.mutant != Some(Mutant::OwnClockDecides);
         let sent_ms = if is_told { EPOCH_MS + world.now_us / 1_000 } else { 0 };
         let request = Request { id, sent_ms, timeout_ms: 0, verb };
-        let deadline_us = world.now_us + errand.patience_ms * 1_000;
+        let deadline_us = world.now_us + job.patience_ms * 1_000;
         let operation =
-            Operation { errand, request, number, call: CallId(0), at: 0, maybe_done: false, deadline_us };
+            Operation { job, request, number, call: CallId(0), at: 0, maybe_done: false, deadline_us };
         self.attempt(world, client, operation);
     }
 
@@ -199,7 +201,11 @@ impl Workload {
     fn replied_late(&mut self, world: &World, call: CallId, result: &Result<Answer, Failure>) {
         if let (Some(write), Ok(Answer::Written(written))) = (self.late.remove(&call), result) {
             let (replicas, fallbacks, durability) = (written.replicas, written.fallbacks, written.durability);
-            self.history.end_write(world.now_us, write, Told::Done { replicas, fallbacks, durability });
+            self.history.end_write(
+                world.now_us,
+                write,
+                WriteOutcome::Done { replicas, fallbacks, durability },
+            );
         }
     }
 
@@ -234,7 +240,7 @@ impl Workload {
             return self.attempt(world, client, operation);
         }
         if let Number::Write(write) = operation.number {
-            let told = if operation.maybe_done { Told::Unknown } else { Told::Refused };
+            let told = if operation.maybe_done { WriteOutcome::Unknown } else { WriteOutcome::Refused };
             self.history.end_write(world.now_us, write, told);
             world.sometimes.count(if operation.maybe_done { "outcome unknown" } else { "put refused" });
         }
@@ -244,7 +250,7 @@ impl Workload {
     fn failed(&mut self, world: &mut World, client: usize, mut operation: Operation, failure: &Failure) {
         world.trace.line(world.now_us, None, || format!("client {client} is told: {failure}"));
         operation.maybe_done |= failure.outcome() == Outcome::Unknown;
-        let is_forged = matches!(operation.errand.deed, Deed::Write { is_forged: true, .. });
+        let is_forged = matches!(operation.job.deed, Deed::Write { is_forged: true, .. });
         if is_forged && matches!(failure, Failure::ContextForged | Failure::ContextForeign) {
             world.sometimes.count("forged context refused");
         }
@@ -266,7 +272,7 @@ impl Workload {
     }
 
     fn succeeded(&mut self, world: &mut World, client: usize, operation: &Operation, answer: Answer) {
-        let place = operation.errand.place;
+        let place = operation.job.place;
         match (operation.number, answer) {
             (Number::Read(read), Answer::Got(got)) => {
                 let siblings = self.siblings(world, &got);
@@ -277,11 +283,11 @@ impl Workload {
                 let seen = siblings.iter().filter_map(|sibling| sibling.write).collect();
                 let remembered = Remembered { context: got.context, seen };
                 self.history.end_read(world.now_us, world.calm_since_us, read, siblings);
-                let is_last = matches!(operation.errand.deed, Deed::Read { is_last: true });
+                let is_last = matches!(operation.job.deed, Deed::Read { is_last: true });
                 let clears = self.manners.clear(world, place, &remembered).filter(|_| !is_last);
                 self.remember(client, place, remembered);
-                if let Some(errand) = clears {
-                    return self.begin(world, client, errand);
+                if let Some(job) = clears {
+                    return self.begin(world, client, job);
                 }
             }
             (Number::Write(write), Answer::Written(written)) => {
@@ -291,7 +297,7 @@ impl Workload {
                 if written.fallbacks > 0 {
                     world.sometimes.count("put acknowledged with a fallback");
                 }
-                let is_forged = matches!(&operation.errand.deed, Deed::Write { is_forged: true, .. });
+                let is_forged = matches!(&operation.job.deed, Deed::Write { is_forged: true, .. });
                 if is_forged && world.mutant != Some(Mutant::ForgedContextBelieved) {
                     self.forgery = Some((world.now_us, format!("{write:?} was done")));
                 }
@@ -304,7 +310,11 @@ impl Workload {
                     let dots = world.witness.dots.get(&operation.request.id).cloned().unwrap_or_default();
                     world.acknowledged(row, dots, replicas.saturating_sub(fallbacks));
                 }
-                self.history.end_write(world.now_us, write, Told::Done { replicas, fallbacks, durability });
+                self.history.end_write(
+                    world.now_us,
+                    write,
+                    WriteOutcome::Done { replicas, fallbacks, durability },
+                );
                 if let Some(context) = written.context.filter(|_| self.manners.chains) {
                     self.remember(client, place, Remembered { context, seen: vec![write] });
                 }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
-use dynamo_core::store::query::Arc128;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::{LaneOp, OpKind, Outcome, Sweep, Swept, Ticket};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::Past;
 use dynamo_sim::disk::{Disk, Stop, Task};
 use dynamo_sim::rng::Rng;
@@ -28,8 +28,8 @@ fn partitions() -> Partitions {
     Partitions::new(8).expect("a power of two")
 }
 
-fn arc(partition: PartitionId) -> Arc128 {
-    Arc128 { first: partitions().first_token(partition), last: partitions().last_token(partition) }
+fn arc(partition: PartitionId) -> TokenRange {
+    TokenRange { first: partitions().first_token(partition), last: partitions().last_token(partition) }
 }
 
 fn record() -> Arc<Record> {
@@ -43,7 +43,7 @@ fn record() -> Arc<Record> {
         circumstances: Circumstances::default(),
     };
     let mut record = Record::default();
-    record.mint(write, &mut Pen::new(Actor(1)), Actor(2), &Bounds::NONE).expect("nothing bounds it");
+    record.mint(write, &mut Minter::new(Actor(1)), Actor(2), &Bounds::NONE).expect("nothing bounds it");
     Arc::new(record)
 }
 

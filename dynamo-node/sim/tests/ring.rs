@@ -238,3 +238,21 @@ fn a_node_that_is_put_back_from_a_copy_does_not_give_its_vote_a_second_time() {
     assert_eq!(t.world.in_force().limits.partitions_at_once, 7);
     t.admin(1, limit(9)).expect("it votes again");
 }
+
+/// Found by a seed: it spoke only to the members that it knew, and those had all left and said nothing.
+#[test]
+fn a_removed_node_learns_of_it_though_everybody_it_knew_has_left() {
+    let mut t = Cluster::with_spares(3, 3);
+    t.node(1).stop();
+    t.pass(3_000);
+    let replace = Change::Replace { node: name(1), by: name(4) };
+    for (at, changes) in [(2, vec![replace]), (4, vec![join(5), join(6)]), (4, vec![leave(2), leave(3)])] {
+        let operation = t.change_insisting(at, changes).unwrap();
+        assert!(t.ends(operation));
+        t.pass(2_000);
+    }
+    t.node(1).start();
+    t.pass(10_000);
+    let refused = t.node(1).read("cart", &Wish::default());
+    assert!(matches!(refused, Err(Failure::Left { .. })), "{refused:?}");
+}

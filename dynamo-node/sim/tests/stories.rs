@@ -6,6 +6,7 @@ use dynamo_sim::stage::{Wish, values};
 use shared::context::Context;
 use shared::error::Failure;
 use shared::id::RequestId;
+use shared::quorum::Quorum;
 
 const YEAR_MS: i64 = 365 * 24 * 60 * 60 * 1_000;
 
@@ -265,4 +266,42 @@ fn members_that_all_come_back_elsewhere_find_each_other_through_a_seed() {
     t.pass(10_000);
     assert_eq!(t.world.member_declared_elsewhere(), None);
     (1..=5).for_each(|number| assert_eq!(t.node(number).get("cart"), ["milk"]));
+}
+
+#[test]
+fn a_get_does_not_wait_for_its_coordinator_s_slow_disk() {
+    let mut t = Cluster::of(3);
+    t.node(1).put("cart", "milk");
+    t.node(1).slow_down(100_000);
+    let began_ms = t.now_ms();
+    assert_eq!(t.node(1).get("cart"), ["milk"]);
+    assert!(t.now_ms() - began_ms < 2 * t.world.setup.config.hedge_after_ms);
+}
+
+/// Ten thousand puts a second for disks that write five thousand. Without a limit, soon every one of them is too late.
+#[test]
+fn at_twice_what_the_disks_can_write_half_is_refused_and_half_is_done() {
+    let mut t = Cluster::of(3);
+    t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
+    let keys: Vec<String> = (0..40_000).map(|number| format!("key-{number}")).collect();
+    let acknowledged = t.puts(1, &keys);
+    assert!(acknowledged > 16_000, "{acknowledged}");
+    assert_eq!(t.node(1).write("cart", Some("milk"), Wish::default()).map(|written| written.replicas), Ok(2));
+}
+
+/// Found by a seed: with W=N a node needs no comparison, so it asked nobody, and only gossip told it by chance.
+#[test]
+fn a_restored_node_learns_of_its_later_starts_though_it_needs_no_comparison() {
+    let mut setup = Setup { quorum: Quorum::new(3, 1, 3).unwrap(), ..Setup::of(3) };
+    setup.config.gossip_interval_ms = 3_600_000;
+    let mut t = Cluster::made_of(setup);
+    t.node(1).back_up();
+    t.node(1).stop();
+    t.node(1).start();
+    t.settle();
+    let later = t.node(1).status().whoami.boot;
+    t.node(1).restore();
+    t.node(1).start();
+    t.pass(1_000);
+    assert!(t.node(1).status().whoami.boot > later);
 }

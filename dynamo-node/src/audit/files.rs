@@ -87,7 +87,7 @@ impl Files {
         let (lines, torn) = bytes.split_at_checked(whole).unwrap_or((&bytes, &[]));
         let breaks: Vec<_> = lines_of(lines).filter_map(|line| chain.follow(line).err()).collect();
         if !torn.is_empty() {
-            let aside = self.set_aside(torn, chain.sequence() + 1)?;
+            let aside = self.quarantine(torn, chain.sequence() + 1)?;
             file.set_len(whole as u64)?;
             file.sync_all()?;
             let bytes = torn.len();
@@ -155,7 +155,7 @@ impl Files {
         Ok(chain)
     }
 
-    fn set_aside(&self, torn: &[u8], sequence: u64) -> io::Result<String> {
+    fn quarantine(&self, torn: &[u8], sequence: u64) -> io::Result<String> {
         let path = self.dir.join(format!("audit.torn.{sequence}"));
         let mut file = OpenOptions::new().append(true).create(true).mode(0o600).open(&path)?;
         file.write_all(torn)?;

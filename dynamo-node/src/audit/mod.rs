@@ -9,7 +9,7 @@
 //! | `events` | what stands in a line, made of requests, answers and refusals |
 //! | `words` | an administrator's request in words, and in JSON |
 //! | `fold` | equal refusals, made into one line |
-//! | `keeper` | the thread that writes |
+//! | `writer` | the thread that writes |
 //! | `log` | lines made, chained, synced |
 //! | `files` | where they lie, what is found there at a start |
 //! | `pages` | reading |
@@ -19,10 +19,10 @@
 mod events;
 mod files;
 mod fold;
-mod keeper;
 mod log;
 mod pages;
 mod words;
+mod writer;
 
 use std::io;
 use std::net::SocketAddr;
@@ -38,8 +38,8 @@ use shared::wire::audit::{AuditEvent, AuditLine};
 use tokio::sync::oneshot;
 
 use files::Files;
-use keeper::{Job, Keeper};
 use log::Log;
+use writer::{AuditWriter, Job};
 
 /// What stands in a line.
 pub(crate) type Event = AuditEvent<serde_json::Value>;
@@ -90,7 +90,7 @@ pub(crate) struct Refusal {
 #[derive(Debug)]
 pub(crate) struct Audit {
     auditor: Auditor,
-    keeper: JoinHandle<()>,
+    writer: JoinHandle<()>,
 }
 
 /// What hands events in. Cheap to clone; when the last is dropped, what was handed in is still written.
@@ -123,9 +123,9 @@ impl Audit {
         }
         let (jobs, inbox) = mpsc::channel();
         let backlog = Arc::<Backlog>::default();
-        let keeper = Keeper::new(log, inbox, Arc::clone(&backlog));
-        let keeper = std::thread::Builder::new().name("audit".into()).spawn(move || keeper.keep())?;
-        Ok(Self { auditor: Auditor { jobs, backlog, files }, keeper })
+        let writer = AuditWriter::new(log, inbox, Arc::clone(&backlog));
+        let writer = std::thread::Builder::new().name("audit".into()).spawn(move || writer.keep())?;
+        Ok(Self { auditor: Auditor { jobs, backlog, files }, writer })
     }
 
     pub(crate) fn auditor(&self) -> Auditor {
@@ -136,7 +136,7 @@ impl Audit {
     pub(crate) fn close(self) {
         // A thread that has ended already has nothing left to write.
         let _ = self.auditor.jobs.send(Job::Close);
-        if self.keeper.join().is_err() {
+        if self.writer.join().is_err() {
             tracing::error!("the audit's thread has died");
         }
     }

@@ -17,7 +17,7 @@ use super::kept::{self, Kept};
 use super::layout::{self, Layout, NodeFolder};
 use super::node_file::{self, Particulars};
 use super::report::{self, Added};
-use super::{Told, bring_up, certificates, own_program, profile};
+use super::{StopSignals, bring_up, certificates, own_program, profile};
 use crate::config::{Config, Seed};
 use crate::pid_file::{self, PidFile, Unclaimed};
 
@@ -41,7 +41,7 @@ impl Joining {
     /// Until it is told to stop, or the node ends by itself.
     pub(super) async fn run(args: &DevArgs) -> Result<(), DevError> {
         // From here on a signal is an orderly end, not the default one that would leave the node behind.
-        let mut told = Told::listen()?;
+        let mut told = StopSignals::listen()?;
         let joining = tokio::select! {
             prepared = Self::prepare(args) => prepared?,
             () = told.stop_wanted() => return Ok(()),

@@ -75,7 +75,7 @@ struct Dev {
 impl Dev {
     async fn run(args: &DevArgs) -> Result<(), DevError> {
         // From here on a signal is an orderly end, not the default one that would leave nodes behind.
-        let mut told = Told::listen()?;
+        let mut told = StopSignals::listen()?;
         let dev = Self::prepare(args)?;
         let mut children = dev.start().await?;
         let served = dev.serve(&mut children, &mut told).await;
@@ -118,7 +118,7 @@ impl Dev {
     }
 
     /// Until a signal ends it, which is how it should, or something that should not.
-    async fn serve(&self, children: &mut Children, told: &mut Told) -> Result<(), DevError> {
+    async fn serve(&self, children: &mut Children, told: &mut StopSignals) -> Result<(), DevError> {
         let addresses = self.addresses();
         let is_current = profile::write(&self.layout, &addresses)?;
         let profile = Profiles::load(None)?.get(&self.layout.profile)?;
@@ -194,11 +194,11 @@ fn running(layout: &Layout, pid: Option<pid_file::Pid>) -> DevError {
 }
 
 /// The signals that end it.
-struct Told {
+struct StopSignals {
     signals: [Signal; 3],
 }
 
-impl Told {
+impl StopSignals {
     fn listen() -> Result<Self, DevError> {
         let listen =
             |kind| signal(kind).map_err(|source| DevError::System { verb: "wait for signals", source });

@@ -14,7 +14,7 @@ use crate::inbox::Ask;
 pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     let refusal = |failure: Failure| {
         let state_version = reception.state_version.load(Relaxed);
-        Response { state_version, is_draining: false, result: Err(failure) }
+        Response { state_version, is_draining: false, result: Err(failure), retry_after_ms: None }
     };
     let into_wanted = |request| Ok(Wanted::Ask(Ask::Client(request)));
     converse(connection, reception, "request", into_wanted, refusal).await;

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use dynamo_core::durable::Kept;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
-use dynamo_core::store::query::Arc128;
 use fjall::{AbstractTree, PersistMode};
 use lsm_tree::{AnyTree, Config, SequenceNumberCounter, Table};
 
@@ -26,7 +26,7 @@ const OBJECTS: &str = "1";
 /// What was lost by that.
 pub(super) struct LostBefore {
     /// Where objects were lost.
-    pub(super) arcs: Vec<Arc128>,
+    pub(super) arcs: Vec<TokenRange>,
     /// What the node had kept of itself. On the disk that says that it lacks data, until it has heard of this.
     pub(super) kept: Option<Kept>,
 }

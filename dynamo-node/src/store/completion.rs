@@ -1,6 +1,6 @@
 //! Completion: what the store tells of an operation that was submitted.
 
-use dynamo_core::store::query::Arc128;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::{Outcome, StoreFailure, Ticket};
 use shared::level::Durability;
 
@@ -14,7 +14,7 @@ pub enum Completion {
     /// It was not done, and changed nothing.
     Failed(Ticket, StoreFailure),
     /// Objects with tokens in this arc were lost with a damaged block. Comes before anything that is read without them.
-    Lost(Arc128),
+    Lost(TokenRange),
     /// The store is of no more use: whatever has not completed never will, and the process has to leave with exit code 5.
     /// Told once.
     Poisoned(String),

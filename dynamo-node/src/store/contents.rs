@@ -23,10 +23,9 @@ pub(super) struct Index {
     pub(super) kept: Option<Kept>,
     pub(super) sizes: Box<[RangeSize; RANGES]>,
     pub(super) conflicts: u64,
-    pub(super) asides: u64,
+    pub(super) quarantined: u64,
     pub(super) epochs: BTreeMap<PartitionId, ReapEpoch>,
     pub(super) actors: Vec<Actor>,
-    pub(super) next_actor: u32,
 }
 
 impl Default for Index {
@@ -35,10 +34,9 @@ impl Default for Index {
             kept: None,
             sizes: Box::new([RangeSize::default(); RANGES]),
             conflicts: 0,
-            asides: 0,
+            quarantined: 0,
             epochs: BTreeMap::new(),
             actors: Vec::new(),
-            next_actor: 0,
         }
     }
 }
@@ -80,16 +78,15 @@ impl Index {
         } else if let Some(range) = key.strip_prefix(layout::RANGE) {
             let (row, sizes) = form::decode_ranges(range, value)?;
             self.sizes.chunks_mut(RANGES_A_ROW).nth(usize::from(row))?.copy_from_slice(&sizes);
-        } else if let Some(sequence) = key.strip_prefix(layout::ACTOR) {
+        } else if key.starts_with(layout::ACTOR) {
             self.actors.push(form::decode_actor(value)?);
-            self.next_actor = u32::from_be_bytes(sequence.try_into().ok()?).checked_add(1)?;
         } else if let Some(partition) = key.strip_prefix(layout::EPOCH) {
             let partition = PartitionId(u32::from_be_bytes(partition.try_into().ok()?));
             self.epochs.insert(partition, form::decode_epoch(value)?);
         } else if key.starts_with(layout::CONFLICT) {
             self.conflicts += 1;
-        } else if key.starts_with(layout::ASIDE) {
-            self.asides += 1;
+        } else if key.starts_with(layout::QUARANTINE) {
+            self.quarantined += 1;
         } else {
             return None;
         }

@@ -7,10 +7,8 @@ use std::sync::Arc;
 
 use dynamo_core::durable::Kept;
 use dynamo_core::record::{Garbage, Record, RecordHash};
-use dynamo_core::store::{Aside, Damaged, HintBody, ReapEpoch};
+use dynamo_core::store::{Damaged, HintBody, QuarantineEntry, ReapEpoch};
 use dynamo_core::version::Actor;
-use shared::id::Boot;
-use shared::token::PartitionId;
 use shared::wire::Protocol;
 use shared::wire::conflict::ConflictNote;
 use shared::wire::protocol::{decode_from, decode_plain, encode_oldest, encode_plain};
@@ -102,14 +100,14 @@ pub(super) fn decode_garbage(bytes: &[u8]) -> Result<Garbage, Damaged> {
 }
 
 /// What was set aside, as a row.
-pub(super) fn encode_aside(entry: &Aside) -> Vec<u8> {
+pub(super) fn encode_quarantined(entry: &QuarantineEntry) -> Vec<u8> {
     encode_hashed(&encode_plain(entry))
 }
 
 /// What was set aside, if it is what was stored.
-pub(super) fn decode_aside(bytes: &[u8]) -> Result<Aside, Damaged> {
+pub(super) fn decode_quarantined(bytes: &[u8]) -> Result<QuarantineEntry, Damaged> {
     let entry = decode_plain("what was set aside", decode_hashed(bytes)?);
-    let entry: Aside = entry.map_err(|error| Damaged(error.to_string()))?;
+    let entry: QuarantineEntry = entry.map_err(|error| Damaged(error.to_string()))?;
     match entry.record.as_ref().and_then(|record| record.broken_invariant()) {
         None => Ok(entry),
         Some(broken) => Err(Damaged(broken.to_owned())),
@@ -158,11 +156,6 @@ pub(super) fn decode_epoch(bytes: &[u8]) -> Option<ReapEpoch> {
         _ => return None,
     };
     Some(ReapEpoch { raised: u64::from_be_bytes(*raised), had_leftovers })
-}
-
-/// An actor as a row.
-pub(super) fn encode_actor(partition: PartitionId, actor: Actor, boot: Boot) -> Vec<u8> {
-    [&partition.0.to_be_bytes()[..], &actor.0.to_be_bytes(), &boot.0.to_be_bytes()].concat()
 }
 
 /// The actor of a row.
@@ -240,7 +233,7 @@ mod tests {
         for length in 0..stored.len() {
             assert!(decode_record(&stored[..length]).is_err());
             assert!(decode_hint(&stored[..length]).is_err());
-            assert!(decode_aside(&stored[..length]).is_err());
+            assert!(decode_quarantined(&stored[..length]).is_err());
         }
         assert!(decode_hash(&stored[..HASH_BYTES]).is_err());
         assert_eq!(decode_hint(&encode_hint(&HintBody::Mark)), Ok(HintBody::Mark));
@@ -249,13 +242,13 @@ mod tests {
     #[test]
     fn what_was_set_aside_is_read_back_whole_or_not_at_all() {
         for record in [None, Some(Arc::new(Record::default()))] {
-            let entry = Aside { record, bytes: 7, at: dynamo_core::time::Timestamp(3) };
-            let stored = encode_aside(&entry);
-            assert_eq!(decode_aside(&stored), Ok(entry));
+            let entry = QuarantineEntry { record, bytes: 7, at: dynamo_core::time::Timestamp(3) };
+            let stored = encode_quarantined(&entry);
+            assert_eq!(decode_quarantined(&stored), Ok(entry));
             for bit in 0..stored.len() * 8 {
                 let mut flipped = stored.clone();
                 flipped[bit / 8] ^= 1 << (bit % 8);
-                assert!(decode_aside(&flipped).is_err(), "bit {bit} of the row");
+                assert!(decode_quarantined(&flipped).is_err(), "bit {bit} of the row");
             }
         }
     }

@@ -27,7 +27,11 @@ impl Inner {
         };
         Some(match object {
             Some(object) if known == Some(object.hash) => Found::Same { stamped },
-            object => Found::Held { record: object.map(|object| object.record), stamped },
+            object => Found::Held {
+                hash: object.as_ref().map(|object| object.hash),
+                record: object.map(|object| object.record),
+                stamped,
+            },
         })
     }
 }

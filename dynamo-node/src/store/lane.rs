@@ -14,18 +14,18 @@ use std::sync::{Arc, RwLockReadGuard};
 use dynamo_core::durable::Kept;
 use dynamo_core::record::Losses;
 use dynamo_core::row::Row;
-use dynamo_core::store::op::Pens;
+use dynamo_core::store::op::Minters;
 use dynamo_core::store::removal::mend_leaf;
 use dynamo_core::store::{
-    Change, Damaged, Effected, Found, HintBody, LaneOp, OpKind, Outcome, Query, Raise, SetAside, Shelf,
-    StoreFailure, Sweep, Ticket, answer, raise, run, set_aside, sweep, takes_room,
+    Change, Damaged, Effected, Found, HintBody, LaneOp, OpKind, Outcome, Quarantine, Query, Raise,
+    StoreFailure, StoreView, Sweep, Ticket, answer, quarantine, raise, run, sweep, takes_room,
 };
 use shared::level::Durability;
 
 use super::Inner;
 use super::completion::Completion;
 use super::staged::Staged;
-use super::view::View;
+use super::view::LaneView;
 use super::writer::Job;
 
 /// What a lane is given to do.
@@ -33,8 +33,8 @@ pub(super) enum Task {
     Run(Ticket, LaneOp),
     Sweep(Ticket, Sweep),
     Raise(Ticket, Raise),
-    SetAside(Ticket, SetAside),
-    ForgetAside(Ticket, Row),
+    Quarantine(Ticket, Quarantine),
+    ForgetQuarantined(Ticket, Row),
     MendLeaf(Ticket, u32),
     /// Nothing, in its turn: synced when everything before it is.
     Barrier(Ticket),
@@ -49,13 +49,13 @@ pub(super) struct Lane {
     pub(super) number: usize,
     pub(super) tasks: Receiver<Vec<Task>>,
     pub(super) writer: Sender<Vec<Job>>,
-    pub(super) pens: Pens,
+    pub(super) minters: Minters,
     /// Counts what it was given that may change something.
     pub(super) generation: u64,
     /// What came of tasks, and what is to be written of them, until it is handed on.
     pub(super) told: Vec<Completion>,
     pub(super) jobs: Vec<Job>,
-    /// How often objects were lost when its pens were last dropped for that.
+    /// How often objects were lost when its minters were last dropped for that.
     pub(super) losses: u64,
 }
 
@@ -94,7 +94,7 @@ impl Lane {
         if self.losses != inner.mending.losses() {
             // What was minted for may have been among what was lost (rule P1).
             self.losses = inner.mending.losses();
-            self.pens.clear();
+            self.minters.clear();
         }
         at_work
     }
@@ -109,31 +109,32 @@ impl Lane {
         match task {
             Task::Run(ticket, op) => {
                 let (durability, partition, makes_room) = (op.durability, op.partition, op.kind.makes_room());
-                self.change(ticket, durability, |view, pens| {
+                self.change(ticket, durability, |view, minters| {
                     let (effected, changes) = match admit(op, view)? {
-                        Admitted::Op(op) => run(op, view, pens)?,
+                        Admitted::Op(op) => run(op, view, minters)?,
                         Admitted::Skipped(effected) => (effected, Vec::new()),
                     };
                     if let Some(reason) =
                         inner.disk_refusal().filter(|_| !makes_room && takes_room(&changes, view))
                     {
-                        pens.remove(&partition);
+                        minters.remove(&partition);
                         return Err(StoreFailure::Full(reason));
                     }
                     Ok((Some(Outcome::Lane(effected)), changes))
                 });
             }
-            Task::Sweep(ticket, step) => self.change(ticket, synced, |view, pens| {
-                sweep(&step, view, pens).map(|(swept, changes)| (Some(Outcome::Swept(swept)), changes))
+            Task::Sweep(ticket, step) => self.change(ticket, synced, |view, minters| {
+                sweep(&step, view, minters).map(|(swept, changes)| (Some(Outcome::Swept(swept)), changes))
             }),
             Task::Raise(ticket, step) => self.change(ticket, synced, |view, _| {
                 raise(&step, view).map(|(raised, changes)| (Some(Outcome::Raised(raised)), changes))
             }),
-            Task::SetAside(ticket, step) => self.change(ticket, synced, |view, pens| {
-                set_aside(&step, view, pens).map(|(put, changes)| (Some(Outcome::PutAside(put)), changes))
+            Task::Quarantine(ticket, step) => self.change(ticket, synced, |view, minters| {
+                quarantine(&step, view, minters)
+                    .map(|(put, changes)| (Some(Outcome::QuarantineProgress(put)), changes))
             }),
-            Task::ForgetAside(ticket, row) => {
-                let forget = Change::Aside { row, entry: None };
+            Task::ForgetQuarantined(ticket, row) => {
+                let forget = Change::QuarantineEntry { row, entry: None };
                 self.change(ticket, synced, |_, _| Ok((None, vec![forget])));
             }
             Task::MendLeaf(ticket, leaf) => self.change(ticket, synced, |view, _| {
@@ -141,7 +142,7 @@ impl Lane {
             }),
             Task::Barrier(ticket) => self.change(ticket, synced, |_, _| Ok((None, Vec::new()))),
             Task::Answer(ticket, query) => {
-                let mut found = answer(&query, &View::new(inner));
+                let mut found = answer(&query, &LaneView::new(inner));
                 // Who asks for one row is told that it cannot be read, and asks the others. Whoever lists many wants to go on behind it.
                 if found.is_err() && is_listing(&query) {
                     self.hand_on();
@@ -149,7 +150,7 @@ impl Lane {
                     let was_mended = inner.mending.await_looks();
                     at_work = self.begin(inner);
                     if was_mended {
-                        found = answer(&query, &View::new(inner));
+                        found = answer(&query, &LaneView::new(inner));
                     }
                 }
                 self.answer(ticket, found);
@@ -167,11 +168,11 @@ impl Lane {
         &mut self,
         ticket: Ticket,
         durability: Durability,
-        run: impl FnOnce(&View<'_>, &mut Pens) -> Done,
+        run: impl FnOnce(&LaneView<'_>, &mut Minters) -> Done,
     ) {
         self.generation += 1;
-        let view = View::new(&self.inner);
-        match run(&view, &mut self.pens) {
+        let view = LaneView::new(&self.inner);
+        match run(&view, &mut self.minters) {
             Ok((outcome, changes)) => {
                 let mut staged = Staged::new(self.number, self.generation, ticket, durability);
                 staged.ends_sweep = outcome.as_ref().is_some_and(ends_sweep);
@@ -229,7 +230,7 @@ fn is_listing(query: &Query) -> bool {
 fn ends_sweep(outcome: &Outcome) -> bool {
     match outcome {
         Outcome::Swept(swept) => !swept.more,
-        Outcome::PutAside(put) => !put.more,
+        Outcome::QuarantineProgress(put) => !put.more,
         _ => false,
     }
 }
@@ -244,7 +245,7 @@ enum Admitted {
 /// comparison finds what it would have pointed at. What brings room back is refused only if there is none to write it down.
 ///
 /// Whether something takes room on a disk at its low-water mark shows when it was run.
-fn admit(mut op: LaneOp, view: &View<'_>) -> Result<Admitted, StoreFailure> {
+fn admit(mut op: LaneOp, view: &LaneView<'_>) -> Result<Admitted, StoreFailure> {
     let inner = view.inner;
     if let Some(reason) = inner.disk_refusal().filter(|_| !inner.has_room()) {
         return Err(StoreFailure::Full(reason));
@@ -279,7 +280,7 @@ impl Task {
     fn may_take_long(&self) -> bool {
         match self {
             Self::Answer(_, query) => is_listing(query),
-            Self::Sweep(..) | Self::SetAside(..) | Self::MendLeaf(..) => true,
+            Self::Sweep(..) | Self::Quarantine(..) | Self::MendLeaf(..) => true,
             _ => false,
         }
     }
@@ -289,8 +290,8 @@ impl Task {
             Self::Run(ticket, _)
             | Self::Sweep(ticket, _)
             | Self::Raise(ticket, _)
-            | Self::SetAside(ticket, _)
-            | Self::ForgetAside(ticket, _)
+            | Self::Quarantine(ticket, _)
+            | Self::ForgetQuarantined(ticket, _)
             | Self::MendLeaf(ticket, _)
             | Self::Barrier(ticket)
             | Self::Answer(ticket, _)

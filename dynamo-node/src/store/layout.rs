@@ -9,7 +9,7 @@
 //! | `index` | `g`, token 16, bucket 8, key | what of the record could be reaped |
 //! | `index` | `s`, token 16, bucket 8, key | a record that was set aside, and when |
 //! | `index` | `e`, partition 4 | the partition's reap epoch, 8, and whether there were leftovers, 1 |
-//! | `index` | `a`, sequence 4 | an actor of this node: partition 4, actor 8, start 8 |
+//! | `index` | `a`, sequence 4 | an actor that release 0.1 drew, only read: partition 4, actor 8, start 8 |
 //! | `index` | `r`, range 1 | how many records a range of the ring holds, 8, and how many bytes they have, 8 |
 //! | `index` | `m`, name | what there is one of: the start, the declared state |
 //!
@@ -49,7 +49,7 @@ impl Space {
 pub(super) const LEAF: &[u8] = b"l";
 pub(super) const CONFLICT: &[u8] = b"c";
 pub(super) const GARBAGE: &[u8] = b"g";
-pub(super) const ASIDE: &[u8] = b"s";
+pub(super) const QUARANTINE: &[u8] = b"s";
 pub(super) const EPOCH: &[u8] = b"e";
 pub(super) const ACTOR: &[u8] = b"a";
 pub(super) const RANGE: &[u8] = b"r";
@@ -79,8 +79,8 @@ pub(super) fn garbage_key(row: &Row) -> Vec<u8> {
 }
 
 /// The key of what was set aside of a row.
-pub(super) fn aside_key(row: &Row) -> Vec<u8> {
-    key_after(ASIDE, row)
+pub(super) fn quarantine_key(row: &Row) -> Vec<u8> {
+    key_after(QUARANTINE, row)
 }
 
 /// The key of a partition's reap epoch.
@@ -91,11 +91,6 @@ pub(super) fn epoch_key(partition: PartitionId) -> Vec<u8> {
 /// The key of a leaf.
 pub(super) fn leaf_key(leaf: u32) -> Vec<u8> {
     [LEAF, &leaf.to_be_bytes()].concat()
-}
-
-/// The key of an actor, in the order in which they began.
-pub(super) fn actor_key(sequence: u32) -> Vec<u8> {
-    [ACTOR, &sequence.to_be_bytes()].concat()
 }
 
 /// The key of the sizes of some neighbouring ranges.

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::durable::Kept;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
-use dynamo_core::store::query::Arc128;
 use fjall::Slice;
 use shared::wire::telemetry::range_of;
 
@@ -27,7 +27,7 @@ const READ_BYTES_MAX: u64 = 64 * 1024 * 1024;
 pub(super) type Replaced = [(Unreadable, Vec<u8>)];
 
 /// Where the objects lay that may have been in a block.
-pub(super) fn arc_of(block: &Unreadable) -> Arc128 {
+pub(super) fn arc_of(block: &Unreadable) -> TokenRange {
     survey::arc_of(&block.first(), &block.last)
 }
 
@@ -104,7 +104,7 @@ impl Inner {
     }
 
     /// Counts anew how much there is where objects were lost, unless it is too much to be read now, and how many conflicts.
-    fn recount(&self, arcs: impl Iterator<Item = Arc128>) -> fjall::Result<()> {
+    fn recount(&self, arcs: impl Iterator<Item = TokenRange>) -> fjall::Result<()> {
         let ranges: BTreeSet<u8> = arcs.flat_map(|arc| range_of(arc.first)..=range_of(arc.last)).collect();
         if ranges.is_empty() {
             return Ok(());

@@ -296,7 +296,7 @@ impl Inner {
     /// Counts conflicts anew, and what was set aside.
     pub(super) fn recount_places(&self) -> fjall::Result<()> {
         self.tally.conflicts.store(survey::count_kind(&self.engine, layout::CONFLICT)?, Relaxed);
-        self.tally.asides.store(survey::count_kind(&self.engine, layout::ASIDE)?, Relaxed);
+        self.tally.quarantined.store(survey::count_kind(&self.engine, layout::QUARANTINE)?, Relaxed);
         Ok(())
     }
 

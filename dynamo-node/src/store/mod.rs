@@ -64,7 +64,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, RwLock};
 use std::thread::JoinHandle;
@@ -144,7 +144,6 @@ struct Inner {
     merging: Merging,
     /// Whether memtables are to be sealed however full they are: what was removed waits for it.
     wants_seal: AtomicBool,
-    next_actor: AtomicU32,
     poison: Poison,
     complete: Complete,
     directory: Directory,
@@ -205,7 +204,7 @@ impl Store {
             stored_bytes: held.bytes,
             conflicts: tally.conflicts.load(Relaxed),
             hints: tally.hint_rows(),
-            quarantined: tally.asides.load(Relaxed),
+            quarantined: tally.quarantined.load(Relaxed),
             disk_used_bytes: tally.disk_used_bytes.load(Relaxed),
             disk_free_bytes: tally.disk_free_bytes.load(Relaxed),
             refuses_writes: refuses_writes.or_else(|| self.inner.hint_refusal()),
@@ -325,8 +324,8 @@ fn task_of(ticket: Ticket, op: StoreOp) -> (Token, Task) {
         StoreOp::Lane(op) => (op.row.token(), Task::Run(ticket, op)),
         StoreOp::Sweep(step) => (step.arc.first, Task::Sweep(ticket, step)),
         StoreOp::Raise(step) => (step.arc.first, Task::Raise(ticket, step)),
-        StoreOp::SetAside(step) => (step.arc.first, Task::SetAside(ticket, step)),
-        StoreOp::ForgetAside { row } => (row.token(), Task::ForgetAside(ticket, row)),
+        StoreOp::Quarantine(step) => (step.arc.first, Task::Quarantine(ticket, step)),
+        StoreOp::ForgetQuarantined { row } => (row.token(), Task::ForgetQuarantined(ticket, row)),
         StoreOp::MendLeaf { leaf, .. } => (leaf_ends(leaf).0, Task::MendLeaf(ticket, leaf)),
         StoreOp::Barrier { first, .. } => (first, Task::Barrier(ticket)),
         StoreOp::Query(query) => (first_token(&query), Task::Answer(ticket, query)),
@@ -349,10 +348,10 @@ fn first_token(query: &Query) -> Token {
         Query::Keys { arc, .. }
         | Query::Hashes { arc, .. }
         | Query::Verify { arc, .. }
-        | Query::KnownAsides { arc, .. }
+        | Query::KnownQuarantined { arc, .. }
         | Query::Garbage { arc, .. } => arc.first,
         Query::Roots { partitions } => partitions.first().map_or(start, |(_, arc)| arc.first),
-        Query::Conflicts { after, .. } | Query::Asides { after, .. } => {
+        Query::Conflicts { after, .. } | Query::Quarantined { after, .. } => {
             after.as_ref().map_or(start, Row::token)
         }
         Query::Hints { .. } | Query::HintedOwners | Query::Epochs { .. } => start,

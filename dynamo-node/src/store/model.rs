@@ -9,11 +9,11 @@ use std::sync::Arc;
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_ends;
-use dynamo_core::store::op::Pens;
+use dynamo_core::store::op::Minters;
 use dynamo_core::store::removal::mend_leaf;
 use dynamo_core::store::{
-    Aside, Change, HintBody, MemoryShelf, Outcome, ReapEpoch, StoreFailure, StoreOp, raise, run, set_aside,
-    sweep,
+    Change, HintBody, MemoryStore, Outcome, QuarantineEntry, ReapEpoch, StoreFailure, StoreOp, quarantine,
+    raise, run, sweep,
 };
 use shared::id::NodeId;
 use shared::token::{PartitionId, Partitions, Token};
@@ -32,14 +32,14 @@ pub(super) struct Rows {
     pub(super) objects: BTreeMap<Row, Arc<Record>>,
     pub(super) hints: BTreeMap<(NodeId, Row), HintBody>,
     pub(super) epochs: BTreeMap<PartitionId, ReapEpoch>,
-    pub(super) asides: BTreeMap<Row, Aside>,
+    pub(super) quarantined: BTreeMap<Row, QuarantineEntry>,
 }
 
 /// What was applied, and how it came about.
 #[derive(Default)]
 pub(super) struct Model {
-    pub(super) shelf: MemoryShelf,
-    pub(super) pens: Pens,
+    pub(super) store: MemoryStore,
+    pub(super) minters: Minters,
     /// For every operation in order: where on the ring it was done, and what it changed.
     pub(super) history: Vec<(Token, Vec<Change>)>,
 }
@@ -47,19 +47,19 @@ pub(super) struct Model {
 impl Model {
     /// Runs an operation that changes something, as a store would; `None`: it brings nothing.
     pub(super) fn run(&mut self, op: StoreOp) -> Result<Option<Outcome>, StoreFailure> {
-        let Self { shelf, pens, .. } = self;
+        let Self { store, minters, .. } = self;
         let (token, done) = match op {
-            StoreOp::Lane(op) => (op.row.token(), run(op, shelf, pens).map(told(Outcome::Lane))),
-            StoreOp::Sweep(step) => (step.arc.first, sweep(&step, shelf, pens).map(told(Outcome::Swept))),
-            StoreOp::Raise(step) => (step.arc.first, raise(&step, shelf).map(told(Outcome::Raised))),
-            StoreOp::SetAside(step) => {
-                (step.arc.first, set_aside(&step, shelf, pens).map(told(Outcome::PutAside)))
+            StoreOp::Lane(op) => (op.row.token(), run(op, store, minters).map(told(Outcome::Lane))),
+            StoreOp::Sweep(step) => (step.arc.first, sweep(&step, store, minters).map(told(Outcome::Swept))),
+            StoreOp::Raise(step) => (step.arc.first, raise(&step, store).map(told(Outcome::Raised))),
+            StoreOp::Quarantine(step) => {
+                (step.arc.first, quarantine(&step, store, minters).map(told(Outcome::QuarantineProgress)))
             }
-            StoreOp::ForgetAside { row } => {
-                (row.token(), Ok((None, vec![Change::Aside { row, entry: None }])))
+            StoreOp::ForgetQuarantined { row } => {
+                (row.token(), Ok((None, vec![Change::QuarantineEntry { row, entry: None }])))
             }
             StoreOp::MendLeaf { leaf, .. } => {
-                (leaf_ends(leaf).0, mend_leaf(leaf, shelf).map(told(Outcome::Mended)))
+                (leaf_ends(leaf).0, mend_leaf(leaf, store).map(told(Outcome::Mended)))
             }
             other => panic!("{other:?} changes no row"),
         };
@@ -67,23 +67,23 @@ impl Model {
             Ok((outcome, changes)) => (Ok(outcome), changes),
             Err(failure) => (Err(failure), Vec::new()),
         };
-        changes.iter().for_each(|change| self.shelf.apply(change));
+        changes.iter().for_each(|change| self.store.apply(change));
         self.history.push((token, changes));
         outcome
     }
 
     pub(super) fn rows(&self) -> Rows {
-        Rows::of(&self.shelf)
+        Rows::of(&self.store)
     }
 
     /// Every state in which a crash may leave the rows of one lane, if its first `synced` operations count.
     pub(super) fn states_after_crash(&self, synced: usize, is_in_lane: impl Fn(Token) -> bool) -> Vec<Rows> {
         let in_lane = self.history.iter().filter(|(token, _)| is_in_lane(*token));
-        let mut shelf = MemoryShelf::default();
-        let mut states = vec![Rows::of(&shelf)];
+        let mut store = MemoryStore::default();
+        let mut states = vec![Rows::of(&store)];
         for (_, changes) in in_lane {
-            changes.iter().for_each(|change| shelf.apply(change));
-            states.push(Rows::of(&shelf));
+            changes.iter().for_each(|change| store.apply(change));
+            states.push(Rows::of(&store));
         }
         states.split_off(synced)
     }
@@ -94,9 +94,9 @@ fn told<T>(outcome: impl Fn(T) -> Outcome) -> impl Fn((T, Vec<Change>)) -> (Opti
 }
 
 impl Rows {
-    /// What a shelf holds and can read.
-    fn of(shelf: &MemoryShelf) -> Self {
-        let MemoryShelf { objects, hints, epochs, asides, damaged, .. } = shelf;
+    /// What a store holds and can read.
+    fn of(store: &MemoryStore) -> Self {
+        let MemoryStore { objects, hints, epochs, quarantined, damaged, .. } = store;
         let readable = objects.iter().filter(|(row, _)| !damaged.contains(row));
         let hints = hints.iter().flat_map(|(owner, hints)| {
             hints.iter().map(move |(row, body)| ((*owner, row.clone()), body.clone()))
@@ -105,15 +105,15 @@ impl Rows {
             objects: readable.map(|(row, record)| (row.clone(), Arc::clone(record))).collect(),
             hints: hints.collect(),
             epochs: epochs.clone(),
-            asides: asides.clone(),
+            quarantined: quarantined.clone(),
         }
     }
 
     /// The objects alone, which say what everything that is derived has to be.
-    pub(super) fn scanned(&self) -> MemoryShelf {
-        let mut shelf = MemoryShelf::default();
-        shelf.objects = self.objects.clone();
-        shelf
+    pub(super) fn scanned(&self) -> MemoryStore {
+        let mut store = MemoryStore::default();
+        store.objects = self.objects.clone();
+        store
     }
 
     /// The rows of one lane.
@@ -122,7 +122,7 @@ impl Rows {
         rows.objects.retain(|row, _| is_in_lane(row.token()));
         rows.hints.retain(|(_, row), _| is_in_lane(row.token()));
         rows.epochs.retain(|&partition, _| is_in_lane(partitions().first_token(partition)));
-        rows.asides.retain(|row, _| is_in_lane(row.token()));
+        rows.quarantined.retain(|row, _| is_in_lane(row.token()));
         rows
     }
 }

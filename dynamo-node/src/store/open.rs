@@ -2,14 +2,14 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU32};
+use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{channel, sync_channel};
 use std::sync::{Arc, RwLock};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use dynamo_core::durable::{Durable, Recovery};
-use dynamo_core::store::op::Pens;
+use dynamo_core::store::op::Minters;
 use shared::id::{ClusterId, NodeId};
 use shared::wire::telemetry::RANGES;
 
@@ -55,7 +55,7 @@ pub(super) fn open(
     }
     let has_lost = engine.lost_before().is_some();
     let durable = Durable { boot, recovery, kept: index.kept, actors: index.actors };
-    (*tally.conflicts.get_mut(), *tally.asides.get_mut()) = (index.conflicts, index.asides);
+    (*tally.conflicts.get_mut(), *tally.quarantined.get_mut()) = (index.conflicts, index.quarantined);
     let lanes = config.lanes.clamp(1, RUNS);
     let recent_bytes_max = config.recent_bytes() / lanes as u64;
     let inner = Arc::new(Inner {
@@ -72,7 +72,6 @@ pub(super) fn open(
         mending: Mending::new(on_disk, recovery != Recovery::LostData, has_lost),
         merging: Merging::default(),
         wants_seal: AtomicBool::new(has_replayed),
-        next_actor: AtomicU32::new(index.next_actor),
         poison: Poison::default(),
         complete,
         directory,
@@ -91,8 +90,8 @@ fn start(inner: &Arc<Inner>, sizes: Box<[RangeSize; RANGES]>) -> io::Result<Stor
     for number in 0..inner.overlays.len() {
         let (to_lane, tasks) = channel();
         let (inner, writer) = (Arc::clone(inner), to_writer.clone());
-        let (pens, told, jobs) = (Pens::new(), Vec::new(), Vec::new());
-        let lane = Lane { inner, number, tasks, writer, pens, generation: 0, told, jobs, losses: 0 };
+        let (minters, told, jobs) = (Minters::new(), Vec::new(), Vec::new());
+        let lane = Lane { inner, number, tasks, writer, minters, generation: 0, told, jobs, losses: 0 };
         store.lanes.push(to_lane);
         store.threads.push(spawn(&store.inner, format!("store-lane-{number}"), move || lane.work())?);
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use dynamo_core::record::{Garbage, Record, RecordHash};
 use dynamo_core::row::Row;
-use dynamo_core::store::{Aside, HintBody};
+use dynamo_core::store::{HintBody, QuarantineEntry};
 use shared::id::NodeId;
 use shared::wire::conflict::ConflictNote;
 
@@ -17,7 +17,7 @@ pub(super) struct Overlay {
     pub(super) hints: Layer<(NodeId, Row), LaidHint>,
     pub(super) conflicts: Layer<Row, ConflictNote>,
     pub(super) garbage: Layer<Row, Garbage>,
-    pub(super) asides: Layer<Row, Aside>,
+    pub(super) quarantined: Layer<Row, QuarantineEntry>,
 }
 
 /// An object.
@@ -44,7 +44,7 @@ pub(super) enum Touched {
     Hint(NodeId, Row),
     Conflict(Row),
     Garbage(Row),
-    Aside(Row),
+    QuarantineEntry(Row),
 }
 
 impl Overlay {
@@ -55,18 +55,18 @@ impl Overlay {
             Touched::Hint(owner, row) => self.hints.settle(&(owner, row), generation),
             Touched::Conflict(row) => self.conflicts.settle(&row, generation),
             Touched::Garbage(row) => self.garbage.settle(&row, generation),
-            Touched::Aside(row) => self.asides.settle(&row, generation),
+            Touched::QuarantineEntry(row) => self.quarantined.settle(&row, generation),
         }
     }
 
     #[cfg(test)]
     pub(super) fn is_empty(&self) -> bool {
-        let Self { objects, hints, conflicts, garbage, asides } = self;
+        let Self { objects, hints, conflicts, garbage, quarantined } = self;
         objects.0.is_empty()
             && hints.0.is_empty()
             && conflicts.0.is_empty()
             && garbage.0.is_empty()
-            && asides.0.is_empty()
+            && quarantined.0.is_empty()
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) fn stands_for_missing(engine: &Engine, index: &Index) -> bool {
 /// What can be read of an index that cannot be read to its end, but for what is derived: from both sides, up to the damage.
 pub(super) fn readable(engine: &Engine) -> Rows {
     let mut rows = Rows::new();
-    for prefix in [layout::ACTOR, layout::ASIDE, layout::EPOCH, b"m"] {
+    for prefix in [layout::ACTOR, layout::QUARANTINE, layout::EPOCH, b"m"] {
         let listed = || engine.space(Space::Index).prefix(prefix);
         let forwards = listed().map(Guard::into_inner).map_while(Result::ok);
         let backwards = listed().rev().map(Guard::into_inner).map_while(Result::ok);

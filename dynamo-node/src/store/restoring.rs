@@ -1,8 +1,8 @@
 //! Restoring: writes anew what was in a damaged block of the index. All of it follows from objects or is in memory, but for records that
 //! were set aside, and the names under which this node once wrote.
 
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_ends;
-use dynamo_core::store::query::Arc128;
 use fjall::Slice;
 use shared::wire::telemetry::range_of;
 
@@ -23,7 +23,7 @@ const READ_BYTES_MAX: u64 = 64 * 1024 * 1024;
 pub(super) fn from_objects(engine: &Engine, block: &Unreadable) -> fjall::Result<Rows> {
     let mut rows = Rows::new();
     if let Some(leaves) = leaves_in(block) {
-        let arc = Arc128 { first: leaf_ends(*leaves.start()).0, last: leaf_ends(*leaves.end()).1 };
+        let arc = TokenRange { first: leaf_ends(*leaves.start()).0, last: leaf_ends(*leaves.end()).1 };
         let sums = survey::count(engine, arc)?.leaves;
         rows.extend(sums.into_iter().map(|(leaf, sum)| survey::leaf_row(leaf, sum)));
     }

@@ -92,11 +92,15 @@ impl Inner {
                 let row = form::encode_epoch(epoch);
                 staged.put(Space::Index, layout::epoch_key(partition), Some(row));
             }
-            Change::Aside { row, entry } => {
-                count(&self.tally.asides, self.is_aside(&row), entry.is_some());
-                staged.put(Space::Index, layout::aside_key(&row), entry.as_ref().map(form::encode_aside));
-                staged.touched.push(Touched::Aside(row.clone()));
-                overlay().asides.put(generation, row, Last::new(entry));
+            Change::QuarantineEntry { row, entry } => {
+                count(&self.tally.quarantined, self.is_quarantined(&row), entry.is_some());
+                staged.put(
+                    Space::Index,
+                    layout::quarantine_key(&row),
+                    entry.as_ref().map(form::encode_quarantined),
+                );
+                staged.touched.push(Touched::QuarantineEntry(row.clone()));
+                overlay().quarantined.put(generation, row, Last::new(entry));
             }
             Change::Hint { owner, row, body, existed } => {
                 let before = existed.then(|| self.hint_bytes(owner, &row).unwrap_or_default());
@@ -107,10 +111,6 @@ impl Inner {
                 staged.touched.push(Touched::Hint(owner, row.clone()));
                 let hint = body.zip(length).map(|(body, bytes)| LaidHint { body, bytes });
                 overlay().hints.put(generation, (owner, row), Last::new(hint));
-            }
-            Change::Actor { partition, actor } => {
-                let key = layout::actor_key(self.next_actor.fetch_add(1, Relaxed));
-                staged.put(Space::Index, key, Some(form::encode_actor(partition, actor, self.boot)));
             }
         }
     }

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::{Bound, RangeInclusive};
 
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{LEAVES, leaf_ends, leaf_of, leaf_share};
-use dynamo_core::store::query::Arc128;
 use fjall::Slice;
 use shared::token::Token;
 use shared::wire::protocol::encode_plain;
@@ -24,12 +24,12 @@ pub(super) struct Survey {
 }
 
 /// The arc from the first leaf that another touches to the last one.
-pub(super) fn whole_leaves(arc: Arc128) -> Arc128 {
-    Arc128 { first: leaf_ends(leaf_of(arc.first)).0, last: leaf_ends(leaf_of(arc.last)).1 }
+pub(super) fn whole_leaves(arc: TokenRange) -> TokenRange {
+    TokenRange { first: leaf_ends(leaf_of(arc.first)).0, last: leaf_ends(leaf_of(arc.last)).1 }
 }
 
 /// Keys of objects, or of rows of the index of that kind.
-fn keys(kind: &[u8], arc: Arc128) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
+fn keys(kind: &[u8], arc: TokenRange) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
     let key = |token: Token| [kind, token.0.to_be_bytes().as_slice()].concat();
     let end = arc
         .last
@@ -40,7 +40,7 @@ fn keys(kind: &[u8], arc: Arc128) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
 }
 
 /// Counts committed objects; a damaged one counts as what it should be.
-pub(super) fn count(engine: &Engine, arc: Arc128) -> fjall::Result<Survey> {
+pub(super) fn count(engine: &Engine, arc: TokenRange) -> fjall::Result<Survey> {
     let mut survey = Survey { leaves: BTreeMap::new(), size: RangeSize::default() };
     for guard in engine.space(Space::Objects).range(keys(&[], arc)) {
         let (key, value) = guard.into_inner()?;
@@ -61,7 +61,7 @@ pub(super) fn leaf_row(leaf: u32, sum: u128) -> ((Space, Slice), Option<Slice>) 
 }
 
 /// Takes away the places that objects of an arc have in the indexes of conflicts and of garbage.
-pub(super) fn stale_places(engine: &Engine, arc: Arc128) -> fjall::Result<Rows> {
+pub(super) fn stale_places(engine: &Engine, arc: TokenRange) -> fjall::Result<Rows> {
     let mut rows = Rows::new();
     for kind in [layout::CONFLICT, layout::GARBAGE] {
         for guard in engine.space(Space::Index).range(keys(kind, arc)) {
@@ -72,7 +72,7 @@ pub(super) fn stale_places(engine: &Engine, arc: Arc128) -> fjall::Result<Rows> 
 }
 
 /// The places that objects of an arc should have there. Reads every object.
-pub(super) fn places(engine: &Engine, arc: Arc128) -> fjall::Result<Rows> {
+pub(super) fn places(engine: &Engine, arc: TokenRange) -> fjall::Result<Rows> {
     let mut rows = Rows::new();
     for guard in engine.space(Space::Objects).range(keys(&[], arc)) {
         let (key, value) = guard.into_inner()?;
@@ -99,9 +99,9 @@ fn padded<const LENGTH: usize>(key: &[u8]) -> [u8; LENGTH] {
 }
 
 /// The arc between two keys that begin with tokens.
-pub(super) fn arc_of(first: &[u8], last: &[u8]) -> Arc128 {
+pub(super) fn arc_of(first: &[u8], last: &[u8]) -> TokenRange {
     let token = |key| Token(u128::from_be_bytes(padded(key)));
-    Arc128 { first: token(first), last: token(last) }
+    TokenRange { first: token(first), last: token(last) }
 }
 
 /// Of a block of the index the keys of one kind, without what names it: from where to where. `None`: there are none.
@@ -121,7 +121,7 @@ pub(super) fn part_of(block: &Unreadable, kind: &[u8]) -> Option<(Vec<u8>, Vec<u
 }
 
 /// The arc whose rows of a kind may have been in a block of the index.
-pub(super) fn arc_in(block: &Unreadable, kind: &[u8]) -> Option<Arc128> {
+pub(super) fn arc_in(block: &Unreadable, kind: &[u8]) -> Option<TokenRange> {
     part_of(block, kind).map(|(from, to)| arc_of(&from, &to))
 }
 
@@ -132,9 +132,9 @@ pub(super) fn leaves_in(block: &Unreadable) -> Option<RangeInclusive<u32>> {
 }
 
 /// One of the equal ranges of the ring by which sizes are told.
-pub(super) fn arc_of_range(range: u8) -> Arc128 {
+pub(super) fn arc_of_range(range: u8) -> TokenRange {
     let first = u128::from(range) << (u128::BITS - u8::BITS);
-    Arc128 { first: Token(first), last: Token(first | (u128::MAX >> u8::BITS)) }
+    TokenRange { first: Token(first), last: Token(first | (u128::MAX >> u8::BITS)) }
 }
 
 /// How many rows of a kind the index has.

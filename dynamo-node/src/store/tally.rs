@@ -12,7 +12,7 @@ pub(super) struct Tally {
     /// Keys with siblings.
     pub(super) conflicts: AtomicU64,
     /// Records that were set aside.
-    pub(super) asides: AtomicU64,
+    pub(super) quarantined: AtomicU64,
     /// How many bytes of objects were removed since memtables were last sealed.
     pub(super) removed_bytes: AtomicU64,
     /// Rows that could not be read since the start.

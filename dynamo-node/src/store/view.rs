@@ -8,7 +8,7 @@ use std::sync::{Arc, PoisonError, RwLockReadGuard};
 
 use dynamo_core::record::{Garbage, Record, RecordHash};
 use dynamo_core::row::Row;
-use dynamo_core::store::{Aside, Damaged, HintBody, Hinted, ReapEpoch, Shelf, Span, Stored};
+use dynamo_core::store::{Damaged, HintBody, Hinted, QuarantineEntry, ReapEpoch, Span, StoreView, Stored};
 use fjall::Slice;
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
@@ -137,10 +137,10 @@ impl Inner {
     }
 
     /// Whether anything was set aside of a row.
-    pub(super) fn is_aside(&self, row: &Row) -> bool {
-        match self.overlay(row.token()).and_then(|overlay| overlay.asides.get(row)) {
+    pub(super) fn is_quarantined(&self, row: &Row) -> bool {
+        match self.overlay(row.token()).and_then(|overlay| overlay.quarantined.get(row)) {
             Some(last) => last.into_option().is_some(),
-            None => self.committed_bytes(Space::Index, layout::aside_key(row)).is_some(),
+            None => self.committed_bytes(Space::Index, layout::quarantine_key(row)).is_some(),
         }
     }
 
@@ -156,7 +156,7 @@ impl Inner {
 }
 
 /// What all lanes have applied.
-pub(super) struct View<'a> {
+pub(super) struct LaneView<'a> {
     pub(super) inner: &'a Inner,
     met: RefCell<Met>,
 }
@@ -177,7 +177,7 @@ impl Met {
     }
 }
 
-impl<'a> View<'a> {
+impl<'a> LaneView<'a> {
     pub(super) fn new(inner: &'a Inner) -> Self {
         Self { inner, met: RefCell::default() }
     }
@@ -201,7 +201,7 @@ impl<'a> View<'a> {
     }
 }
 
-impl Shelf for View<'_> {
+impl StoreView for LaneView<'_> {
     fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
         let object = self.inner.read_object(row).map_err(|damaged| self.damaged(row, &damaged))?;
         let record = object.as_ref().map(|object| Arc::clone(&object.record));
@@ -317,18 +317,19 @@ impl Shelf for View<'_> {
         self.inner.epochs.get(partition)
     }
 
-    fn aside(&self, row: &Row) -> Result<Option<Aside>, Damaged> {
-        if let Some(last) = self.inner.overlay(row.token()).and_then(|overlay| overlay.asides.get(row)) {
+    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Damaged> {
+        if let Some(last) = self.inner.overlay(row.token()).and_then(|overlay| overlay.quarantined.get(row)) {
             return Ok(last.into_option());
         }
-        let committed = self.inner.committed(Space::Index, layout::aside_key(row));
-        let aside = committed.and_then(|bytes| bytes.map(|bytes| form::decode_aside(&bytes)).transpose());
+        let committed = self.inner.committed(Space::Index, layout::quarantine_key(row));
+        let aside =
+            committed.and_then(|bytes| bytes.map(|bytes| form::decode_quarantined(&bytes)).transpose());
         aside.map_err(|damaged| self.inner.count_damaged("set aside", row, &damaged))
     }
 
-    fn asides(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, Aside)>, Damaged> {
-        let stretch = Stretch::index(layout::ASIDE, RING.0, RING.1, after);
-        let overlaid = self.inner.overlaid(&stretch, |overlay| &overlay.asides);
-        self.inner.list(&stretch, overlaid, limit, |_, value| form::decode_aside(value))
+    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Damaged> {
+        let stretch = Stretch::index(layout::QUARANTINE, RING.0, RING.1, after);
+        let overlaid = self.inner.overlaid(&stretch, |overlay| &overlay.quarantined);
+        self.inner.list(&stretch, overlaid, limit, |_, value| form::decode_quarantined(value))
     }
 }

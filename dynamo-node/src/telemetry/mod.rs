@@ -6,7 +6,7 @@
 //! | [`recorder`] | counts what is measured; hands over each second when it is over |
 //! | `live` | what is counted in the second that runs |
 //! | `hottest` | a sketch of the keys that are asked for most |
-//! | `keeper` | the thread that has the archive |
+//! | `archiver` | the thread that has the archive |
 //! | [`archive`] | makes samples of seconds and of tens, and hands out pages of them |
 //! | `state` | how things stand at the end of a second |
 //! | `history` | the samples of one resolution, bounded |
@@ -21,10 +21,10 @@
 //! [`shared::wire::telemetry`].
 
 pub mod archive;
+mod archiver;
 mod exposition;
 mod history;
 mod hottest;
-mod keeper;
 mod live;
 pub mod log;
 pub mod recorder;
@@ -32,7 +32,7 @@ mod state;
 mod totals;
 
 pub use archive::Archive;
-pub(crate) use keeper::{Asker, Keeper, Told};
+pub(crate) use archiver::{ArchiveInput, Archiver, Asker};
 pub(crate) use log::filter;
 pub use log::{NotALevel, VARIABLE, start};
 pub use recorder::Recorder;

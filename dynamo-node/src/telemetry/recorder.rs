@@ -1,7 +1,7 @@
 //! Recorder: told what is measured, it hands over what was counted when a second is over.
 //!
 //! It is the runtime's own part of telemetry, and does nothing that could keep the runtime from its work. What is made of
-//! a second is the [`super::archive`]'s affair, in a thread of its own (`keeper`).
+//! a second is the [`super::archive`]'s affair, in a thread of its own (`archiver`).
 //!
 //! A second that no input and no tick fell into is handed over by nobody: its number is missing.
 //!

@@ -8,21 +8,21 @@ use shared::error::Failure;
 use shared::wire::Plane;
 use shared::wire::admin::{Admin, Done, Init};
 
+use crate::channel::{Channel, Wrong};
 use crate::error::{Attempt, ClientError, Trouble};
-use crate::line::{Line, Wrong};
 use crate::profile::Profile;
 use crate::settings::Settings;
 
 /// Somebody who may change the cluster. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Administrator {
-    line: Line,
+    channel: Channel,
 }
 
 impl Administrator {
     /// As the profile says, with the usual [`Settings`].
     pub async fn connect(profile: &Profile) -> Result<Self, ClientError> {
-        Ok(Self { line: Line::to_profile(Plane::Admin, profile).await? })
+        Ok(Self { channel: Channel::to_profile(Plane::Admin, profile).await? })
     }
 
     /// With these addresses (`host:port`) to begin with. Nobody is dialled yet.
@@ -31,24 +31,24 @@ impl Administrator {
         credentials: &Credentials,
         settings: &Settings,
     ) -> Result<Self, ClientError> {
-        Ok(Self { line: Line::open(Plane::Admin, addresses, credentials, settings).await? })
+        Ok(Self { channel: Channel::open(Plane::Admin, addresses, credentials, settings).await? })
     }
 
     /// The same, waiting no longer than this for each answer.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
-        self.line.timeout = timeout;
+        self.channel.timeout = timeout;
         self
     }
 
     /// Says goodbye to the nodes, so that they need not find out; waits at most so long for that to be sent.
     pub async fn close(&self, limit: Duration) {
-        self.line.close(limit).await;
+        self.channel.close(limit).await;
     }
 
     /// The addresses to begin with.
     pub fn addresses(&self) -> &[SocketAddr] {
-        &self.line.seeds
+        &self.channel.seeds
     }
 
     /// Creates the first declared state; returns its version. The node at the address must be among the members, and
@@ -65,7 +65,7 @@ impl Administrator {
 
     /// Asks the node at an address for a change; what came of it is of the change's own kind.
     pub async fn ask(&self, address: SocketAddr, change: &Admin) -> Result<Done, ClientError> {
-        let asked = self.line.ask(address, change, self.line.timeout).await;
+        let asked = self.channel.ask(address, change, self.channel.timeout).await;
         asked.map_err(|wrong| wrong.into_error(true))
     }
 
@@ -74,7 +74,7 @@ impl Administrator {
     pub async fn ask_first_of(&self, addresses: &[SocketAddr], change: &Admin) -> Result<Done, ClientError> {
         let mut in_vain = Vec::new();
         for address in addresses {
-            match self.line.ask(*address, change, self.line.timeout).await {
+            match self.channel.ask(*address, change, self.channel.timeout).await {
                 Ok(done) => return Ok(done),
                 Err(wrong) if !is_for_another(&wrong) => return Err(wrong.into_error(true)),
                 Err(wrong) => in_vain.push(wrong),

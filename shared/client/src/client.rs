@@ -16,9 +16,8 @@ use shared::wire::client::{Answer, Get, Got, Put, Verb, Written};
 use tokio::time::Instant;
 
 use crate::address::resolve_within;
-use crate::errand::{Brought, Errand, Messenger, deadline_after, failed};
+use crate::call::{Brought, Call, Messenger, deadline_after, failed};
 use crate::error::ClientError;
-use crate::memory::Memory;
 use crate::near::near;
 use crate::options::{DeleteOptions, GetOptions, PutOptions};
 use crate::profile::Profile;
@@ -27,6 +26,10 @@ use crate::settings::Settings;
 
 /// How soon the next address is dialled as well before anything is known of the cluster.
 const FIRST_DIAL_MAX: Duration = Duration::from_millis(40);
+
+/// How long a request that is tried only once waits for its turn under overload. Without any wait, a caller that asks again at once would
+/// keep its thread from reading answers.
+const IMPATIENT_WAIT: Duration = Duration::from_millis(20);
 
 /// A client of one cluster. Cheap to clone; all clones share links and map.
 #[derive(Debug, Clone)]
@@ -62,8 +65,7 @@ impl Client {
         let endpoint = Endpoint::dialer(credentials, settings.link.clone()).map_err(ClientError::Endpoint)?;
         // Whoever is gone is found out with the first question, and nobody knows yet who that is.
         let hasty = Settings { dial_max: FIRST_DIAL_MAX.min(settings.dial_max), ..settings.clone() };
-        let mut messenger =
-            Messenger { pool: Pool::new(endpoint), memory: Memory::default(), settings: hasty };
+        let mut messenger = Messenger::new(Pool::new(endpoint), hasty);
         let deadline = deadline_after(settings.timeout);
         let candidates = seeds.iter().copied().map(Candidate::unnamed).collect();
         let map = fetch_map(&messenger, 0, candidates, deadline).await?;
@@ -202,9 +204,18 @@ impl Client {
         verb: Verb,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
-        let candidates = route::owners_and_others(map, map.partitions.of(token));
-        let rounds_max = self.inner.messenger.settings.rounds_max;
-        self.run(Errand { rounds_max, ..errand(verb)? }, candidates, deadline).await
+        let (messenger, partition) = (&self.inner.messenger, map.partitions.of(token));
+        let rounds_max = messenger.settings.rounds_max;
+        // Half of the time is left for the request itself.
+        let half = (deadline - Instant::now()) / 2;
+        let patience = if rounds_max > 1 { half } else { half.min(IMPATIENT_WAIT) };
+        let _slot = messenger.throttle.slot(patience).await.map_err(|node| failed(Failure::Busy { node }))?;
+        let mut candidates = route::owners_and_others(map, partition);
+        let owners = candidates.get_mut(..map.owners(partition).len());
+        if let Some((latencies, owners)) = messenger.latencies(&verb).zip(owners) {
+            latencies.sort(owners, Instant::now());
+        }
+        self.run(Call { rounds_max, ..call(verb)? }, candidates, deadline).await
     }
 
     /// Asks these nodes one after the other, each only once the one before has said that it did nothing, or cannot be reached.
@@ -215,10 +226,10 @@ impl Client {
         verb: &Verb,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
-        let errand = errand(verb.clone())?;
+        let call = call(verb.clone())?;
         let mut last = None;
         for candidate in route::owners_and_others(map, map.partitions.of(token)) {
-            match self.run(errand.clone(), vec![candidate], deadline).await {
+            match self.run(call.clone(), vec![candidate], deadline).await {
                 Err(error) if is_for_another(&error) && Instant::now() < deadline => last = Some(error),
                 ended => return ended,
             }
@@ -234,7 +245,7 @@ impl Client {
         verb: Verb,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
-        self.run(errand(verb)?, route::owners(map, partition), deadline).await
+        self.run(call(verb)?, route::owners(map, partition), deadline).await
     }
 
     /// Asks this member, and others where it is silent or cannot do it.
@@ -245,7 +256,7 @@ impl Client {
         verb: Verb,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
-        self.run(errand(verb)?, route::members_from(map, first), deadline).await
+        self.run(call(verb)?, route::members_from(map, first), deadline).await
     }
 
     /// The first owner of a partition that has not failed a moment ago.
@@ -267,11 +278,11 @@ impl Client {
 
     async fn run(
         &self,
-        errand: Errand,
+        call: Call,
         candidates: Vec<Candidate>,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
-        let brought = self.inner.messenger.run(&errand, candidates, deadline).await?;
+        let brought = self.inner.messenger.run(&call, candidates, deadline).await?;
         self.follow(&brought);
         Ok(brought)
     }
@@ -326,18 +337,18 @@ async fn fetch_map(
     candidates: Vec<Candidate>,
     deadline: Instant,
 ) -> Result<Option<Arc<ClusterMap>>, ClientError> {
-    match messenger.run(&errand(Verb::Map { known_version })?, candidates, deadline).await? {
+    match messenger.run(&call(Verb::Map { known_version })?, candidates, deadline).await? {
         Brought { answer: Answer::Map(map), .. } => Ok(map),
         other => Err(strange(&other)),
     }
 }
 
 /// A new request: named once, dated once, for one round.
-fn errand(verb: Verb) -> Result<Errand, ClientError> {
+fn call(verb: Verb) -> Result<Call, ClientError> {
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(ClientError::NoRandomness)?;
     let sent_ms = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, in_ms);
-    Ok(Errand { id: RequestId(u128::from_be_bytes(id)), sent_ms, verb, rounds_max: 1 })
+    Ok(Call { id: RequestId(u128::from_be_bytes(id)), sent_ms, verb, rounds_max: 1 })
 }
 
 /// Whether another node may do what this one certainly did not.

@@ -16,8 +16,8 @@ use shared::wire::client::{
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
+use crate::call::{Brought, failed};
 use crate::client::{Client, strange};
-use crate::errand::{Brought, failed};
 use crate::error::ClientError;
 use crate::options::KeysOptions;
 

@@ -54,8 +54,8 @@
 //! | [`address`] | addresses as people write them |
 //! | [`shell`] | words in commands that are shown to be pasted |
 //!
-//! Behind them: `errand` (one request on its way to somebody who does it), `route` (whom to ask), `memory` (who failed
-//! lately), `line` (one question to one node).
+//! Behind them: `call` (one request on its way to somebody who does it), `route` (whom to ask), `memory` (who failed
+//! lately), `latency` (who is fast), `throttle` (how many at once), `channel` (one question to one node).
 //!
 //! Deliberately absent: any retry after the deadline, any change of a request between two attempts, and any cache of
 //! values.
@@ -63,15 +63,16 @@
 pub mod acquaintances;
 pub mod address;
 pub mod admin;
+mod call;
 pub mod census;
+mod channel;
 pub mod client;
 pub mod conflicts;
-mod errand;
 pub mod error;
 pub mod findings;
 pub mod health;
 pub mod keys;
-mod line;
+mod latency;
 pub mod look;
 mod memory;
 pub mod near;
@@ -86,6 +87,7 @@ pub mod shell;
 mod stage;
 #[cfg(test)]
 mod tests;
+mod throttle;
 pub mod trace;
 pub mod update;
 

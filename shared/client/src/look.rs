@@ -19,8 +19,8 @@ use shared::wire::telemetry::{Page, Since};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::channel::{Channel, Wrong};
 use crate::error::{Attempt, ClientError, Trouble};
-use crate::line::{Line, Wrong};
 use crate::profile::Profile;
 use crate::settings::Settings;
 
@@ -33,7 +33,7 @@ const NEXT_AFTER: Duration = Duration::from_secs(1);
 /// Somebody who looks. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Looker {
-    line: Line,
+    channel: Channel,
 }
 
 /// Takes from an answer what was asked for.
@@ -45,7 +45,7 @@ pub type Answers<T> = Vec<(SocketAddr, Result<T, ClientError>)>;
 impl Looker {
     /// As the profile says, with the usual [`Settings`].
     pub async fn connect(profile: &Profile) -> Result<Self, ClientError> {
-        Ok(Self { line: Line::to_profile(Plane::Look, profile).await? })
+        Ok(Self { channel: Channel::to_profile(Plane::Look, profile).await? })
     }
 
     /// With these addresses (`host:port`) to begin with. Nobody is dialled yet.
@@ -54,24 +54,24 @@ impl Looker {
         credentials: &Credentials,
         settings: &Settings,
     ) -> Result<Self, ClientError> {
-        Ok(Self { line: Line::open(Plane::Look, addresses, credentials, settings).await? })
+        Ok(Self { channel: Channel::open(Plane::Look, addresses, credentials, settings).await? })
     }
 
     /// The same, waiting no longer than this for each answer.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
-        self.line.timeout = timeout;
+        self.channel.timeout = timeout;
         self
     }
 
     /// The addresses to begin with.
     pub fn addresses(&self) -> &[SocketAddr] {
-        &self.line.seeds
+        &self.channel.seeds
     }
 
     /// Says goodbye to the nodes, so that they need not find out; waits at most so long for that to be sent.
     pub async fn close(&self, limit: Duration) {
-        self.line.close(limit).await;
+        self.channel.close(limit).await;
     }
 
     /// Who a node is; it answers even while it waits for a cluster.
@@ -101,7 +101,7 @@ impl Looker {
 
     /// Whom the certificate speaks for that a node shows, and until when; it is dialled for that if need be.
     pub async fn identity(&self, address: SocketAddr) -> Option<Identity> {
-        self.line.identity(address).await
+        self.channel.identity(address).await
     }
 
     /// What a node answers to any question.
@@ -135,7 +135,7 @@ impl Looker {
     /// cluster yet.
     pub async fn find_map(&self) -> Result<ClusterMap, ClientError> {
         let mut asked = JoinSet::new();
-        for address in self.line.seeds.clone() {
+        for address in self.channel.seeds.clone() {
             let looker = self.clone();
             asked.spawn(async move { map(looker.look(address, Look::Map).await) });
         }
@@ -277,7 +277,7 @@ impl Looker {
     }
 
     async fn look(&self, address: SocketAddr, look: Look) -> (SocketAddr, Result<Seen, Wrong>) {
-        (address, self.line.ask(address, &look, self.line.timeout).await)
+        (address, self.channel.ask(address, &look, self.channel.timeout).await)
     }
 
     async fn look_at_all<T: Send + 'static>(

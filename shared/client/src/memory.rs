@@ -30,8 +30,8 @@ impl Memory {
     }
 
     /// A node would rather have others asked for a while.
-    pub(crate) fn spare(&self, address: SocketAddr, now: Instant, settings: &Settings) {
-        self.lock().insert(address, Failing { failures: 0, until: now + settings.spare_for });
+    pub(crate) fn spare(&self, address: SocketAddr, until: Instant) {
+        self.lock().insert(address, Failing { failures: 0, until });
     }
 
     /// A node answered.
@@ -71,7 +71,7 @@ mod tests {
         assert!(memory.avoids(address, much_later), "the second time is longer");
         memory.answered(address);
         assert!(!memory.avoids(address, much_later));
-        memory.spare(address, start, &settings);
+        memory.spare(address, start + settings.spare_for);
         assert!(memory.avoids(address, start) && !memory.avoids(address, start + settings.spare_for));
     }
 }

@@ -16,6 +16,8 @@ pub struct Settings {
     /// that serves many is heard all the time, unless it was killed or frozen, or the way to it is cut.
     pub quiet_max: Duration,
     /// How often the whole list of nodes for a key is gone through before the last failure stands. 1: once.
+    ///
+    /// Where the cluster is overloaded, a request waits for its turn and is tried until its time is over. With 1 it fails soon.
     pub rounds_max: u32,
     /// The first pause between two rounds; doubled with each.
     pub pause_min: Duration,

@@ -27,6 +27,8 @@ use crate::settings::Settings;
 pub(crate) enum Reply {
     Answer(Answer),
     Fail(Failure),
+    /// Is overloaded, and asks for a short pause.
+    Overloaded,
     /// Says nothing, for good.
     Silence,
     /// Ends the connection.
@@ -224,6 +226,12 @@ impl Shared {
         match reply {
             Reply::Answer(answer) => self.respond(Ok(answer), responder),
             Reply::Fail(failure) => self.respond(Err(failure), responder),
+            Reply::Overloaded => {
+                let result = Err(Failure::Busy { node: format!("n{}", number + 1) });
+                let response =
+                    Response { state_version: 0, is_draining: false, result, retry_after_ms: Some(1) };
+                self.say(Some(response), responder);
+            }
             Reply::Silence => self.silenced.lock().unwrap().push(responder),
             Reply::Hold(answer) => self.held.lock().unwrap().push((answer, responder)),
             Reply::Release => {
@@ -242,7 +250,10 @@ impl Shared {
 
     fn respond(&self, result: Result<Answer, Failure>, responder: Responder) {
         let state_version = self.map.lock().unwrap().version;
-        self.say(Some(Response { state_version, is_draining: false, result }), responder);
+        self.say(
+            Some(Response { state_version, is_draining: false, result, retry_after_ms: None }),
+            responder,
+        );
     }
 
     fn say<T: Serialize>(&self, answer: Option<T>, responder: Responder) {

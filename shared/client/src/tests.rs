@@ -575,3 +575,37 @@ async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_e
     assert_eq!((error.code(), error.outcome()), ("refused", Outcome::Unchanged));
     assert!(error.to_string().contains("the release there is too old for this"), "{error}");
 }
+
+#[tokio::test]
+async fn overload_is_waited_out_unless_the_client_tries_only_once() {
+    let stage = Stage::of(3);
+    let asked = Arc::new(AtomicU32::new(0));
+    stage.script_all(move |_| {
+        if asked.fetch_add(1, Relaxed) < 15 { Reply::Overloaded } else { Reply::Answer(written(1)) }
+    });
+    let once = Settings { rounds_max: 1, ..brisk() };
+    let once = Client::connect_with(&stage.addresses(), &stage.client_credentials(), once).await.unwrap();
+    let refused = put(&once, "cart").await.unwrap_err();
+    assert_eq!((refused.code(), refused.outcome(), stage.heard().len()), ("busy", Outcome::Unchanged, 3));
+    put(&stage.client().await, "cart").await.expect("it goes round five times, where other failures get two");
+}
+
+#[tokio::test]
+async fn a_read_is_hedged_when_a_node_that_was_fast_falls_silent() {
+    let stage = Stage::of(3);
+    stage.script_all(|_| Reply::Answer(got(&["milk"])));
+    // Nothing but a hedge would end this patience.
+    let day = Duration::from_hours(24);
+    let patient = Settings { timeout: day, attempt_max: day, quiet_max: day, ..brisk() };
+    let client =
+        Client::connect_with(&stage.addresses(), &stage.client_credentials(), patient).await.unwrap();
+    for _ in 0..200 {
+        get(&client, "cart").await.unwrap();
+    }
+    let asked = Arc::new(AtomicU32::new(0));
+    stage.script_all(move |_| {
+        if asked.fetch_add(1, Relaxed) == 0 { Reply::Silence } else { Reply::Answer(got(&["milk"])) }
+    });
+    let read = tokio::time::timeout(Duration::from_mins(1), get(&client, "cart")).await;
+    assert_eq!(read.expect("another node is asked").unwrap().siblings.len(), 1);
+}

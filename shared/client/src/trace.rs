@@ -8,8 +8,8 @@ use shared::wire::client::{Answer, Verb};
 use shared::wire::trace::{Trace, Traced};
 use tokio::time::Instant;
 
+use crate::call::Brought;
 use crate::client::{Client, strange};
-use crate::errand::Brought;
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
 

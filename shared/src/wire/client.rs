@@ -124,6 +124,9 @@ pub struct Response {
     pub is_draining: bool,
     /// What came of it.
     pub result: Result<Answer, Failure>,
+    /// The node is overloaded, and wants to be left alone for so many milliseconds.
+    #[serde(with = "super::protocol::InfoSince::<2>")]
+    pub retry_after_ms: Option<u64>,
 }
 
 /// What a request brought.

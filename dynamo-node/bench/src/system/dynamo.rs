@@ -6,15 +6,17 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use bytes::Bytes;
-use dynamo_client::{Administrator, Client, GetOptions, Profile, Profiles, PutOptions};
+use dynamo_client::{Administrator, Client, GetOptions, Profile, Profiles, PutOptions, Settings};
 use shared::context::Context;
 use shared::id::Name;
 use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
+use shared::wire::Plane;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
 
 use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
 use crate::Problem;
+use crate::options::Options;
 use crate::workload::How;
 
 /// What the cluster is called.
@@ -24,7 +26,7 @@ const CLUSTER: &str = "bench";
 const LAST_WINS: &str = "last-wins";
 
 #[derive(Clone)]
-pub(super) struct Lines {
+pub(super) struct Connections {
     client: Client,
     usual: Name,
     last_wins: Name,
@@ -32,11 +34,15 @@ pub(super) struct Lines {
 
 /// One worker's, with what it has seen of the keys that it writes again.
 pub(crate) struct Hand {
-    lines: Lines,
+    connections: Connections,
     seen: HashMap<String, Context>,
 }
 
-pub(super) async fn start(programs: &Path, folder: &Path) -> Result<(Servers, super::Lines), Problem> {
+pub(super) async fn start(
+    programs: &Path,
+    folder: &Path,
+    options: &Options,
+) -> Result<(Servers, super::Connections), Problem> {
     fs::create_dir_all(folder)?;
     let mut command = Command::new(programs.join("dynamo-node"));
     for (variable, _) in std::env::vars_os() {
@@ -59,7 +65,7 @@ pub(super) async fn start(programs: &Path, folder: &Path) -> Result<(Servers, su
     let servers = Servers::behind(dev, pids?);
     let profile =
         Profiles::load(Some(&folder.join("dynamo/config.toml")))?.get(&format!("dev-{CLUSTER}").parse()?)?;
-    Ok((servers, super::Lines::Dynamo(connect(&profile).await?)))
+    Ok((servers, super::Connections::Dynamo(connect(&profile, options).await?)))
 }
 
 /// Until `dev` says that the cluster serves.
@@ -78,19 +84,26 @@ async fn await_ready(dev: &mut std::process::Child, folder: &Path) -> Result<(),
     }
 }
 
-async fn connect(profile: &Profile) -> Result<Lines, Problem> {
+async fn connect(profile: &Profile, options: &Options) -> Result<Connections, Problem> {
     let (usual, last_wins): (Name, Name) = ("default".parse()?, LAST_WINS.parse()?);
     let patch = BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..BucketPatch::default() };
     let administrator = Administrator::connect(profile).await?;
     let bucket =
         Admin::SetBucket { name: last_wins.clone(), expects: BucketExpects::Either, patch: Box::new(patch) };
     administrator.ask_first_of(administrator.addresses(), &bucket).await?;
-    Ok(Lines { client: Client::connect(profile).await?, usual, last_wins })
+    let mut settings = Settings::default();
+    if !options.offers.is_empty() {
+        // More keeps coming, so what is refused is given up.
+        settings.rounds_max = 1;
+    }
+    let client =
+        Client::connect_with(&profile.addresses, &profile.credentials(Plane::Client)?, settings).await?;
+    Ok(Connections { client, usual, last_wins })
 }
 
-impl Lines {
+impl Connections {
     pub(super) fn hand(&self) -> Hand {
-        Hand { lines: self.clone(), seen: HashMap::new() }
+        Hand { connections: self.clone(), seen: HashMap::new() }
     }
 
     fn bucket(&self, how: How) -> &Name {
@@ -101,8 +114,8 @@ impl Lines {
 impl Hand {
     /// As an application writes: over what it has seen. One that does not know reads first.
     pub(super) async fn put(&mut self, key: &str, value: &Bytes, how: How) -> Result<(), Problem> {
-        let (name, bucket) = (Key::new(key.to_owned())?, self.lines.bucket(how));
-        let client = &self.lines.client;
+        let (name, bucket) = (Key::new(key.to_owned())?, self.connections.bucket(how));
+        let client = &self.connections.client;
         let context = match (how, self.seen.remove(key)) {
             (How::Again, None) => Some(client.get(bucket, &name, &GetOptions::default()).await?.context),
             (_, seen) => seen,
@@ -116,8 +129,9 @@ impl Hand {
     }
 
     pub(super) async fn get(&self, key: &str, how: How) -> Result<usize, Problem> {
-        let bucket = self.lines.bucket(how);
-        let got = self.lines.client.get(bucket, &Key::new(key.to_owned())?, &GetOptions::default()).await?;
+        let bucket = self.connections.bucket(how);
+        let got =
+            self.connections.client.get(bucket, &Key::new(key.to_owned())?, &GetOptions::default()).await?;
         Ok(got.siblings.iter().filter_map(|sibling| sibling.value.as_ref()).map(Value::len).sum())
     }
 }

@@ -20,12 +20,12 @@ const WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 /// Where its journal may not grow beyond: far above what a benchmark writes.
 const QUOTA_BYTES: &str = "8589934592";
 
-pub(super) struct Lines(Vec<SendRequest<Bytes>>);
+pub(super) struct Connections(Vec<SendRequest<Bytes>>);
 
 /// One worker's: a member's connection.
 pub(crate) struct Hand(SendRequest<Bytes>);
 
-pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Lines), Problem> {
+pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Connections), Problem> {
     let (clients, peers) = (servers::free_tcp::<3>()?, servers::free_tcp::<3>()?);
     let cluster = peers.map(|peer| format!("{}=http://{peer}", peer.port())).join(",");
     let mut children = Vec::new();
@@ -41,9 +41,9 @@ pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Lines), Prob
     }
     let servers = Servers::new(children);
     let serving = async {
-        let mut lines = Vec::new();
+        let mut connections = Vec::new();
         for client in clients {
-            lines.push(loop {
+            connections.push(loop {
                 if let Ok(line) = connect(client).await
                     && Hand(line.clone()).put("ready", &Bytes::from_static(b"yes")).await.is_ok()
                 {
@@ -52,10 +52,10 @@ pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Lines), Prob
                 tokio::time::sleep(LOOK_EVERY).await;
             });
         }
-        lines
+        connections
     };
-    let lines = tokio::time::timeout(UNTIL_READY, serving).await.map_err(|_| "etcd does not serve")?;
-    Ok((servers, super::Lines::Etcd(Lines(lines))))
+    let connections = tokio::time::timeout(UNTIL_READY, serving).await.map_err(|_| "etcd does not serve")?;
+    Ok((servers, super::Connections::Etcd(Connections(connections))))
 }
 
 async fn connect(member: std::net::SocketAddr) -> Result<SendRequest<Bytes>, Problem> {
@@ -68,7 +68,7 @@ async fn connect(member: std::net::SocketAddr) -> Result<SendRequest<Bytes>, Pro
     Ok(line)
 }
 
-impl Lines {
+impl Connections {
     pub(super) fn hand(&self, worker: usize) -> Result<Hand, Problem> {
         Ok(Hand(self.0.get(worker % self.0.len().max(1)).ok_or("etcd has no members")?.clone()))
     }

@@ -17,7 +17,7 @@ use crate::floor::line::{self, Line};
 use crate::floor::{CLIENT, GET, PUT, identity, payload};
 
 /// A line to each node.
-pub(super) struct Lines(Vec<Arc<Node>>);
+pub(super) struct Connections(Vec<Arc<Node>>);
 
 /// One worker's.
 pub(crate) struct Hand(Arc<Node>);
@@ -29,7 +29,7 @@ struct Node {
     waiting: Arc<Mutex<HashMap<u64, oneshot::Sender<Bytes>>>>,
 }
 
-pub(super) fn start(folder: &Path) -> Result<(Servers, super::Lines), Problem> {
+pub(super) fn start(folder: &Path) -> Result<(Servers, super::Connections), Problem> {
     let certificate = folder.join("floor");
     identity::write(&certificate)?;
     let addresses = servers::free_udp::<3>()?;
@@ -47,7 +47,7 @@ pub(super) fn start(folder: &Path) -> Result<(Servers, super::Lines), Problem> {
     let (_, client) = identity::read(&certificate)?;
     let mut endpoint = Endpoint::client(([127, 0, 0, 1], 0).into())?;
     endpoint.set_default_client_config(client);
-    let lines = addresses.map(|address| {
+    let connections = addresses.map(|address| {
         let node = Arc::<Node>::default();
         let waiting = Arc::clone(&node.waiting);
         let take = move |frame: Frame| {
@@ -58,10 +58,10 @@ pub(super) fn start(folder: &Path) -> Result<(Servers, super::Lines), Problem> {
         tokio::spawn(line::dial(endpoint.clone(), address, CLIENT, Arc::clone(&node.line), take));
         node
     });
-    Ok((Servers::new(nodes), super::Lines::Floor(Lines(lines.into()))))
+    Ok((Servers::new(nodes), super::Connections::Floor(Connections(connections.into()))))
 }
 
-impl Lines {
+impl Connections {
     pub(super) fn hand(&self, worker: usize) -> Result<Hand, Problem> {
         let node = self.0.get(worker % self.0.len().max(1)).ok_or("the floor has no nodes")?;
         Ok(Hand(Arc::clone(node)))

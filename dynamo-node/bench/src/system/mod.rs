@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 
-use self::servers::Servers;
+use self::servers::{Frozen, Servers};
 use crate::Problem;
 use crate::cost::Cost;
 use crate::options::{Choice, Options};
@@ -28,7 +28,7 @@ const PLACEHOLDER_BYTES: usize = 16;
 pub(crate) struct System {
     pub(crate) name: String,
     servers: Servers,
-    lines: Lines,
+    connections: Connections,
     hands: Vec<Hand>,
     /// Sizes of which there are values to read.
     filled: BTreeSet<u64>,
@@ -37,11 +37,11 @@ pub(crate) struct System {
 }
 
 /// How further hands are made.
-enum Lines {
-    Floor(floor::Lines),
-    Dynamo(dynamo::Lines),
-    Etcd(etcd::Lines),
-    Redis(redis::Lines),
+enum Connections {
+    Floor(floor::Connections),
+    Dynamo(dynamo::Connections),
+    Etcd(etcd::Connections),
+    Redis(redis::Connections),
 }
 
 /// What one worker holds on to while it does one operation after the other.
@@ -61,10 +61,10 @@ impl System {
                 Choice::Floor => systems.push(Self::new(report::FLOOR, floor::start(folder)?)),
                 Choice::Dynamo => {
                     let programs = options.programs.clone().map_or_else(own_folder, Ok)?;
-                    let started = dynamo::start(&programs, &folder.join("dynamo")).await?;
+                    let started = dynamo::start(&programs, &folder.join("dynamo"), options).await?;
                     systems.push(Self::new(report::STORE, started));
                     if let Some(before) = &options.before {
-                        let started = dynamo::start(before, &folder.join("before")).await?;
+                        let started = dynamo::start(before, &folder.join("before"), options).await?;
                         systems.push(Self::new(report::BEFORE, started));
                     }
                 }
@@ -85,14 +85,19 @@ impl System {
         Ok(systems)
     }
 
-    fn new(name: &str, (servers, lines): (Servers, Lines)) -> Self {
+    fn new(name: &str, (servers, connections): (Servers, Connections)) -> Self {
         let (hands, filled) = (Vec::new(), BTreeSet::new());
-        Self { name: name.to_owned(), servers, lines, hands, filled, overwritten: 0 }
+        Self { name: name.to_owned(), servers, connections, hands, filled, overwritten: 0 }
     }
 
     /// What its servers have used so far.
     pub(crate) fn cost(&self) -> Cost {
         Cost::of(&self.servers.processes)
+    }
+
+    /// Stops its last server for a while.
+    pub(crate) fn freeze_one(&self) -> Frozen {
+        Frozen::new(self.servers.processes.last().copied())
     }
 
     /// Writes whatever has to be there before a cell can be measured.
@@ -155,7 +160,7 @@ impl System {
     pub(crate) async fn take_hands(&mut self, count: u32) -> Result<Vec<Hand>, Problem> {
         let count = count as usize;
         while self.hands.len() < count {
-            let hand = self.lines.hand(self.hands.len()).await;
+            let hand = self.connections.hand(self.hands.len()).await;
             self.hands.push(hand.map_err(|problem| format!("{} cannot be reached: {problem}", self.name))?);
         }
         Ok(self.hands.drain(..count).collect())
@@ -167,13 +172,13 @@ impl System {
     }
 }
 
-impl Lines {
+impl Connections {
     async fn hand(&self, worker: usize) -> Result<Hand, Problem> {
         match self {
-            Self::Floor(lines) => lines.hand(worker).map(Hand::Floor),
-            Self::Dynamo(lines) => Ok(Hand::Dynamo(lines.hand())),
-            Self::Etcd(lines) => lines.hand(worker).map(Hand::Etcd),
-            Self::Redis(lines) => lines.hand().await.map(Hand::Redis),
+            Self::Floor(connections) => connections.hand(worker).map(Hand::Floor),
+            Self::Dynamo(connections) => Ok(Hand::Dynamo(connections.hand())),
+            Self::Etcd(connections) => connections.hand(worker).map(Hand::Etcd),
+            Self::Redis(connections) => connections.hand().await.map(Hand::Redis),
         }
     }
 }

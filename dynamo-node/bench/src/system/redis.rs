@@ -11,14 +11,14 @@ use tokio::net::TcpStream;
 use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
 use crate::Problem;
 
-pub(super) struct Lines {
+pub(super) struct Connections {
     primary: SocketAddr,
 }
 
 /// One worker's connection: Redis answers what comes on one in order, and a `WAIT` holds up whatever is behind it.
 pub(crate) struct Hand(BufReader<TcpStream>);
 
-pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Lines), Problem> {
+pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Connections), Problem> {
     let [primary, one, two] = servers::free_tcp()?;
     let mut children = Vec::new();
     for address in [primary, one, two] {
@@ -32,10 +32,10 @@ pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Lines), Prob
         children.push(servers::spawn(&mut command, &folder.join(format!("redis-{}", address.port())))?);
     }
     let servers = Servers::new(children);
-    let lines = Lines { primary };
+    let connections = Connections { primary };
     let replicated = async {
         loop {
-            if let Ok(mut hand) = lines.hand().await
+            if let Ok(mut hand) = connections.hand().await
                 && hand.ask(&[b"SET", b"ready", b"yes"]).await.is_ok()
                 && matches!(hand.ask(&[b"WAIT", b"2", b"100"]).await, Ok(Reply::Number(2)))
             {
@@ -46,10 +46,10 @@ pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Lines), Prob
     };
     let waited = tokio::time::timeout(UNTIL_READY, replicated).await;
     waited.map_err(|_| "Redis' replicas do not follow their primary")?;
-    Ok((servers, super::Lines::Redis(lines)))
+    Ok((servers, super::Connections::Redis(connections)))
 }
 
-impl Lines {
+impl Connections {
     pub(super) async fn hand(&self) -> Result<Hand, Problem> {
         let stream = TcpStream::connect(self.primary).await?;
         stream.set_nodelay(true)?;

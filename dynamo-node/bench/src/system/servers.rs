@@ -49,6 +49,22 @@ impl Drop for Servers {
     }
 }
 
+/// A process that is stopped until this is dropped.
+pub(crate) struct Frozen(Option<Pid>);
+
+impl Frozen {
+    pub(super) fn new(process: Option<u32>) -> Self {
+        let pid = process.and_then(|process| Pid::from_raw(i32::try_from(process).ok()?));
+        Self(pid.filter(|&pid| kill_process(pid, Signal::STOP).is_ok()))
+    }
+}
+
+impl Drop for Frozen {
+    fn drop(&mut self) {
+        let _ = self.0.map(|pid| kill_process(pid, Signal::CONT));
+    }
+}
+
 /// Whether a program can be found. It is asked for its version, since Debian keeps some out of a user's path.
 pub(super) fn is_installed(program: &str) -> bool {
     let asked = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();

@@ -14,7 +14,7 @@ use shared::wire::plan::{Author, Change, Staged};
 
 use super::draft::{self, Drafted};
 use super::{buckets, certificates, cluster, upgrade};
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::effect::{Notice, Reply};
 use crate::ids::CallId;
 use crate::message::{Body, Delta};
@@ -24,6 +24,7 @@ use crate::state::consensus::{Answer, Ballot, Base};
 use crate::state::gossip::farewell;
 use crate::state::{ClusterState, Declared, Edition};
 use crate::time::Instant;
+use crate::view::View;
 
 /// How often a wish is drafted anew on a newer version before its administrator is told to try again.
 const TRIES_MAX: usize = 20;
@@ -92,10 +93,10 @@ pub(crate) type Decision = Arc<Declared>;
 
 impl Agenda {
     /// An administrator wants a change.
-    pub(crate) fn ask(&mut self, desk: &mut Desk<'_>, call: CallId, author: Author, admin: Admin) {
+    pub(crate) fn ask(&mut self, cx: &mut Context<'_>, call: CallId, author: Author, admin: Admin) {
         if self.wishes.len() >= WISHES_MAX {
-            let node = desk.name();
-            return desk.reply(call, Reply::Admin(Err(Failure::Busy { node })));
+            let node = cx.name();
+            return cx.reply(call, Reply::Admin(Err(Failure::Busy { node })));
         }
         self.wishes.push_back(Wish::Admin { call, author, admin, tried: Vec::new() });
     }
@@ -103,14 +104,14 @@ impl Agenda {
     /// A step of the transition is due, or something that this node wants itself. `without`: what it means if too few agree.
     pub(crate) fn step(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         above: Option<Ballot>,
         next: ClusterState,
         without: &'static str,
     ) {
         if self.is_free() {
-            let proposer = Proposer::begin(desk, view.base, Electorate::of(view.state()), above, next);
+            let proposer = Proposer::begin(cx, view.base, Electorate::of(view.state()), above, next);
             self.motion = Some(Motion { wish: Wish::Step { without }, tried: None, proposer });
         }
     }
@@ -121,17 +122,17 @@ impl Agenda {
     }
 
     /// Puts the next wish to the vote, and says again what was not answered. `above`: the highest ballot that is promised.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>, above: Option<Ballot>) {
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>, above: Option<Ballot>) {
         if let Some(motion) = &mut self.motion
-            && let Some(verdict) = motion.proposer.tick(desk, view.base)
+            && let Some(verdict) = motion.proposer.tick(cx, view.base)
         {
-            self.end(desk, view, verdict);
+            self.end(cx, view, verdict);
         }
         while self.motion.is_none()
-            && desk.now.monotonic >= self.not_before
+            && cx.now.monotonic >= self.not_before
             && let Some(wish) = self.wishes.pop_front()
         {
-            self.begin(desk, view, above, wish);
+            self.begin(cx, view, above, wish);
         }
     }
 
@@ -144,18 +145,18 @@ impl Agenda {
     /// An acceptor has answered. Returns a version that is decided.
     pub(crate) fn hear(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         from: NodeId,
         answer: Answer,
     ) -> Option<Decision> {
         let motion = self.motion.as_mut()?;
-        let verdict = motion.proposer.hear(desk, from, answer)?;
-        self.end(desk, view, verdict)
+        let verdict = motion.proposer.hear(cx, from, answer)?;
+        self.end(cx, view, verdict)
     }
 
     /// A version is in force here: whoever waited for it is answered.
-    pub(crate) fn entered(&mut self, desk: &mut Desk<'_>, base: Base) {
+    pub(crate) fn entered(&mut self, cx: &mut Context<'_>, base: Base) {
         let edition = base.edition;
         self.past.push_back(base);
         if self.past.len() > PAST_MAX {
@@ -166,24 +167,24 @@ impl Agenda {
                 || (edition.lineage == waiting.edition.lineage && edition.version > waiting.edition.version)
         };
         for waiting in self.waiting.extract_if(.., is_due) {
-            desk.reply(waiting.call, Reply::Admin(Ok(waiting.done)));
+            cx.reply(waiting.call, Reply::Admin(Ok(waiting.done)));
         }
     }
 
-    fn begin(&mut self, desk: &mut Desk<'_>, view: View<'_>, above: Option<Ballot>, wish: Wish) {
+    fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, above: Option<Ballot>, wish: Wish) {
         let Wish::Admin { call, author, admin, tried } = &wish else { return };
         let has_come_true = |tried: &&Tried| self.has_come_true(view.state(), author, admin, tried);
         if let Some(came_true) = tried.iter().find(has_come_true) {
-            return desk.reply(*call, Reply::Admin(Ok(came_true.done.clone())));
+            return cx.reply(*call, Reply::Admin(Ok(came_true.done.clone())));
         }
-        let drafted = match draft::draft(desk, view, author, admin) {
+        let drafted = match draft::draft(cx, view, author, admin) {
             Ok(drafted) => drafted,
-            Err(failure) => return desk.reply(*call, Reply::Admin(Err(failure))),
+            Err(failure) => return cx.reply(*call, Reply::Admin(Err(failure))),
         };
         let Drafted { next, done } = drafted;
         let (needs, hash) = next.form();
         if needs > next.protocol {
-            return desk.reply(*call, Reply::Admin(Err(upgrade::unfinished(needs, next.protocol))));
+            return cx.reply(*call, Reply::Admin(Err(upgrade::unfinished(needs, next.protocol))));
         }
         let mut electorate = Electorate::of(view.state());
         if let Admin::Commit(Commit { without_majority: Some(_), .. }) = admin {
@@ -193,28 +194,28 @@ impl Agenda {
             electorate.needed = voters.len();
         }
         let tried = Tried { version: Base { edition: next.edition(), hash }, done };
-        let proposer = Proposer::begin(desk, view.base, electorate, above, next);
+        let proposer = Proposer::begin(cx, view.base, electorate, above, next);
         self.motion = Some(Motion { wish, tried: Some(tried), proposer });
     }
 
-    fn end(&mut self, desk: &mut Desk<'_>, view: View<'_>, verdict: Verdict) -> Option<Decision> {
+    fn end(&mut self, cx: &mut Context<'_>, view: View<'_>, verdict: Verdict) -> Option<Decision> {
         let Motion { wish, tried, .. } = self.motion.take()?;
         match verdict {
             Verdict::Decided { state, is_own } => {
                 let edition = state.edition();
                 let declared = Arc::new(Declared { state: *state, secret: view.declared.secret.clone() });
-                tell_everybody(desk, view, &declared);
+                tell_everybody(cx, view, &declared);
                 match (is_own, wish, tried) {
                     (true, Wish::Admin { call, .. }, Some(Tried { done, .. })) => {
                         self.waiting.push(Waiting { call, done, edition });
                     }
-                    (false, wish, tried) => self.again(desk, wish, tried),
+                    (false, wish, tried) => self.again(cx, wish, tried),
                     _ => {}
                 }
                 Some(declared)
             }
             Verdict::Overtaken => {
-                self.again(desk, wish, tried);
+                self.again(cx, wish, tried);
                 None
             }
             Verdict::NoMajority { silent, forgetful: forgot, needed, voters } => {
@@ -229,9 +230,9 @@ impl Agenda {
                     silent: silent.join(", "),
                 };
                 match wish {
-                    Wish::Admin { call, .. } => desk.reply(call, Reply::Admin(Err(failure))),
+                    Wish::Admin { call, .. } => cx.reply(call, Reply::Admin(Err(failure))),
                     Wish::Step { without } => {
-                        desk.publish(Notice::Warning(format!("{without}: {failure}")));
+                        cx.publish(Notice::Warning(format!("{without}: {failure}")));
                     }
                 }
                 None
@@ -240,15 +241,15 @@ impl Agenda {
     }
 
     /// A wish that lost is drafted anew on what won. Steps are found anew anyway.
-    fn again(&mut self, desk: &mut Desk<'_>, wish: Wish, last: Option<Tried>) {
+    fn again(&mut self, cx: &mut Context<'_>, wish: Wish, last: Option<Tried>) {
         let Wish::Admin { call, author, admin, mut tried } = wish else { return };
-        self.not_before = desk.now.monotonic.plus_ms(CATCH_UP_MS);
+        self.not_before = cx.now.monotonic.plus_ms(CATCH_UP_MS);
         tried.extend(last);
         if tried.len() >= TRIES_MAX {
             let reason = "other changes were decided before this one, again and again; nothing was changed, \
                           try again"
                 .to_owned();
-            return desk.reply(call, Reply::Admin(Err(Failure::Conflict { reason })));
+            return cx.reply(call, Reply::Admin(Err(Failure::Conflict { reason })));
         }
         self.wishes.push_front(Wish::Admin { call, author, admin, tried });
     }
@@ -288,18 +289,18 @@ impl Agenda {
 }
 
 /// Whoever is not reached now learns it by gossip. Members of either version are told: a joiner knows of it first by this.
-fn tell_everybody(desk: &mut Desk<'_>, view: View<'_>, declared: &Arc<Declared>) {
+fn tell_everybody(cx: &mut Context<'_>, view: View<'_>, declared: &Arc<Declared>) {
     let (before, after) = (&view.state().members, &declared.state.members);
-    let me = desk.me.node;
+    let me = cx.me.node;
     for (&node, member) in after.iter().filter(|(node, _)| **node != me) {
         if !before.contains_key(&node) {
-            desk.effects.push(crate::effect::Effect::Introduce(node, member.address));
+            cx.effects.push(crate::effect::Effect::Introduce(node, member.address));
         }
         let delta = Delta { declared: Some(Arc::clone(declared)), actors: Vec::new() };
-        desk.send(node, Body::Delta(delta));
+        cx.send(node, Body::Delta(delta));
     }
     for &node in before.keys().filter(|node| !after.contains_key(node)) {
-        desk.send(node, farewell(&declared.state, node));
+        cx.send(node, farewell(&declared.state, node));
     }
 }
 

@@ -10,11 +10,12 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::message::{Body, Progress, Transfer};
 use crate::state::ClusterState;
 use crate::state::transition::{Facts, Remainder};
 use crate::time::Instant;
+use crate::view::View;
 
 /// How often those that take part are asked how far they are, in milliseconds.
 const ASK_MS: u64 = 250;
@@ -54,38 +55,38 @@ impl Conductor {
     /// Asks, and drafts the step that is due, if one is. `own`: how far this node itself is.
     pub(crate) fn tick(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         own: impl FnOnce() -> Progress,
     ) -> Option<ClusterState> {
         let state = view.state();
-        if state.transition.is_none() || !Self::is_first(view, desk.me.node) {
+        if state.transition.is_none() || !Self::is_first(view, cx.me.node) {
             self.reports.clear();
             self.stepped = None;
             return None;
         }
-        let now = desk.now.monotonic;
+        let now = cx.now.monotonic;
         if self.asked.is_none_or(|asked| now >= asked.plus_ms(ASK_MS)) {
             self.asked = Some(now);
-            for node in taking_part(state).into_iter().filter(|&node| node != desk.me.node) {
-                desk.send(node, Body::Transfer(Transfer::Ask));
+            for node in taking_part(state).into_iter().filter(|&node| node != cx.me.node) {
+                cx.send(node, Body::Transfer(Transfer::Ask));
             }
         }
-        if self.stepped.is_some_and(|stepped| now < stepped.plus_ms(STEP_MS)) {
+        if self.stepped.is_some_and(|stepped| now < stepped.plus_ms(STEP_MS.max(state.pause_ms()))) {
             return None;
         }
         self.stepped = Some(now);
-        self.reports.insert(desk.me.node, (state.version, own()));
-        self.step(desk, view)
+        self.reports.insert(cx.me.node, (state.version, own()));
+        self.step(cx, view)
     }
 
     /// When this room next wants to look.
     pub(crate) fn deadline(&self, state: &ClusterState) -> Option<Instant> {
         state.transition.as_ref()?;
-        self.stepped.map(|stepped| stepped.plus_ms(STEP_MS))
+        self.stepped.map(|stepped| stepped.plus_ms(STEP_MS.max(state.pause_ms())))
     }
 
-    fn step(&self, desk: &Desk<'_>, view: View<'_>) -> Option<ClusterState> {
+    fn step(&self, cx: &Context<'_>, view: View<'_>) -> Option<ClusterState> {
         let state = view.state();
         let filled: BTreeSet<(NodeId, PartitionId)> = self
             .reports
@@ -95,7 +96,7 @@ impl Conductor {
             .map(|(node, (partition, _))| (node, *partition))
             .collect();
         let remainder = |node: NodeId, since: u64| {
-            let is_leaving = crate::hint::is_leaving(state, node);
+            let is_leaving = state.is_leaving(node);
             let report = self.reports.get(&node).filter(|(version, _)| *version >= since);
             match report {
                 Some((_, progress)) if progress.hints > 0 && is_leaving => {
@@ -115,7 +116,7 @@ impl Conductor {
             version_of: &|node| view.version_of(node),
             remainder: &remainder,
             is_down: &|node| !view.members.is_not_down(node),
-            wall_ms: desk.now.wall.0,
+            wall_ms: cx.now.wall.0,
         };
         let mut next = state.successor(view.base.hash);
         if !next.advance(&facts) {

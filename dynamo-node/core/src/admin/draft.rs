@@ -10,10 +10,11 @@ use shared::wire::plan::{Author, Blocker, Change, Staged};
 
 use super::plan::{self, Ground, Newcomer, Observed, Target};
 use super::{buckets, certificates, cluster, upgrade};
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::state::transition::Undertaking;
 use crate::state::{ClusterState, Edition};
 use crate::time::Now;
+use crate::view::View;
 
 /// A version to come, and what its administrator is told when it is in force.
 #[derive(Debug)]
@@ -27,7 +28,7 @@ const STAGED_MAX: usize = 1_024;
 
 /// Drafts what is wanted.
 pub(crate) fn draft(
-    desk: &mut Desk<'_>,
+    cx: &mut Context<'_>,
     view: View<'_>,
     author: &Author,
     admin: &Admin,
@@ -36,16 +37,16 @@ pub(crate) fn draft(
     let version = next.version;
     let done = match admin {
         Admin::Init(_) => {
-            let reason = format!("{} belongs to the cluster {} already", desk.me.name, next.name);
+            let reason = format!("{} belongs to the cluster {} already", cx.me.name, next.name);
             return Err(Failure::Conflict { reason });
         }
         Admin::Stage { changes } => {
-            let numbers = stage(desk, view, &mut next, author, changes)?;
+            let numbers = stage(cx, view, &mut next, author, changes)?;
             Done::Staged { version, numbers }
         }
         Admin::Clear { numbers } => Done::Cleared { version, numbers: clear(&mut next, numbers)? },
         Admin::Commit(commit) => {
-            let operation = commit_to(desk, view, &mut next, author, commit)?;
+            let operation = commit_to(cx, view, &mut next, author, commit)?;
             Done::Committed { version: next.version, operation }
         }
         Admin::Cancel { operation } => {
@@ -66,14 +67,12 @@ pub(crate) fn draft(
             Done::Set { version }
         }
         Admin::SetBucket { name, expects, patch } => {
-            buckets::set(desk.entropy, &mut next, name, *expects, patch)?
+            buckets::set(cx.entropy, &mut next, name, *expects, patch)?
         }
         &Admin::DeleteBucket { bucket } => buckets::delete(&mut next, bucket)?,
         &Admin::SetCluster { before, version, after } => cluster::set(&mut next, before, version, after)?,
-        Admin::Revoke { certificates } => {
-            certificates::revoke(&mut next, author, desk.now.wall, certificates)?
-        }
-        &Admin::FinishUpgrade(to) => upgrade::finish(desk, view, &mut next, to)?,
+        Admin::Revoke { certificates } => certificates::revoke(&mut next, author, cx.now.wall, certificates)?,
+        &Admin::FinishUpgrade(to) => upgrade::finish(cx, view, &mut next, to)?,
         Admin::Repair(_)
         | Admin::Verify(_)
         | Admin::DropQuarantined { .. }
@@ -92,7 +91,7 @@ pub(crate) fn draft(
 }
 
 fn stage(
-    desk: &Desk<'_>,
+    cx: &Context<'_>,
     view: View<'_>,
     next: &mut ClusterState,
     author: &Author,
@@ -102,10 +101,10 @@ fn stage(
         let reason = format!("between 1 and {STAGED_MAX} changes may be staged; nothing was staged");
         return Err(Failure::Refused { reason });
     }
-    let surroundings = Surroundings::of(view, desk.me.node, desk.now);
+    let surroundings = Surroundings::of(view, cx.me.node, cx.now);
     let staged: Vec<Change> = next.staged.iter().map(|staged| staged.change.clone()).collect();
     plan::check(&surroundings.ground(view.state()), &staged, changes)?;
-    upgrade::check_joiners(view, desk, changes)?;
+    upgrade::check_joiners(view, cx, changes)?;
     let mut numbers = Vec::new();
     for change in changes {
         next.staged_ever += 1;
@@ -114,7 +113,7 @@ fn stage(
             number: next.staged_ever,
             change: change.clone(),
             author: author.clone(),
-            staged_ms: desk.now.wall.0,
+            staged_ms: cx.now.wall.0,
         });
     }
     Ok(numbers)
@@ -133,7 +132,7 @@ fn clear(next: &mut ClusterState, numbers: &[u64]) -> Result<Vec<u64>, Failure> 
 }
 
 fn commit_to(
-    desk: &mut Desk<'_>,
+    cx: &mut Context<'_>,
     view: View<'_>,
     next: &mut ClusterState,
     author: &Author,
@@ -147,7 +146,7 @@ fn commit_to(
         );
         return Err(Failure::Conflict { reason });
     }
-    let surroundings = Surroundings::of(view, desk.me.node, desk.now);
+    let surroundings = Surroundings::of(view, cx.me.node, cx.now);
     let ground = surroundings.ground(state);
     let staged: Vec<Change> = state.staged.iter().map(|staged| staged.change.clone()).collect();
     let changes = commit.without_majority.clone().unwrap_or(staged);
@@ -167,15 +166,15 @@ fn commit_to(
     }
     if commit.without_majority.is_some() {
         next.ancestors.push(Edition { lineage: state.lineage, version: state.version });
-        next.lineage = desk.entropy.draw_u64();
+        next.lineage = cx.entropy.draw_u64();
     }
-    let operation = OperationId(desk.entropy.draw_u64());
+    let operation = OperationId(cx.entropy.draw_u64());
     next.begin(Undertaking {
         operation,
         plan: plan.id,
         changes,
         author: author.clone(),
-        wall_ms: desk.now.wall.0,
+        wall_ms: cx.now.wall.0,
         target: members,
         ring,
         replicas_moved: plan.replicas_moved,

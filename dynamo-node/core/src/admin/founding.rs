@@ -16,12 +16,13 @@ use shared::map::Bucket;
 use shared::wire::admin::{Done, Init, InitMember};
 use shared::wire::protocol::Protocol;
 
-use crate::desk::Desk;
+use crate::context::Context;
 use crate::effect::{Effect, Reply};
 use crate::ids::{CallId, OpId};
 use crate::message::{Body, Founding as Said};
+use crate::pending::Origin;
 use crate::ring::placement::{Candidate, place};
-use crate::state::keeper::{Keeper, Origin};
+use crate::state::durable_state::DurableState;
 use crate::state::{Declared, First, Member, Status};
 use crate::time::Instant;
 use crate::version::context::Secret;
@@ -64,80 +65,80 @@ impl Founding {
     /// An administrator asks this node to found a cluster.
     pub(crate) fn init(
         &mut self,
-        desk: &mut Desk<'_>,
-        keeper: &mut Keeper,
+        cx: &mut Context<'_>,
+        durable_state: &mut DurableState,
         call: CallId,
         init: &Init,
         belongs_to: Option<&Name>,
     ) {
-        match self.begin(desk, call, init, belongs_to) {
+        match self.begin(cx, call, init, belongs_to) {
             Ok(own) => self.own = Some(own),
-            Err(failure) => desk.reply(call, Reply::Admin(Err(failure))),
+            Err(failure) => cx.reply(call, Reply::Admin(Err(failure))),
         }
-        self.say_again(desk);
-        self.proceed(desk, keeper);
+        self.say_again(cx);
+        self.proceed(cx, durable_state);
     }
 
     /// Another node founds, or answers.
     pub(crate) fn hear(
         &mut self,
-        desk: &mut Desk<'_>,
-        keeper: &mut Keeper,
+        cx: &mut Context<'_>,
+        durable_state: &mut DurableState,
         from: NodeId,
         said: Said,
         current: Option<&Declared>,
     ) {
         match said {
             Said::Ask { op, address } => {
-                desk.effects.push(Effect::Introduce(from, address));
-                let answer = self.promise(desk, op, current);
-                desk.send(from, Body::Founding(answer));
+                cx.effects.push(Effect::Introduce(from, address));
+                let answer = self.promise(cx, op, current);
+                cx.send(from, Body::Founding(answer));
             }
-            Said::Adopt { op, declared } => self.adopt(desk, keeper, (from, op), declared, current),
-            Said::Waiting { op, speaks } => self.note(desk, keeper, op, |own| {
+            Said::Adopt { op, declared } => self.adopt(cx, durable_state, (from, op), declared, current),
+            Said::Waiting { op, speaks } => self.note(cx, durable_state, op, |own| {
                 own.speaks = own.speaks.min(speaks);
                 own.waiting.insert(from)
             }),
-            Said::Adopted { op } => self.note(desk, keeper, op, |own| own.adopted.insert(from)),
+            Said::Adopted { op } => self.note(cx, durable_state, op, |own| own.adopted.insert(from)),
             Said::Refused { op, .. } if self.is_promised_to(op) => self.promised = None,
-            Said::Refused { op, failure } => self.refused(desk, op, failure),
+            Said::Refused { op, failure } => self.refused(cx, op, failure),
         }
     }
 
     /// The founder's own store has the state.
-    pub(crate) fn stored(&mut self, desk: &mut Desk<'_>, keeper: &mut Keeper) {
+    pub(crate) fn stored(&mut self, cx: &mut Context<'_>, durable_state: &mut DurableState) {
         if let Some(own) = &mut self.own {
             own.is_stored = true;
         }
-        self.say_again(desk);
-        self.proceed(desk, keeper);
+        self.say_again(cx);
+        self.proceed(cx, durable_state);
     }
 
     /// Says again what was not answered; gives up when it has taken too long.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>) {
-        let now = desk.now.monotonic;
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.monotonic;
         if let Some(own) = self.own.as_ref().filter(|own| !own.is_storing() && now >= own.promised_until) {
             let reason = format!(
                 "{} does not reach {}: no cluster was created; are these addresses right, and is the way open for UDP?",
-                desk.me.name,
-                own.silent(desk)
+                cx.me.name,
+                own.silent(cx)
             );
             let failure = Failure::Refused { reason };
             // Whoever has promised itself is free for the next attempt.
             for &node in &own.waiting {
-                desk.send(node, Body::Founding(Said::Refused { op: own.op, failure: failure.clone() }));
+                cx.send(node, Body::Founding(Said::Refused { op: own.op, failure: failure.clone() }));
             }
-            return self.end(desk, Err(failure));
+            return self.end(cx, Err(failure));
         }
         if self.own.as_ref().is_some_and(|own| now >= own.until) {
-            let silent = self.own.as_ref().map(|own| own.silent(desk)).unwrap_or_default();
+            let silent = self.own.as_ref().map(|own| own.silent(cx)).unwrap_or_default();
             self.end(
-                desk,
+                cx,
                 Err(Failure::Refused { reason: format!("no answer from {silent}; nothing is served yet") }),
             );
         }
         if self.own.as_ref().is_some_and(|own| now >= own.again_at) {
-            self.say_again(desk);
+            self.say_again(cx);
         }
     }
 
@@ -153,27 +154,27 @@ impl Founding {
 
     fn begin(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         call: CallId,
         init: &Init,
         belongs_to: Option<&Name>,
     ) -> Result<Own, Failure> {
         if let Some(name) = belongs_to {
-            let reason = format!("{} belongs to the cluster {name} already", desk.me.name);
+            let reason = format!("{} belongs to the cluster {name} already", cx.me.name);
             return Err(Failure::Conflict { reason });
         }
         if self.own.is_some() {
             return Err(Failure::Conflict {
-                reason: format!("{} is founding a cluster already", desk.me.name),
+                reason: format!("{} is founding a cluster already", cx.me.name),
             });
         }
-        let declared = Box::new(declare(desk, init)?);
-        let op = desk.ids.operation();
-        self.promised = Some((op, desk.now.monotonic.plus_ms(FOUNDING_MS)));
+        let declared = Box::new(declare(cx, init)?);
+        let op = cx.ids.operation();
+        self.promised = Some((op, cx.now.monotonic.plus_ms(FOUNDING_MS)));
         let others: Vec<&InitMember> =
-            init.members.iter().filter(|member| member.node != desk.me.node).collect();
+            init.members.iter().filter(|member| member.node != cx.me.node).collect();
         for member in &others {
-            desk.effects.push(Effect::Introduce(member.node, member.address));
+            cx.effects.push(Effect::Introduce(member.node, member.address));
         }
         Ok(Own {
             call,
@@ -181,68 +182,68 @@ impl Founding {
             others: others.iter().map(|member| member.node).collect(),
             declared,
             waiting: BTreeSet::new(),
-            speaks: desk.me.program.speaks,
+            speaks: cx.me.program.speaks,
             adopted: BTreeSet::new(),
             is_stored: false,
-            again_at: desk.now.monotonic,
+            again_at: cx.now.monotonic,
             pause_ms: AGAIN_MS,
-            promised_until: desk.now.monotonic.plus_ms(PROMISES_MS),
-            until: desk.now.monotonic.plus_ms(FOUNDING_MS),
+            promised_until: cx.now.monotonic.plus_ms(PROMISES_MS),
+            until: cx.now.monotonic.plus_ms(FOUNDING_MS),
         })
     }
 
     /// Promises this node to a founder, if it waits and is promised to no other.
-    fn promise(&mut self, desk: &Desk<'_>, op: OpId, current: Option<&Declared>) -> Said {
-        let now = desk.now.monotonic;
+    fn promise(&mut self, cx: &Context<'_>, op: OpId, current: Option<&Declared>) -> Said {
+        let now = cx.now.monotonic;
         let refuse = |reason| Said::Refused { op, failure: Failure::Conflict { reason } };
         if let Some(current) = current {
-            return refuse(format!("{} belongs to the cluster {} already", desk.me.name, current.state.name));
+            return refuse(format!("{} belongs to the cluster {} already", cx.me.name, current.state.name));
         }
         match self.promised {
             Some((other, until)) if other != op && now < until => {
-                refuse(format!("{} is promised to another founder at this moment", desk.me.name))
+                refuse(format!("{} is promised to another founder at this moment", cx.me.name))
             }
             _ => {
                 self.promised = Some((op, now.plus_ms(FOUNDING_MS)));
-                Said::Waiting { op, speaks: desk.me.program.speaks }
+                Said::Waiting { op, speaks: cx.me.program.speaks }
             }
         }
     }
 
     fn adopt(
         &mut self,
-        desk: &mut Desk<'_>,
-        keeper: &mut Keeper,
+        cx: &mut Context<'_>,
+        durable_state: &mut DurableState,
         (founder, op): (NodeId, OpId),
         declared: Box<Declared>,
         current: Option<&Declared>,
     ) {
         let answer = match current {
             Some(current) if *current == *declared => Said::Adopted { op },
-            Some(_) => self.promise(desk, op, current),
+            Some(_) => self.promise(cx, op, current),
             None if self.promised.is_some_and(|(promised, _)| promised == op) => {
                 let origin = Origin::Founded { founder, op };
-                return keeper.adopt(desk, Arc::new(*declared), false, origin);
+                return durable_state.adopt(cx, Arc::new(*declared), false, origin);
             }
             None => {
-                let reason = format!("{} gave no promise to this founder", desk.me.name);
+                let reason = format!("{} gave no promise to this founder", cx.me.name);
                 Said::Refused { op, failure: Failure::Conflict { reason } }
             }
         };
-        desk.send(founder, Body::Founding(answer));
+        cx.send(founder, Body::Founding(answer));
     }
 
     fn note(
         &mut self,
-        desk: &mut Desk<'_>,
-        keeper: &mut Keeper,
+        cx: &mut Context<'_>,
+        durable_state: &mut DurableState,
         op: OpId,
         note: impl FnOnce(&mut Own) -> bool,
     ) {
         if let Some(own) = self.own.as_mut().filter(|own| own.op == op)
             && note(own)
         {
-            self.proceed(desk, keeper);
+            self.proceed(cx, durable_state);
         }
     }
 
@@ -251,31 +252,31 @@ impl Founding {
         self.own.is_none() && self.promised.is_some_and(|(promised, _)| promised == op)
     }
 
-    fn refused(&mut self, desk: &mut Desk<'_>, op: OpId, failure: Failure) {
+    fn refused(&mut self, cx: &mut Context<'_>, op: OpId, failure: Failure) {
         if self.own.as_ref().is_some_and(|own| own.op == op) {
-            self.end(desk, Err(failure));
+            self.end(cx, Err(failure));
         }
     }
 
     /// When all wait, the state is stored here first; when it is, it goes to the others; when all have it, it is done.
-    fn proceed(&mut self, desk: &mut Desk<'_>, keeper: &mut Keeper) {
+    fn proceed(&mut self, cx: &mut Context<'_>, durable_state: &mut DurableState) {
         let Some(own) = &mut self.own else { return };
         let all = own.others.len();
         if own.adopted.len() == all && own.is_stored {
             let version = own.declared.state.version;
-            self.end(desk, Ok(Done::Initialised { version }));
+            self.end(cx, Ok(Done::Initialised { version }));
         } else if own.waiting.len() == all && !own.is_storing() {
-            own.again_at = desk.now.monotonic.plus_ms(AGAIN_MS);
-            own.waiting.insert(desk.me.node);
+            own.again_at = cx.now.monotonic.plus_ms(AGAIN_MS);
+            own.waiting.insert(cx.me.node);
             own.declared.state.protocol = own.speaks;
-            keeper.adopt(desk, Arc::new(Declared::clone(&own.declared)), false, Origin::Founder);
+            durable_state.adopt(cx, Arc::new(Declared::clone(&own.declared)), false, Origin::Founder);
         }
     }
 
-    fn say_again(&mut self, desk: &mut Desk<'_>) {
-        let address = desk.me.address;
+    fn say_again(&mut self, cx: &mut Context<'_>) {
+        let address = cx.me.address;
         let Some(own) = &mut self.own else { return };
-        own.again_at = desk.now.monotonic.plus_ms(own.pause_ms);
+        own.again_at = cx.now.monotonic.plus_ms(own.pause_ms);
         own.pause_ms *= if own.is_stored { 2 } else { 1 };
         let op = own.op;
         for &node in &own.others {
@@ -286,13 +287,13 @@ impl Founding {
             } else {
                 continue;
             };
-            desk.send(node, Body::Founding(said));
+            cx.send(node, Body::Founding(said));
         }
     }
 
-    fn end(&mut self, desk: &mut Desk<'_>, result: Result<Done, Failure>) {
+    fn end(&mut self, cx: &mut Context<'_>, result: Result<Done, Failure>) {
         if let Some(own) = self.own.take() {
-            desk.reply(own.call, Reply::Admin(result));
+            cx.reply(own.call, Reply::Admin(result));
         }
         self.promised = None;
     }
@@ -304,7 +305,7 @@ impl Own {
         self.waiting.len() > self.others.len()
     }
 
-    fn silent(&self, desk: &Desk<'_>) -> String {
+    fn silent(&self, cx: &Context<'_>) -> String {
         let members = &self.declared.state.members;
         let answered = if self.is_stored { &self.adopted } else { &self.waiting };
         let silent = self.others.iter().filter(|node| !answered.contains(node));
@@ -312,13 +313,13 @@ impl Own {
             .filter_map(|node| members.get(node))
             .map(|member| format!("{} ({})", member.name, member.address))
             .collect();
-        if names.is_empty() { format!("the store of {}", desk.me.name) } else { names.join(", ") }
+        if names.is_empty() { format!("the store of {}", cx.me.name) } else { names.join(", ") }
     }
 }
 
 /// The first version, out of what the administrator wants.
-fn declare(desk: &mut Desk<'_>, init: &Init) -> Result<Declared, Failure> {
-    check(desk, init)?;
+fn declare(cx: &mut Context<'_>, init: &Init) -> Result<Declared, Failure> {
+    check(cx, init)?;
     let candidates: Vec<Candidate> = init
         .members
         .iter()
@@ -334,9 +335,9 @@ fn declare(desk: &mut Desk<'_>, init: &Init) -> Result<Declared, Failure> {
         status: Status::Active,
     };
     let state = First {
-        cluster: desk.me.cluster,
+        cluster: cx.me.cluster,
         name: init.name.clone(),
-        lineage: desk.entropy.draw_u64(),
+        lineage: cx.entropy.draw_u64(),
         members: init.members.iter().map(|member| (member.node, declared(member))).collect(),
         partitions: init.partitions,
         ring,
@@ -344,12 +345,12 @@ fn declare(desk: &mut Desk<'_>, init: &Init) -> Result<Declared, Failure> {
         strict: init.strict,
         durability: init.durability,
         value_bytes_max: init.value_bytes_max,
-        buckets: buckets(desk, init),
+        buckets: buckets(cx, init),
     };
-    Ok(Declared { state: state.into(), secret: Secret(desk.entropy.draw_block()) })
+    Ok(Declared { state: state.into(), secret: Secret(cx.entropy.draw_block()) })
 }
 
-fn check(desk: &Desk<'_>, init: &Init) -> Result<(), Failure> {
+fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {
     let refuse = |reason: String| Err(Failure::Refused { reason });
     let max = shared::key::VALUE_BYTES_MAX as u64;
     if init.value_bytes_max == 0 || init.value_bytes_max > max {
@@ -358,8 +359,8 @@ fn check(desk: &Desk<'_>, init: &Init) -> Result<(), Failure> {
             init.value_bytes_max
         ));
     }
-    if !init.members.iter().any(|member| member.node == desk.me.node) {
-        return refuse(format!("{} itself is not among the members", desk.me.name));
+    if !init.members.iter().any(|member| member.node == cx.me.node) {
+        return refuse(format!("{} itself is not among the members", cx.me.name));
     }
     let mut nodes: BTreeMap<NodeId, &Name> = BTreeMap::new();
     let mut names: BTreeSet<&Name> = BTreeSet::new();
@@ -375,8 +376,8 @@ fn check(desk: &Desk<'_>, init: &Init) -> Result<(), Failure> {
 }
 
 /// Every bucket gets random bits for an id; `default` is always there.
-fn buckets(desk: &mut Desk<'_>, init: &Init) -> BTreeMap<BucketId, Bucket> {
+fn buckets(cx: &mut Context<'_>, init: &Init) -> BTreeMap<BucketId, Bucket> {
     let default: Name = "default".parse().expect("a plain word is a name");
     let names: BTreeSet<Name> = init.buckets.iter().cloned().chain([default]).collect();
-    names.into_iter().map(|name| (BucketId(desk.entropy.draw_u64()), Bucket::plain(name))).collect()
+    names.into_iter().map(|name| (BucketId(cx.entropy.draw_u64()), Bucket::plain(name))).collect()
 }

@@ -10,12 +10,13 @@ use shared::wire::cluster::Program;
 use shared::wire::plan::Change;
 use shared::wire::protocol::Protocol;
 
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::state::{ClusterState, Status};
+use crate::view::View;
 
 /// Raises the protocol in the version to come, if every member speaks it.
 pub(super) fn finish(
-    desk: &Desk<'_>,
+    cx: &Context<'_>,
     view: View<'_>,
     next: &mut ClusterState,
     to: Protocol,
@@ -27,7 +28,7 @@ pub(super) fn finish(
     }
     let members = next.members.iter().filter(|(_, member)| member.status != Status::Lost);
     let reasons: Vec<String> =
-        members.filter_map(|(&node, member)| hindrance(desk, view, node, &member.name, to)).collect();
+        members.filter_map(|(&node, member)| hindrance(cx, view, node, &member.name, to)).collect();
     if !reasons.is_empty() {
         return Err(Failure::Blocked { reasons });
     }
@@ -36,9 +37,8 @@ pub(super) fn finish(
 }
 
 /// Why the upgrade cannot be finished as long as this member is as it is.
-fn hindrance(desk: &Desk<'_>, view: View<'_>, node: NodeId, name: &Name, to: Protocol) -> Option<String> {
-    let program =
-        if node == desk.me.node { Some(&desk.me.program) } else { view.members.programs.get(&node) };
+fn hindrance(cx: &Context<'_>, view: View<'_>, node: NodeId, name: &Name, to: Protocol) -> Option<String> {
+    let program = if node == cx.me.node { Some(&cx.me.program) } else { view.members.programs.get(&node) };
     let Some(Program { version, speaks }) = program else {
         return Some(format!("{name} has not said yet which release it runs: is it up?"));
     };
@@ -58,7 +58,7 @@ pub(super) fn unfinished(needs: Protocol, protocol: Protocol) -> Failure {
 }
 
 /// Who is to join has to speak what the members speak.
-pub(super) fn check_joiners(view: View<'_>, desk: &Desk<'_>, changes: &[Change]) -> Result<(), Failure> {
+pub(super) fn check_joiners(view: View<'_>, cx: &Context<'_>, changes: &[Change]) -> Result<(), Failure> {
     let state = view.state();
     let joins = |name: &Name| {
         changes.iter().any(|change| match change {
@@ -67,7 +67,7 @@ pub(super) fn check_joiners(view: View<'_>, desk: &Desk<'_>, changes: &[Change])
             _ => false,
         })
     };
-    for (_, newcomer, _) in view.members.waiting.iter(desk.now.monotonic) {
+    for (_, newcomer, _) in view.members.waiting.iter(cx.now.monotonic) {
         let Program { version, speaks } = newcomer.program.clone().unwrap_or_else(Program::first);
         if speaks < state.protocol && joins(&newcomer.name) {
             let reason = format!(

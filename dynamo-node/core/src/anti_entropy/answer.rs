@@ -4,12 +4,12 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 
 use super::descent::children;
-use super::{About, Duty};
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Compare};
-use crate::reap;
+use crate::pending::{About, ExchangeStep, Pending};
 use crate::store::{Found, Query, Span};
+use crate::view::View;
 
 /// More spans than anybody asks about at once.
 const SPANS_MAX: usize = 256;
@@ -18,7 +18,7 @@ const SPANS_MAX: usize = 256;
 ///
 /// What lies here of a partition that is being filled, or given up, is no evidence of what there is.
 pub(super) fn ask(
-    desk: &mut Desk<'_>,
+    cx: &mut Context<'_>,
     view: View<'_>,
     from: NodeId,
     said: Compare,
@@ -36,15 +36,15 @@ pub(super) fn ask(
         Compare::Sums { op, partition, under, sums } => {
             let is_sound = lie_within(view, partition, &under) && children(&under).count() == sums.len();
             if !is_sound {
-                return refuse(desk, from, op);
+                return refuse(cx, from, op);
             }
             (Query::Sums { spans: children(&under).collect() }, op, About::Sums { theirs: sums })
         }
         Compare::List { op, partition, spans, after } => {
             if !lie_within(view, partition, &spans) {
-                return refuse(desk, from, op);
+                return refuse(cx, from, op);
             }
-            (Query::Listed { spans, after, limit: desk.config.compare_page_rows }, op, About::Rows)
+            (Query::Listed { spans, after, limit: cx.config.compare_page_rows }, op, About::Rows)
         }
         Compare::Fetch { op, partition, rows } => {
             let rows = rows.into_iter().filter(|row| view.partition_of(row) == partition).collect();
@@ -52,12 +52,12 @@ pub(super) fn ask(
         }
         answer => return Some(answer),
     };
-    desk.query(query, Errand::Exchange(Duty::Answer { to: from, op, about }));
+    cx.query(query, Pending::Exchange(ExchangeStep::Answer { to: from, op, about }));
     None
 }
 
 /// Sends what was found.
-pub(super) fn found(desk: &mut Desk<'_>, view: View<'_>, to: NodeId, op: OpId, about: About, found: Found) {
+pub(super) fn found(cx: &mut Context<'_>, view: View<'_>, to: NodeId, op: OpId, about: About, found: Found) {
     let answer = match (about, found) {
         (About::Roots { theirs, lacks_data, absent }, Found::Roots(ours)) => {
             let mut partitions = Vec::new();
@@ -70,7 +70,7 @@ pub(super) fn found(desk: &mut Desk<'_>, view: View<'_>, to: NodeId, op: OpId, a
                     epochs.push((partition, stands_here));
                 }
                 if stands_there > stands_here {
-                    reap::follow(desk, view, partition, stands_there);
+                    cx.follow_epoch(view.raise(partition, stands_there));
                 }
             }
             Compare::Differ { op, partitions, lacks_data, absent, epochs }
@@ -78,12 +78,12 @@ pub(super) fn found(desk: &mut Desk<'_>, view: View<'_>, to: NodeId, op: OpId, a
         (About::Sums { theirs }, Found::Sums(ours)) => Compare::Apart { op, places: apart(&theirs, &ours) },
         (About::Rows, Found::Listed { rows, next }) => Compare::Rows { op, rows, next },
         (About::Records, Found::HeldMany { records, damaged, stamped }) => {
-            desk.damaged.extend(damaged);
+            cx.damaged.extend(damaged);
             Compare::Records { op, records, stamped }
         }
         _ => return,
     };
-    desk.send(to, Body::Compare(answer));
+    cx.send(to, Body::Compare(answer));
 }
 
 /// Where the sums differ. Where nothing lies here there is nothing that the other could lack.
@@ -98,8 +98,8 @@ fn lie_within(view: View<'_>, partition: PartitionId, spans: &[Span]) -> bool {
     is_known && spans.len() <= SPANS_MAX && spans.iter().all(|&span| whole.contains(span))
 }
 
-fn refuse(desk: &mut Desk<'_>, to: NodeId, op: OpId) -> Option<Compare> {
+fn refuse(cx: &mut Context<'_>, to: NodeId, op: OpId) -> Option<Compare> {
     let reason = "the spans do not lie in the partition".to_owned();
-    desk.send(to, Body::Compare(Compare::Unable { op, reason }));
+    cx.send(to, Body::Compare(Compare::Unable { op, reason }));
     None
 }

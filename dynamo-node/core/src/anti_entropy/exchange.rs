@@ -11,19 +11,20 @@ use shared::token::PartitionId;
 use shared::wire::repair::Comparison;
 
 use super::descent::{Descent, Way, children};
-use super::{Course, Duty, Equal, Purpose, Want};
-use crate::desk::{Desk, Errand, View};
+use crate::comparison::{Compared, Course, Equal, Purpose, Verdict, Want};
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Compare};
-use crate::reap;
+use crate::pending::{ExchangeStep, Pending};
 use crate::record::Record;
 use crate::row::Row;
 use crate::store::{Found, OpKind, Query, Span};
 use crate::time::Instant;
+use crate::view::View;
 
 /// What is awaited.
 #[derive(Debug)]
-enum Stage {
+enum ExchangeState {
     /// Our own roots, then which of them differ at the peer.
     Roots { partitions: Vec<PartitionId> },
     /// Our own sums of what lies under these spans, then which of them are apart at the peer.
@@ -50,7 +51,7 @@ pub(super) struct Exchange {
     pub(super) id: OpId,
     /// The question that is open at the peer.
     pub(super) op: OpId,
-    stage: Stage,
+    stage: ExchangeState,
     /// This node's roots when they were read, and where its partitions stood.
     own: BTreeMap<PartitionId, (u128, u64)>,
     /// Partitions that differ; the first is being compared.
@@ -95,31 +96,13 @@ pub(super) struct Plan {
     pub(super) bucket: Option<BucketId>,
 }
 
-/// A partition that is done with.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Compared {
-    pub(super) partition: PartitionId,
-    pub(super) verdict: Verdict,
-}
-
-/// How a partition was found.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
-    /// The same as at the peer.
-    Same,
-    /// Other than at the peer; everything that the peer had is here by now.
-    Differed,
-    /// The peer has no whole copy of it.
-    Absent,
-}
-
 impl Exchange {
     /// Begins with the roots of some partitions.
-    pub(super) fn begin(desk: &mut Desk<'_>, view: View<'_>, plan: Plan, patience: Patience) -> Self {
+    pub(super) fn begin(cx: &mut Context<'_>, view: View<'_>, plan: Plan, patience: Patience) -> Self {
         let Plan { peer, purpose, partitions, want, bucket } = plan;
         let arcs = partitions.iter().map(|&partition| (partition, view.arc(partition))).collect();
-        let id = desk.ids.operation();
-        desk.query(Query::Roots { partitions: arcs }, Errand::Exchange(Duty::Own { exchange: id }));
+        let id = cx.ids.operation();
+        cx.query(Query::Roots { partitions: arcs }, Pending::Exchange(ExchangeStep::Own { exchange: id }));
         Self {
             peer,
             purpose,
@@ -127,7 +110,7 @@ impl Exchange {
             bucket,
             id,
             op: id,
-            stage: Stage::Roots { partitions },
+            stage: ExchangeState::Roots { partitions },
             own: BTreeMap::new(),
             differing: VecDeque::new(),
             differed: Vec::new(),
@@ -138,8 +121,8 @@ impl Exchange {
             gaps: BTreeSet::new(),
             peer_lacks_data: false,
             course: Course::default(),
-            begun: desk.now.monotonic,
-            moved: desk.now.monotonic,
+            begun: cx.now.monotonic,
+            moved: cx.now.monotonic,
             patience,
         }
     }
@@ -161,13 +144,13 @@ impl Exchange {
 
     /// Whether everything was compared.
     pub(super) fn is_over(&self) -> bool {
-        matches!(self.stage, Stage::Over)
+        matches!(self.stage, ExchangeState::Over)
     }
 
     /// The partitions that it is not done with.
     pub(super) fn left(&self) -> Vec<PartitionId> {
         match &self.stage {
-            Stage::Roots { partitions } => partitions.clone(),
+            ExchangeState::Roots { partitions } => partitions.clone(),
             _ => self.differing.iter().copied().collect(),
         }
     }
@@ -200,66 +183,68 @@ impl Exchange {
     }
 
     /// Our own store has answered.
-    pub(super) fn found(&mut self, desk: &mut Desk<'_>, view: View<'_>, found: Found) -> Vec<Compared> {
-        self.moved = desk.now.monotonic;
+    pub(super) fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, found: Found) -> Vec<Compared> {
+        self.moved = cx.now.monotonic;
         match (&mut self.stage, found) {
-            (Stage::Roots { partitions }, Found::Roots(found)) => {
+            (ExchangeState::Roots { partitions }, Found::Roots(found)) => {
                 self.own = partitions.iter().copied().zip(found).collect();
                 let own = self.own.iter();
                 let roots = own.map(|(&partition, &(root, stands))| (partition, root, stands)).collect();
-                self.say(desk, |op| Compare::Roots { op, roots });
+                self.say(cx, |op| Compare::Roots { op, roots });
             }
-            (Stage::Sums { under, own }, Found::Sums(sums)) => {
+            (ExchangeState::Sums { under, own }, Found::Sums(sums)) => {
                 own.clone_from(&sums);
                 let under = under.clone();
                 if let Some(&partition) = self.differing.front() {
-                    self.say(desk, |op| Compare::Sums { op, partition, under, sums });
+                    self.say(cx, |op| Compare::Sums { op, partition, under, sums });
                 }
             }
-            (Stage::Rows, Found::Lacking(rows)) if rows.is_empty() => return self.page_done(desk, view),
-            (Stage::Rows, Found::Lacking(rows)) => self.fetch(desk, rows),
+            (ExchangeState::Rows, Found::Lacking(rows)) if rows.is_empty() => {
+                return self.page_done(cx, view);
+            }
+            (ExchangeState::Rows, Found::Lacking(rows)) => self.fetch(cx, rows),
             _ => {}
         }
         Vec::new()
     }
 
     /// The peer has answered.
-    pub(super) fn hear(&mut self, desk: &mut Desk<'_>, view: View<'_>, said: Compare) -> Vec<Compared> {
-        self.moved = desk.now.monotonic;
+    pub(super) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, said: Compare) -> Vec<Compared> {
+        self.moved = cx.now.monotonic;
         if said.op() != Some(self.op) {
             return Vec::new();
         }
         // The question is answered; a doubled answer must not be taken for that of another.
-        self.op = desk.ids.operation();
+        self.op = cx.ids.operation();
         match (&mut self.stage, said) {
-            (Stage::Roots { .. }, Compare::Differ { partitions, lacks_data, absent, epochs, .. }) => {
+            (ExchangeState::Roots { .. }, Compare::Differ { partitions, lacks_data, absent, epochs, .. }) => {
                 let catches_up = self.purpose == Purpose::CatchUp && view.members.caught_up.lacks_data();
                 self.peer_lacks_data = lacks_data && !catches_up;
                 if self.peer_lacks_data && !self.purpose.is_repair() {
                     // Absence there is no evidence (rule P7). Asked again after a while, when the peer may have been refilled.
                     return Vec::new();
                 }
-                self.differ(desk, view, partitions, absent, epochs)
+                self.differ(cx, view, partitions, absent, epochs)
             }
-            (Stage::Sums { under, own }, Compare::Apart { places, .. }) => {
+            (ExchangeState::Sums { under, own }, Compare::Apart { places, .. }) => {
                 let (under, own) = (std::mem::take(under), std::mem::take(own));
                 self.descent.apart(&under, &own, &places);
-                self.go_down(desk, view)
+                self.go_down(cx, view)
             }
-            (Stage::Rows, Compare::Rows { mut rows, next, .. }) => {
+            (ExchangeState::Rows, Compare::Rows { mut rows, next, .. }) => {
                 // One that does not go on would be asked for ever.
                 self.after = next.filter(|next| self.after.as_ref().is_none_or(|after| next > after));
                 // What the peer has not dropped yet of a deleted bucket is not lacking here.
                 rows.retain(|(row, _)| !view.is_retired(row));
                 rows.retain(|(row, _)| self.bucket.is_none_or(|bucket| row.bucket() == bucket));
                 if rows.is_empty() {
-                    return self.page_done(desk, view);
+                    return self.page_done(cx, view);
                 }
-                desk.query(Query::Lacking { rows }, Errand::Exchange(Duty::Own { exchange: self.id }));
+                cx.query(Query::Lacking { rows }, Pending::Exchange(ExchangeStep::Own { exchange: self.id }));
                 Vec::new()
             }
-            (Stage::Records { .. }, Compare::Records { records, stamped, .. }) => {
-                self.take_in(desk, view, records, stamped)
+            (ExchangeState::Records { .. }, Compare::Records { records, stamped, .. }) => {
+                self.take_in(cx, view, records, stamped)
             }
             // Unable: left as it is, it does not move, and is begun again after a while.
             _ => Vec::new(),
@@ -269,7 +254,7 @@ impl Exchange {
     /// The peer has said which roots differ.
     fn differ(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         mut differing: Vec<PartitionId>,
         mut absent: Vec<PartitionId>,
@@ -278,7 +263,7 @@ impl Exchange {
         for (partition, stands_there) in epochs {
             let stood = self.own.get(&partition).map_or(0, |&(_, stood)| stood);
             if stands_there > stood {
-                reap::follow(desk, view, partition, stands_there);
+                cx.follow_epoch(view.raise(partition, stands_there));
             }
             if stands_there + 1 < stood {
                 // Brought back from a copy (rule P9): no evidence of anything.
@@ -298,20 +283,20 @@ impl Exchange {
             .collect();
         self.differed.clone_from(&differing);
         self.differing = differing.into();
-        self.next_partition(desk, view);
+        self.next_partition(cx, view);
         compared
     }
 
     /// Records have come, out of those that were asked for.
     fn take_in(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         records: Vec<(Row, Arc<Record>)>,
         stamped: u64,
     ) -> Vec<Compared> {
-        let (me, exchange) = (desk.me.node, self.id);
-        let Stage::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
+        let (me, exchange) = (cx.me.node, self.id);
+        let ExchangeState::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
         let come: Vec<_> = records.into_iter().filter(|(row, _)| wanted.contains(row)).collect();
         wanted.retain(|row| !come.iter().any(|(came, _)| came == row));
         // A partition that was given up meanwhile must not come back by what was asked for before.
@@ -329,19 +314,19 @@ impl Exchange {
                 self.void.extend(self.differing.front());
                 self.course.missing += missing;
             }
-            return self.page_done(desk, view);
+            return self.page_done(cx, view);
         }
         for (row, record) in taken {
-            let errand = Errand::Exchange(Duty::Merge { exchange, row: row.clone() });
-            desk.lane(view.synced(row, OpKind::Merge { record, stamped }), errand);
+            let pending = Pending::Exchange(ExchangeStep::Merge { exchange, row: row.clone() });
+            cx.lane(view.synced(row, OpKind::Merge { record, stamped }), pending);
         }
         Vec::new()
     }
 
     /// One of the records that we lacked is synced.
-    pub(super) fn merged(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> Vec<Compared> {
-        self.moved = desk.now.monotonic;
-        let Stage::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
+    pub(super) fn merged(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
+        self.moved = cx.now.monotonic;
+        let ExchangeState::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
         *unsynced = unsynced.saturating_sub(1);
         if *unsynced > 0 {
             return Vec::new();
@@ -349,15 +334,15 @@ impl Exchange {
         let wanted = std::mem::take(wanted);
         if !wanted.is_empty() {
             // What did not fit into one message. Each round brings at least one, so that this ends.
-            self.fetch(desk, wanted);
+            self.fetch(cx, wanted);
             return Vec::new();
         }
-        self.page_done(desk, view)
+        self.page_done(cx, view)
     }
 
     /// Whether records are awaited.
     pub(super) fn awaits_records(&self) -> bool {
-        matches!(self.stage, Stage::Records { .. })
+        matches!(self.stage, ExchangeState::Records { .. })
     }
 
     /// When it is given up, if nothing moves before.
@@ -368,86 +353,86 @@ impl Exchange {
 
     /// Whether it waits for leave to go on.
     pub(super) fn is_held(&self) -> bool {
-        matches!(self.stage, Stage::Held { .. })
+        matches!(self.stage, ExchangeState::Held { .. })
     }
 
     /// It may go on.
-    pub(super) fn release(&mut self, desk: &mut Desk<'_>) {
-        if let Stage::Held { wanted } = &mut self.stage {
+    pub(super) fn release(&mut self, cx: &mut Context<'_>) {
+        if let ExchangeState::Held { wanted } = &mut self.stage {
             let rows = std::mem::take(wanted);
-            self.stage = Stage::Records { wanted: rows.clone(), unsynced: 0 };
-            self.moved = desk.now.monotonic;
+            self.stage = ExchangeState::Records { wanted: rows.clone(), unsynced: 0 };
+            self.moved = cx.now.monotonic;
             if let Some(&partition) = self.differing.front() {
-                self.say(desk, |op| Compare::Fetch { op, partition, rows });
+                self.say(cx, |op| Compare::Fetch { op, partition, rows });
             }
         }
     }
 
     /// A transfer asks for records only when it has leave to; others do so at once.
-    fn fetch(&mut self, desk: &mut Desk<'_>, wanted: Vec<Row>) {
-        self.stage = Stage::Held { wanted };
+    fn fetch(&mut self, cx: &mut Context<'_>, wanted: Vec<Row>) {
+        self.stage = ExchangeState::Held { wanted };
         if !self.purpose.is_transfer() {
-            self.release(desk);
+            self.release(cx);
         }
     }
 
     /// Goes on with the next page of what is listed, or on the way down.
-    fn page_done(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> Vec<Compared> {
+    fn page_done(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
         if self.after.is_some() {
-            self.list(desk);
+            self.list(cx);
             return Vec::new();
         }
-        self.go_down(desk, view)
+        self.go_down(cx, view)
     }
 
-    fn list(&mut self, desk: &mut Desk<'_>) {
-        self.stage = Stage::Rows;
+    fn list(&mut self, cx: &mut Context<'_>) {
+        self.stage = ExchangeState::Rows;
         if let Some(&partition) = self.differing.front() {
             let (spans, after) = (self.listed.clone(), self.after.clone());
-            self.say(desk, |op| Compare::List { op, partition, spans, after });
+            self.say(cx, |op| Compare::List { op, partition, spans, after });
         }
     }
 
     /// Takes the next step down the partition's tree; at its end, goes on with the next partition.
-    fn go_down(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> Vec<Compared> {
+    fn go_down(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
         match self.descent.step() {
             Way::Open(under) => {
                 let spans = children(&under).collect();
-                self.stage = Stage::Sums { under, own: Vec::new() };
-                desk.query(Query::Sums { spans }, Errand::Exchange(Duty::Own { exchange: self.id }));
+                self.stage = ExchangeState::Sums { under, own: Vec::new() };
+                cx.query(Query::Sums { spans }, Pending::Exchange(ExchangeStep::Own { exchange: self.id }));
                 Vec::new()
             }
             Way::List(spans) => {
                 self.listed = spans;
                 self.after = None;
-                self.list(desk);
+                self.list(cx);
                 Vec::new()
             }
             Way::Done => {
                 let done = self.differing.pop_front();
-                self.next_partition(desk, view);
+                self.next_partition(cx, view);
                 let compared = |partition| Compared { partition, verdict: Verdict::Differed };
                 done.map(compared).into_iter().collect()
             }
         }
     }
 
-    fn next_partition(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let me = desk.me.node;
+    fn next_partition(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let me = cx.me.node;
         self.differing.retain(|&partition| view.state().placed(partition).is_holder(me));
         let Some(&partition) = self.differing.front() else {
-            self.stage = Stage::Over;
+            self.stage = ExchangeState::Over;
             return;
         };
         let own = self.own.get(&partition).map_or(0, |&(root, _)| root);
         self.descent = Descent::from(Span::of(view.arc(partition)), own);
-        self.go_down(desk, view);
+        self.go_down(cx, view);
     }
 
     /// Asks the peer under a new name, so that an answer to an earlier question is not taken for this one's.
-    fn say(&mut self, desk: &mut Desk<'_>, question: impl FnOnce(OpId) -> Compare) {
-        self.op = desk.ids.operation();
+    fn say(&mut self, cx: &mut Context<'_>, question: impl FnOnce(OpId) -> Compare) {
+        self.op = cx.ids.operation();
         let said = question(self.op);
-        desk.send(self.peer, Body::Compare(said));
+        cx.send(self.peer, Body::Compare(said));
     }
 }

@@ -12,7 +12,6 @@
 mod answer;
 mod descent;
 mod exchange;
-mod purpose;
 mod schedule;
 
 use std::cmp::Reverse;
@@ -24,43 +23,17 @@ use shared::token::PartitionId;
 use shared::wire::repair::{Comparison, Round};
 
 use crate::backoff::Backoff;
-use crate::desk::{Desk, Errand, View};
+use crate::comparison::{Compared, Course, Demand, Equal, Purpose, Report, Want};
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Compare};
-use crate::row::Row;
+use crate::pending::{ExchangeStep, Pending};
 use crate::store::{Outcome, StoreFailure, StoreOp};
 use crate::time::Instant;
+use crate::view::View;
 
-pub(crate) use purpose::{Course, Demand, Equal, Purpose, Report, Want};
-
-use exchange::{Compared, Exchange, Patience, Plan};
+use exchange::{Exchange, Patience, Plan};
 use schedule::Schedule;
-
-/// What a comparison awaits of the store.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Duty {
-    /// Something for a comparison of our own.
-    Own { exchange: OpId },
-    /// A record that a comparison of our own took in.
-    Merge { exchange: OpId, row: Row },
-    /// That everything is synced here that was found equal: what is only applied may still be lost.
-    Barrier { equal: Equal },
-    /// An answer to a peer's question.
-    Answer { to: NodeId, op: OpId, about: About },
-}
-
-/// What a peer asked.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum About {
-    /// Roots, with the peer's own; whether this node lacks data itself, and what it has no whole copy of.
-    Roots { theirs: Vec<(PartitionId, u128, u64)>, lacks_data: bool, absent: Vec<PartitionId> },
-    /// Sums of spans, with the peer's own.
-    Sums { theirs: Vec<u128> },
-    /// Rows of spans.
-    Rows,
-    /// Records.
-    Records,
-}
 
 /// All comparisons under way: with each peer at most one for the start, and one for repair.
 #[derive(Debug, Default)]
@@ -78,8 +51,8 @@ pub(crate) struct AntiEntropy {
 impl AntiEntropy {
     /// Begins comparisons that a start or the schedule wants, and forgets those that do not move: who wants them wants them
     /// again.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let now = desk.now.monotonic;
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let now = cx.now.monotonic;
         let is_stuck = |exchange: &Exchange| {
             let moves = exchange.is_held() || now < exchange.deadline();
             !moves || !view.members.is_not_down(exchange.peer)
@@ -92,12 +65,12 @@ impl AntiEntropy {
             if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records()) {
                 self.backoff.gave_up(exchange.peer);
             }
-            self.give_up_on(desk, id);
+            self.give_up_on(cx, id);
         }
         let peers: Vec<NodeId> = view.members.liveness.up().collect();
         for peer in peers {
-            self.catch_up(desk, view, peer);
-            self.keep_to_schedule(desk, view, peer);
+            self.catch_up(cx, view, peer);
+            self.keep_to_schedule(cx, view, peer);
         }
     }
 
@@ -108,18 +81,18 @@ impl AntiEntropy {
     }
 
     /// Begins a comparison that another room wants, unless it is under way.
-    pub(crate) fn begin(&mut self, desk: &mut Desk<'_>, view: View<'_>, want: Want) {
+    pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, want: Want) {
         if !self.is_under_way(want) {
             let Want { peer, partition, purpose, .. } = want;
             let partitions = vec![partition];
-            self.start(desk, view, Plan { peer, purpose, partitions, want: Some(want), bucket: None });
+            self.start(cx, view, Plan { peer, purpose, partitions, want: Some(want), bucket: None });
         }
     }
 
     /// Begins a comparison that an administrator wants, if [`Self::is_free`] says that it may.
-    pub(crate) fn demand(&mut self, desk: &mut Desk<'_>, view: View<'_>, demand: Demand) {
+    pub(crate) fn demand(&mut self, cx: &mut Context<'_>, view: View<'_>, demand: Demand) {
         let Demand { peer, partitions, bucket } = demand;
-        self.start(desk, view, Plan { peer, purpose: Purpose::Demanded, partitions, want: None, bucket });
+        self.start(cx, view, Plan { peer, purpose: Purpose::Demanded, partitions, want: None, bucket });
     }
 
     /// Whether a comparison for repair may begin with a peer.
@@ -168,12 +141,12 @@ impl AntiEntropy {
     }
 
     /// Lets transfers go on that wait for leave, in order, as long as `may_go` says so.
-    pub(crate) fn release(&mut self, desk: &mut Desk<'_>, mut may_go: impl FnMut() -> bool) {
+    pub(crate) fn release(&mut self, cx: &mut Context<'_>, mut may_go: impl FnMut() -> bool) {
         for exchange in self.exchanges.values_mut().filter(|exchange| exchange.is_held()) {
             if !may_go() {
                 break;
             }
-            exchange.release(desk);
+            exchange.release(cx);
         }
     }
 
@@ -199,43 +172,43 @@ impl AntiEntropy {
     /// A peer asks, answers, or has found something.
     pub(crate) fn hear(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         from: NodeId,
         said: Compare,
         has_whole_copy: impl Fn(PartitionId) -> bool,
     ) -> Vec<Equal> {
-        let Some(said) = answer::ask(desk, view, from, said, has_whole_copy) else { return Vec::new() };
+        let Some(said) = answer::ask(cx, view, from, said, has_whole_copy) else { return Vec::new() };
         if let Compare::Invite { partitions } = said {
-            self.schedule.invite(view, desk.me.node, from, partitions);
-            self.tick(desk, view);
+            self.schedule.invite(view, cx.me.node, from, partitions);
+            self.tick(cx, view);
             return Vec::new();
         }
         let op = said.op();
         let asked = |exchange: &&mut Exchange| exchange.peer == from && Some(exchange.op) == op;
         let Some(exchange) = self.exchanges.values_mut().find(asked) else { return Vec::new() };
         let id = exchange.id;
-        let compared = exchange.hear(desk, view, said);
-        self.went_on(desk, view, id, compared)
+        let compared = exchange.hear(cx, view, said);
+        self.went_on(cx, view, id, compared)
     }
 
     /// The store has read for a comparison.
     pub(crate) fn applied(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
-        duty: Duty,
+        step: ExchangeStep,
         outcome: Outcome,
     ) -> Vec<Equal> {
-        match (duty, outcome) {
-            (Duty::Answer { to, op, about }, Outcome::Query(found)) => {
-                answer::found(desk, view, to, op, about, found);
+        match (step, outcome) {
+            (ExchangeStep::Answer { to, op, about }, Outcome::Query(found)) => {
+                answer::found(cx, view, to, op, about, found);
                 Vec::new()
             }
-            (Duty::Own { exchange: id }, Outcome::Query(found)) => {
+            (ExchangeStep::Own { exchange: id }, Outcome::Query(found)) => {
                 let Some(exchange) = self.exchanges.get_mut(&id) else { return Vec::new() };
-                let compared = exchange.found(desk, view, found);
-                self.went_on(desk, view, id, compared)
+                let compared = exchange.found(cx, view, found);
+                self.went_on(cx, view, id, compared)
             }
             _ => Vec::new(),
         }
@@ -244,20 +217,20 @@ impl AntiEntropy {
     /// The store has synced a record that a comparison took in.
     pub(crate) fn synced(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
-        duty: &Duty,
+        step: &ExchangeStep,
         durability: Durability,
     ) -> Vec<Equal> {
-        let &Duty::Merge { exchange: id, .. } = duty else {
-            return if let &Duty::Barrier { equal } = duty { vec![equal] } else { Vec::new() };
+        let &ExchangeStep::Merge { exchange: id, .. } = step else {
+            return if let &ExchangeStep::Barrier { equal } = step { vec![equal] } else { Vec::new() };
         };
         let Some(exchange) = self.exchanges.get_mut(&id) else { return Vec::new() };
         if durability < Durability::Synced {
             return Vec::new();
         }
-        let compared = exchange.merged(desk, view);
-        self.went_on(desk, view, id, compared)
+        let compared = exchange.merged(cx, view);
+        self.went_on(cx, view, id, compared)
     }
 
     /// The store could not. Our own comparison is begun again later; a peer is told.
@@ -265,65 +238,67 @@ impl AntiEntropy {
     /// A damaged record of our own does not hold the comparison up: it cannot be read, so it never counts as absent. It is refilled.
     pub(crate) fn failed(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
-        duty: Duty,
+        step: ExchangeStep,
         failure: &StoreFailure,
     ) -> Vec<Equal> {
-        match (duty, failure) {
-            (duty @ Duty::Merge { .. }, StoreFailure::Damaged(_)) => {
-                if let Duty::Merge { row, .. } = &duty {
-                    desk.damaged.push(row.clone());
+        match (step, failure) {
+            (step @ ExchangeStep::Merge { .. }, StoreFailure::Damaged(_)) => {
+                if let ExchangeStep::Merge { row, .. } = &step {
+                    cx.damaged.push(row.clone());
                 }
-                return self.synced(desk, view, &duty, Durability::Synced);
+                return self.synced(cx, view, &step, Durability::Synced);
             }
-            (Duty::Own { exchange } | Duty::Merge { exchange, .. }, _) => self.give_up_on(desk, exchange),
-            (Duty::Answer { to, op, .. }, failure) => {
+            (ExchangeStep::Own { exchange } | ExchangeStep::Merge { exchange, .. }, _) => {
+                self.give_up_on(cx, exchange);
+            }
+            (ExchangeStep::Answer { to, op, .. }, failure) => {
                 let reason = failure.to_string();
-                desk.send(to, Body::Compare(Compare::Unable { op, reason }));
+                cx.send(to, Body::Compare(Compare::Unable { op, reason }));
             }
-            (Duty::Barrier { .. }, _) => {}
+            (ExchangeStep::Barrier { .. }, _) => {}
         }
         Vec::new()
     }
 
-    fn catch_up(&mut self, desk: &mut Desk<'_>, view: View<'_>, peer: NodeId) {
+    fn catch_up(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId) {
         let catches_up = |exchange: &Exchange| exchange.peer == peer && exchange.purpose == Purpose::CatchUp;
         if self.exchanges.values().any(catches_up) {
             return;
         }
-        let wanting = view.members.caught_up.wanting(peer, view.state(), desk.now.monotonic);
-        let partitions: Vec<PartitionId> = wanting.take(at_once(desk)).collect();
+        let wanting = view.members.caught_up.wanting(peer, view.state(), cx.now.monotonic);
+        let partitions: Vec<PartitionId> = wanting.take(at_once(cx)).collect();
         if !partitions.is_empty() {
             let purpose = Purpose::CatchUp;
-            self.start(desk, view, Plan { peer, purpose, partitions, want: None, bucket: None });
+            self.start(cx, view, Plan { peer, purpose, partitions, want: None, bucket: None });
         }
     }
 
     /// What is due comes after transfers that are on the move.
-    fn keep_to_schedule(&mut self, desk: &mut Desk<'_>, view: View<'_>, peer: NodeId) {
+    fn keep_to_schedule(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId) {
         let moves = |exchange: &Exchange| exchange.purpose.is_transfer() && !exchange.is_held();
-        if !self.is_free(desk.now.monotonic, view, peer) || self.exchanges.values().any(moves) {
+        if !self.is_free(cx.now.monotonic, view, peer) || self.exchanges.values().any(moves) {
             return;
         }
-        let most = at_once(desk);
-        if let Some((purpose, partitions)) = self.schedule.due(desk, view, peer, most) {
-            self.start(desk, view, Plan { peer, purpose, partitions, want: None, bucket: None });
+        let most = at_once(cx);
+        if let Some((purpose, partitions)) = self.schedule.due(cx, view, peer, most) {
+            self.start(cx, view, Plan { peer, purpose, partitions, want: None, bucket: None });
         }
     }
 
-    fn start(&mut self, desk: &mut Desk<'_>, view: View<'_>, plan: Plan) {
-        desk.counters.exchanges += u64::from(plan.purpose.is_repair());
-        let answer_ms = desk.config.retry_after_ms;
-        let patience = Patience { answer_ms, records_ms: self.backoff.wait_ms(plan.peer, 0, desk.config) };
-        let exchange = Exchange::begin(desk, view, plan, patience);
+    fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, plan: Plan) {
+        cx.counters.exchanges += u64::from(plan.purpose.is_repair());
+        let answer_ms = cx.config.retry_after_ms;
+        let patience = Patience { answer_ms, records_ms: self.backoff.wait_ms(plan.peer, 0, cx.config) };
+        let exchange = Exchange::begin(cx, view, plan, patience);
         self.exchanges.insert(exchange.id, exchange);
     }
 
     /// Something happened to a comparison: what it found out goes to whom it concerns, and it goes if it is over.
     fn went_on(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         id: OpId,
         compared: Vec<Compared>,
@@ -332,7 +307,7 @@ impl AntiEntropy {
         let (peer, purpose) = (exchange.peer, exchange.purpose);
         if purpose.is_repair() {
             let course = exchange.take_course();
-            desk.counters.repaired_records += course.records;
+            cx.counters.repaired_records += course.records;
             if purpose == Purpose::Demanded {
                 self.reports.entry(peer).or_default().note(&compared, course);
             } else {
@@ -341,31 +316,31 @@ impl AntiEntropy {
         }
         let equal = compared.into_iter().filter_map(|compared| exchange.proof(compared)).collect();
         if exchange.is_over() {
-            self.end(desk, id);
+            self.end(cx, id);
         }
-        synced_first(desk, view, equal)
+        synced_first(cx, view, equal)
     }
 
     /// Takes an ended comparison out; what a transfer took in is still to be reported.
-    fn end(&mut self, desk: &mut Desk<'_>, id: OpId) {
+    fn end(&mut self, cx: &mut Context<'_>, id: OpId) {
         let Some(mut exchange) = self.exchanges.remove(&id) else { return };
         let peer = exchange.peer;
         self.backoff.succeeded(peer);
         if let Some(Want { peer, partition, purpose, .. }) = exchange.want() {
             self.taken.push((peer, partition, purpose, exchange.take_course()));
         }
-        self.schedule.ended(desk.now.monotonic, peer, exchange.purpose);
+        self.schedule.ended(cx.now.monotonic, peer, exchange.purpose);
         let partitions = exchange.differed.clone();
         if exchange.purpose.invites() && !exchange.is_partial() && !partitions.is_empty() {
-            desk.send(peer, Body::Compare(Compare::Invite { partitions }));
+            cx.send(peer, Body::Compare(Compare::Invite { partitions }));
         }
     }
 
     /// A comparison does not get on: whoever wants it still has to want it again.
-    fn give_up_on(&mut self, desk: &mut Desk<'_>, id: OpId) {
+    fn give_up_on(&mut self, cx: &mut Context<'_>, id: OpId) {
         let Some(exchange) = self.exchanges.remove(&id) else { return };
         if exchange.purpose.is_repair() {
-            let not_before = desk.now.monotonic.plus_ms(desk.config.retry_after_ms);
+            let not_before = cx.now.monotonic.plus_ms(cx.config.retry_after_ms);
             self.schedule.gave_up(not_before, exchange.peer, exchange.purpose, exchange.left());
         }
         if exchange.purpose == Purpose::Demanded {
@@ -375,19 +350,19 @@ impl AntiEntropy {
 }
 
 /// How many roots go into one message.
-fn at_once(desk: &Desk<'_>) -> usize {
-    desk.config.compare_window * 16
+fn at_once(cx: &Context<'_>) -> usize {
+    cx.config.compare_window * 16
 }
 
 /// What a start, or a repair, finds out is found out anew at the next one. What other nodes are told, and act on, must not be lost
 /// with the power: rows that came in by another way, and are applied and not synced, were equal as well.
-fn synced_first(desk: &mut Desk<'_>, view: View<'_>, equal: Vec<Equal>) -> Vec<Equal> {
+fn synced_first(cx: &mut Context<'_>, view: View<'_>, equal: Vec<Equal>) -> Vec<Equal> {
     let (later, at_once): (Vec<Equal>, Vec<Equal>) =
         equal.into_iter().partition(|equal| equal.purpose.is_transfer());
     for equal in later {
         let first = view.arc(equal.partition).first;
         let barrier = StoreOp::Barrier { partition: equal.partition, first };
-        desk.store(barrier, Errand::Exchange(Duty::Barrier { equal }));
+        cx.store(barrier, Pending::Exchange(ExchangeStep::Barrier { equal }));
     }
     at_once
 }

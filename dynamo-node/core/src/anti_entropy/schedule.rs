@@ -10,11 +10,11 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::repair::Round;
 
-use super::exchange::{Compared, Verdict};
-use super::{Course, Purpose};
-use crate::desk::{Desk, View};
+use crate::comparison::{Compared, Course, Purpose, Verdict};
+use crate::context::Context;
 use crate::message::Standing;
 use crate::time::Instant;
+use crate::view::View;
 
 /// How often a round begins again with what did not get on, before that is left to the next round.
 const TRIES_MAX: u32 = 3;
@@ -73,27 +73,29 @@ impl Schedule {
     /// What is to be compared with a peer now, at most so many partitions.
     pub(super) fn due(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         peer: NodeId,
         most: usize,
     ) -> Option<(Purpose, Vec<PartitionId>)> {
-        let (now, me) = (desk.now.monotonic, desk.me.node);
+        let (now, me) = (cx.now.monotonic, cx.me.node);
         self.turns.retain(|peer, _| view.state().members.contains_key(peer));
         let turn = self.turns.entry(peer).or_default();
         if turn.next.is_none_or(|next| now >= next) {
-            turn.next = Some(now.plus_ms(jittered(desk)));
+            turn.next = Some(now.plus_ms(jittered(cx)));
             turn.begin(shared(view, me, peer).collect());
         }
         for (purpose, partitions) in
             [(Purpose::Invited, &mut turn.invited), (Purpose::Scheduled, &mut turn.ahead)]
         {
-            partitions.retain(|&partition| is_shared(view, partition, me, peer));
-            let is_caught_up =
-                |partition: &PartitionId| view.members.caught_up.standing(*partition) == Standing::Compared;
-            let due: Vec<PartitionId> = partitions.iter().copied().filter(is_caught_up).take(most).collect();
+            // Only as far as is needed for one message: a round of a large ring takes hundreds.
+            let is_shared = |partition: &PartitionId| is_shared(view, *partition, me, peer);
+            let goes = |partition: &PartitionId| {
+                view.members.caught_up.standing(*partition) == Standing::Compared || !is_shared(partition)
+            };
+            let due: Vec<PartitionId> =
+                partitions.extract_if(.., goes).filter(is_shared).take(most).collect();
             if !due.is_empty() {
-                due.iter().for_each(|partition| _ = partitions.remove(partition));
                 return Some((purpose, due));
             }
         }
@@ -174,10 +176,10 @@ impl Turn {
 }
 
 /// The interval, give or take a quarter: nodes that were started together do not stay in step.
-fn jittered(desk: &mut Desk<'_>) -> u64 {
-    let interval_ms = desk.config.repair_interval_ms;
+fn jittered(cx: &mut Context<'_>) -> u64 {
+    let interval_ms = cx.config.repair_interval_ms;
     let spread = usize::try_from(interval_ms / 2).unwrap_or(usize::MAX);
-    interval_ms - interval_ms / 4 + desk.entropy.draw_below(spread) as u64
+    interval_ms - interval_ms / 4 + cx.entropy.draw_below(spread) as u64
 }
 
 fn shared(view: View<'_>, me: NodeId, peer: NodeId) -> impl Iterator<Item = PartitionId> + '_ {

@@ -12,12 +12,12 @@ use shared::wire::trace::Traced;
 
 use super::settings::{Own, Settings};
 use super::{Event, Step};
-use crate::desk::{Caller, Desk, View};
-use crate::hint::is_leaving;
+use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::message::Body;
 use crate::row::Row;
 use crate::time::Instant;
+use crate::view::View;
 
 /// One forwarded request under way.
 #[derive(Debug)]
@@ -44,13 +44,13 @@ const WAY_BACK_MAX_MS: u64 = 100;
 impl Forward {
     /// Whether a request goes to another node, and to whom in turn; `None`: it is coordinated here.
     pub(super) fn instead(
-        desk: &Desk<'_>,
+        cx: &Context<'_>,
         view: View<'_>,
         caller: Caller,
         request: &Request,
         deadline: Instant,
     ) -> Result<Option<Self>, Failure> {
-        let (Caller::Client(_), Some(mut ahead)) = (caller, whom(desk, view, request)?) else {
+        let (Caller::Client(_), Some(mut ahead)) = (caller, whom(cx, view, request)?) else {
             return Ok(None);
         };
         ahead.reverse();
@@ -62,7 +62,7 @@ impl Forward {
             current: None,
             maybe_done: false,
             last_failure: None,
-            next_at: desk.now.monotonic,
+            next_at: cx.now.monotonic,
             deadline,
         }))
     }
@@ -73,26 +73,26 @@ impl Forward {
     }
 
     /// Asks the first.
-    pub(super) fn start(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) -> Step {
-        self.ask_next(desk, view, op)
+    pub(super) fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
+        self.ask_next(cx, view, op)
     }
 
-    pub(super) fn on(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
-        let now = desk.now.monotonic;
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
+        let now = cx.now.monotonic;
         match event {
             Event::Forwarded { from, response } if self.asked.contains(&from) => {
-                self.answered(desk, view, op, from, *response)
+                self.answered(cx, view, op, from, *response)
             }
-            Event::Unreachable { node } if self.current == Some(node) => self.ask_next(desk, view, op),
-            Event::Woken if now >= self.deadline => self.give_up(desk, view),
-            Event::Woken => self.ask_next(desk, view, op),
+            Event::Unreachable { node } if self.current == Some(node) => self.ask_next(cx, view, op),
+            Event::Woken if now >= self.deadline => self.give_up(cx, view),
+            Event::Woken => self.ask_next(cx, view, op),
             _ => Step::Wait(self.next_at.min(self.deadline)),
         }
     }
 
     fn answered(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
         from: NodeId,
@@ -106,17 +106,17 @@ impl Forward {
             Err(failure) if failure.is_worth_retrying() && !self.ahead.is_empty() => {
                 self.note(failure);
                 if is_current {
-                    return self.ask_next(desk, view, op);
+                    return self.ask_next(cx, view, op);
                 }
                 Step::Wait(self.next_at.min(self.deadline))
             }
             Err(failure) => {
                 self.note(failure);
-                self.give_up(desk, view)
+                self.give_up(cx, view)
             }
             result => {
                 if let Some(caller) = self.caller.take() {
-                    desk.answer(caller, response.state_version, result);
+                    cx.answer(caller, response.state_version, result);
                 }
                 Step::Done
             }
@@ -129,7 +129,7 @@ impl Forward {
     }
 
     /// A silent one may have written it; the next one will recognise the request if it has come that far.
-    fn ask_next(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) -> Step {
+    fn ask_next(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         self.maybe_done |= self.current.is_some();
         let Some(node) = self.ahead.pop() else {
             // Everybody was asked. The last one may still answer.
@@ -137,10 +137,10 @@ impl Forward {
             return if self.current.is_some_and(|node| view.members.is_not_down(node)) {
                 Step::Wait(self.deadline)
             } else {
-                self.give_up(desk, view)
+                self.give_up(cx, view)
             };
         };
-        let now = desk.now.monotonic;
+        let now = cx.now.monotonic;
         self.current = Some(node);
         self.asked.insert(node);
         let mut request = self.request.clone();
@@ -150,12 +150,12 @@ impl Forward {
         let is_traced = matches!(self.request.verb, Verb::Trace(_));
         let way_back_ms = if is_traced { WAY_BACK_MAX_MS.min(left_ms / 10) } else { 0 };
         request.timeout_ms = u32::try_from(left_ms - way_back_ms).unwrap_or(u32::MAX);
-        desk.send(node, Body::Forward { op, request });
-        self.next_at = if is_traced { self.deadline } else { now.plus_ms(desk.config.forward_after_ms) };
+        cx.send(node, Body::Forward { op, request });
+        self.next_at = if is_traced { self.deadline } else { now.plus_ms(cx.config.forward_after_ms) };
         Step::Wait(self.next_at.min(self.deadline))
     }
 
-    fn give_up(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> Step {
+    fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
         let Some(caller) = self.caller.take() else { return Step::Done };
         self.maybe_done |= self.current.is_some();
         let is_put = put_of(&self.request.verb).is_some();
@@ -166,7 +166,7 @@ impl Forward {
             Some(failure) => failure,
             None => silence,
         };
-        desk.answer(caller, view.state().version, Err(failure));
+        cx.answer(caller, view.state().version, Err(failure));
         Step::Done
     }
 }
@@ -180,9 +180,9 @@ fn put_of(verb: &Verb) -> Option<&client::Put> {
 }
 
 /// The nodes that may coordinate a request instead of this one, in order; `None`: this node may.
-fn whom(desk: &Desk<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
+fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
     let state = view.state();
-    let me = desk.me.node;
+    let me = cx.me.node;
     let reachable = |nodes: &[NodeId]| -> Vec<NodeId> {
         let mut reachable: Vec<NodeId> =
             nodes.iter().copied().filter(|&node| node != me && view.members.is_not_down(node)).collect();
@@ -224,7 +224,7 @@ fn whom(desk: &Desk<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec
                 return Ok(Some(reachable(&list.readers)));
             }
             // No owner answers: the first fallback mints, and that may be this node (rule P8). If it cannot, the next one does.
-            let can_mint = |node: &NodeId| view.members.is_up(*node) && !is_leaving(state, *node);
+            let can_mint = |node: &NodeId| view.members.is_up(*node) && !state.is_leaving(*node);
             let fallbacks: Vec<NodeId> =
                 list.fallbacks(&state.ring).filter(can_mint).take(FALLBACKS_TRIED_MAX).collect();
             let is_first = fallbacks.first().is_none_or(|&node| node == me);

@@ -12,20 +12,21 @@ use shared::wire::client::{self, Answer, ClockEntry, Got};
 
 use super::settings::{Own, Settings};
 use super::stopwatch::Stopwatch;
-use super::tally::{Tally, Verdict};
 use super::trace::{Log, Said};
 use super::{Charge, Event, Step};
-use crate::desk::{Caller, Desk, Errand, View};
+use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
 use crate::message::{Body, Held, Standing};
+use crate::pending::Pending;
 use crate::record::{Content, Record, RecordHash, Sibling};
-use crate::replica;
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
 use crate::store::{Found, Outcome, Query, StoreFailure};
+use crate::tally::{Tally, Verdict};
 use crate::time::{Instant, Timestamp};
 use crate::version::context;
+use crate::view::View;
 
 /// One get under way.
 #[derive(Debug)]
@@ -63,6 +64,8 @@ pub(super) struct Get {
     /// Who answered that the partition is placed otherwise there, and when they are asked again.
     misplaced: BTreeSet<NodeId>,
     again_at: Option<Instant>,
+    /// When the others are asked though this node's own store has not answered; `None`: they were asked.
+    hedge_at: Option<Instant>,
     /// When those that are silent are asked again, and after how long the time after that, in milliseconds.
     remind_at: Instant,
     remind_after_ms: u64,
@@ -77,7 +80,7 @@ const MISPLACED_AGAIN_MS: u64 = 25;
 impl Get {
     /// Checks the request and begins to ask. A failure means that too few replicas can be reached.
     pub(super) fn start(
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
         charge: Charge,
@@ -104,18 +107,19 @@ impl Get {
             merged: None,
             stamped: None,
             newest_stamp: 0,
-            stopwatch: Stopwatch::start(desk, Kind::Get),
+            stopwatch: Stopwatch::start(cx, Kind::Get),
             log,
             misplaced: BTreeSet::new(),
             again_at: None,
+            hedge_at: None,
             remind_at: deadline,
             remind_after_ms: 0,
             deadline,
             linger_until: deadline,
             reads_at,
         };
-        get.ask(desk, view, op)?;
-        desk.counters.gets += 1;
+        get.ask(cx, view, op)?;
+        cx.counters.gets += 1;
         let step = Step::Wait(get.next_wake());
         Ok((get, step))
     }
@@ -125,53 +129,59 @@ impl Get {
         self.caller.or(self.log.into_caller())
     }
 
+    /// When it began, if it is not answered yet.
+    pub(super) fn unanswered_since(&self) -> Option<Instant> {
+        self.caller.map(|_| self.stopwatch.began)
+    }
+
     /// What it reads.
     pub(super) fn row(&self) -> &Row {
         &self.row
     }
 
     /// Nothing is left to do: whoever traces it is told how it went.
-    pub(super) fn account(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        self.log.tell(desk, view, &self.list.readers, self.tally.needed());
+    pub(super) fn account(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.log.tell(cx, view, &self.list.readers, self.tally.needed());
     }
 
     /// Asks everybody who is to be asked, this node first.
-    fn ask(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) -> Result<(), Failure> {
-        let me = desk.me.node;
+    fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Result<(), Failure> {
+        let me = cx.me.node;
         let asked = whom_to_ask(view, &self.list, self.settings.strict);
         asked.iter().for_each(|target| self.tally.await_node(target.node));
-        self.log.absent(desk.now, view, &self.list.readers);
+        self.log.absent(cx.now, view, &self.list.readers);
         if self.tally.verdict() == Verdict::Lost {
             let needed = self.tally.needed();
             return Err(Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 });
         }
         let (own, others): (Vec<_>, Vec<_>) = asked.into_iter().partition(|target| target.node == me);
         self.others = others;
-        self.remind_after_ms = desk.config.forward_after_ms;
-        self.remind_at = desk.now.monotonic.plus_ms(self.remind_after_ms);
+        self.remind_after_ms = cx.config.forward_after_ms;
+        self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
+        self.hedge_at = Some(cx.now.monotonic.plus_ms(cx.config.hedge_after_ms));
         if let Some(own) = own.first() {
-            self.log.asked(desk.now, me, own.stands_in_for);
+            self.log.asked(cx.now, me, own.stands_in_for);
             let query = Query::Held { row: self.row.clone(), partition: view.partition_of(&self.row) };
-            desk.query(query, Errand::Coordinator(op));
+            cx.query(query, Pending::Coordinator(op));
         } else {
-            self.ask_others(desk, op);
+            self.ask_others(cx, op);
         }
         Ok(())
     }
 
     /// The partition is placed otherwise by now: whoever answers for it now is asked, from the beginning, under a new name;
     /// answers to the old one do not count. `None`: nothing that matters here has changed.
-    pub(super) fn moved(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> Option<(OpId, Step)> {
+    pub(super) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<(OpId, Step)> {
         let list = view.preference_list(&self.row);
         if self.caller.is_none() || list.epoch == self.list.epoch {
             return None;
         }
         self.list = list;
-        Some(self.again(desk, view))
+        Some(self.again(cx, view))
     }
 
     /// Asks everybody from the beginning, under a new name.
-    pub(super) fn again(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> (OpId, Step) {
+    pub(super) fn again(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
         self.tally = Tally::new(self.settings.quorum.r());
         self.uncompared = 0;
         self.answers.clear();
@@ -182,11 +192,11 @@ impl Get {
         self.stamped = None;
         self.misplaced.clear();
         self.again_at = None;
-        let op = desk.ids.operation();
-        let step = match self.ask(desk, view, op) {
+        let op = cx.ids.operation();
+        let step = match self.ask(cx, view, op) {
             Ok(()) => Step::Wait(self.next_wake()),
             Err(failure) => {
-                self.tell(desk, view, Err(failure));
+                self.tell(cx, view, Err(failure));
                 Step::Done
             }
         };
@@ -194,126 +204,139 @@ impl Get {
     }
 
     /// Others are asked with the hash of what is held here, and send the value only if theirs differs (rule P10).
-    fn ask_others(&mut self, desk: &mut Desk<'_>, op: OpId) {
-        self.read_at(desk, op, |_| true);
+    fn ask_others(&mut self, cx: &mut Context<'_>, op: OpId) {
+        if self.hedge_at.take().is_some() {
+            self.read_at(cx, op, |_| true);
+        }
     }
 
     /// Who is silent is asked again, and then after twice as long: the question, or its answer, may have gone with a link that was
-    /// lost; or it is this node's own store that does not answer, and the others were not asked at all.
-    fn remind(&mut self, desk: &mut Desk<'_>, op: OpId) {
+    /// lost.
+    fn remind(&mut self, cx: &mut Context<'_>, op: OpId) {
         self.remind_after_ms = self.remind_after_ms.saturating_mul(2);
-        self.remind_at = desk.now.monotonic.plus_ms(self.remind_after_ms);
+        self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
         let awaited: BTreeSet<NodeId> =
             self.others.iter().map(|target| target.node).filter(|node| self.tally.awaits(*node)).collect();
-        self.read_at(desk, op, |node| awaited.contains(&node));
+        self.read_at(cx, op, |node| awaited.contains(&node));
     }
 
     /// Asks again whoever is due: where this node was kept from looking for a while, that may be all at once.
-    fn woken(&mut self, desk: &mut Desk<'_>, op: OpId) {
-        let now = desk.now.monotonic;
+    fn woken(&mut self, cx: &mut Context<'_>, op: OpId) {
+        let now = cx.now.monotonic;
+        if self.hedge_at.is_some_and(|hedge_at| now >= hedge_at) {
+            self.ask_others(cx, op);
+        }
         if self.again_at.is_some_and(|again_at| now >= again_at) {
             self.again_at = None;
             let misplaced = std::mem::take(&mut self.misplaced);
-            self.read_at(desk, op, |node| misplaced.contains(&node));
+            self.read_at(cx, op, |node| misplaced.contains(&node));
         }
         if self.caller.is_some() && now >= self.remind_at {
-            self.remind(desk, op);
+            self.remind(cx, op);
         }
     }
 
     /// When there is something to do though nobody answers.
     fn next_wake(&self) -> Instant {
         let soonest = self.remind_at.min(self.deadline);
-        self.again_at.map_or(soonest, |again_at| again_at.min(soonest))
+        [self.again_at, self.hedge_at].into_iter().flatten().fold(soonest, Instant::min)
     }
 
-    fn read_at(&mut self, desk: &mut Desk<'_>, op: OpId, wanted: impl Fn(NodeId) -> bool) {
+    fn read_at(&mut self, cx: &mut Context<'_>, op: OpId, wanted: impl Fn(NodeId) -> bool) {
         for target in self.others.iter().filter(|target| wanted(target.node)) {
             let (row, epoch) = (self.row.clone(), self.list.epoch);
-            self.log.asked(desk.now, target.node, target.stands_in_for);
-            desk.send(target.node, Body::Read { op, row, epoch, known: self.known });
+            self.log.asked(cx.now, target.node, target.stands_in_for);
+            cx.send(target.node, Body::Read { op, row, epoch, known: self.known });
         }
     }
 
-    pub(super) fn on(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
-        let me = desk.me.node;
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
+        let me = cx.me.node;
         match event {
-            Event::Applied(Outcome::Query(Found::Held { record, stamped })) => {
+            Event::Applied(Outcome::Query(Found::Held { record, hash, stamped })) => {
                 let held = record.map_or(Held::Nothing, Held::Record);
-                let standing = replica::standing(view, &self.row, me);
-                self.hear(desk, view, me, Heard { held, standing, stamped });
+                let standing = view.standing(&self.row);
+                if self.hear(cx, view, me, Heard { held, hash, standing, stamped }) {
+                    return self.start_over();
+                }
                 // What did not pass for an answer is in no merge: whoever holds the same has to send it.
                 self.known = self.answers.get(&me).copied().flatten();
-                self.ask_others(desk, op);
+                self.ask_others(cx, op);
             }
             Event::StoreFailed(failure) => {
-                self.local_read_failed(desk, &failure);
-                self.ask_others(desk, op);
+                self.local_read_failed(cx, &failure);
+                self.ask_others(cx, op);
             }
             Event::Holding { from, held, standing, stamped } if self.tally.awaits(from) => {
-                let is_late_to_know = self.hear(desk, view, from, Heard { held, standing, stamped });
+                let is_late_to_know =
+                    self.hear(cx, view, from, Heard { held, hash: None, standing, stamped });
                 if is_late_to_know {
-                    // Who has the answer already is not asked for: there is nothing sound to repair with, either.
-                    return if self.caller.is_some() { Step::Again } else { Step::Done };
+                    return self.start_over();
                 }
             }
             Event::Unreachable { node } => {
-                self.log.unreachable(desk.now, node);
+                self.log.unreachable(cx.now, node);
                 self.tally.discount(node);
             }
             Event::Misplaced { from } if self.tally.awaits(from) => {
-                self.log.failed(desk.now, from, &"it places the partition otherwise, and is asked again");
+                self.log.failed(cx.now, from, &"it places the partition otherwise, and is asked again");
                 self.misplaced.insert(from);
-                self.again_at = Some(desk.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
+                self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
             }
-            Event::Woken => self.woken(desk, op),
+            Event::Woken => self.woken(cx, op),
             _ => {}
         }
-        self.conclude(desk, view, op)
+        self.conclude(cx, view, op)
+    }
+
+    /// An answer that was merged came from a restored store. Without a caller there is nothing left to do: it is not fit for repair.
+    fn start_over(&self) -> Step {
+        if self.caller.is_some() { Step::Again } else { Step::Done }
     }
 
     /// A local read that fails is a failed read, never "not found" (invariant C4).
-    fn local_read_failed(&mut self, desk: &mut Desk<'_>, failure: &StoreFailure) {
+    fn local_read_failed(&mut self, cx: &mut Context<'_>, failure: &StoreFailure) {
         if matches!(failure, StoreFailure::Damaged(_)) {
-            self.unreadable.insert(desk.me.node);
+            self.unreadable.insert(cx.me.node);
         }
-        self.log.failed(desk.now, desk.me.node, failure);
-        self.tally.discount(desk.me.node);
+        self.log.failed(cx.now, cx.me.node, failure);
+        self.tally.discount(cx.me.node);
     }
 
     /// Rule P9: an answer from a store that is more than one reap epoch behind another's is none: it was brought back from a copy.
     /// True if that shows only now of one that was taken for an answer, so that all have to be asked anew.
-    fn hear(&mut self, desk: &mut Desk<'_>, view: View<'_>, from: NodeId, heard: Heard) -> bool {
-        let Heard { held, standing, stamped } = heard;
+    fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, heard: Heard) -> bool {
+        let Heard { held, hash, standing, stamped } = heard;
         if held == Held::Unreadable {
-            self.answered(desk, view, from, &held, standing);
+            self.answered(cx, view, from, &held, hash, standing);
             return false;
         }
         let least = self.stamped.unwrap_or(stamped);
         self.newest_stamp = self.newest_stamp.max(stamped);
         if stamped + 1 < self.newest_stamp {
-            desk.counters.outdated_records += 1;
+            cx.counters.outdated_records += 1;
             self.tally.discount(from);
             self.uncompared += 1;
             let said = Said { held: &held, standing, same: false, counts: false, is_outdated: true };
-            self.log.answered(desk.now, view, from, &said);
+            self.log.answered(cx.now, view, from, &said);
             return false;
         }
         self.stamped = Some(least.min(stamped));
-        self.answered(desk, view, from, &held, standing);
+        self.answered(cx, view, from, &held, hash, standing);
         least + 1 < self.newest_stamp
     }
 
     fn answered(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         from: NodeId,
         held: &Held,
+        hash: Option<RecordHash>,
         standing: Standing,
     ) {
         let hash = match held {
-            Held::Record(record) => Some(record.hash()),
+            Held::Record(record) => hash.or_else(|| Some(record.hash())),
             Held::Same => self.known,
             Held::Nothing | Held::Unreadable => None,
         };
@@ -330,18 +353,18 @@ impl Get {
         if is_readable && matches!(standing, Standing::Compared | Standing::Uncompared) {
             self.witnesses.insert(from);
         }
-        let same = is_readable && self.answers.get(&desk.me.node) == Some(&hash);
+        let same = is_readable && self.answers.get(&cx.me.node) == Some(&hash);
         let said = Said { held, standing, same, counts, is_outdated: false };
-        self.log.answered(desk.now, view, from, &said);
+        self.log.answered(cx.now, view, from, &said);
         if counts {
             self.tally.count(from);
-            self.stopwatch.counted(desk, from, self.tally.verdict());
+            self.stopwatch.counted(cx, from, self.tally.verdict());
             return;
         }
         self.tally.discount(from);
         if is_readable {
             self.uncompared += 1;
-            desk.counters.uncompared_answers += 1;
+            cx.counters.uncompared_answers += 1;
         }
     }
 
@@ -366,41 +389,41 @@ impl Get {
     }
 
     /// Answers if there is an answer; then waits a while for the rest, and repairs.
-    fn conclude(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) -> Step {
-        let now = desk.now.monotonic;
+    fn conclude(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
+        let now = cx.now.monotonic;
         match self.tally.verdict() {
             Verdict::Reached => {
                 if self.caller.is_some() {
-                    self.linger(desk);
-                    self.answer(desk, view);
+                    self.linger(cx);
+                    self.answer(cx, view);
                 }
             }
-            Verdict::Lost => self.give_up(desk, view, false),
-            Verdict::Pending if now >= self.deadline => self.give_up(desk, view, true),
+            Verdict::Lost => self.give_up(cx, view, false),
+            Verdict::Pending if now >= self.deadline => self.give_up(cx, view, true),
             Verdict::Pending => return Step::Wait(self.next_wake()),
         }
         if self.tally.is_complete() || now >= self.linger_until {
-            self.repair(desk, view, op);
+            self.repair(cx, view, op);
             return Step::Done;
         }
         Step::Wait(self.linger_until)
     }
 
     /// Answers that come a little later are still heard; not longer than whoever traces waits.
-    fn linger(&mut self, desk: &Desk<'_>) {
-        let until = desk.now.monotonic.plus_ms(desk.config.repair_linger_ms);
+    fn linger(&mut self, cx: &Context<'_>) {
+        let until = cx.now.monotonic.plus_ms(cx.config.repair_linger_ms);
         self.linger_until = if self.log.is_kept() { until.min(self.deadline) } else { until };
     }
 
-    fn tell(&mut self, desk: &mut Desk<'_>, view: View<'_>, result: Result<Answer, Failure>) {
+    fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
         if let Some(caller) = self.caller.take() {
             let bytes = self.merged.as_ref().map_or(0, |record| record.value_bytes());
-            self.stopwatch.answered(desk, &self.row, bytes, result.as_ref());
-            self.log.answer(desk, view, caller, result);
+            self.stopwatch.answered(cx, &self.row, bytes, result.as_ref());
+            self.log.answer(cx, view, caller, result);
         }
     }
 
-    fn answer(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let nothing = Record::default();
         let record = self.merged.as_deref().unwrap_or(&nothing);
         let live = record.siblings.iter().filter(|(_, sibling)| !sibling.is_expired(self.reads_at));
@@ -413,11 +436,11 @@ impl Get {
         let replicas = self.tally.reached();
         let result = sealed.map(|context| Answer::Got(Got { context, siblings, clock, replicas }));
         let result =
-            result.map_err(|error| Failure::StoreFailed { node: desk.name(), reason: error.to_string() });
-        self.tell(desk, view, result);
+            result.map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() });
+        self.tell(cx, view, result);
     }
 
-    fn give_up(&mut self, desk: &mut Desk<'_>, view: View<'_>, is_late: bool) {
+    fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>, is_late: bool) {
         if self.caller.is_none() {
             return;
         }
@@ -427,8 +450,8 @@ impl Get {
         } else {
             Failure::QuorumNotMet { needed, reached, uncompared }
         };
-        self.linger(desk);
-        self.tell(desk, view, Err(failure));
+        self.linger(cx);
+        self.tell(cx, view, Err(failure));
     }
 }
 
@@ -437,7 +460,7 @@ fn whom_to_ask(view: View<'_>, list: &PreferenceList, strict: bool) -> Vec<Targe
     let may_answer = |node: &NodeId| view.members.is_not_down(*node);
     let owners = list.readers.iter().copied().filter(may_answer);
     let mut asked: Vec<Target> = owners.map(|node| Target { node, stands_in_for: None }).collect();
-    if !strict {
+    if !strict && !list.readers.iter().all(|&owner| view.members.is_up(owner)) {
         let ring = &view.state().ring;
         let (is_up, spared) = (|node| view.members.is_up(node), |node| view.members.is_draining(node));
         let targets = list.sloppy_targets(&list.readers, ring, is_up, spared);
@@ -463,6 +486,8 @@ fn shown(sibling: &Sibling, dot: ClockEntry) -> client::Sibling {
 /// What one replica has answered.
 struct Heard {
     held: Held,
+    /// The hash of its record, if that is known already.
+    hash: Option<RecordHash>,
     standing: Standing,
     stamped: u64,
 }

@@ -7,11 +7,12 @@ use shared::wire::client;
 use shared::wire::conflict::Circumstances;
 
 use super::settings::Settings;
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::record::{Bounds, Content, Write};
 use crate::row::Row;
 use crate::time::Timestamp;
 use crate::version::context;
+use crate::view::View;
 
 /// Most bytes that the siblings of a key may have together: what travels in one message, with room for the rest of the record.
 const SIBLINGS_BYTES_MAX: u64 = 32 << 20;
@@ -36,21 +37,21 @@ pub(super) fn check_length(bytes: usize, max: u64) -> Result<(), Failure> {
 }
 
 /// How far a write may let its record grow.
-pub(super) fn bounds(desk: &Desk<'_>, view: View<'_>, settings: Settings) -> Bounds {
-    let age_ms = desk.config.clock_entry_age_min_ms;
+pub(super) fn bounds(cx: &Context<'_>, view: View<'_>, settings: Settings) -> Bounds {
+    let age_ms = cx.config.clock_entry_age_min_ms;
     Bounds {
         siblings_max: settings.siblings_max,
         bytes_max: SIBLINGS_BYTES_MAX.max(view.state().value_bytes_max),
-        entries_max: desk.config.clock_entries_max,
-        entries_until: Timestamp(desk.now.wall.0.saturating_sub(age_ms)),
+        entries_max: cx.config.clock_entries_max,
+        entries_until: Timestamp(cx.now.wall.0.saturating_sub(age_ms)),
         // Two nodes' clocks, and each of them as far from its clients' as is taken.
-        stamps_until: Timestamp(desk.now.wall.0.saturating_add(desk.config.skew_max_ms.saturating_mul(3))),
+        stamps_until: Timestamp(cx.now.wall.0.saturating_add(cx.config.skew_max_ms.saturating_mul(3))),
     }
 }
 
 /// The client's write with its context opened and its time taken as far as it is near this node's own (rule P5).
 pub(super) fn write_of(
-    desk: &Desk<'_>,
+    cx: &Context<'_>,
     view: View<'_>,
     row: &Row,
     owners: &[NodeId],
@@ -64,21 +65,21 @@ pub(super) fn write_of(
         context::Unsealed::Forged => Failure::ContextForged,
         context::Unsealed::Foreign => Failure::ContextForeign,
     })?;
-    let own = desk.now.wall.0;
-    let skew_max_ms = desk.config.skew_max_ms;
+    let own = cx.now.wall.0;
+    let skew_max_ms = cx.config.skew_max_ms;
     let wall = named.sent_ms.clamp(own.saturating_sub(skew_max_ms), own.saturating_add(skew_max_ms));
     let time_to_live_ms = asked.time_to_live_ms.or(settings.time_to_live_ms).filter(|&ttl_ms| ttl_ms > 0);
     // A request may be handled long after it was sent. Where it cannot be that, one of the two clocks is wrong, and the value lives from
     // the later one on: it does not expire before its time.
-    let handled_within_ms = desk.config.request_timeout_max_ms;
+    let handled_within_ms = cx.config.request_timeout_max_ms;
     let is_possible =
         (own.saturating_sub(handled_within_ms)..=own.saturating_add(skew_max_ms)).contains(&named.sent_ms);
     let lives_from = if is_possible { named.sent_ms } else { named.sent_ms.max(own) };
     let expires = time_to_live_ms.map(|ttl_ms| Timestamp(lives_from.saturating_add(ttl_ms)));
-    let sees = |&owner: &NodeId| owner == desk.me.node || view.members.is_up(owner);
+    let sees = |&owner: &NodeId| owner == cx.me.node || view.members.is_up(owner);
     let circumstances = Circumstances {
         blind: asked.context.is_none(),
-        apart: !owners.contains(&desk.me.node) || !owners.iter().all(sees),
+        apart: !owners.contains(&cx.me.node) || !owners.iter().all(sees),
         truncated: false,
     };
     Ok(Write {

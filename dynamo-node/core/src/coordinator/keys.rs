@@ -5,12 +5,14 @@ use shared::token::PartitionId;
 use shared::wire::client::{self, Answer, KEYS_PAGE_MAX, KeysPage};
 
 use super::{Charge, Event, Step};
-use crate::desk::{Caller, Desk, Errand, View};
+use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::message::Standing;
+use crate::pending::Pending;
 use crate::row::Row;
 use crate::store::{Found, Outcome, Query};
 use crate::time::Instant;
+use crate::view::View;
 
 /// Whether there is such a partition.
 pub(super) fn check(view: View<'_>, partition: PartitionId) -> Result<(), Failure> {
@@ -22,8 +24,8 @@ pub(super) fn check(view: View<'_>, partition: PartitionId) -> Result<(), Failur
 }
 
 /// Whether this node's listing of a partition would be whole.
-pub(super) fn is_whole(desk: &Desk<'_>, view: View<'_>, partition: PartitionId) -> bool {
-    view.state().placed(partition).readers().contains(&desk.me.node)
+pub(super) fn is_whole(cx: &Context<'_>, view: View<'_>, partition: PartitionId) -> bool {
+    view.state().placed(partition).readers().contains(&cx.me.node)
         && view.members.caught_up.standing(partition) == Standing::Compared
 }
 
@@ -38,7 +40,7 @@ pub(super) struct Keys {
 impl Keys {
     /// Begins to read, if this node's listing would be whole.
     pub(super) fn start(
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
         charge: &Charge,
@@ -51,7 +53,7 @@ impl Keys {
             return Err(Failure::UnknownBucket);
         }
         check(view, partition)?;
-        if !is_whole(desk, view, partition) {
+        if !is_whole(cx, view, partition) {
             return Err(Failure::PartitionUnreachable { partition: partition.0 });
         }
         let query = Query::Keys {
@@ -61,7 +63,7 @@ impl Keys {
             limit: limit.clamp(1, KEYS_PAGE_MAX) as usize,
             wall: reads_at,
         };
-        desk.query(query, Errand::Coordinator(op));
+        cx.query(query, Pending::Coordinator(op));
         Ok((Self { caller: Some(caller), partition: partition.0, deadline }, Step::Wait(deadline)))
     }
 
@@ -70,19 +72,19 @@ impl Keys {
         self.caller
     }
 
-    pub(super) fn on(&mut self, desk: &mut Desk<'_>, view: View<'_>, event: Event) -> Step {
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> Step {
         let result = match event {
             Event::Applied(Outcome::Query(Found::Keys { keys, next })) => {
                 Ok(Answer::Keys(KeysPage { keys, next: next.map(|row| row.key().clone()) }))
             }
             Event::StoreFailed(failure) => {
-                Err(Failure::StoreFailed { node: desk.name(), reason: failure.to_string() })
+                Err(Failure::StoreFailed { node: cx.name(), reason: failure.to_string() })
             }
             Event::Woken => Err(Failure::PartitionUnreachable { partition: self.partition }),
             _ => return Step::Wait(self.deadline),
         };
         if let Some(caller) = self.caller.take() {
-            desk.answer(caller, view.state().version, result);
+            cx.answer(caller, view.state().version, result);
         }
         Step::Done
     }

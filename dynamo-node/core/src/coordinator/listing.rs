@@ -9,11 +9,13 @@ use shared::token::PartitionId;
 use shared::wire::client::{self, Answer, KEYS_PAGE_MAX, LISTING_PARTITIONS_MAX, Listed};
 
 use super::{Charge, Event, Step, keys};
-use crate::desk::{Caller, Desk, Errand, View};
+use crate::context::{Caller, Context};
 use crate::ids::OpId;
+use crate::pending::Pending;
 use crate::row::Row;
 use crate::store::{Found, Outcome, Query};
 use crate::time::{Instant, Timestamp};
+use crate::view::View;
 
 /// A page ends with the key that reaches so many bytes.
 const PAGE_BYTES_MAX: usize = 1 << 20;
@@ -37,7 +39,7 @@ pub(super) struct Listing {
 impl Listing {
     /// Begins with the roots of those partitions of which this node's listing would be whole.
     pub(super) fn start(
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
         charge: &Charge,
@@ -56,9 +58,9 @@ impl Listing {
         partitions.last().map_or(Ok(()), |last| keys::check(view, *last))?;
         let after = partitions.first().copied().zip(after);
         let (here, elsewhere): (Vec<_>, Vec<_>) =
-            partitions.into_iter().partition(|&partition| keys::is_whole(desk, view, partition));
+            partitions.into_iter().partition(|&partition| keys::is_whole(cx, view, partition));
         let roots = here.iter().map(|&partition| (partition, view.arc(partition))).collect();
-        desk.query(Query::Roots { partitions: roots }, Errand::Coordinator(op));
+        cx.query(Query::Roots { partitions: roots }, Pending::Coordinator(op));
         let listing = Self {
             caller: Some(caller),
             deadline,
@@ -78,26 +80,26 @@ impl Listing {
         self.caller
     }
 
-    pub(super) fn on(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         match event {
             Event::Applied(Outcome::Query(Found::Roots(roots))) => {
                 let mut roots = roots.into_iter();
                 self.left.retain(|_| roots.next().is_none_or(|(root, _)| root != 0));
             }
             Event::Applied(Outcome::Query(Found::Keys { keys, next })) => {
-                let is_whole = |partition: &PartitionId| keys::is_whole(desk, view, *partition);
+                let is_whole = |partition: &PartitionId| keys::is_whole(cx, view, *partition);
                 if !self.left.front().is_some_and(is_whole) {
                     // It was given up while it was read: whoever asks for the next page is told to ask another owner.
-                    return self.end(desk, view);
+                    return self.end(cx, view);
                 }
                 self.take(keys, next);
             }
             Event::StoreFailed(failure) => {
-                let failure = Failure::StoreFailed { node: desk.name(), reason: failure.to_string() };
-                return self.answer(desk, view, Err(failure));
+                let failure = Failure::StoreFailed { node: cx.name(), reason: failure.to_string() };
+                return self.answer(cx, view, Err(failure));
             }
             // What was read by now is worth a page.
-            Event::Woken => return self.end(desk, view),
+            Event::Woken => return self.end(cx, view),
             _ => return Step::Wait(self.deadline),
         }
         match self.left.front() {
@@ -109,10 +111,10 @@ impl Listing {
                     limit: self.keys_left,
                     wall: self.reads_at,
                 };
-                desk.query(query, Errand::Coordinator(op));
+                cx.query(query, Pending::Coordinator(op));
                 Step::Wait(self.deadline)
             }
-            _ => self.end(desk, view),
+            _ => self.end(cx, view),
         }
     }
 
@@ -136,16 +138,16 @@ impl Listing {
         self.after.as_ref().filter(|(of, _)| *of == partition).map(|(_, key)| key.clone())
     }
 
-    fn end(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> Step {
+    fn end(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
         let mut page =
             std::mem::replace(&mut self.page, Listed { keys: Vec::new(), unlisted: Vec::new(), next: None });
         page.next = self.left.front().map(|&partition| (partition, self.after_in(partition)));
-        self.answer(desk, view, Ok(Answer::Listed(page)))
+        self.answer(cx, view, Ok(Answer::Listed(page)))
     }
 
-    fn answer(&mut self, desk: &mut Desk<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {
+    fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {
         if let Some(caller) = self.caller.take() {
-            desk.answer(caller, view.state().version, result);
+            cx.answer(caller, view.state().version, result);
         }
         Step::Done
     }

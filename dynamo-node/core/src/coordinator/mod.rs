@@ -6,11 +6,11 @@ mod get;
 mod intake;
 mod keys;
 mod listing;
+mod overload;
 mod put;
 mod settings;
 mod spread;
 mod stopwatch;
-pub(crate) mod tally;
 mod trace;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,17 +21,20 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::wire::client::{Answer, Request, Response, Verb};
 
-use crate::desk::{Caller, Desk, View};
+use crate::context::{Caller, Context};
 use crate::effect::Notice;
 use crate::ids::OpId;
+use crate::measure::Kind;
 use crate::message::{Body, Held, Standing};
 use crate::store::{Outcome, StoreFailure};
 use crate::time::{Instant, Timestamp};
+use crate::view::View;
 
 use forward::Forward;
 use get::Get;
 use keys::Keys;
 use listing::Listing;
+use overload::Limiter;
 use put::Put;
 use trace::Log;
 
@@ -46,8 +49,37 @@ enum Operation {
 }
 
 impl Operation {
+    /// Of which kind it is and when it began, if it is a get or a put that is not answered yet.
+    fn unanswered(&self) -> Option<(Kind, Instant)> {
+        match self {
+            Self::Get(get) => Some((Kind::Get, get.unanswered_since()?)),
+            Self::Put(put) => Some((Kind::Put, put.unanswered_since()?)),
+            Self::Keys(_) | Self::Listing(_) | Self::Forward(_) => None,
+        }
+    }
+
+    /// Tells it what happened. Says under which name it goes on, and how: a get that asks anew takes another.
+    fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> (OpId, Step) {
+        if let (Self::Get(get), Event::Moved) = (&mut *self, &event)
+            && let Some(again) = get.moved(cx, view)
+        {
+            return again;
+        }
+        let step = match self {
+            Self::Get(get) => match get.on(cx, view, op, event) {
+                Step::Again => return get.again(cx, view),
+                step => step,
+            },
+            Self::Put(put) => put.on(cx, view, op, event),
+            Self::Keys(keys) => keys.on(cx, view, event),
+            Self::Listing(listing) => listing.on(cx, view, op, event),
+            Self::Forward(forward) => forward.on(cx, view, op, event),
+        };
+        (op, step)
+    }
+
     /// It is given up. Who waits for it is told this, or that the outcome is unknown where something may have been written.
-    fn end(self, desk: &mut Desk<'_>, state_version: u64, failure: &Failure) {
+    fn end(self, cx: &mut Context<'_>, state_version: u64, failure: &Failure) {
         let (caller, failure) = match self {
             Self::Get(get) => (get.into_caller(), failure.clone()),
             Self::Keys(keys) => (keys.into_caller(), failure.clone()),
@@ -56,7 +88,7 @@ impl Operation {
             Self::Forward(forward) => forward.into_caller(),
         };
         if let Some(caller) = caller {
-            desk.answer(caller, state_version, Err(failure));
+            cx.answer(caller, state_version, Err(failure));
         }
     }
 }
@@ -130,46 +162,84 @@ enum Event {
 pub(crate) struct Coordinator {
     operations: BTreeMap<OpId, (Operation, Instant)>,
     wakes: BTreeSet<(Instant, OpId)>,
+    gets: Limiter,
+    puts: Limiter,
 }
 
 impl Coordinator {
     /// Begins a request of a client, here or forwarded by another node.
-    pub(crate) fn begin(&mut self, desk: &mut Desk<'_>, view: View<'_>, caller: Caller, request: Request) {
+    pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
         let version = view.state().version;
-        if self.operations.len() >= desk.config.operations_max {
-            let node = desk.name();
-            return desk.answer(caller, version, Err(Failure::Busy { node }));
+        if !self.admits(cx, &request.verb) {
+            let node = cx.name();
+            return cx.answer(caller, version, Err(Failure::Busy { node }));
         }
         if let Verb::Map { known_version } = request.verb {
             let newer = (known_version < version).then(|| Arc::new(view.state().to_map()));
-            return desk.answer(caller, version, Ok(Answer::Map(newer)));
+            return cx.answer(caller, version, Ok(Answer::Map(newer)));
         }
-        let op = desk.ids.operation();
+        let op = cx.ids.operation();
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
-        match (start(desk, view, op, caller, request), traced) {
-            (Ok((operation, step)), _) => self.keep(desk, view, op, operation, step),
-            (Err(failure), None) => desk.answer(caller, version, Err(failure)),
-            (Err(failure), Some(traced)) => trace::refuse(desk, view, caller, &traced, failure),
+        match (start(cx, view, op, caller, request), traced) {
+            (Ok((operation, step)), _) => {
+                if let Some((kind, _)) = operation.unanswered() {
+                    self.limiter(kind).began();
+                }
+                self.keep(cx, view, op, operation, step);
+            }
+            (Err(failure), None) => cx.answer(caller, version, Err(failure)),
+            (Err(failure), Some(traced)) => trace::refuse(cx, view, caller, &traced, failure),
         }
+    }
+
+    fn admits(&self, cx: &Context<'_>, verb: &Verb) -> bool {
+        let has_room = match verb {
+            Verb::Get(_) => self.gets.admits(),
+            Verb::Put(_) => self.puts.admits() && !cx.pending.is_backlogged(cx.config.operations_max),
+            _ => true,
+        };
+        has_room && self.operations.len() < cx.config.operations_max
+    }
+
+    fn limiter(&mut self, kind: Kind) -> &mut Limiter {
+        match kind {
+            Kind::Get => &mut self.gets,
+            Kind::Put => &mut self.puts,
+        }
+    }
+
+    /// A request waits no more.
+    fn release(&mut self, cx: &Context<'_>, unanswered: Option<(Kind, Instant)>) {
+        if let Some((kind, began)) = unanswered {
+            self.limiter(kind).ended(began, cx.now.monotonic, cx.config);
+        }
+    }
+
+    /// Takes an operation out, answered or not.
+    fn remove(&mut self, cx: &Context<'_>, op: OpId) -> Option<Operation> {
+        let (operation, wake) = self.operations.remove(&op)?;
+        self.wakes.remove(&(wake, op));
+        self.release(cx, operation.unanswered());
+        Some(operation)
     }
 
     /// The store has read or applied for an operation.
-    pub(crate) fn applied(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, outcome: Outcome) {
-        self.happen(desk, view, op, Event::Applied(outcome));
+    pub(crate) fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, outcome: Outcome) {
+        self.happen(cx, view, op, Event::Applied(outcome));
     }
 
     /// The store has synced for an operation.
-    pub(crate) fn synced(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, durability: Durability) {
-        self.happen(desk, view, op, Event::Synced(durability));
+    pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, durability: Durability) {
+        self.happen(cx, view, op, Event::Synced(durability));
     }
 
     /// The store has failed an operation.
-    pub(crate) fn failed(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, failure: StoreFailure) {
-        self.happen(desk, view, op, Event::StoreFailed(failure));
+    pub(crate) fn failed(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, failure: StoreFailure) {
+        self.happen(cx, view, op, Event::StoreFailed(failure));
     }
 
     /// Another node has said something to one of our operations. What is not addressed to a live one is late, and dropped.
-    pub(crate) fn hear(&mut self, desk: &mut Desk<'_>, view: View<'_>, from: NodeId, body: Body) {
+    pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
         let (op, event) = match body {
             Body::Stored { op, stands_in_for, durability } => {
                 (op, Event::Stored { from, stands_in_for, durability })
@@ -183,54 +253,53 @@ impl Coordinator {
             Body::Forwarded { op, response } => (op, Event::Forwarded { from, response: Box::new(response) }),
             _ => return,
         };
-        self.happen(desk, view, op, event);
+        self.happen(cx, view, op, event);
     }
 
     /// A node is not counted on any more.
-    pub(crate) fn unreachable(&mut self, desk: &mut Desk<'_>, view: View<'_>, node: NodeId) {
+    pub(crate) fn unreachable(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
         let operations: Vec<OpId> = self.operations.keys().copied().collect();
         for op in operations {
-            self.happen(desk, view, op, Event::Unreachable { node });
+            self.happen(cx, view, op, Event::Unreachable { node });
         }
     }
 
     /// Another version of the declared state is in force: operations go by it from now on.
-    pub(crate) fn moved(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        self.end_retired(desk, view);
+    pub(crate) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.end_retired(cx, view);
         let operations: Vec<OpId> = self.operations.keys().copied().collect();
         for op in operations {
-            self.happen(desk, view, op, Event::Moved);
+            self.happen(cx, view, op, Event::Moved);
         }
     }
 
     /// Operations of deleted buckets are over, those that only repair or keep hints too: whatever they have written goes.
-    fn end_retired(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    fn end_retired(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let is_retired = |operation: &Operation| match operation {
             Operation::Get(get) => view.is_retired(get.row()),
             Operation::Put(put) => view.is_retired(put.row()),
             Operation::Keys(_) | Operation::Listing(_) | Operation::Forward(_) => false,
         };
-        let ended = self.operations.extract_if(.., |_, (operation, _)| is_retired(operation));
-        for (op, (operation, wake)) in ended {
-            self.wakes.remove(&(wake, op));
+        let ended = self.operations.iter().filter(|(_, (operation, _))| is_retired(operation));
+        for op in ended.map(|(&op, _)| op).collect::<Vec<_>>() {
+            let Some(operation) = self.remove(cx, op) else { continue };
             let caller = match operation {
                 Operation::Get(get) => get.into_caller(),
                 Operation::Put(put) => put.into_caller().0,
                 Operation::Keys(_) | Operation::Listing(_) | Operation::Forward(_) => None,
             };
             if let Some(caller) = caller {
-                desk.answer(caller, view.state().version, Err(Failure::UnknownBucket));
+                cx.answer(caller, view.state().version, Err(Failure::UnknownBucket));
             }
         }
     }
 
     /// This node is no member any more: whoever waits is told so, and looks for another. What was written stays where it is.
-    pub(crate) fn abandon(&mut self, desk: &mut Desk<'_>) {
-        let failure = Failure::Left { node: desk.name() };
-        for (operation, _) in std::mem::take(&mut self.operations).into_values() {
-            operation.end(desk, 0, &failure);
+    pub(crate) fn abandon(&mut self, cx: &mut Context<'_>) {
+        let failure = Failure::Left { node: cx.name() };
+        for (operation, _) in std::mem::take(self).operations.into_values() {
+            operation.end(cx, 0, &failure);
         }
-        self.wakes.clear();
     }
 
     /// How many operations are under way.
@@ -245,28 +314,26 @@ impl Coordinator {
     }
 
     /// Wakes what wanted to be woken by now.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         while let Some(&(wake, op)) = self.wakes.first()
-            && wake <= desk.now.monotonic
+            && wake <= cx.now.monotonic
         {
-            self.wakes.pop_first();
-            self.happen(desk, view, op, Event::Woken);
-            self.end_if_it_spins(desk, view, op);
+            self.happen(cx, view, op, Event::Woken);
+            self.end_if_it_spins(cx, view, op);
         }
     }
 
     /// An operation that was woken and wants to be woken at a moment that has passed would keep this node from everything else, for
     /// ever. It is a defect of this program, and costs the one request.
-    fn end_if_it_spins(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) {
-        let spins = self.operations.get(&op).is_some_and(|&(_, wake)| wake <= desk.now.monotonic);
-        if spins && let Some((operation, wake)) = self.operations.remove(&op) {
-            self.wakes.remove(&(wake, op));
+    fn end_if_it_spins(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+        let spins = self.operations.get(&op).is_some_and(|&(_, wake)| wake <= cx.now.monotonic);
+        if spins && let Some(operation) = self.remove(cx, op) {
             let what = format!(
                 "an operation asked to be woken at a moment that has passed, and was ended: {operation:?}"
             );
-            desk.publish(Notice::Defect(what));
+            cx.publish(Notice::Defect(what));
             let failure = Failure::DeadlinePassed { needed: 0, reached: 0, uncompared: 0 };
-            operation.end(desk, view.state().version, &failure);
+            operation.end(cx, view.state().version, &failure);
         }
     }
 
@@ -275,36 +342,30 @@ impl Coordinator {
         self.wakes.first().map(|&(wake, _)| wake)
     }
 
-    fn happen(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, event: Event) {
-        let Some((mut operation, wake)) = self.operations.remove(&op) else { return };
-        self.wakes.remove(&(wake, op));
-        if let (Operation::Get(get), Event::Moved) = (&mut operation, &event)
-            && let Some((op, step)) = get.moved(desk, view)
+    fn happen(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
+        let Some((operation, wake)) = self.operations.get_mut(&op) else { return };
+        let (unanswered, wake) = (operation.unanswered(), *wake);
+        let (renamed, step) = operation.on(cx, view, op, event);
+        if operation.unanswered().is_none() || step == Step::Done {
+            self.release(cx, unanswered);
+        }
+        // Most events change neither its name nor when it is to be woken.
+        if (renamed, step) != (op, Step::Wait(wake))
+            && let Some((operation, _)) = self.operations.remove(&op)
         {
-            return self.keep(desk, view, op, operation, step);
+            self.wakes.remove(&(wake, op));
+            self.keep(cx, view, renamed, operation, step);
         }
-        let step = match &mut operation {
-            Operation::Get(get) => get.on(desk, view, op, event),
-            Operation::Put(put) => put.on(desk, view, op, event),
-            Operation::Keys(keys) => keys.on(desk, view, event),
-            Operation::Listing(listing) => listing.on(desk, view, op, event),
-            Operation::Forward(forward) => forward.on(desk, view, op, event),
-        };
-        if let (Operation::Get(get), Step::Again) = (&mut operation, step) {
-            let (op, step) = get.again(desk, view);
-            return self.keep(desk, view, op, operation, step);
-        }
-        self.keep(desk, view, op, operation, step);
     }
 
-    fn keep(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, mut operation: Operation, step: Step) {
+    fn keep(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, mut operation: Operation, step: Step) {
         match (step, &mut operation) {
             (Step::Wait(wake), _) => {
                 self.wakes.insert((wake, op));
                 self.operations.insert(op, (operation, wake));
             }
-            (_, Operation::Get(get)) => get.account(desk, view),
-            (_, Operation::Put(put)) => put.account(desk, view),
+            (_, Operation::Get(get)) => get.account(cx, view),
+            (_, Operation::Put(put)) => put.account(cx, view),
             _ => {}
         }
     }
@@ -312,39 +373,39 @@ impl Coordinator {
 
 /// Starts the machine for a request; a failure means that nothing was begun.
 fn start(
-    desk: &mut Desk<'_>,
+    cx: &mut Context<'_>,
     view: View<'_>,
     op: OpId,
     caller: Caller,
     request: Request,
 ) -> Result<(Operation, Step), Failure> {
-    let timeout_ms = u64::from(request.timeout_ms).min(desk.config.request_timeout_max_ms);
-    let deadline = desk.now.monotonic.plus_ms(timeout_ms);
-    if let Some(forward) = Forward::instead(desk, view, caller, &request, deadline)? {
+    let timeout_ms = u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms);
+    let deadline = cx.now.monotonic.plus_ms(timeout_ms);
+    if let Some(forward) = Forward::instead(cx, view, caller, &request, deadline)? {
         let mut forward = Box::new(forward);
-        let step = forward.start(desk, view, op);
+        let step = forward.start(cx, view, op);
         return Ok((Operation::Forward(forward), step));
     }
     let Request { id, sent_ms, verb, .. } = request;
-    let (verb, log) = Log::of(desk, verb);
-    let reads_at = intake::reads_at(desk.now.wall, sent_ms);
+    let (verb, log) = Log::of(cx, verb);
+    let reads_at = intake::reads_at(cx.now.wall, sent_ms);
     let charge = Charge { caller, deadline, reads_at, log };
     match verb {
         Verb::Get(asked) => {
-            let (get, step) = Get::start(desk, view, op, charge, asked)?;
+            let (get, step) = Get::start(cx, view, op, charge, asked)?;
             Ok((Operation::Get(Box::new(get)), step))
         }
         Verb::Put(asked) => {
             let named = intake::Named { id, sent_ms };
-            let (put, step) = Put::start(desk, view, op, charge, named, &asked)?;
+            let (put, step) = Put::start(cx, view, op, charge, named, &asked)?;
             Ok((Operation::Put(Box::new(put)), step))
         }
         Verb::Keys(asked) => {
-            let (keys, step) = Keys::start(desk, view, op, &charge, asked)?;
+            let (keys, step) = Keys::start(cx, view, op, &charge, asked)?;
             Ok((Operation::Keys(keys), step))
         }
         Verb::Listing(asked) => {
-            let (listing, step) = Listing::start(desk, view, op, &charge, asked)?;
+            let (listing, step) = Listing::start(cx, view, op, &charge, asked)?;
             Ok((Operation::Listing(Box::new(listing)), step))
         }
         Verb::Trace(_) | Verb::Map { .. } => {

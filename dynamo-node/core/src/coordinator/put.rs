@@ -15,22 +15,22 @@ use super::intake::{Named, bounds, check_length, write_of};
 use super::settings::{Own, Settings};
 use super::spread::{Manner, Spread};
 use super::stopwatch::Stopwatch;
-use super::tally::Verdict;
 use super::trace::Log;
 use super::{Charge, Event, Step};
-use crate::desk::{Caller, Desk, Errand, View};
-use crate::hint;
+use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
 use crate::message::{Body, Replicate};
-use crate::reap;
+use crate::pending::{HandoffStep, Pending};
 use crate::record::{Record, Write};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
 use crate::state::{ClusterState, Status};
 use crate::store::{Effected, Found, HintBody, OpKind, Outcome, Query, StoreFailure};
+use crate::tally::Verdict;
 use crate::time::{Instant, Timestamp};
 use crate::version::{Dot, context};
+use crate::view::View;
 
 /// One put under way.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ const MISPLACED_AGAIN_MS: u64 = 25;
 impl Put {
     /// Checks the request and gives it to the store. A failure means that nothing was written.
     pub(super) fn start(
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         op: OpId,
         charge: Charge,
@@ -92,13 +92,13 @@ impl Put {
         check_length(value_bytes, settings.value_bytes_max)?;
         let row = Row::new(asked.bucket, asked.key.clone());
         let list = view.preference_list(&row);
-        let write = write_of(desk, view, &row, &list.readers, named, asked, settings)?;
-        let as_owner = list.readers.contains(&desk.me.node);
+        let write = write_of(cx, view, &row, &list.readers, named, asked, settings)?;
+        let as_owner = list.readers.contains(&cx.me.node);
         let manner = Manner {
-            me: desk.me.node,
-            w: settings.quorum.w().max(least_beside_joiners(state, &list, desk.me.node)),
+            me: cx.me.node,
+            w: settings.quorum.w().max(least_beside_joiners(state, &list, cx.me.node)),
             strict: settings.strict,
-            counts_joiners: desk.config.flaws.counts_joiners,
+            counts_joiners: cx.config.flaws.counts_joiners,
         };
         let mut put = Self {
             caller: Some(caller),
@@ -112,17 +112,17 @@ impl Put {
             minted: None,
             stamped: 0,
             is_outdated: false,
-            stopwatch: Stopwatch::start(desk, Kind::Put),
+            stopwatch: Stopwatch::start(cx, Kind::Put),
             log,
             value_bytes,
-            reroute_at: desk.now.monotonic.plus_ms(desk.config.reroute_after_ms),
-            hint_at: desk.now.monotonic.plus_ms(desk.config.hint_after_ms),
+            reroute_at: cx.now.monotonic.plus_ms(cx.config.reroute_after_ms),
+            hint_at: cx.now.monotonic.plus_ms(cx.config.hint_after_ms),
             again_at: None,
             deadline,
             reads_at,
         };
-        put.store(desk, view, op, write);
-        desk.counters.puts += 1;
+        put.store(cx, view, op, write);
+        cx.counters.puts += 1;
         Ok((put, Step::Wait(deadline)))
     }
 
@@ -132,117 +132,122 @@ impl Put {
         (self.caller.or(self.log.into_caller()), Failure::OutcomeUnknown { needed, reached })
     }
 
+    /// When it began, if it is not answered yet.
+    pub(super) fn unanswered_since(&self) -> Option<Instant> {
+        self.caller.map(|_| self.stopwatch.began)
+    }
+
     /// What it writes.
     pub(super) fn row(&self) -> &Row {
         &self.row
     }
 
     /// Nothing is left to do, or no time to wait for it: whoever traces it is told how it went.
-    pub(super) fn account(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        self.log.tell(desk, view, &self.spread.list.holders, self.spread.needed());
+    pub(super) fn account(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.log.tell(cx, view, &self.spread.list.holders, self.spread.needed());
     }
 
     /// Mints at home. Owners that are absent and for whom nobody stands in are marked in the same batch.
-    fn store(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, write: Write) {
-        self.log.absent(desk.now, view, &self.spread.list.holders);
-        self.log.asked(desk.now, desk.me.node, self.spread.own_ward());
+    fn store(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, write: Write) {
+        self.log.absent(cx.now, view, &self.spread.list.holders);
+        self.log.asked(cx.now, cx.me.node, self.spread.own_ward());
         let absent: Vec<NodeId> = if self.as_owner {
             let unseen = |owner: &NodeId| !view.members.is_up(*owner) && !self.spread.is_stood_for(*owner);
             self.spread.uncovered().filter(unseen).collect()
         } else {
-            desk.counters.fallback_puts += 1;
+            cx.counters.fallback_puts += 1;
             self.spread.own_ward().into_iter().collect()
         };
-        desk.counters.hints_kept += absent.len() as u64;
+        cx.counters.hints_kept += absent.len() as u64;
         absent.iter().for_each(|&owner| self.spread.cover(owner));
-        let fresh = crate::version::Actor(desk.entropy.draw_u64());
-        let bounds = bounds(desk, view, self.settings);
+        let fresh = crate::version::Actor::of(cx.me.node, cx.entropy.draw_u64());
+        let bounds = bounds(cx, view, self.settings);
         let as_owner = self.as_owner;
         let kind = OpKind::Coordinate { write: Box::new(write), fresh, as_owner, absent, bounds };
-        desk.lane(view.lane(self.row.clone(), self.settings.durability, kind), Errand::Coordinator(op));
+        cx.lane(view.lane(self.row.clone(), self.settings.durability, kind), Pending::Coordinator(op));
     }
 
-    pub(super) fn on(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         match event {
-            Event::Applied(Outcome::Lane(effected)) => self.applied(desk, view, op, effected),
-            Event::Applied(Outcome::Query(Found::Held { record, stamped })) => {
-                self.read_again(desk, op, record, stamped);
+            Event::Applied(Outcome::Lane(effected)) => self.applied(cx, view, op, effected),
+            Event::Applied(Outcome::Query(Found::Held { record, stamped, .. })) => {
+                self.read_again(cx, op, record, stamped);
             }
-            Event::Synced(durability) => self.confirmed(desk, desk.me.node, None, durability),
-            Event::StoreFailed(failure) => return self.store_failed(desk, view, failure),
+            Event::Synced(durability) => self.confirmed(cx, cx.me.node, None, durability),
+            Event::StoreFailed(failure) => return self.store_failed(cx, view, failure),
             Event::Stored { from, stands_in_for, durability } => {
-                self.confirmed(desk, from, stands_in_for, durability);
+                self.confirmed(cx, from, stands_in_for, durability);
             }
             Event::NotStored { from, reason } => {
-                self.log.failed(desk.now, from, &reason);
+                self.log.failed(cx.now, from, &reason);
                 self.spread.discount(from);
-                self.reroute(desk, view, op);
+                self.reroute(cx, view, op);
             }
             Event::Unreachable { node } => {
-                self.log.unreachable(desk.now, node);
+                self.log.unreachable(cx.now, node);
                 self.spread.discount(node);
-                self.reroute(desk, view, op);
+                self.reroute(cx, view, op);
             }
             Event::Misplaced { from } if self.spread.misplace(from) => {
-                self.log.failed(desk.now, from, &"it places the partition otherwise, and is asked again");
-                self.again_at = Some(desk.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
+                self.log.failed(cx.now, from, &"it places the partition otherwise, and is asked again");
+                self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
             }
             Event::Outdated { from, raised } if self.spread.misplace(from) => {
-                self.log.failed(desk.now, from, &"it was read too early for a reaping, and is read again");
-                reap::follow(desk, view, self.partition, raised);
+                self.log.failed(cx.now, from, &"it was read too early for a reaping, and is read again");
+                cx.follow_epoch(view.raise(self.partition, raised));
                 self.is_outdated = true;
-                self.again_at = Some(desk.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
+                self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
             }
-            Event::Moved => self.moved(desk, view, op),
-            Event::Woken => self.woken(desk, view, op),
+            Event::Moved => self.moved(cx, view, op),
+            Event::Woken => self.woken(cx, view, op),
             _ => {}
         }
-        self.conclude(desk, view)
+        self.conclude(cx, view)
     }
 
     /// The record is applied here: now the others may be told, while the sync is still under way (rule P2).
-    fn applied(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, effected: Effected) {
+    fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, effected: Effected) {
         let Some(record) = effected.record else { return };
-        desk.counters.lww_losses += effected.losses.lww;
-        desk.counters.superseded_overflow += effected.losses.superseded_overflow;
-        desk.counters.truncated_entries += effected.losses.truncated_entries;
+        cx.counters.lww_losses += effected.losses.lww;
+        cx.counters.superseded_overflow += effected.losses.superseded_overflow;
+        cx.counters.truncated_entries += effected.losses.truncated_entries;
         (self.stamped, self.minted) = (effected.stamped, effected.minted);
         match effected.minted {
-            None => desk.counters.duplicate_requests += 1,
-            Some(_) if record.is_conflict() => desk.counters.siblings_made += 1,
+            None => cx.counters.duplicate_requests += 1,
+            Some(_) if record.is_conflict() => cx.counters.siblings_made += 1,
             Some(_) => {}
         }
-        self.log.minted(desk.now, view, effected.minted, &record);
+        self.log.minted(cx.now, view, effected.minted, &record);
         if self.as_owner {
-            self.spread.covered().for_each(|owner| self.log.hinted(desk.now, owner));
+            self.spread.covered().for_each(|owner| self.log.hinted(cx.now, owner));
         }
         self.record = Some(record);
-        self.send(desk, op, self.spread.targets().collect());
+        self.send(cx, op, self.spread.targets().collect());
     }
 
     /// What is held here now, read in this node's present epoch. If it does not know the write, the write was replaced and reaped; or
     /// this node's store was brought back from a copy, the write was set aside with it, and what lies here came from the others.
     /// They would store that gladly, which says nothing of the write: they are not asked, and nobody is told that it is safe.
-    fn read_again(&mut self, desk: &mut Desk<'_>, op: OpId, record: Option<Arc<Record>>, stamped: u64) {
+    fn read_again(&mut self, cx: &mut Context<'_>, op: OpId, record: Option<Arc<Record>>, stamped: u64) {
         let targets = self.spread.take_misplaced();
         let knows = |record: &Arc<Record>| {
             record.knows(self.request) || self.minted.is_some_and(|dot| record.clock.contains(dot))
         };
         if let Some(record) = record.filter(knows) {
             (self.record, self.stamped) = (Some(record), stamped);
-            self.send(desk, op, targets);
+            self.send(cx, op, targets);
             return;
         }
         for target in targets {
-            self.log.failed(desk.now, target.node, &"the write is not here any more, and was not sent again");
+            self.log.failed(cx.now, target.node, &"the write is not here any more, and was not sent again");
             self.spread.discount(target.node);
             self.spread.cover(target.node);
         }
     }
 
-    fn send(&mut self, desk: &mut Desk<'_>, op: OpId, targets: Vec<Target>) {
+    fn send(&mut self, cx: &mut Context<'_>, op: OpId, targets: Vec<Target>) {
         let Some(record) = &self.record else { return };
-        for target in targets.into_iter().filter(|target| target.node != desk.me.node) {
+        for target in targets.into_iter().filter(|target| target.node != cx.me.node) {
             let replicate = Replicate {
                 op,
                 row: self.row.clone(),
@@ -253,90 +258,90 @@ impl Put {
                 refills: false,
                 stamped: self.stamped,
             };
-            self.log.asked(desk.now, target.node, target.stands_in_for);
-            desk.send(target.node, Body::Replicate(replicate));
+            self.log.asked(cx.now, target.node, target.stands_in_for);
+            cx.send(target.node, Body::Replicate(replicate));
         }
     }
 
     /// Somebody has it, at some level; what is below the level that was asked for does not count (rule P11).
     fn confirmed(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         from: NodeId,
         stands_in_for: Option<NodeId>,
         durability: Durability,
     ) {
         let counts = durability >= self.settings.durability && self.spread.confirm(from, stands_in_for);
         let stands_in_for = stands_in_for.or(self.spread.ward_of(from));
-        self.log.stored(desk.now, from, stands_in_for, durability, counts);
+        self.log.stored(cx.now, from, stands_in_for, durability, counts);
         if counts {
-            self.stopwatch.counted(desk, from, self.spread.verdict());
+            self.stopwatch.counted(cx, from, self.spread.verdict());
         }
     }
 
     /// The partition may be placed otherwise by now: then quorums are needed of other lists.
-    fn moved(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) {
+    fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let list = view.preference_list(&self.row);
         if list.epoch != self.spread.list.epoch {
             let targets = self.spread.move_to(view, list);
             self.again_at = None;
-            self.send(desk, op, targets);
+            self.send(cx, op, targets);
         }
     }
 
     /// Sends the record to further fallbacks, one for each owner that has not confirmed and will not soon.
-    fn reroute(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) {
+    fn reroute(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.record.is_some() {
-            let more = self.spread.more_fallbacks(view, desk.now.monotonic >= self.reroute_at);
-            self.send(desk, op, more);
+            let more = self.spread.more_fallbacks(view, cx.now.monotonic >= self.reroute_at);
+            self.send(cx, op, more);
         }
     }
 
-    fn woken(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) {
-        let now = desk.now.monotonic;
+    fn woken(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+        let now = cx.now.monotonic;
         if self.again_at.is_some_and(|again_at| now >= again_at) {
             self.again_at = None;
             if std::mem::take(&mut self.is_outdated) {
                 let query = Query::Held { row: self.row.clone(), partition: self.partition };
-                desk.query(query, Errand::Coordinator(op));
+                cx.query(query, Pending::Coordinator(op));
             } else {
                 let targets = self.spread.take_misplaced();
-                self.send(desk, op, targets);
+                self.send(cx, op, targets);
             }
         }
         if now >= self.reroute_at {
-            self.reroute(desk, view, op);
+            self.reroute(cx, view, op);
         }
         if now >= self.hint_at.min(self.deadline) {
-            self.keep_hints(desk, view);
+            self.keep_hints(cx, view);
         }
     }
 
     /// What nobody has confirmed for an owner is kept here. This hint never counts towards W (rule P8).
-    fn keep_hints(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    fn keep_hints(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let Some(record) = &self.record else { return };
         // Never for this node itself: what was applied here is synced, or the process ends. If this node has become an owner
         // since, what it minted lies in its old copy or in its hints, and comes home from there.
-        let me = desk.me.node;
+        let me = cx.me.node;
         self.spread.cover(me);
-        self.log.silent(desk.now);
+        self.log.silent(cx.now);
         let missing: Vec<NodeId> = self.spread.uncovered().collect();
         for owner in missing {
             let body = if self.as_owner { HintBody::Mark } else { HintBody::Full(Arc::clone(record)) };
             let kind = OpKind::Keep { owner, body, stamped: self.stamped };
-            desk.lane(view.synced(self.row.clone(), kind), Errand::Handoff(hint::Duty::Kept));
-            desk.counters.hints_kept += 1;
-            self.log.hinted(desk.now, owner);
+            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Kept));
+            cx.counters.hints_kept += 1;
+            self.log.hinted(cx.now, owner);
             self.spread.cover(owner);
         }
     }
 
     /// The store did not take it: nothing was written here, and nobody was told.
-    fn store_failed(&mut self, desk: &mut Desk<'_>, view: View<'_>, failure: StoreFailure) -> Step {
-        let node = desk.name();
-        self.log.failed(desk.now, desk.me.node, &failure);
+    fn store_failed(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: StoreFailure) -> Step {
+        let node = cx.name();
+        self.log.failed(cx.now, cx.me.node, &failure);
         if matches!(failure, StoreFailure::Damaged(_)) {
-            desk.damaged.push(self.row.clone());
+            cx.damaged.push(self.row.clone());
         }
         let failure = match failure {
             StoreFailure::Full(reason) => Failure::Full { node, reason },
@@ -344,62 +349,62 @@ impl Put {
                 Failure::StoreFailed { node, reason }
             }
             StoreFailure::Overgrown { bytes, is_too_large: true, .. } => {
-                desk.counters.sibling_refusals += 1;
-                Failure::SiblingsTooLarge { bytes, max: bounds(desk, view, self.settings).bytes_max }
+                cx.counters.sibling_refusals += 1;
+                Failure::SiblingsTooLarge { bytes, max: bounds(cx, view, self.settings).bytes_max }
             }
             StoreFailure::Overgrown { siblings, .. } => {
-                desk.counters.sibling_refusals += 1;
+                cx.counters.sibling_refusals += 1;
                 Failure::TooManySiblings { siblings, max: self.settings.siblings_max }
             }
             failure @ (StoreFailure::Outdated { .. } | StoreFailure::Behind { .. }) => {
                 Failure::StoreFailed { node, reason: failure.to_string() }
             }
         };
-        self.tell(desk, view, Err(failure));
+        self.tell(cx, view, Err(failure));
         Step::Done
     }
 
-    fn tell(&mut self, desk: &mut Desk<'_>, view: View<'_>, result: Result<Answer, Failure>) {
+    fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
         if let Some(caller) = self.caller.take() {
-            self.stopwatch.answered(desk, &self.row, self.value_bytes, result.as_ref());
-            self.log.answer(desk, view, caller, result);
+            self.stopwatch.answered(cx, &self.row, self.value_bytes, result.as_ref());
+            self.log.answer(cx, view, caller, result);
         }
     }
 
     /// Answers if there is an answer, and says how long the machine is still needed.
-    fn conclude(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> Step {
+    fn conclude(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
         // A quorum that is lost may still be reached by a retry under the same id; waiting here would only cost time.
         let is_lost = self.spread.verdict() == Verdict::Lost && self.record.is_some();
-        let is_over = is_lost || desk.now.monotonic >= self.deadline;
+        let is_over = is_lost || cx.now.monotonic >= self.deadline;
         if self.spread.verdict() == Verdict::Reached {
-            self.answer(desk, view);
+            self.answer(cx, view);
         } else if is_over {
             let (needed, reached) = (self.spread.needed(), self.spread.reached());
-            self.tell(desk, view, Err(Failure::OutcomeUnknown { needed, reached }));
+            self.tell(cx, view, Err(Failure::OutcomeUnknown { needed, reached }));
         }
         let is_answered = self.caller.is_none();
         let is_covered = self.spread.uncovered().next().is_none();
         if is_answered && is_covered {
             return Step::Done;
         }
-        if desk.now.monotonic >= self.deadline {
-            self.account(desk, view);
+        if cx.now.monotonic >= self.deadline {
+            self.account(cx, view);
         }
-        Step::Wait(self.next_wake(desk, is_covered))
+        Step::Wait(self.next_wake(cx, is_covered))
     }
 
-    fn next_wake(&self, desk: &Desk<'_>, is_covered: bool) -> Instant {
-        let now = desk.now.monotonic;
+    fn next_wake(&self, cx: &Context<'_>, is_covered: bool) -> Instant {
+        let now = cx.now.monotonic;
         let hint_at = if is_covered { None } else { Some(self.hint_at) };
         let reroute_at = if self.caller.is_some() { Some(self.reroute_at) } else { None };
         let ahead = [reroute_at, hint_at, self.again_at, Some(self.deadline)];
         let ahead = ahead.into_iter().flatten().filter(|&wake| wake > now);
         // Everything lies behind only if the last wake left something undone; look again shortly.
-        ahead.min().unwrap_or(now.plus_ms(desk.config.retry_after_ms))
+        ahead.min().unwrap_or(now.plus_ms(cx.config.retry_after_ms))
     }
 
-    fn answer(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let Some(record) = &self.record else { return };
+    fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let (Some(record), Some(_)) = (&self.record, self.caller) else { return };
         // As many as a reader finds.
         let live = || record.siblings.values().filter(|sibling| !sibling.is_expired(self.reads_at));
         let is_alone = live().count() == 1 && live().all(|sibling| sibling.request == self.request);
@@ -412,6 +417,6 @@ impl Put {
             fallbacks: u8::try_from(self.spread.fallbacks()).unwrap_or(u8::MAX),
             durability: self.settings.durability,
         };
-        self.tell(desk, view, Ok(Answer::Written(written)));
+        self.tell(cx, view, Ok(Answer::Written(written)));
     }
 }

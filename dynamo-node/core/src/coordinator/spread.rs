@@ -6,10 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::error::Failure;
 use shared::id::NodeId;
 
-use super::tally::{Tallies, Verdict};
-use crate::desk::View;
-use crate::hint::is_leaving;
 use crate::ring::preference::{PreferenceList, Target};
+use crate::tally::{Tallies, Verdict};
+use crate::view::View;
 
 /// How a write is to be spread.
 #[derive(Debug, Clone, Copy)]
@@ -244,8 +243,7 @@ fn targets(view: View<'_>, list: &PreferenceList, manner: Manner) -> Vec<Target>
 
 /// Whether a node can be sent a write: it answers, and holds the partition or can keep something for those who do.
 fn can_take(view: View<'_>, list: &PreferenceList, node: NodeId) -> bool {
-    let keeps_hints =
-        || !is_leaving(view.state(), node) && (node != view.members.me || has_heard(view, list));
+    let keeps_hints = || !view.state().is_leaving(node) && (node != view.members.me || has_heard(view, list));
     view.members.is_up(node) && (list.holders.contains(&node) || keeps_hints())
 }
 
@@ -264,7 +262,7 @@ fn take_a_place(
 ) -> Result<(), Failure> {
     let refused = Failure::QuorumNotMet { needed: manner.w, reached: 0, uncompared: 0 };
     // A new owner coordinates only once it is complete, an old one no more, and who leaves keeps nothing for others.
-    let keeps_nothing = is_leaving(view.state(), manner.me) || !has_heard(view, list);
+    let keeps_nothing = view.state().is_leaving(manner.me) || !has_heard(view, list);
     let is_barred = list.holders.contains(&manner.me) || keeps_nothing;
     if manner.strict || is_barred || list.readers.iter().any(|&owner| view.members.is_up(owner)) {
         return Err(refused);

@@ -4,40 +4,40 @@ use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::wire::client::Answer;
 
-use super::tally::Verdict;
-use crate::desk::Desk;
+use crate::context::Context;
 use crate::measure::{Ending, Kind, Measure};
 use crate::row::Row;
+use crate::tally::Verdict;
 use crate::time::Instant;
 
 /// When an operation began, and how many answers have counted.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Stopwatch {
     kind: Kind,
-    began: Instant,
+    pub(super) began: Instant,
     counted: u8,
     is_decided: bool,
 }
 
 impl Stopwatch {
     /// It begins now.
-    pub(super) fn start(desk: &Desk<'_>, kind: Kind) -> Self {
-        Self { kind, began: desk.now.monotonic, counted: 0, is_decided: false }
+    pub(super) fn start(cx: &Context<'_>, kind: Kind) -> Self {
+        Self { kind, began: cx.now.monotonic, counted: 0, is_decided: false }
     }
 
     /// A replica's answer counted, and the quorum stands like this since.
-    pub(super) fn counted(&mut self, desk: &mut Desk<'_>, node: NodeId, verdict: Verdict) {
+    pub(super) fn counted(&mut self, cx: &mut Context<'_>, node: NodeId, verdict: Verdict) {
         self.counted = self.counted.saturating_add(1);
         let decided = !self.is_decided && verdict == Verdict::Reached;
         self.is_decided |= decided;
-        let after_us = self.elapsed_us(desk);
-        desk.measure(Measure::Counted { kind: self.kind, node, rank: self.counted, decided, after_us });
+        let after_us = self.elapsed_us(cx);
+        cx.measure(Measure::Counted { kind: self.kind, node, rank: self.counted, decided, after_us });
     }
 
     /// The client is answered.
     pub(super) fn answered(
         &self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         row: &Row,
         bytes: usize,
         result: Result<&Answer, &Failure>,
@@ -47,17 +47,17 @@ impl Stopwatch {
             Err(failure) if failure.outcome() == Outcome::Unknown => Ending::Unknown,
             Err(_) => Ending::Failed,
         };
-        desk.measure(Measure::Answered {
+        cx.measure(Measure::Answered {
             kind: self.kind,
             ending,
             token: row.token(),
             row: row.clone(),
             bytes: bytes as u64,
-            after_us: self.elapsed_us(desk),
+            after_us: self.elapsed_us(cx),
         });
     }
 
-    fn elapsed_us(&self, desk: &Desk<'_>) -> u64 {
-        desk.now.monotonic.0.saturating_sub(self.began.0)
+    fn elapsed_us(&self, cx: &Context<'_>) -> u64 {
+        cx.now.monotonic.0.saturating_sub(self.began.0)
     }
 }

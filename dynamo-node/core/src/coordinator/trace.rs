@@ -11,12 +11,13 @@ use shared::level::Durability;
 use shared::wire::client::{Answer, ClockEntry, Verb};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
 
-use crate::desk::{Caller, Desk, View};
+use crate::context::{Caller, Context};
 use crate::message::{Held, Standing};
 use crate::record::Record;
 use crate::row::Row;
 use crate::time::{Instant, Now};
 use crate::version::Dot;
+use crate::view::View;
 
 /// How many events an account has room for: a request that lasts long beside nodes which are asked over and over says the same
 /// many times.
@@ -48,10 +49,10 @@ pub(super) struct Said<'a> {
 
 impl Log {
     /// What is to be done, and the log to keep of it.
-    pub(super) fn of(desk: &Desk<'_>, verb: Verb) -> (Verb, Self) {
+    pub(super) fn of(cx: &Context<'_>, verb: Verb) -> (Verb, Self) {
         match verb {
-            Verb::Trace(Traced::Get(get)) => (Verb::Get(get), Self::begun(desk.now)),
-            Verb::Trace(Traced::Put(put)) => (Verb::Put(put), Self::begun(desk.now)),
+            Verb::Trace(Traced::Get(get)) => (Verb::Get(get), Self::begun(cx.now)),
+            Verb::Trace(Traced::Put(put)) => (Verb::Put(put), Self::begun(cx.now)),
             verb => (verb, Self::default()),
         }
     }
@@ -155,7 +156,7 @@ impl Log {
     /// The client is answered; whoever traces has to wait for the rest.
     pub(super) fn answer(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         caller: Caller,
         result: Result<Answer, Failure>,
@@ -166,13 +167,13 @@ impl Log {
                 (Some(done.replicas), Ok(TracedAnswer::Written(done)))
             }
             Err(failure) if self.is_kept() => (None, Err(failure)),
-            result => return desk.answer(caller, view.state().version, result),
+            result => return cx.answer(caller, view.state().version, result),
         };
         if let Err(failure) = &result {
-            desk.count_failure(failure);
+            cx.count_failure(failure);
         }
         if let Some(reached) = reached {
-            self.note(desk.now, desk.me.node, || TraceStep::Quorum { reached });
+            self.note(cx.now, cx.me.node, || TraceStep::Quorum { reached });
         }
         if let Some(account) = &mut self.0 {
             account.end = Some((caller, result));
@@ -180,16 +181,16 @@ impl Log {
     }
 
     /// Nothing is left to tell, or no time to wait for it: whoever traces is told.
-    pub(super) fn tell(&mut self, desk: &mut Desk<'_>, view: View<'_>, owners: &[NodeId], needed: u8) {
+    pub(super) fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, owners: &[NodeId], needed: u8) {
         if self.0.as_deref().is_none_or(|account| account.end.is_none()) {
             return;
         }
-        self.silent(desk.now);
+        self.silent(cx.now);
         let Some(account) = self.0.take() else { return };
         let Account { events, end: Some((caller, result)), .. } = *account else { return };
-        let (coordinator, owners) = (desk.me.node, owners.to_vec());
+        let (coordinator, owners) = (cx.me.node, owners.to_vec());
         let trace = Trace { coordinator, owners, needed, events, result };
-        desk.answer(caller, view.state().version, Ok(Answer::Traced(Box::new(trace))));
+        cx.answer(caller, view.state().version, Ok(Answer::Traced(Box::new(trace))));
     }
 
     /// Who waits for the account, if the client would have been answered already.
@@ -231,19 +232,25 @@ impl Account {
 
 /// Answers a traced request that was not begun. Too few nodes in reach is something to give an account of: who is down. What is
 /// wrong with the request itself is said as ever.
-pub(super) fn refuse(desk: &mut Desk<'_>, view: View<'_>, caller: Caller, traced: &Traced, failure: Failure) {
+pub(super) fn refuse(
+    cx: &mut Context<'_>,
+    view: View<'_>,
+    caller: Caller,
+    traced: &Traced,
+    failure: Failure,
+) {
     let Failure::QuorumNotMet { needed, .. } = failure else {
-        return desk.answer(caller, view.state().version, Err(failure));
+        return cx.answer(caller, view.state().version, Err(failure));
     };
     let row = match traced {
         Traced::Get(get) => Row::new(get.bucket, get.key.clone()),
         Traced::Put(put) => Row::new(put.bucket, put.key.clone()),
     };
     let owners = view.preference_list(&row).readers;
-    let mut log = Log::begun(desk.now);
-    log.absent(desk.now, view, &owners);
-    log.answer(desk, view, caller, Err(failure));
-    log.tell(desk, view, &owners, needed);
+    let mut log = Log::begun(cx.now);
+    log.absent(cx.now, view, &owners);
+    log.answer(cx, view, caller, Err(failure));
+    log.tell(cx, view, &owners, needed);
 }
 
 fn clock_of(view: View<'_>, record: &Record) -> Vec<ClockEntry> {

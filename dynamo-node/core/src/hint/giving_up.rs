@@ -9,10 +9,11 @@ use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::hint::HintDrop;
 
-use crate::coordinator::tally::{Tallies, Verdict};
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::row::Row;
+use crate::tally::{Tallies, Verdict};
 use crate::time::Now;
+use crate::view::View;
 
 /// One giving up, as it is shown.
 #[derive(Debug, Clone)]
@@ -21,7 +22,7 @@ pub(super) struct GivingUp(HintDrop);
 impl GivingUp {
     /// Begins, unless its owner is there: what is kept for it is on its way home.
     pub(super) fn begin(
-        desk: &Desk<'_>,
+        cx: &Context<'_>,
         view: View<'_>,
         owner: NodeId,
         accepts_loss: bool,
@@ -35,7 +36,7 @@ impl GivingUp {
         Ok(Self(HintDrop {
             owner,
             accepts_loss,
-            started_ms: desk.now.wall.0,
+            started_ms: cx.now.wall.0,
             ended_ms: None,
             forgotten: 0,
             stays: 0,

@@ -10,19 +10,19 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::Partitions;
 
-use super::Duty;
 use super::giving_up::GivingUp;
-use crate::coordinator::tally::{Tallies, Verdict};
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Replicate};
+use crate::pending::{HandoffStep, Pending};
 use crate::record::RecordHash;
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::state::{ClusterState, Member, Status};
 use crate::store::query::Hint;
 use crate::store::{OpKind, Query};
+use crate::tally::{Tallies, Verdict};
 use crate::time::{Instant, Now};
+use crate::view::View;
 
 /// One record on its way.
 #[derive(Debug)]
@@ -93,7 +93,7 @@ impl Handoff {
         owner: NodeId,
         partitions: Partitions,
         giving_up: Option<GivingUp>,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
     ) -> Self {
         let mut handoff = Self {
             owner,
@@ -108,19 +108,19 @@ impl Handoff {
             met_outdated: false,
             delivered: 0,
             untaken: 0,
-            moved: desk.now.monotonic,
+            moved: cx.now.monotonic,
             giving_up,
         };
-        handoff.read_on(desk);
+        handoff.read_on(cx);
         handoff
     }
 
     /// Reads the next page.
-    pub(super) fn read_on(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn read_on(&mut self, cx: &mut Context<'_>) {
         self.is_reading = true;
-        let (owner, after, limit) = (self.owner, self.cursor.clone(), desk.config.handoff_window);
+        let (owner, after, limit) = (self.owner, self.cursor.clone(), cx.config.handoff_window);
         let query = Query::Hints { owner, after, limit, partitions: self.partitions };
-        desk.query(query, Errand::Handoff(Duty::Page { owner: self.owner }));
+        cx.query(query, Pending::Handoff(HandoffStep::Page { owner: self.owner }));
     }
 
     /// Whether nothing is awaited.
@@ -129,20 +129,20 @@ impl Handoff {
     }
 
     /// Delivers a page.
-    pub(super) fn page(&mut self, desk: &mut Desk<'_>, view: View<'_>, hints: Vec<Hint>) {
+    pub(super) fn page(&mut self, cx: &mut Context<'_>, view: View<'_>, hints: Vec<Hint>) {
         self.is_reading = false;
-        self.moved = desk.now.monotonic;
+        self.moved = cx.now.monotonic;
         self.is_at_end = hints.is_empty();
         self.bytes_sent = 0;
         self.cursor = hints.last().map(|(row, ..)| row.clone()).or(self.cursor.take());
         for (row, record, stamped) in hints {
             let Some(record) = record else {
-                self.pass_over(desk, view, row);
+                self.pass_over(cx, view, row);
                 continue;
             };
-            let (targets, tallies) = match self.destined(desk, view, &row) {
+            let (targets, tallies) = match self.destined(cx, view, &row) {
                 Destined::Forgotten => {
-                    self.forget(desk, view, row, record.hash());
+                    self.forget(cx, view, row, record.hash());
                     continue;
                 }
                 Destined::Stays => continue,
@@ -153,7 +153,7 @@ impl Handoff {
             let wards = targets.iter().filter_map(|target| Some((target.node, target.stands_in_for?)));
             let wards = wards.collect();
             let epoch = view.placed(&row).epoch;
-            let op = desk.ids.operation();
+            let op = cx.ids.operation();
             let hash = record.hash();
             self.sent.insert(op, Delivery { row: row.clone(), hash, tallies, wards, is_rerouted });
             let replicate = Replicate {
@@ -167,23 +167,23 @@ impl Handoff {
                 stamped,
             };
             for Target { node, stands_in_for } in targets {
-                self.send(desk, view, node, Replicate { stands_in_for, ..replicate.clone() });
+                self.send(cx, view, node, Replicate { stands_in_for, ..replicate.clone() });
             }
         }
     }
 
     /// What cannot be read cannot go home, and is refilled from the owners. A mark goes all the same; a record stays until then, unless
     /// its loss is accepted.
-    fn pass_over(&mut self, desk: &mut Desk<'_>, view: View<'_>, row: Row) {
-        desk.damaged.push(row.clone());
+    fn pass_over(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row) {
+        cx.damaged.push(row.clone());
         self.unreadable.insert(row.clone());
         let accepts_loss =
             view.is_retired(&row) || self.giving_up.as_ref().is_some_and(GivingUp::accepts_loss);
-        self.forget_by(desk, view, row, OpKind::ForgetUnreadable { owner: self.owner, accepts_loss });
+        self.forget_by(cx, view, row, OpKind::ForgetUnreadable { owner: self.owner, accepts_loss });
     }
 
     /// What becomes of one row.
-    fn destined(&mut self, desk: &Desk<'_>, view: View<'_>, row: &Row) -> Destined {
+    fn destined(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row) -> Destined {
         if view.is_retired(row) {
             // Its bucket was deleted: there is nobody to take it in.
             return Destined::Forgotten;
@@ -197,16 +197,16 @@ impl Handoff {
                 Destined::For(nodes.into_iter().map(as_owner).collect(), tallies)
             });
         }
-        let leaves = is_leaving(view.state(), desk.me.node);
-        let (lists, targets, needed) = match route(desk, view, row, self.owner) {
+        let leaves = view.state().is_leaving(cx.me.node);
+        let (lists, targets, needed) = match route(cx, view, row, self.owner) {
             Route::Stays => return Destined::Stays,
             Route::Home => (vec![vec![self.owner]], vec![as_owner(self.owner)], 1),
-            Route::PresentOwners if desk.config.flaws.forgets_hints_of_leavers => return Destined::Forgotten,
+            Route::PresentOwners if cx.config.flaws.forgets_hints_of_leavers => return Destined::Forgotten,
             Route::PresentOwners => {
                 let (state, list) = (view.state(), view.preference_list(row));
                 let needed = state.write_quorum_of(row.bucket()).max(state.quorum.w());
                 let targets = if leaves {
-                    takers(view, &list, desk.me.node)
+                    takers(view, &list, cx.me.node)
                 } else {
                     list.holders.iter().copied().map(as_owner).collect()
                 };
@@ -224,13 +224,13 @@ impl Handoff {
         Destined::For(targets, tallies)
     }
 
-    fn send(&self, desk: &mut Desk<'_>, view: View<'_>, target: NodeId, replicate: Replicate) {
-        if target == desk.me.node {
+    fn send(&self, cx: &mut Context<'_>, view: View<'_>, target: NodeId, replicate: Replicate) {
+        if target == cx.me.node {
             let Replicate { op, row, record, stamped, .. } = replicate;
             let merge = view.synced(row, OpKind::Merge { record, stamped });
-            return desk.lane(merge, Errand::Handoff(Duty::Merge { owner: self.owner, op }));
+            return cx.lane(merge, Pending::Handoff(HandoffStep::Merge { owner: self.owner, op }));
         }
-        desk.send(target, Body::Replicate(replicate));
+        cx.send(target, Body::Replicate(replicate));
     }
 
     /// What was sent was read too early for a reaping: it is found again by the next delivery. Gives its row.
@@ -250,17 +250,17 @@ impl Handoff {
     }
 
     /// A node has synced it: when enough have, it is forgotten here, if it is still what was sent (rule P8).
-    pub(super) fn confirmed(&mut self, desk: &mut Desk<'_>, view: View<'_>, from: NodeId, op: OpId) {
+    pub(super) fn confirmed(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, op: OpId) {
         let Some(delivery) = self.sent.get_mut(&op) else { return };
-        self.moved = desk.now.monotonic;
+        self.moved = cx.now.monotonic;
         delivery.tallies.count(from, delivery.wards.get(&from).copied().unwrap_or(from));
         if delivery.tallies.verdict() != Verdict::Reached {
             return;
         }
         if let Some(Delivery { row, hash, is_rerouted, .. }) = self.sent.remove(&op) {
             self.delivered += 1;
-            desk.counters.hints_rerouted += u64::from(is_rerouted);
-            self.forget(desk, view, row, hash);
+            cx.counters.hints_rerouted += u64::from(is_rerouted);
+            self.forget(cx, view, row, hash);
         }
     }
 
@@ -291,14 +291,14 @@ impl Handoff {
         })
     }
 
-    fn forget(&mut self, desk: &mut Desk<'_>, view: View<'_>, row: Row, hash: RecordHash) {
-        self.forget_by(desk, view, row, OpKind::ForgetIf { owner: self.owner, hash });
+    fn forget(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, hash: RecordHash) {
+        self.forget_by(cx, view, row, OpKind::ForgetIf { owner: self.owner, hash });
     }
 
-    fn forget_by(&mut self, desk: &mut Desk<'_>, view: View<'_>, row: Row, kind: OpKind) {
+    fn forget_by(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, kind: OpKind) {
         self.forgetting.insert(row.clone());
         let owner = self.owner;
-        desk.lane(view.synced(row.clone(), kind), Errand::Handoff(Duty::Forget { owner, row }));
+        cx.lane(view.synced(row.clone(), kind), Pending::Handoff(HandoffStep::Forget { owner, row }));
     }
 }
 
@@ -313,31 +313,18 @@ fn takers(view: View<'_>, list: &PreferenceList, me: NodeId) -> Vec<Target> {
     let takes = |node: NodeId| {
         let is_owner = list.holders.contains(&node);
         members.is_not_down(node)
-            && (is_owner || node != me && members.is_up(node) && !is_leaving(state, node))
+            && (is_owner || node != me && members.is_up(node) && !state.is_leaving(node))
     };
     list.sloppy_targets(&list.holders, &state.ring, takes, |node| members.is_draining(node))
 }
 
-fn route(desk: &Desk<'_>, view: View<'_>, row: &Row, owner: NodeId) -> Route {
+fn route(cx: &Context<'_>, view: View<'_>, row: &Row, owner: NodeId) -> Route {
     let state = view.state();
     let is_holder = view.is_holder(row, owner) && !state.is_lost(owner);
     if is_holder && view.members.is_up(owner) {
         return Route::Home;
     }
     // Who leaves keeps what is for an owner that is away as long as it can: while it holds the row itself.
-    let cannot_keep = is_leaving(state, desk.me.node) && !view.is_holder(row, desk.me.node);
+    let cannot_keep = state.is_leaving(cx.me.node) && !view.is_holder(row, cx.me.node);
     if !is_holder || cannot_keep { Route::PresentOwners } else { Route::Stays }
-}
-
-/// Whether a node cannot keep anything for long: it leaves, or its joining is being taken back. As long as partitions are its own it
-/// may have to stay, since they cannot move back to owners that are down.
-pub(crate) fn is_leaving(state: &ClusterState, node: NodeId) -> bool {
-    let is_cancelled = state.transition.as_ref().is_some_and(|transition| transition.is_cancelled);
-    let owns_any = || state.ring.lists().iter().any(|list| list.contains(&node));
-    let leaves = |member: &Member| match member.status {
-        Status::Leaving => !is_cancelled,
-        Status::Joining => is_cancelled && !owns_any(),
-        _ => false,
-    };
-    state.members.get(&node).is_none_or(leaves)
 }

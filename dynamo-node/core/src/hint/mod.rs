@@ -14,35 +14,18 @@ use shared::id::NodeId;
 use shared::level::Durability;
 
 use crate::backoff::Backoff;
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
 use crate::effect::Notice;
 use crate::ids::OpId;
 use crate::message::Body;
-use crate::reap;
-use crate::row::Row;
+use crate::pending::{HandoffStep, Pending};
 use crate::state::ClusterState;
 use crate::store::{Found, Outcome, Query};
 use crate::time::{Instant, Now};
-
-pub(crate) use handoff::is_leaving;
+use crate::view::View;
 
 use giving_up::GivingUp;
 use handoff::Handoff;
-
-/// What the hand-off awaits of the store.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Duty {
-    /// For whom anything is kept, at the start and now and then.
-    Owners,
-    /// That something more is kept.
-    Kept,
-    /// A page of what is kept for an owner.
-    Page { owner: NodeId },
-    /// That this node, a present owner itself, has taken in what it kept for one that is none any more.
-    Merge { owner: NodeId, op: OpId },
-    /// That a delivered hint is forgotten.
-    Forget { owner: NodeId, row: Row },
-}
 
 /// All deliveries.
 #[derive(Debug, Default)]
@@ -76,42 +59,50 @@ pub(crate) struct Hints {
 
 impl Hints {
     /// Looks for whom something is kept: after a start, nothing else says so (riak_kv #847).
-    pub(crate) fn look(&mut self, desk: &mut Desk<'_>) {
-        self.looked_at = Some(desk.now.monotonic);
+    pub(crate) fn look(&mut self, cx: &mut Context<'_>) {
+        self.looked_at = Some(cx.now.monotonic);
         if !self.is_looking {
             self.is_looking = true;
-            self.begun_by_then = desk.counters.hints_kept;
-            desk.query(Query::HintedOwners, Errand::Handoff(Duty::Owners));
+            self.begun_by_then = cx.counters.hints_kept;
+            cx.query(Query::HintedOwners, Pending::Handoff(HandoffStep::Owners));
         }
     }
 
     /// A member asks whether anything is kept for it.
-    pub(crate) fn asked_by(&mut self, desk: &mut Desk<'_>, member: NodeId) {
+    pub(crate) fn asked_by(&mut self, cx: &mut Context<'_>, member: NodeId) {
         self.asked.insert(member);
-        self.look(desk);
+        self.look(cx);
     }
 
     /// The store has read, or forgotten.
-    pub(crate) fn applied(&mut self, desk: &mut Desk<'_>, view: View<'_>, duty: Duty, outcome: Outcome) {
-        match (duty, outcome) {
-            (Duty::Owners, Outcome::Query(Found::HintedOwners(owners))) => self.found(desk, view, &owners),
+    pub(crate) fn applied(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        step: HandoffStep,
+        outcome: Outcome,
+    ) {
+        match (step, outcome) {
+            (HandoffStep::Owners, Outcome::Query(Found::HintedOwners(owners))) => {
+                self.found(cx, view, &owners);
+            }
             // It may not have been there yet when the store was asked.
-            (Duty::Kept, _) => self.recount(),
-            (Duty::Page { owner }, Outcome::Query(Found::Hints(hints))) => {
+            (HandoffStep::Kept, _) => self.recount(),
+            (HandoffStep::Page { owner }, Outcome::Query(Found::Hints(hints))) => {
                 if let Some(handoff) = self.handoffs.get_mut(&owner) {
-                    handoff.page(desk, view, hints);
-                    self.go_on(desk, view, owner);
+                    handoff.page(cx, view, hints);
+                    self.go_on(cx, view, owner);
                 }
             }
-            (Duty::Forget { owner, row }, Outcome::Lane(effected)) => {
+            (HandoffStep::Forget { owner, row }, Outcome::Lane(effected)) => {
                 let was_dropped = view.is_retired(&row);
-                let counters = &mut *desk.counters;
+                let counters = &mut *cx.counters;
                 let forgotten =
                     if was_dropped { &mut counters.dropped_records } else { &mut counters.hints_delivered };
                 *forgotten += u64::from(effected.forgot);
                 if let Some(handoff) = self.handoffs.get_mut(&owner) {
                     handoff.forgotten(&row, effected.forgot);
-                    self.go_on(desk, view, owner);
+                    self.go_on(cx, view, owner);
                 }
             }
             _ => {}
@@ -119,11 +110,13 @@ impl Hints {
     }
 
     /// The store could not; the delivery is begun again later.
-    pub(crate) fn failed(&mut self, now: Now, duty: &Duty) {
-        match duty {
-            Duty::Owners => self.is_looking = false,
-            Duty::Kept => {}
-            Duty::Page { owner } | Duty::Forget { owner, .. } | Duty::Merge { owner, .. } => {
+    pub(crate) fn failed(&mut self, now: Now, step: &HandoffStep) {
+        match step {
+            HandoffStep::Owners => self.is_looking = false,
+            HandoffStep::Kept => {}
+            HandoffStep::Page { owner }
+            | HandoffStep::Forget { owner, .. }
+            | HandoffStep::Merge { owner, .. } => {
                 self.end(now, *owner, Some("the store could not read or write some of it"));
             }
         }
@@ -138,7 +131,7 @@ impl Hints {
     /// A node has synced what was delivered under this operation. True if it was one of ours.
     pub(crate) fn stored(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         from: NodeId,
         op: OpId,
@@ -146,33 +139,33 @@ impl Hints {
     ) -> bool {
         let delivering = self.handoffs.values_mut().find(|handoff| handoff.is_delivering(op));
         let Some(handoff) = delivering.filter(|_| durability >= Durability::Synced) else { return false };
-        handoff.confirmed(desk, view, from, op);
+        handoff.confirmed(cx, view, from, op);
         true
     }
 
     /// Whoever was sent this stands at a later reap epoch than it was read in: it is read and sent again from there, if this store
     /// can follow; if not, it was brought back from a copy, and finds that out. True if it was one of ours.
-    pub(crate) fn outdated(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId, raised: u64) -> bool {
+    pub(crate) fn outdated(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, raised: u64) -> bool {
         let delivering = self.handoffs.iter_mut().find(|(_, handoff)| handoff.is_delivering(op));
         let Some((&owner, handoff)) = delivering else { return false };
-        if let Some(row) = handoff.outdated(desk.now.monotonic, op) {
-            reap::follow(desk, view, view.partition_of(&row), raised);
+        if let Some(row) = handoff.outdated(cx.now.monotonic, op) {
+            cx.follow_epoch(view.raise(view.partition_of(&row), raised));
         }
-        self.go_on(desk, view, owner);
+        self.go_on(cx, view, owner);
         true
     }
 
     /// This node has synced what it had kept for an owner that is none any more.
     pub(crate) fn synced(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
-        duty: &Duty,
+        step: &HandoffStep,
         durability: Durability,
     ) {
-        if let &Duty::Merge { op, .. } = duty {
-            let me = desk.me.node;
-            self.stored(desk, view, me, op, durability);
+        if let &HandoffStep::Merge { op, .. } = step {
+            let me = cx.me.node;
+            self.stored(cx, view, me, op, durability);
         }
     }
 
@@ -200,11 +193,11 @@ impl Hints {
     }
 
     /// Another version is in force: whose hints are whose has to be looked at again.
-    pub(crate) fn moved(&mut self, desk: &mut Desk<'_>) {
+    pub(crate) fn moved(&mut self, cx: &mut Context<'_>) {
         self.count = None;
         self.untaken.clear();
         self.is_old_look = self.is_looking;
-        self.look(desk);
+        self.look(cx);
     }
 
     /// An owner is back: how slow it was before says nothing of now.
@@ -213,28 +206,28 @@ impl Hints {
     }
 
     /// Begins what can begin, begins again what does not move, and gives up on those that do not answer.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let now = desk.now.monotonic;
-        let retry_after_ms = desk.config.retry_after_ms;
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let now = cx.now.monotonic;
+        let retry_after_ms = cx.config.retry_after_ms;
         let is_stuck = |owner: NodeId, handoff: &Handoff| {
-            now >= handoff.moved.plus_ms(self.backoff.wait_ms(owner, handoff.bytes_sent, desk.config))
+            now >= handoff.moved.plus_ms(self.backoff.wait_ms(owner, handoff.bytes_sent, cx.config))
         };
         let stuck = self.handoffs.iter().filter(|(owner, handoff)| is_stuck(**owner, handoff));
         for owner in stuck.map(|(&owner, _)| owner).collect::<Vec<_>>() {
             self.backoff.gave_up(owner);
-            self.end(desk.now, owner, Some("some of the other owners have not confirmed in time"));
+            self.end(cx.now, owner, Some("some of the other owners have not confirmed in time"));
         }
         if self.looked_at.is_none_or(|looked| now >= looked.plus_ms(retry_after_ms)) {
-            self.look(desk);
+            self.look(cx);
         }
         let ready: Vec<NodeId> = self
             .owed
             .iter()
             .copied()
-            .filter(|owner| self.may_go(view, *owner, desk.me.node) && !self.handoffs.contains_key(owner))
+            .filter(|owner| self.may_go(view, *owner, cx.me.node) && !self.handoffs.contains_key(owner))
             .collect();
         for owner in ready {
-            let handoff = Handoff::new(owner, view.state().partitions, None, desk);
+            let handoff = Handoff::new(owner, view.state().partitions, None, cx);
             self.handoffs.insert(owner, handoff);
         }
     }
@@ -251,32 +244,32 @@ impl Hints {
         let state = view.state();
         view.members.is_up(owner)
             || state.is_lost(owner)
-            || is_leaving(state, me)
+            || state.is_leaving(me)
             || self.looked_through.get(&owner) != Some(&routes_by(state))
     }
 
-    fn found(&mut self, desk: &mut Desk<'_>, view: View<'_>, owners: &[(NodeId, u64)]) {
+    fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, owners: &[(NodeId, u64)]) {
         self.is_looking = false;
         self.owed = owners.iter().map(|&(owner, _)| owner).collect();
-        self.note_since(desk.now.monotonic);
+        self.note_since(cx.now.monotonic);
         self.count = (!self.is_old_look).then(|| owners.iter().map(|&(_, count)| count).sum());
         self.is_old_look = false;
         let asked: Vec<NodeId> = self.asked.iter().copied().collect();
         for member in asked {
             let count = owners.iter().find(|(owner, _)| *owner == member).map_or(0, |&(_, count)| count);
             let your_start = view.members.lives.of(member);
-            desk.send(member, Body::HintsHeld { count, your_start });
+            cx.send(member, Body::HintsHeld { count, your_start });
             if count == 0 {
                 self.asked.remove(&member);
             }
         }
         if !self.owed.is_empty() {
-            self.tick(desk, view);
+            self.tick(cx, view);
         }
     }
 
     /// Reads on, or ends a delivery that has come to the end of what is kept.
-    fn go_on(&mut self, desk: &mut Desk<'_>, view: View<'_>, owner: NodeId) {
+    fn go_on(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) {
         let Some(handoff) = self.handoffs.get_mut(&owner) else { return };
         if !handoff.is_idle() {
             return;
@@ -286,7 +279,7 @@ impl Hints {
             let (delivered_any, brought_home) =
                 (handoff.delivered > 0, handoff.giving_up().is_none() && is_whole);
             let untaken = handoff.untaken;
-            self.end(desk.now, owner, None);
+            self.end(cx.now, owner, None);
             if brought_home {
                 self.untaken.insert(owner, untaken);
                 self.looked_through.insert(owner, routes_by(view.state()));
@@ -294,14 +287,14 @@ impl Hints {
             }
             self.backoff.succeeded(owner);
             if delivered_any && brought_home {
-                desk.publish(Notice::HandoffDone { node: owner });
+                cx.publish(Notice::HandoffDone { node: owner });
             }
             if delivered_any || !brought_home {
                 // Something may have come behind the cursor meanwhile.
-                self.look(desk);
+                self.look(cx);
             }
         } else {
-            handoff.read_on(desk);
+            handoff.read_on(cx);
         }
     }
 }

@@ -6,10 +6,11 @@ use shared::wire::admin::{Admin, Done};
 use shared::wire::hint::{HintsKept, HintsView};
 
 use super::{GivingUp, Handoff, Hints};
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::effect::Reply;
 use crate::ids::CallId;
 use crate::time::Instant;
+use crate::view::View;
 
 impl Hints {
     /// Whether this room answers it.
@@ -18,27 +19,27 @@ impl Hints {
     }
 
     /// An administrator wants hints sent home, or given up.
-    pub(crate) fn ask(&mut self, desk: &mut Desk<'_>, view: View<'_>, call: CallId, admin: &Admin) {
+    pub(crate) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, call: CallId, admin: &Admin) {
         let begun = match *admin {
             Admin::SendHints { owner } => {
-                self.send(desk, owner);
+                self.send(cx, owner);
                 Ok(())
             }
-            Admin::DropHints { owner, accepts_loss } => self.give_up(desk, view, owner, accepts_loss),
+            Admin::DropHints { owner, accepts_loss } => self.give_up(cx, view, owner, accepts_loss),
             _ => Err(Failure::Malformed { reason: "this is answered elsewhere in the node".to_owned() }),
         };
-        desk.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
+        cx.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
     }
 
     /// Looks through everything again, as if nothing had been tried; what is on its way stays there.
-    fn send(&mut self, desk: &mut Desk<'_>, owner: Option<NodeId>) {
+    fn send(&mut self, cx: &mut Context<'_>, owner: Option<NodeId>) {
         self.looked_through.retain(|of, _| owner.is_some_and(|owner| owner != *of));
-        self.look(desk);
+        self.look(cx);
     }
 
     fn give_up(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         owner: NodeId,
         accepts_loss: bool,
@@ -49,9 +50,9 @@ impl Hints {
             let reason = format!("what is kept here for {name} is being given up already");
             return Err(Failure::Conflict { reason });
         }
-        let giving_up = GivingUp::begin(desk, view, owner, accepts_loss)?;
+        let giving_up = GivingUp::begin(cx, view, owner, accepts_loss)?;
         self.given_up.remove(&owner);
-        let handoff = Handoff::new(owner, view.state().partitions, Some(giving_up), desk);
+        let handoff = Handoff::new(owner, view.state().partitions, Some(giving_up), cx);
         self.handoffs.insert(owner, handoff);
         Ok(())
     }

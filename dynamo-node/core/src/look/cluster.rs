@@ -8,13 +8,14 @@ use shared::wire::cluster::{ClusterView, NodeView, PartitionView, RingView, Stat
 use shared::wire::operation::Operation;
 
 use crate::admin::conductor::Conductor;
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::membership::liveness::Seen;
 use crate::ring::placement::{self, Candidate};
 use crate::state::{ClusterState, Member, Status};
+use crate::view::View;
 
 /// Everything but the ring's lists.
-pub(super) fn show(desk: &Desk<'_>, view: View<'_>, conductor: &Conductor) -> ClusterView {
+pub(super) fn show(cx: &Context<'_>, view: View<'_>, conductor: &Conductor) -> ClusterView {
     let state = view.state();
     ClusterView {
         cluster: state.cluster,
@@ -24,7 +25,7 @@ pub(super) fn show(desk: &Desk<'_>, view: View<'_>, conductor: &Conductor) -> Cl
         ring_version: state.ring_version,
         quorum: state.quorum,
         partitions: state.partitions.count(),
-        nodes: nodes(desk, view),
+        nodes: nodes(cx, view),
         staged: state.staged.clone(),
         operations: operations(view, conductor),
         limits: state.limits,
@@ -77,7 +78,7 @@ fn operations(view: View<'_>, conductor: &Conductor) -> Vec<Operation> {
     running.into_iter().chain(state.operations.iter().cloned()).collect()
 }
 
-fn nodes(desk: &Desk<'_>, view: View<'_>) -> Vec<NodeView> {
+fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
     let state = view.state();
     let seen: BTreeMap<NodeId, Seen> = view.members.liveness.iter().map(|seen| (seen.node, seen)).collect();
     let mut held: BTreeMap<NodeId, (u32, u32)> = BTreeMap::new();
@@ -105,7 +106,7 @@ fn nodes(desk: &Desk<'_>, view: View<'_>) -> Vec<NodeView> {
             weight: member.weight,
             status: status(member.status),
             liveness: seen.map(|seen| seen.liveness),
-            since_ms: seen.map_or(0, |seen| desk.now.monotonic.since_ms(seen.since)),
+            since_ms: seen.map_or(0, |seen| cx.now.monotonic.since_ms(seen.since)),
             replicas,
             first_replicas,
             ideal_millireplicas: ideals.get(&node).copied().unwrap_or(0),
@@ -113,25 +114,25 @@ fn nodes(desk: &Desk<'_>, view: View<'_>) -> Vec<NodeView> {
                 Some(seen) => seen.edition.map(|edition| edition.version),
                 None => Some(state.version),
             },
-            boot: seen.map_or(Some(desk.boot), |seen| Some(seen.boot)),
+            boot: seen.map_or(Some(cx.boot), |seen| Some(seen.boot)),
             is_draining: view.members.is_draining(node),
             stored_bytes: load.map(|load| load.stored_bytes),
             disk_free_bytes: load.map(|load| load.free_bytes),
-            program: if node == desk.me.node {
-                Some(desk.me.program.clone())
+            program: if node == cx.me.node {
+                Some(cx.me.program.clone())
             } else {
                 view.members.programs.get(&node).cloned()
             },
         }
     };
     let mut nodes: Vec<NodeView> = state.members.iter().map(member).collect();
-    nodes.extend(strangers(desk, view));
+    nodes.extend(strangers(cx, view));
     nodes.sort_by(|one, other| (&one.name, one.node).cmp(&(&other.name, other.node)));
     nodes
 }
 
 /// Who waits, and who has left.
-fn strangers(desk: &Desk<'_>, view: View<'_>) -> Vec<NodeView> {
+fn strangers(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
     let bare = |node: NodeId, name: Name, status: Shown| NodeView {
         node,
         name,
@@ -151,7 +152,7 @@ fn strangers(desk: &Desk<'_>, view: View<'_>) -> Vec<NodeView> {
         disk_free_bytes: None,
         program: None,
     };
-    let waiting = view.members.waiting.iter(desk.now.monotonic).map(|(node, newcomer, ago_ms)| NodeView {
+    let waiting = view.members.waiting.iter(cx.now.monotonic).map(|(node, newcomer, ago_ms)| NodeView {
         address: newcomer.address,
         zone: newcomer.zone.clone(),
         since_ms: ago_ms,

@@ -13,14 +13,16 @@ use crate::admin::conductor::Conductor;
 use crate::admin::draft::Surroundings;
 use crate::admin::plan;
 use crate::anti_entropy::AntiEntropy;
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
 use crate::effect::Reply;
 use crate::ids::CallId;
+use crate::pending::Pending;
 use crate::reap::Reaper;
 use crate::repair::Repairs;
 use crate::store::Query;
 use crate::time::Instant;
 use crate::transfer::Transfers;
+use crate::view::View;
 
 /// Rooms that have something to show.
 pub(crate) struct Rooms<'a> {
@@ -33,33 +35,39 @@ pub(crate) struct Rooms<'a> {
 }
 
 /// Answers what can be answered at once; a status first asks the store for whom hints are kept.
-pub(crate) fn ask(desk: &mut Desk<'_>, view: Option<View<'_>>, rooms: &Rooms<'_>, call: CallId, look: &Look) {
+pub(crate) fn ask(
+    cx: &mut Context<'_>,
+    view: Option<View<'_>>,
+    rooms: &Rooms<'_>,
+    call: CallId,
+    look: &Look,
+) {
     let seen = match (look, view) {
-        (Look::Whoami, view) => Ok(Seen::Whoami(whoami(desk, view))),
-        (_, None) if rooms.has_left => Err(Failure::Left { node: desk.name() }),
-        (_, None) => Err(Failure::Waiting { node: desk.name() }),
-        (Look::Status, Some(_)) => return desk.query(Query::HintedOwners, Errand::Look(call)),
-        (Look::Hints, Some(_)) => return desk.query(Query::HintedOwners, Errand::LookAtHints(call)),
-        (Look::Conflicts(asked), Some(view)) => match pages::conflicts(desk, view, call, asked) {
+        (Look::Whoami, view) => Ok(Seen::Whoami(whoami(cx, view))),
+        (_, None) if rooms.has_left => Err(Failure::Left { node: cx.name() }),
+        (_, None) => Err(Failure::Waiting { node: cx.name() }),
+        (Look::Status, Some(_)) => return cx.query(Query::HintedOwners, Pending::Look(call)),
+        (Look::Hints, Some(_)) => return cx.query(Query::HintedOwners, Pending::LookAtHints(call)),
+        (Look::Conflicts(asked), Some(view)) => match pages::conflicts(cx, view, call, asked) {
             Ok(()) => return,
             Err(failure) => Err(failure),
         },
         (Look::Quarantine { after, limit }, Some(_)) => {
-            return pages::quarantine(desk, call, after.clone(), *limit);
+            return pages::quarantine(cx, call, after.clone(), *limit);
         }
-        (look, Some(view)) => show(desk, view, rooms, look),
+        (look, Some(view)) => show(cx, view, rooms, look),
     };
-    desk.reply(call, Reply::Look(seen));
+    cx.reply(call, Reply::Look(seen));
 }
 
-fn show(desk: &Desk<'_>, view: View<'_>, rooms: &Rooms<'_>, look: &Look) -> Result<Seen, Failure> {
+fn show(cx: &Context<'_>, view: View<'_>, rooms: &Rooms<'_>, look: &Look) -> Result<Seen, Failure> {
     let state = view.state();
-    let (me, now) = (desk.me.node, desk.now);
+    let (me, now) = (cx.me.node, cx.now);
     let surroundings = || Surroundings::of(view, me, now);
     let staged = || -> Vec<Change> { state.staged.iter().map(|staged| staged.change.clone()).collect() };
     Ok(match look {
         Look::Map => Seen::Map(Box::new(state.to_map())),
-        Look::Cluster => Seen::Cluster(Box::new(cluster::show(desk, view, rooms.conductor))),
+        Look::Cluster => Seen::Cluster(Box::new(cluster::show(cx, view, rooms.conductor))),
         Look::Ring => Seen::Ring(Box::new(cluster::ring(state))),
         Look::Plan { changes } => {
             let surroundings = surroundings();
@@ -76,12 +84,12 @@ fn show(desk: &Desk<'_>, view: View<'_>, rooms: &Rooms<'_>, look: &Look) -> Resu
             Seen::Proposals(plan::propose(&surroundings.ground(state), &staged(), *objective, *moves_max)?)
         }
         Look::Transfers => {
-            let expected = cluster::bytes_per_partition(view);
+            let expected = if rooms.transfers.is_active() { cluster::bytes_per_partition(view) } else { 0 };
             Seen::Transfers(rooms.transfers.show(view, me, now.monotonic, expected))
         }
         Look::Repair => Seen::Repair(Box::new(RepairStatus {
             tasks: rooms.repairs.tasks(),
-            interval_ms: desk.config.repair_interval_ms,
+            interval_ms: cx.config.repair_interval_ms,
             rounds: rooms.anti_entropy.rounds(now.monotonic, view, me),
             comparisons: rooms.anti_entropy.under_way(now.monotonic),
             reaping: rooms.reaper.show(now.monotonic),
@@ -106,8 +114,14 @@ pub(crate) struct Rest {
 }
 
 /// A status, now that the store has said for whom hints are kept. What only the store knows is filled in by whoever holds it.
-pub(crate) fn status(desk: &mut Desk<'_>, view: View<'_>, call: CallId, hints: &[(NodeId, u64)], rest: Rest) {
-    let now = desk.now.monotonic;
+pub(crate) fn status(
+    cx: &mut Context<'_>,
+    view: View<'_>,
+    call: CallId,
+    hints: &[(NodeId, u64)],
+    rest: Rest,
+) {
+    let now = cx.now.monotonic;
     let hints_for = |node| hints.iter().find(|(owner, _)| *owner == node).map_or(0, |&(_, count)| count);
     let peers = view.members.liveness.iter().map(|seen| PeerStatus {
         node: seen.node,
@@ -124,33 +138,33 @@ pub(crate) fn status(desk: &mut Desk<'_>, view: View<'_>, call: CallId, hints: &
         hints: answering.map(|(_, count)| count).sum(),
     });
     let status = NodeStatus {
-        whoami: whoami(desk, Some(view)),
+        whoami: whoami(cx, Some(view)),
         uptime_ms: now.since_ms(rest.started),
         peers: peers.collect(),
         partitions_owned: view.members.caught_up.owned(),
         partitions_compared: view.members.caught_up.compared(),
         reaping: rest.reaping,
         store: StoreStatus::default(),
-        counters: desk.counters.clone(),
+        counters: cx.counters.clone(),
         drain,
         comparisons: rest.comparisons,
         lacking: view.members.caught_up.lacking().collect(),
-        background_percent: Some(desk.admission.percent()),
+        background_percent: Some(cx.admission.percent()),
     };
-    desk.reply(call, Reply::Look(Ok(Seen::Status(Box::new(status)))));
+    cx.reply(call, Reply::Look(Ok(Seen::Status(Box::new(status)))));
 }
 
-fn whoami(desk: &Desk<'_>, view: Option<View<'_>>) -> Whoami {
+fn whoami(cx: &Context<'_>, view: Option<View<'_>>) -> Whoami {
     Whoami {
-        cluster: desk.me.cluster,
-        node: desk.me.node,
-        name: desk.me.name.clone(),
-        address: desk.me.address,
-        zone: desk.me.zone.clone(),
-        boot: desk.boot,
+        cluster: cx.me.cluster,
+        node: cx.me.node,
+        name: cx.me.name.clone(),
+        address: cx.me.address,
+        zone: cx.me.zone.clone(),
+        boot: cx.boot,
         state_version: view.map(|view| view.state().version),
-        program: desk.me.program.version.clone(),
+        program: cx.me.program.version.clone(),
         serial: None,
-        speaks: desk.me.program.speaks,
+        speaks: cx.me.program.speaks,
     }
 }

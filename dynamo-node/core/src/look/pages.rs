@@ -9,40 +9,24 @@ use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictNote, Conflic
 use shared::wire::look::Seen;
 use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue};
 
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
 use crate::effect::Reply;
 use crate::ids::CallId;
+use crate::pending::{Page, Pending};
 use crate::record::{Content, Sibling};
 use crate::row::Row;
-use crate::store::{Aside, Found, Query};
+use crate::store::{Found, QuarantineEntry, Query};
+use crate::view::View;
 
 /// How many entries of the conflict index one page looks at.
 const LOOKED_AT_MAX: usize = 4 * CONFLICTS_PAGE_MAX as usize;
 
 /// How many records that were set aside one page shows.
-const ASIDES_MAX: u32 = 64;
-
-/// Who waits for a page, and of what.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Page {
-    /// The conflict index.
-    Conflicts(CallId, ConflictsAsked),
-    /// What was set aside.
-    Quarantine(CallId),
-}
-
-impl Page {
-    /// Who waits for it.
-    pub(crate) fn call(&self) -> CallId {
-        match self {
-            Self::Conflicts(call, _) | Self::Quarantine(call) => *call,
-        }
-    }
-}
+const QUARANTINE_MAX: u32 = 64;
 
 /// Asks the store for a page of the conflict index.
 pub(super) fn conflicts(
-    desk: &mut Desk<'_>,
+    cx: &mut Context<'_>,
     view: View<'_>,
     call: CallId,
     asked: &ConflictsAsked,
@@ -52,42 +36,42 @@ pub(super) fn conflicts(
     }
     let asked = ConflictsAsked { limit: asked.limit.clamp(1, CONFLICTS_PAGE_MAX), ..asked.clone() };
     let query =
-        Query::Conflicts { after: asked.after.clone().map(row), limit: LOOKED_AT_MAX, wall: desk.now.wall };
-    desk.query(query, Errand::Page(Box::new(Page::Conflicts(call, asked))));
+        Query::Conflicts { after: asked.after.clone().map(row), limit: LOOKED_AT_MAX, wall: cx.now.wall };
+    cx.query(query, Pending::Page(Box::new(Page::Conflicts(call, asked))));
     Ok(())
 }
 
 /// Asks the store for a page of what was set aside.
-pub(super) fn quarantine(desk: &mut Desk<'_>, call: CallId, after: Option<(BucketId, Key)>, limit: u32) {
-    let limit = limit.clamp(1, ASIDES_MAX) as usize;
-    let query = Query::Asides { after: after.map(row), limit };
-    desk.query(query, Errand::Page(Box::new(Page::Quarantine(call))));
+pub(super) fn quarantine(cx: &mut Context<'_>, call: CallId, after: Option<(BucketId, Key)>, limit: u32) {
+    let limit = limit.clamp(1, QUARANTINE_MAX) as usize;
+    let query = Query::Quarantined { after: after.map(row), limit };
+    cx.query(query, Pending::Page(Box::new(Page::Quarantine(call))));
 }
 
 /// The store has looked.
-pub(crate) fn found(desk: &mut Desk<'_>, view: View<'_>, page: Page, found: Found) {
+pub(crate) fn found(cx: &mut Context<'_>, view: View<'_>, page: Page, found: Found) {
     let call = page.call();
     let seen = match (page, found) {
         (Page::Conflicts(_, asked), Found::Conflicts { rows, next }) => {
-            Seen::Conflicts(Box::new(conflicts_page(desk, view, &asked, rows, next.as_ref())))
+            Seen::Conflicts(Box::new(conflicts_page(cx, view, &asked, rows, next.as_ref())))
         }
-        (Page::Quarantine(_), Found::Asides { rows, next }) => {
+        (Page::Quarantine(_), Found::Quarantined { rows, next }) => {
             Seen::Quarantine(Box::new(quarantine_page(rows, next.as_ref())))
         }
         _ => return,
     };
-    desk.reply(call, Reply::Look(Ok(seen)));
+    cx.reply(call, Reply::Look(Ok(seen)));
 }
 
 /// Of the rows that were looked at, those that are asked for; up to as many as are wanted.
 fn conflicts_page(
-    desk: &Desk<'_>,
+    cx: &Context<'_>,
     view: View<'_>,
     asked: &ConflictsAsked,
     rows: Vec<(Row, ConflictNote)>,
     next: Option<&Row>,
 ) -> ConflictsPage {
-    let (state, me) = (view.state(), desk.me.node);
+    let (state, me) = (view.state(), cx.me.node);
     let is_told = |row: &Row| {
         // A bucket that was deleted has no keys any more; an old copy is its owners' to tell of.
         state.buckets.contains_key(&row.bucket()) && view.placed(row).readers().contains(&me)
@@ -122,7 +106,7 @@ fn is_wanted(asked: &ConflictsAsked, row: &Row, note: &ConflictNote) -> bool {
 }
 
 /// As many as fit into a message; one in any case.
-fn quarantine_page(rows: Vec<(Row, Aside)>, next: Option<&Row>) -> QuarantinePage {
+fn quarantine_page(rows: Vec<(Row, QuarantineEntry)>, next: Option<&Row>) -> QuarantinePage {
     let mut page = QuarantinePage { records: Vec::new(), next: next.map(named) };
     let mut bytes = 0;
     for (row, aside) in rows {

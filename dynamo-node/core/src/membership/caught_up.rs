@@ -168,18 +168,19 @@ impl CaughtUp {
         self.hintless.insert(member);
     }
 
-    /// Whether this member still has to say that it keeps no hints for this node.
+    /// Whether this member still has to say that it keeps no hints for this node. Each is asked after a start even if nothing waits for it:
+    /// its answer also tells whether it has met a later start.
     pub(crate) fn asks_hints_of(&self, member: NodeId) -> bool {
-        !self.waiting.is_empty() && !self.hintless.contains(&member)
+        !self.hintless.contains(&member)
     }
 
     /// Whether it is time to ask again for hints; an answer may have been lost.
     pub(super) fn is_time_to_ask(&mut self, now: Instant, retry_after_ms: u64) -> bool {
         let is_time = self.asked.is_none_or(|asked| now >= asked.plus_ms(retry_after_ms));
-        if is_time && !self.waiting.is_empty() {
+        if is_time {
             self.asked = Some(now);
         }
-        is_time && !self.waiting.is_empty()
+        is_time
     }
 
     /// When it is next time to ask.

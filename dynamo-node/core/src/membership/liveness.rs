@@ -12,7 +12,7 @@ use shared::wire::look::Liveness;
 
 use super::patience::Patience;
 use crate::config::Config;
-use crate::desk::Desk;
+use crate::context::Context;
 use crate::effect::Notice;
 use crate::message::Body;
 use crate::state::Edition;
@@ -146,41 +146,41 @@ impl LivenessTable {
         node: NodeId,
         boot: Boot,
         edition: Option<Edition>,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
     ) -> bool {
         let Some(peer) = self.peers.get_mut(&node) else { return false };
         peer.edition = edition;
         peer.boot = peer.boot.max(boot);
-        peer.heard(node, desk)
+        peer.heard(node, cx)
     }
 
     /// A link was lost: the node is suspected at once, and asked at once.
-    pub(crate) fn unlinked(&mut self, node: NodeId, desk: &mut Desk<'_>) {
+    pub(crate) fn unlinked(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if let Some(peer) = self.peers.get_mut(&node)
             && peer.liveness == Liveness::Up
         {
-            peer.turn(node, Liveness::Suspect, desk);
+            peer.turn(node, Liveness::Suspect, cx);
             peer.pinged = Instant(0);
         }
     }
 
     /// A link stands: the node is asked at once.
-    pub(crate) fn linked(&mut self, node: NodeId, desk: &mut Desk<'_>) {
+    pub(crate) fn linked(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if let Some(peer) = self.peers.get_mut(&node) {
-            peer.probe(node, desk);
+            peer.probe(node, cx);
         }
     }
 
     /// Judges silences and probes those that were not heard. Returns who is down by now and was not before.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>) -> Vec<NodeId> {
-        self.forgive_own_sleep(desk.now.monotonic, desk.config);
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>) -> Vec<NodeId> {
+        self.forgive_own_sleep(cx.now.monotonic, cx.config);
         let mut downed = Vec::new();
         for (&node, peer) in &mut self.peers {
-            if peer.judge(node, desk) && peer.liveness == Liveness::Down {
+            if peer.judge(node, cx) && peer.liveness == Liveness::Down {
                 downed.push(node);
             }
         }
-        self.probe_some(desk);
+        self.probe_some(cx);
         downed
     }
 
@@ -191,8 +191,8 @@ impl LivenessTable {
     }
 
     /// Those that have waited longest since they were heard or probed, up to so many.
-    fn probe_some(&mut self, desk: &mut Desk<'_>) {
-        let (now, interval_ms) = (desk.now.monotonic, desk.config.ping_interval_ms);
+    fn probe_some(&mut self, cx: &mut Context<'_>) {
+        let (now, interval_ms) = (cx.now.monotonic, cx.config.ping_interval_ms);
         let last = |peer: &Observed| peer.heard.max(peer.pinged);
         let mut due: Vec<(Instant, NodeId)> = self
             .peers
@@ -201,9 +201,9 @@ impl LivenessTable {
             .map(|(&node, peer)| (last(peer), node))
             .collect();
         due.sort_unstable();
-        for (_, node) in due.into_iter().take(desk.config.probes_max) {
+        for (_, node) in due.into_iter().take(cx.config.probes_max) {
             if let Some(peer) = self.peers.get_mut(&node) {
-                peer.probe(node, desk);
+                peer.probe(node, cx);
             }
         }
     }
@@ -222,14 +222,14 @@ impl LivenessTable {
 }
 
 impl Observed {
-    fn probe(&mut self, node: NodeId, desk: &mut Desk<'_>) {
-        self.pinged = desk.now.monotonic;
-        self.asked = self.asked.or(Some(desk.now.monotonic));
-        desk.send(node, Body::Ping);
+    fn probe(&mut self, node: NodeId, cx: &mut Context<'_>) {
+        self.pinged = cx.now.monotonic;
+        self.asked = self.asked.or(Some(cx.now.monotonic));
+        cx.send(node, Body::Ping);
     }
 
-    fn heard(&mut self, node: NodeId, desk: &mut Desk<'_>) -> bool {
-        let now = desk.now.monotonic;
+    fn heard(&mut self, node: NodeId, cx: &mut Context<'_>) -> bool {
+        let now = cx.now.monotonic;
         if let Some(asked) = self.asked.take()
             && self.liveness == Liveness::Up
         {
@@ -242,10 +242,10 @@ impl Observed {
         let steady_since = *self.steady_since.get_or_insert(now);
         if now.since_ms(steady_since) < self.must_be_steady_ms() {
             // It may still answer, and is asked; it is not counted on yet.
-            self.turn(node, Liveness::Suspect, desk);
+            self.turn(node, Liveness::Suspect, cx);
             return false;
         }
-        self.turn(node, Liveness::Up, desk)
+        self.turn(node, Liveness::Up, cx)
     }
 
     fn must_be_steady_ms(&self) -> u64 {
@@ -253,36 +253,36 @@ impl Observed {
         if self.flaps < FLAPS_FREE { 0 } else { (STEADY_MS << beyond).min(STEADY_MAX_MS) }
     }
 
-    fn judge(&mut self, node: NodeId, desk: &mut Desk<'_>) -> bool {
-        let now = desk.now.monotonic;
+    fn judge(&mut self, node: NodeId, cx: &mut Context<'_>) -> bool {
+        let now = cx.now.monotonic;
         if self.flaps > 0 && now.since_ms(self.fell) >= FLAP_FORGOTTEN_MS {
             self.flaps -= 1;
             self.fell = now;
         }
         let silent_ms = self.asked.map_or(0, |asked| now.since_ms(asked));
-        let suspect_after_ms = self.patience.suspect_after_ms(desk.config);
+        let suspect_after_ms = self.patience.suspect_after_ms(cx.config);
         let liveness = match self.liveness {
-            _ if silent_ms >= desk.config.down_after_ms.max(suspect_after_ms) => Liveness::Down,
+            _ if silent_ms >= cx.config.down_after_ms.max(suspect_after_ms) => Liveness::Down,
             Liveness::Up if silent_ms >= suspect_after_ms => Liveness::Suspect,
             unchanged => unchanged,
         };
         if liveness != Liveness::Up && silent_ms >= suspect_after_ms {
             self.steady_since = None;
         }
-        self.turn(node, liveness, desk)
+        self.turn(node, liveness, cx)
     }
 
-    fn turn(&mut self, node: NodeId, liveness: Liveness, desk: &mut Desk<'_>) -> bool {
+    fn turn(&mut self, node: NodeId, liveness: Liveness, cx: &mut Context<'_>) -> bool {
         let turned = self.liveness != liveness;
         if turned {
             if self.liveness == Liveness::Up {
                 self.flaps += 1;
-                self.fell = desk.now.monotonic;
+                self.fell = cx.now.monotonic;
                 self.steady_since = None;
             }
             self.liveness = liveness;
-            self.since = desk.now.monotonic;
-            desk.publish(Notice::Liveness { node, liveness });
+            self.since = cx.now.monotonic;
+            cx.publish(Notice::Liveness { node, liveness });
         }
         turned
     }

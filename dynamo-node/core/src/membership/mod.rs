@@ -25,7 +25,7 @@ use shared::wire::cluster::Program;
 
 use load::Load;
 
-use crate::desk::Desk;
+use crate::context::Context;
 use crate::message::Body;
 use crate::state::ClusterState;
 use crate::time::Instant;
@@ -65,19 +65,19 @@ impl Members {
         self.is_up(node) && !self.is_draining(node)
     }
 
-    /// Asks every member that answers whether it keeps hints for this node, as long as that matters (rule P7).
-    pub(crate) fn ask_hints(&mut self, desk: &mut Desk<'_>) {
-        if self.caught_up.is_time_to_ask(desk.now.monotonic, desk.config.retry_after_ms) {
+    /// Asks every member that answers whether it keeps hints for this node, until it keeps none (rule P7).
+    pub(crate) fn ask_hints(&mut self, cx: &mut Context<'_>) {
+        if self.caught_up.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
             for member in self.liveness.up().filter(|&member| self.caught_up.asks_hints_of(member)) {
-                let life = desk.ids.life();
-                desk.send(member, Body::AskHints { life });
+                let life = cx.ids.life();
+                cx.send(member, Body::AskHints { life });
             }
         }
     }
 
     /// Asks owners how far partitions were reaped of which this node has not heard (rule P9).
-    pub(crate) fn ask_epochs(&mut self, desk: &mut Desk<'_>, state: &ClusterState) {
-        self.unheard.tick(desk, state, &self.liveness);
+    pub(crate) fn ask_epochs(&mut self, cx: &mut Context<'_>, state: &ClusterState) {
+        self.unheard.tick(cx, state, &self.liveness);
     }
 
     /// Whether a node may still answer.

@@ -13,7 +13,7 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 
 use super::LivenessTable;
-use crate::desk::Desk;
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Compare};
 use crate::state::ClusterState;
@@ -44,9 +44,9 @@ impl Unheard {
     }
 
     /// Asks owners that are up, and again after a while.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, state: &ClusterState, liveness: &LivenessTable) {
-        let now = desk.now.monotonic;
-        let is_time = self.deadline(desk.config.retry_after_ms).is_none_or(|deadline| now >= deadline);
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, state: &ClusterState, liveness: &LivenessTable) {
+        let now = cx.now.monotonic;
+        let is_time = self.deadline(cx.config.retry_after_ms).is_none_or(|deadline| now >= deadline);
         if self.partitions.is_empty() || !is_time {
             return;
         }
@@ -63,9 +63,9 @@ impl Unheard {
         self.rounds += 1;
         for (owner, partitions) in questions {
             for partitions in partitions.chunks(PARTITIONS_MAX) {
-                let op = desk.ids.operation();
+                let op = cx.ids.operation();
                 let roots = partitions.iter().map(|&partition| (partition, 0, 0)).collect();
-                desk.send(owner, Body::Compare(Compare::Roots { op, roots }));
+                cx.send(owner, Body::Compare(Compare::Roots { op, roots }));
                 self.asked.insert(op, partitions.to_vec());
             }
         }

@@ -10,25 +10,10 @@ use std::net::SocketAddr;
 
 use shared::id::{Boot, Name, NodeId};
 
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::effect::{Effect, Notice};
 use crate::state::ClusterState;
-use crate::state::consensus::Base;
 use crate::time::Instant;
-
-/// How long a member is left to say for itself where it is, before another node does it in its place, in milliseconds.
-const FOR_OTHERS_MS: u64 = 2_000;
-
-/// How long it rests after a try, in milliseconds: twice as long after each further one. Two machines with one certificate would else move their
-/// member to and fro as fast as versions can be decided.
-const AGAIN_MS: u64 = 500;
-const AGAIN_MS_MAX: u64 = 30_000;
-
-/// After so long without a try the next one counts as the first, in milliseconds.
-const FORGOTTEN_AFTER_MS: u64 = 120_000;
-
-/// Who wants the same at the same moment spreads over so many milliseconds.
-const SPREAD_MS: usize = 300;
 
 /// So often a member has to come back to where it was, for two machines to be behind it. One that moves does not.
 const RETURNS: u32 = 2;
@@ -55,22 +40,6 @@ struct Way {
     returns: u32,
 }
 
-/// The wish for a version that says where members are.
-#[derive(Debug, Default)]
-pub(crate) struct Relocating {
-    next: Option<Next>,
-    /// The last try, and how long it rests after it.
-    last: Option<(Instant, u64)>,
-}
-
-/// When it is wanted, after which version, and for whom.
-#[derive(Debug)]
-struct Next {
-    at: Instant,
-    base: Base,
-    moved: Vec<(NodeId, SocketAddr)>,
-}
-
 impl Way {
     /// Whether it goes to and fro as no machine does; `true` once, when that shows.
     fn goes_to(&mut self, address: SocketAddr, now: Instant) -> bool {
@@ -87,13 +56,13 @@ impl Way {
 
 impl Whereabouts {
     /// Notes from where a member speaks. A copy of its machine speaks from elsewhere, and the two are heard by turns.
-    fn follow(&mut self, desk: &mut Desk<'_>, (from, name): (NodeId, &Name), address: SocketAddr) {
-        let now = desk.now.monotonic;
+    fn follow(&mut self, cx: &mut Context<'_>, (from, name): (NodeId, &Name), address: SocketAddr) {
+        let now = cx.now.monotonic;
         let new = || Way { here: address, before: None, since: now, returns: 0 };
         let way = self.ways.entry(from).or_insert_with(new);
         let before = way.here;
         if way.goes_to(address, now) {
-            desk.publish(Notice::Warning(format!(
+            cx.publish(Notice::Warning(format!(
                 "two machines run as the member {name}, at {before} and at {address}: stop the copy"
             )));
         }
@@ -110,18 +79,18 @@ impl Whereabouts {
     /// A member says where it is.
     pub(crate) fn hear(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         state: &ClusterState,
         (from, boot): (NodeId, Boot),
         address: SocketAddr,
     ) {
         let Some(member) = state.members.get(&from) else { return };
-        self.follow(desk, (from, &member.name), address);
+        self.follow(cx, (from, &member.name), address);
         let known = self.told.get(&from);
         if known.is_some_and(|&(known, _)| known > boot) || (known.is_none() && member.address == address) {
             return;
         }
-        desk.effects.push(Effect::Introduce(from, address));
+        cx.effects.push(Effect::Introduce(from, address));
         if member.address == address {
             self.told.remove(&from);
         } else {
@@ -132,15 +101,15 @@ impl Whereabouts {
     /// Another member passes on where members are that it has heard itself.
     pub(crate) fn hear_of(
         &self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         state: &ClusterState,
         moved: &[(NodeId, SocketAddr)],
         is_up: impl Fn(NodeId) -> bool,
     ) {
         for &(node, address) in moved {
-            let is_news = node != desk.me.node && !self.told.contains_key(&node) && !is_up(node);
+            let is_news = node != cx.me.node && !self.told.contains_key(&node) && !is_up(node);
             if is_news && state.members.get(&node).is_some_and(|member| member.address != address) {
-                desk.effects.push(Effect::Introduce(node, address));
+                cx.effects.push(Effect::Introduce(node, address));
             }
         }
     }
@@ -164,51 +133,5 @@ impl Whereabouts {
             state.members.get(node).is_some_and(|member| member.address != *address)
         });
         self.ways.retain(|node, _| state.members.contains_key(node));
-    }
-}
-
-impl Relocating {
-    /// Drafts the version that says where members are, if it is time to try.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>) -> Option<ClusterState> {
-        let (state, now) = (view.state(), desk.now.monotonic);
-        let own = state.members.get(&desk.me.node)?;
-        let has_moved = own.address != desk.me.address;
-        let mut moved = view.members.whereabouts.moved();
-        moved.extend(has_moved.then_some((desk.me.node, desk.me.address)));
-        if moved.is_empty() || !state.voters().any(|voter| voter == desk.me.node) {
-            self.next = None;
-            return None;
-        }
-        let rested = self.last.map_or(now, |(last, pause_ms)| last.plus_ms(pause_ms));
-        let same = self.next.take().filter(|next| next.base == view.base && next.moved == moved);
-        let next = same.unwrap_or_else(|| {
-            let patience_ms = if has_moved { 0 } else { FOR_OTHERS_MS };
-            let at = now.plus_ms(patience_ms + desk.entropy.draw_below(SPREAD_MS) as u64);
-            Next { at, base: view.base, moved }
-        });
-        if now < next.at || now < rested {
-            self.next = Some(next);
-            return None;
-        }
-        let recent = self.last.filter(|(last, _)| now < last.plus_ms(FORGOTTEN_AFTER_MS));
-        let pause_ms = recent.map_or(AGAIN_MS, |(_, pause_ms)| (pause_ms * 2).min(AGAIN_MS_MAX));
-        self.last = Some((now, pause_ms));
-        let mut state = state.successor(view.base.hash);
-        next.moved.iter().for_each(|&(node, address)| state.relocate(node, address));
-        self.next = Some(next);
-        Some(state)
-    }
-}
-
-impl ClusterState {
-    /// A member is at another address.
-    fn relocate(&mut self, node: NodeId, address: SocketAddr) {
-        let transition = self.transition.iter_mut();
-        let others = transition.flat_map(|transition| [&mut transition.origin, &mut transition.target]);
-        for members in std::iter::once(&mut self.members).chain(others) {
-            if let Some(member) = members.get_mut(&node) {
-                member.address = address;
-            }
-        }
     }
 }

@@ -3,66 +3,59 @@
 use shared::level::Durability;
 use shared::wire::look::Seen;
 
-use super::{
-    Desk, Duty, Effects, Errand, Failure, Given, Node, Notice, Now, Reaper, Reply, Ticket, View, desk, look,
-    view,
-};
+use super::{Effects, Failure, Node, Notice, Now, Reaper, Reply, Ticket, cx, look, view};
 use crate::message::Body;
+use crate::pending::{AfterSync, Pending};
 use crate::state::consensus::Consensus;
 use crate::store::{Found, Outcome, StoreFailure};
 
 impl Node {
     pub(super) fn applied(&mut self, now: Now, ticket: Ticket, outcome: Outcome, effects: &mut Effects) {
         let is_read = matches!(outcome, Outcome::Query(_));
-        if let Some(Given { errand: Errand::Reap(duty), .. }) = self.errands.get_mut(&ticket) {
-            Reaper::stands(duty, &outcome);
+        if let Some(Pending::Reap(step)) = self.pending.get_mut(ticket) {
+            Reaper::stands(step, &outcome);
         }
-        let errand = if is_read {
-            self.ended(now, ticket)
-        } else {
-            self.errands.get(&ticket).map(|given| given.errand.clone())
-        };
-        self.learn_own_actor(&outcome);
-        let (Some(errand), Some(view)) = (errand, view!(self)) else { return };
-        let mut desk = desk!(self, now, effects);
-        match (errand, outcome) {
-            (Errand::Coordinator(op), outcome) => {
+        let pending = if is_read { self.ended(now, ticket) } else { self.pending.get_mut(ticket).cloned() };
+        let (Some(pending), Some(view)) = (pending, view!(self)) else { return };
+        let mut cx = cx!(self, now, effects);
+        match (pending, outcome) {
+            (Pending::Coordinator(op), outcome) => {
                 // A put may have left a hint here that a look came before.
-                if !is_read && crate::hint::is_leaving(view.state(), desk.me.node) {
+                if !is_read && view.state().is_leaving(cx.me.node) {
                     self.hints.recount();
                 }
-                self.coordinator.applied(&mut desk, view, op, outcome);
+                self.coordinator.applied(&mut cx, view, op, outcome);
             }
-            (Errand::Replica(duty), outcome) => crate::replica::applied(&mut desk, view, &duty, outcome),
-            (Errand::Handoff(duty), outcome) => self.hints.applied(&mut desk, view, duty, outcome),
-            (Errand::Exchange(duty), outcome) => {
-                let equal = self.anti_entropy.applied(&mut desk, view, duty, outcome);
+            (Pending::Replica(step), outcome) => crate::replica::applied(&mut cx, view, &step, outcome),
+            (Pending::Handoff(step), outcome) => self.hints.applied(&mut cx, view, step, outcome),
+            (Pending::Exchange(step), outcome) => {
+                let equal = self.anti_entropy.applied(&mut cx, view, step, outcome);
                 self.compared(now, equal, effects);
             }
-            (Errand::Sweep(partition), Outcome::Swept(swept)) => {
-                self.transfers.swept(&mut desk, view, partition, Some(swept));
+            (Pending::Sweep(partition), Outcome::Swept(swept)) => {
+                self.transfers.swept(&mut cx, view, partition, Some(swept));
             }
-            (Errand::Leftovers(partitions), Outcome::Query(Found::Roots(roots))) => {
+            (Pending::Leftovers(partitions), Outcome::Query(Found::Roots(roots))) => {
                 let roots: Vec<u128> = roots.into_iter().map(|(root, _)| root).collect();
-                self.transfers.found(&desk, view, &partitions, &roots);
+                self.transfers.found(&cx, view, &partitions, &roots);
                 self.move_partitions(now, effects);
             }
-            (Errand::Reap(duty), outcome) => {
-                if let Some(partition) = Reaper::sets_aside(&duty) {
+            (Pending::Reap(step), outcome) => {
+                if let Some(partition) = Reaper::quarantines(&step) {
                     self.anti_entropy.forget(partition);
                 }
-                if let Some((partition, heard)) = self.reaper.applied(&mut desk, view, duty, outcome) {
+                if let Some((partition, heard)) = self.reaper.applied(&mut cx, view, step, outcome) {
                     self.behind(now, partition, heard, effects);
                 }
             }
-            (Errand::Page(page), Outcome::Query(found)) => look::pages::found(&mut desk, view, *page, found),
-            (Errand::Repair(duty), outcome) => self.repairs.applied(&mut desk, view, &duty, outcome),
-            (Errand::Retire(duty), outcome) => self.retirement.applied(&mut desk, view, duty, outcome),
-            (Errand::LookAtHints(call), Outcome::Query(Found::HintedOwners(owners))) => {
+            (Pending::Page(page), Outcome::Query(found)) => look::pages::found(&mut cx, view, *page, found),
+            (Pending::Repair(step), outcome) => self.repairs.applied(&mut cx, view, &step, outcome),
+            (Pending::Retire(step), outcome) => self.retirement.applied(&mut cx, view, step, outcome),
+            (Pending::LookAtHints(call), Outcome::Query(Found::HintedOwners(owners))) => {
                 let seen = Seen::Hints(Box::new(self.hints.show(now.monotonic, &owners)));
-                desk.reply(call, Reply::Look(Ok(seen)));
+                cx.reply(call, Reply::Look(Ok(seen)));
             }
-            (Errand::Look(call), Outcome::Query(Found::HintedOwners(hints))) => {
+            (Pending::Look(call), Outcome::Query(Found::HintedOwners(hints))) => {
                 let reaping = self.reaper.show(now.monotonic);
                 let rest = look::Rest {
                     started: self.started,
@@ -70,68 +63,68 @@ impl Node {
                     coordinating: self.coordinator.under_way(),
                     comparisons: self.anti_entropy.under_way(now.monotonic),
                 };
-                look::status(&mut desk, view, call, &hints, rest);
+                look::status(&mut cx, view, call, &hints, rest);
             }
             _ => {}
         }
     }
 
     pub(super) fn synced(&mut self, now: Now, ticket: Ticket, durability: Durability, effects: &mut Effects) {
-        let Some(errand) = self.ended(now, ticket) else { return };
-        if let Errand::Keep(duty) = errand {
-            return self.kept(now, *duty, effects);
+        let Some(pending) = self.ended(now, ticket) else { return };
+        if let Pending::Keep(step) = pending {
+            return self.kept(now, *step, effects);
         }
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
-        match errand {
-            Errand::Coordinator(op) => self.coordinator.synced(&mut desk, view, op, durability),
-            Errand::Replica(duty) => crate::replica::synced(&mut desk, &duty, durability),
-            Errand::Handoff(duty) => self.hints.synced(&mut desk, view, &duty, durability),
-            Errand::Exchange(duty) => {
-                let equal = self.anti_entropy.synced(&mut desk, view, &duty, durability);
+        let mut cx = cx!(self, now, effects);
+        match pending {
+            Pending::Coordinator(op) => self.coordinator.synced(&mut cx, view, op, durability),
+            Pending::Replica(step) => crate::replica::synced(&mut cx, &step, durability),
+            Pending::Handoff(step) => self.hints.synced(&mut cx, view, &step, durability),
+            Pending::Exchange(step) => {
+                let equal = self.anti_entropy.synced(&mut cx, view, &step, durability);
                 self.compared(now, equal, effects);
             }
-            Errand::Reap(duty) => Reaper::synced(&mut desk, duty),
-            Errand::Retire(duty) => self.retirement.synced(&mut desk, view, duty),
-            Errand::Repair(duty) => self.repairs.synced(&mut desk, view, &duty),
+            Pending::Reap(step) => Reaper::synced(&mut cx, step),
+            Pending::Retire(step) => self.retirement.synced(&mut cx, view, step),
+            Pending::Repair(step) => self.repairs.synced(&mut cx, view, &step),
             _ => {}
         }
     }
 
     pub(super) fn failed(&mut self, now: Now, ticket: Ticket, failure: StoreFailure, effects: &mut Effects) {
-        let Some(errand) = self.ended(now, ticket) else { return };
-        let mut desk = desk!(self, now, effects);
-        desk.counters.damaged_records += u64::from(matches!(failure, StoreFailure::Damaged(_)));
+        let Some(pending) = self.ended(now, ticket) else { return };
+        let mut cx = cx!(self, now, effects);
+        cx.counters.damaged_records += u64::from(matches!(failure, StoreFailure::Damaged(_)));
         let behind = match failure {
             StoreFailure::Behind { partition, heard, .. } => Some((partition, heard)),
             _ => None,
         };
-        match (errand, view!(self)) {
-            (Errand::Coordinator(op), Some(view)) => self.coordinator.failed(&mut desk, view, op, failure),
-            (Errand::Replica(duty), _) => crate::replica::failed(&mut desk, &duty, &failure),
-            (Errand::Handoff(duty), _) => self.hints.failed(now, &duty),
-            (Errand::Exchange(duty), Some(view)) => {
-                let equal = self.anti_entropy.failed(&mut desk, view, duty, &failure);
+        match (pending, view!(self)) {
+            (Pending::Coordinator(op), Some(view)) => self.coordinator.failed(&mut cx, view, op, failure),
+            (Pending::Replica(step), _) => crate::replica::failed(&mut cx, &step, &failure),
+            (Pending::Handoff(step), _) => self.hints.failed(now, &step),
+            (Pending::Exchange(step), Some(view)) => {
+                let equal = self.anti_entropy.failed(&mut cx, view, step, &failure);
                 self.compared(now, equal, effects);
             }
-            (Errand::Sweep(partition), Some(view)) => {
-                self.transfers.swept(&mut desk, view, partition, None);
+            (Pending::Sweep(partition), Some(view)) => {
+                self.transfers.swept(&mut cx, view, partition, None);
             }
-            (Errand::Reap(duty), Some(_)) => self.reaper.failed(&duty),
-            (Errand::Retire(duty), Some(_)) => self.retirement.failed(&desk, duty),
-            (Errand::Leftovers(_), Some(view)) => self.transfers.not_found(&mut desk, view),
-            (Errand::Repair(duty), view) => self.repairs.failed(&mut desk, view, &duty, &failure),
-            (Errand::Page(page), _) => {
-                let failure = Failure::StoreFailed { node: desk.name(), reason: failure.to_string() };
-                desk.reply(page.call(), Reply::Look(Err(failure)));
+            (Pending::Reap(step), Some(_)) => self.reaper.failed(&step),
+            (Pending::Retire(step), Some(_)) => self.retirement.failed(&cx, step),
+            (Pending::Leftovers(_), Some(view)) => self.transfers.not_found(&mut cx, view),
+            (Pending::Repair(step), view) => self.repairs.failed(&mut cx, view, &step, &failure),
+            (Pending::Page(page), _) => {
+                let failure = Failure::StoreFailed { node: cx.name(), reason: failure.to_string() };
+                cx.reply(page.call(), Reply::Look(Err(failure)));
             }
-            (Errand::Look(call) | Errand::LookAtHints(call), _) => {
-                let failure = Failure::StoreFailed { node: desk.name(), reason: failure.to_string() };
-                desk.reply(call, Reply::Look(Err(failure)));
+            (Pending::Look(call) | Pending::LookAtHints(call), _) => {
+                let failure = Failure::StoreFailed { node: cx.name(), reason: failure.to_string() };
+                cx.reply(call, Reply::Look(Err(failure)));
             }
-            (Errand::Keep(_), _) => {
+            (Pending::Keep(_), _) => {
                 let what = "what this node knows of the cluster could not be stored";
-                desk.publish(Notice::Warning(format!("{what}: {failure}")));
+                cx.publish(Notice::Warning(format!("{what}: {failure}")));
             }
             _ => {}
         }
@@ -141,36 +134,28 @@ impl Node {
     }
 
     /// The store is done with something. Says for which room it was.
-    fn ended(&mut self, now: Now, ticket: Ticket) -> Option<Errand> {
+    fn ended(&mut self, now: Now, ticket: Ticket) -> Option<Pending> {
         self.admission.ended(now.monotonic, ticket);
-        let Given { errand, at } = self.errands.remove(&ticket)?;
-        if matches!(errand, Errand::Coordinator(_) | Errand::Replica(_)) {
+        let (pending, at) = self.pending.remove(ticket)?;
+        if matches!(pending, Pending::Coordinator(_) | Pending::Replica(_)) {
             self.admission.answered(now.monotonic, at);
         }
-        Some(errand)
+        Some(pending)
     }
 
     /// What was to be kept is kept, and may be told.
-    fn kept(&mut self, now: Now, duty: Duty, effects: &mut Effects) {
-        match duty {
-            Duty::Nothing => {}
-            Duty::SetAside => {
+    fn kept(&mut self, now: Now, step: AfterSync, effects: &mut Effects) {
+        match step {
+            AfterSync::Nothing => {}
+            AfterSync::Quarantine => {
                 if let Some(view) = view!(self) {
-                    self.reaper.set_aside(&mut desk!(self, now, effects), view);
+                    self.reaper.quarantine(&mut cx!(self, now, effects), view);
                 }
             }
-            Duty::Vote { to, answer } => {
-                desk!(self, now, effects).send(to, Body::Consensus(Consensus::Answer(answer)));
+            AfterSync::Vote { to, answer } => {
+                cx!(self, now, effects).send(to, Body::Consensus(Consensus::Answer(answer)));
             }
-            Duty::Adopt { declared, origin } => self.adopted(now, declared, origin, effects),
-        }
-    }
-
-    fn learn_own_actor(&mut self, outcome: &Outcome) {
-        if let Outcome::Lane(effected) = outcome
-            && let Some(dot) = effected.minted
-        {
-            self.actors.learn(self.me.node, dot.actor);
+            AfterSync::Adopt { declared, origin } => self.adopted(now, declared, origin, effects),
         }
     }
 }

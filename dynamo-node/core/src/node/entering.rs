@@ -2,25 +2,25 @@
 //! more.
 
 use super::{
-    Agenda, AntiEntropy, Arc, CaughtUp, Conductor, Declared, Desk, Duty, Effects, Errand, Hints,
-    LivenessTable, Node, Notice, Now, Reaper, Repairs, Retirement, Transfers, View, base_of, desk, view,
+    Agenda, AntiEntropy, Arc, CaughtUp, Conductor, Declared, Effects, Hints, LivenessTable, Node, Notice,
+    Now, Reaper, Repairs, Retirement, Transfers, base_of, cx, view,
 };
 use crate::durable::{Farewell, Kept};
 use crate::effect::Effect;
 use crate::membership::Unheard;
 use crate::message::{Body, Founding as FoundingSaid};
+use crate::pending::{AfterSync, Origin, Pending};
 use crate::state::Status;
-use crate::state::keeper::Origin;
 
 impl Node {
     /// Starts with what was kept.
     pub(super) fn start_with(&mut self, now: Now, kept: Kept, lost_now: bool, effects: &mut Effects) {
         if lost_now {
             // In one change, and before any other: the store tells of the loss only until something is kept after it.
-            let mut desk = desk!(self, now, effects);
-            let memory = Some(desk.entropy.draw_u64());
+            let mut cx = cx!(self, now, effects);
+            let memory = Some(cx.entropy.draw_u64());
             let lose = |kept: &mut Kept| (kept.lacks_data, kept.memory) = (true, memory);
-            self.keeper.change(&mut desk, lose, Duty::Nothing);
+            self.durable_state.change(&mut cx, lose, AfterSync::Nothing);
         }
         let lacks_data = kept.lacks_data || lost_now;
         let state = &kept.declared.state;
@@ -34,10 +34,10 @@ impl Node {
             return effects.push(Effect::Publish(Notice::Left));
         }
         self.enter(now, kept.declared, effects);
-        let mut desk = desk!(self, now, effects);
-        self.hints.look(&mut desk);
+        let mut cx = cx!(self, now, effects);
+        self.hints.look(&mut cx);
         if let Some(view) = view!(self) {
-            self.transfers.search(&mut desk!(self, now, effects), view);
+            self.transfers.search(&mut cx!(self, now, effects), view);
         }
         self.tick(now, effects);
     }
@@ -45,7 +45,7 @@ impl Node {
     /// Whether the store lacks what it would hold under a state: it does already; or this node is a member that holds
     /// partitions, and knows of none, so that it was wiped.
     pub(super) fn lacks_data_under(&self, newer: &Declared) -> bool {
-        match self.keeper.submitted() {
+        match self.durable_state.submitted() {
             None => newer.state.answered_by(self.me.node).next().is_some(),
             Some(_) if self.declared.is_some() => self.members.caught_up.lacks_data(),
             Some(kept) => kept.lacks_data,
@@ -63,7 +63,7 @@ impl Node {
         let (state, me) = (&declared.state, self.me.node);
         let is_first = self.declared.is_none();
         if is_first {
-            let lacks_data = self.keeper.submitted().is_some_and(|kept| kept.lacks_data);
+            let lacks_data = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
             match origin {
                 Origin::Decided => {
                     self.members.caught_up.begin(state, me, lacks_data);
@@ -75,13 +75,13 @@ impl Node {
         self.enter(now, declared, effects);
         if is_first && let Some(view) = view!(self) {
             // It may have been a member before, and was dismissed.
-            self.transfers.search(&mut desk!(self, now, effects), view);
+            self.transfers.search(&mut cx!(self, now, effects), view);
         }
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         match origin {
-            Origin::Founder => self.founding.stored(&mut desk, &mut self.keeper),
+            Origin::Founder => self.founding.stored(&mut cx, &mut self.durable_state),
             Origin::Founded { founder, op } => {
-                desk.send(founder, Body::Founding(FoundingSaid::Adopted { op }));
+                cx.send(founder, Body::Founding(FoundingSaid::Adopted { op }));
             }
             Origin::Decided => {}
         }
@@ -98,6 +98,7 @@ impl Node {
         self.members.waiting.retain(|node| !belongs(node));
         self.members.loads.retain(|node, _| state.members.contains_key(node));
         self.members.programs.retain(|node, _| state.members.contains_key(node));
+        state.members.keys().chain(state.left.keys()).for_each(|&node| self.actors.meet(node));
         self.members.whereabouts.entered(state);
         if before.is_some() {
             let transfers = &self.transfers;
@@ -109,31 +110,30 @@ impl Node {
         self.declared = Some(declared);
         effects.push(Effect::Publish(Notice::Adopted { version: edition.version }));
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
-        self.transfers.moved(&desk, view, before.as_ref().map(|before| &before.state));
-        self.reaper.moved(view, desk.me.node);
-        self.retirement.moved(&mut desk, view);
+        let mut cx = cx!(self, now, effects);
+        self.transfers.moved(&cx, view, before.as_ref().map(|before| &before.state));
+        self.reaper.moved(view, cx.me.node);
+        self.retirement.moved(&mut cx, view);
         if before.is_some() {
-            self.hints.moved(&mut desk);
-            self.coordinator.moved(&mut desk, view);
+            self.hints.moved(&mut cx);
+            self.coordinator.moved(&mut cx, view);
         }
-        self.agenda.entered(&mut desk, base);
+        self.agenda.entered(&mut cx, base);
     }
 
     /// This node is a member no more, and remembers that. Who left serves nothing from now on; who was dismissed waits
     /// again, and begins anew when it is admitted.
     pub(super) fn part(&mut self, now: Now, how: Farewell, effects: &mut Effects) {
         // Versions of before that are still on their way to the disk come into force no more.
-        let adopts =
-            |errand: &Errand| matches!(errand, Errand::Keep(duty) if matches!(**duty, Duty::Adopt { .. }));
-        self.errands.retain(|_, given| !adopts(&given.errand));
-        let mut desk = desk!(self, now, effects);
-        self.keeper.change(&mut desk, |kept| kept.farewell = Some(how), Duty::Nothing);
-        self.coordinator.abandon(&mut desk);
+        let adopts = |pending: &Pending| matches!(pending, Pending::Keep(step) if matches!(**step, AfterSync::Adopt { .. }));
+        self.pending.retain(|pending| !adopts(pending));
+        let mut cx = cx!(self, now, effects);
+        self.durable_state.change(&mut cx, |kept| kept.farewell = Some(how), AfterSync::Nothing);
+        self.coordinator.abandon(&mut cx);
         match how {
             Farewell::Left => {
                 self.has_left = true;
-                desk.publish(Notice::Left);
+                cx.publish(Notice::Left);
             }
             Farewell::Dismissed { .. } => {
                 self.declared = None;
@@ -149,8 +149,8 @@ impl Node {
                 self.retirement = Retirement::default();
                 self.repairs = Repairs::default();
                 self.transfers = Transfers::default();
-                self.errands.retain(|_, given| matches!(given.errand, Errand::Keep(_)));
-                desk!(self, now, effects).publish(Notice::Dismissed);
+                self.pending.retain(|pending| matches!(pending, Pending::Keep(_)));
+                cx!(self, now, effects).publish(Notice::Dismissed);
             }
         }
     }

@@ -3,16 +3,14 @@
 use shared::id::{Boot, NodeId};
 use shared::token::PartitionId;
 
-use super::{
-    Arc, Body, Caller, Declared, Desk, Duty, Effects, Known, Node, Notice, Now, View, base_of, desk, known,
-    progress, view,
-};
+use super::{Arc, Body, Caller, Declared, Effects, Known, Node, Notice, Now, cx, known, progress, view};
 use crate::durable::{Farewell, Kept};
 use crate::message::{Delta, Digest, Envelope, Founding as FoundingSaid, Progress, Transfer};
+use crate::pending::{AfterSync, Origin};
+use crate::replica;
 use crate::state::consensus::{Consensus, acceptor, memory};
 use crate::state::gossip;
-use crate::state::keeper::Origin;
-use crate::{reap, replica};
+use crate::view::View;
 
 impl Node {
     pub(super) fn peer(&mut self, now: Now, envelope: Envelope, effects: &mut Effects) {
@@ -20,17 +18,22 @@ impl Node {
         if to != self.me.node || from == self.me.node {
             return;
         }
-        let mut desk = desk!(self, now, effects);
-        let is_back = self.members.liveness.heard(from, boot, edition, &mut desk);
+        let mut cx = cx!(self, now, effects);
+        let is_back = self.members.liveness.heard(from, boot, edition, &mut cx);
         self.members.liveness.drains(from, is_draining);
-        if let Some(edition) = edition.filter(|_| !self.has_left) {
-            self.gossip.catch_up(&mut desk, known!(self), &self.members, from, edition);
+        // What is on its way to the disk need not be asked for.
+        let is_stored = |edition| {
+            self.declared.is_some()
+                && self.durable_state.submitted().is_some_and(|kept| kept.declared.state.edition() == edition)
+        };
+        if let Some(edition) = edition.filter(|&edition| !self.has_left && !is_stored(edition)) {
+            self.gossip.catch_up(&mut cx, known!(self), &self.members, from, edition);
         }
         if is_back {
             self.returned(now, from, effects);
         }
         match body {
-            Body::Ping => desk!(self, now, effects).send(from, Body::Pong),
+            Body::Ping => cx!(self, now, effects).send(from, Body::Pong),
             Body::Pong => {}
             Body::Founding(said) => self.hear_founding(now, from, said, effects),
             Body::Digest(digest) => self.hear_digest(now, from, &digest, effects),
@@ -52,8 +55,8 @@ impl Node {
         if self.has_left {
             return;
         }
-        let mut desk = desk!(self, now, effects);
-        self.gossip.hear_digest(&mut desk, from, digest, known!(self), &mut self.members);
+        let mut cx = cx!(self, now, effects);
+        self.gossip.hear_digest(&mut cx, from, digest, known!(self), &mut self.members);
         self.count_on_from(now, digest.your_boot, effects);
     }
 
@@ -74,12 +77,12 @@ impl Node {
             kept.boot = boot;
             kept.lacks_data |= lost_data;
         };
-        let mut desk = desk!(self, now, effects);
-        memory::renew(&mut desk, &mut self.keeper);
-        self.keeper.change(&mut desk, note, Duty::Nothing);
+        let mut cx = cx!(self, now, effects);
+        memory::renew(&mut cx, &mut self.durable_state);
+        self.durable_state.change(&mut cx, note, AfterSync::Nothing);
         if lost_data {
             let what = "others know of a later start of this node: its store was brought back from a copy, and is refilled";
-            desk.publish(Notice::Warning(what.to_owned()));
+            cx.publish(Notice::Warning(what.to_owned()));
         }
     }
 
@@ -90,7 +93,7 @@ impl Node {
         if self.has_left || (self.declared.is_none() && self.founding.is_promised(now.monotonic)) {
             return;
         }
-        let dismissed_at = self.keeper.dismissed_at().unwrap_or(0);
+        let dismissed_at = self.durable_state.dismissed_at().unwrap_or(0);
         if let Some(declared) = delta.declared.filter(|declared| declared.state.version > dismissed_at) {
             self.learn(now, declared, effects);
         }
@@ -99,12 +102,11 @@ impl Node {
     /// Takes in a version that was decided, if it is newer than what is in force here and than what is on its way to the disk: versions
     /// are adopted in order, and a vote that was given on the newest is not forgotten over an older one.
     fn learn(&mut self, now: Now, declared: Arc<Declared>, effects: &mut Effects) {
-        let submitted = self.keeper.submitted().map(|kept| &kept.declared);
-        let had = submitted.map(|declared| (declared, base_of(declared)));
-        if let Some(newer) = gossip::newer_in(&self.me, declared, had) {
+        let submitted = self.durable_state.submitted().map(|kept| &kept.declared);
+        if let Some(newer) = gossip::newer_in(&self.me, declared, submitted) {
             let lacks_data = self.lacks_data_under(&newer);
-            let mut desk = desk!(self, now, effects);
-            self.keeper.adopt(&mut desk, newer, lacks_data, Origin::Decided);
+            let mut cx = cx!(self, now, effects);
+            self.durable_state.adopt(&mut cx, newer, lacks_data, Origin::Decided);
         }
     }
 
@@ -121,8 +123,8 @@ impl Node {
 
     fn hear_founding(&mut self, now: Now, from: NodeId, said: FoundingSaid, effects: &mut Effects) {
         let declared = self.declared.clone();
-        let mut desk = desk!(self, now, effects);
-        self.founding.hear(&mut desk, &mut self.keeper, from, said, declared.as_deref());
+        let mut cx = cx!(self, now, effects);
+        self.founding.hear(&mut cx, &mut self.durable_state, from, said, declared.as_deref());
     }
 
     /// A member asks for its hints, and says which life this start of it is. It may have been started again since: then others have
@@ -132,12 +134,12 @@ impl Node {
             return;
         }
         let is_new = self.members.lives.note(from, boot, life);
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         if is_new {
             let lives = self.members.lives.all();
-            self.keeper.change(&mut desk, |kept| kept.lives.clone_from(lives), Duty::Nothing);
+            self.durable_state.change(&mut cx, |kept| kept.lives.clone_from(lives), AfterSync::Nothing);
         }
-        self.hints.asked_by(&mut desk, from);
+        self.hints.asked_by(&mut cx, from);
     }
 
     /// What only members say to members; a node that waits for its cluster has no answer.
@@ -149,18 +151,18 @@ impl Node {
             return self.follow(now, epochs, effects);
         }
         let Some(view) = view!(self).filter(is_member) else { return };
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         match body {
-            Body::Replicate(asked) => replica::take(&mut desk, view, from, asked),
+            Body::Replicate(asked) => replica::take(&mut cx, view, from, asked),
             Body::Read { op, row, epoch, known } => {
-                replica::read(&mut desk, view, from, replica::Asked { op, row, epoch, known });
+                replica::read(&mut cx, view, from, replica::Asked { op, row, epoch, known });
             }
             Body::Forward { op, request } => {
-                self.coordinator.begin(&mut desk, view, Caller::Node(from, op), request);
+                self.coordinator.begin(&mut cx, view, Caller::Node(from, op), request);
             }
-            Body::Stored { op, durability, .. }
-                if self.hints.stored(&mut desk, view, from, op, durability) => {}
-            Body::Outdated { op, raised } if self.hints.outdated(&mut desk, view, op, raised) => {}
+            Body::Stored { op, durability, .. } if self.hints.stored(&mut cx, view, from, op, durability) => {
+            }
+            Body::Outdated { op, raised } if self.hints.outdated(&mut cx, view, op, raised) => {}
             Body::HintsHeld { count, your_start } => {
                 if let Some((boot, life)) = your_start {
                     let is_another = boot == self.boot && life != self.ids.life();
@@ -174,32 +176,32 @@ impl Node {
             Body::Compare(said) => {
                 let (transfers, me) = (&self.transfers, self.me.node);
                 let has_whole_copy = |partition| transfers.has_whole_copy(view.state(), me, partition);
-                let equal = self.anti_entropy.hear(&mut desk, view, from, said, has_whole_copy);
+                let equal = self.anti_entropy.hear(&mut cx, view, from, said, has_whole_copy);
                 self.compared(now, equal, effects);
             }
             Body::Consensus(said) => self.hear_vote(now, from, said, effects),
             Body::Transfer(said) => self.hear_transfer(now, from, said, effects),
-            Body::Reap(said) => self.reaper.hear(&mut desk, view, from, said),
-            body => self.coordinator.hear(&mut desk, view, from, body),
+            Body::Reap(said) => self.reaper.hear(&mut cx, view, from, said),
+            body => self.coordinator.hear(&mut cx, view, from, body),
         }
     }
 
     /// Goes to the reap epochs at which others stand.
     fn follow(&mut self, now: Now, epochs: Vec<(PartitionId, u64)>, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         for (partition, heard) in epochs {
-            reap::follow(&mut desk, view, partition, heard);
+            cx.follow_epoch(view.raise(partition, heard));
         }
     }
 
     fn hear_vote(&mut self, now: Now, from: NodeId, said: Consensus, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         let Consensus::Answer(answer) = said else {
-            return acceptor::hear(&mut desk, &mut self.keeper, Some(view.base), from, said);
+            return acceptor::hear(&mut cx, &mut self.durable_state, Some(view.base), from, said);
         };
-        let decision = self.agenda.hear(&mut desk, view, from, answer);
+        let decision = self.agenda.hear(&mut cx, view, from, answer);
         if let Some(declared) = decision {
             if declared.state.members.contains_key(&self.me.node) {
                 self.learn(now, declared, effects);
@@ -215,18 +217,18 @@ impl Node {
 
     fn hear_transfer(&mut self, now: Now, from: NodeId, said: Transfer, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         match said {
             Transfer::Ask => {
-                let begun = desk.counters.hints_kept;
-                let memory = self.keeper.submitted().and_then(|kept| kept.memory);
+                let begun = cx.counters.hints_kept;
+                let memory = self.durable_state.submitted().and_then(|kept| kept.memory);
                 let progress = progress(&self.transfers, &self.hints, &self.coordinator, view, begun);
                 let progress = Progress { memory, ..progress };
-                desk.send(from, Body::Transfer(Transfer::Progress(progress)));
+                cx.send(from, Body::Transfer(Transfer::Progress(progress)));
             }
             Transfer::Progress(progress) => self.conductor.hear(view, from, progress),
             Transfer::Verify { op, partition } => {
-                self.transfers.verify_for(&desk, view, from, op, partition);
+                self.transfers.verify_for(&cx, view, from, op, partition);
                 self.move_partitions(now, effects);
             }
             Transfer::Verified { op } => {

@@ -22,10 +22,11 @@ use crate::admin::agenda::{Agenda, base_of};
 use crate::admin::conductor::Conductor;
 use crate::admin::founding::Founding;
 use crate::admission::Admission;
-use crate::anti_entropy::{AntiEntropy, Equal};
+use crate::anti_entropy::AntiEntropy;
+use crate::comparison::Equal;
 use crate::config::Config;
+use crate::context::Caller;
 use crate::coordinator::Coordinator;
-use crate::desk::{Caller, Desk, Errand, Given, View};
 use crate::durable::{Durable, Farewell, Me, Recovery};
 use crate::effect::{Effect, Effects, Notice, Reply};
 use crate::entropy::Entropy;
@@ -34,9 +35,9 @@ use crate::ids::{CallId, Ids};
 use crate::input::Input;
 use crate::look;
 use crate::membership::caught_up::Coverage;
-use crate::membership::whereabouts::Relocating;
 use crate::membership::{CaughtUp, LivenessTable, Lives, Members, Unheard, WaitingRoom, Whereabouts};
 use crate::message::{Body, Progress};
+use crate::pending::{AfterSync, PendingTable};
 use crate::reap::Reaper;
 use crate::repair::Repairs;
 use crate::retire::Retirement;
@@ -44,13 +45,15 @@ use crate::row::Row;
 use crate::state::Declared;
 use crate::state::consensus::memory::Naming;
 use crate::state::consensus::{Base, acceptor};
+use crate::state::durable_state::DurableState;
 use crate::state::gossip::{Gossip, Known};
-use crate::state::keeper::{Duty, Keeper};
+use crate::state::relocation::Relocating;
 use crate::store::Ticket;
-use crate::store::query::Arc128;
+use crate::store::TokenRange;
 use crate::time::{Instant, Now};
 use crate::transfer::Transfers;
 use crate::version::directory::ActorDirectory;
+use crate::view::View;
 
 /// A node that spins is told the time so often and no more, in milliseconds.
 const SPINNING_MS: u64 = 10;
@@ -67,7 +70,7 @@ pub struct Node {
     ids: Ids,
     entropy: Entropy,
     counters: Counters,
-    errands: BTreeMap<Ticket, Given>,
+    pending: PendingTable,
     admission: Admission,
     own: VecDeque<Body>,
     damaged: Vec<Row>,
@@ -77,7 +80,7 @@ pub struct Node {
     linked: BTreeSet<NodeId>,
     actors: ActorDirectory,
     members: Members,
-    keeper: Keeper,
+    durable_state: DurableState,
     naming: Naming,
     relocating: Relocating,
     gossip: Gossip,
@@ -93,10 +96,10 @@ pub struct Node {
     transfers: Transfers,
 }
 
-/// Borrows, of distinct fields, the desk and the view that rooms are given, and what gossip speaks of.
-macro_rules! desk {
+/// Borrows, of distinct fields, the context and the view that rooms are given, and what gossip speaks of.
+macro_rules! cx {
     ($node:expr, $now:expr, $effects:expr) => {
-        Desk {
+        $crate::context::Context {
             now: $now,
             me: &$node.me,
             boot: $node.boot,
@@ -105,7 +108,7 @@ macro_rules! desk {
             config: &$node.config,
             ids: &mut $node.ids,
             entropy: &mut $node.entropy,
-            errands: &mut $node.errands,
+            pending: &mut $node.pending,
             admission: &mut $node.admission,
             counters: &mut $node.counters,
             effects: $effects,
@@ -116,11 +119,8 @@ macro_rules! desk {
 }
 macro_rules! view {
     ($node:expr) => {
-        $node.declared.as_ref().zip($node.base).filter(|_| !$node.has_left).map(|(declared, base)| View {
-            declared,
-            base,
-            members: &$node.members,
-            actors: &$node.actors,
+        $node.declared.as_ref().zip($node.base).filter(|_| !$node.has_left).map(|(declared, base)| {
+            $crate::view::View { declared, base, members: &$node.members, actors: &$node.actors }
         })
     };
 }
@@ -129,7 +129,7 @@ macro_rules! known {
         Known { declared: $node.declared.as_ref().zip($node.base), actors: &$node.actors }
     };
 }
-use {desk, known, view};
+use {cx, known, view};
 
 impl Node {
     /// A node that starts with what its store kept. `seed` is 256 bits that the runtime drew.
@@ -168,7 +168,7 @@ impl Node {
             ids,
             entropy,
             counters: Counters::default(),
-            errands: BTreeMap::new(),
+            pending: PendingTable::default(),
             admission: Admission::default(),
             own: VecDeque::new(),
             damaged: Vec::new(),
@@ -178,7 +178,7 @@ impl Node {
             linked: BTreeSet::new(),
             actors,
             members,
-            keeper: Keeper::new(durable.kept.clone()),
+            durable_state: DurableState::new(durable.kept.clone()),
             naming: Naming::default(),
             relocating: Relocating::default(),
             gossip: Gossip::default(),
@@ -276,21 +276,21 @@ impl Node {
                 match (admin, self.declared.is_some()) {
                     (Admin::Init(init), _) => {
                         let belongs_to = self.declared.as_ref().map(|declared| &declared.state.name);
-                        let mut desk = desk!(self, now, effects);
-                        self.founding.init(&mut desk, &mut self.keeper, call, &init, belongs_to);
+                        let mut cx = cx!(self, now, effects);
+                        self.founding.init(&mut cx, &mut self.durable_state, call, &init, belongs_to);
                     }
                     (_, false) => {
                         let failure = Failure::Waiting { node: self.me.name.to_string() };
-                        desk!(self, now, effects).reply(call, Reply::Admin(Err(failure)));
+                        cx!(self, now, effects).reply(call, Reply::Admin(Err(failure)));
                     }
                     (_, true) if self.has_left => {
                         let failure = Failure::Left { node: self.me.name.to_string() };
-                        desk!(self, now, effects).reply(call, Reply::Admin(Err(failure)));
+                        cx!(self, now, effects).reply(call, Reply::Admin(Err(failure)));
                     }
                     (admin, true) if Repairs::is_asked_for(&admin) => self.repair(now, call, admin, effects),
                     (Admin::Drain { drain }, true) => self.drain(now, call, drain, effects),
                     (admin, true) if Hints::is_asked_for(&admin) => self.hints(now, call, &admin, effects),
-                    (admin, true) => self.agenda.ask(&mut desk!(self, now, effects), call, author, admin),
+                    (admin, true) => self.agenda.ask(&mut cx!(self, now, effects), call, author, admin),
                 }
                 self.put_to_the_vote(now, effects);
             }
@@ -301,16 +301,16 @@ impl Node {
             Input::Lost(arc) => self.lost(now, arc, effects),
             Input::Linked(node) => {
                 self.linked.insert(node);
-                self.members.liveness.linked(node, &mut desk!(self, now, effects));
+                self.members.liveness.linked(node, &mut cx!(self, now, effects));
                 if self.declared.is_none() {
                     self.gossip.hurry();
                     self.tick(now, effects);
                 }
-                Gossip::greet(&mut desk!(self, now, effects), known!(self), &self.members, node);
+                Gossip::greet(&mut cx!(self, now, effects), known!(self), &self.members, node);
             }
             Input::Unlinked(node) => {
                 self.linked.remove(&node);
-                self.members.liveness.unlinked(node, &mut desk!(self, now, effects));
+                self.members.liveness.unlinked(node, &mut cx!(self, now, effects));
                 self.unreachable(now, node, effects);
             }
             Input::Load(load) => {
@@ -351,19 +351,19 @@ impl Node {
     }
 
     fn client(&mut self, now: Now, caller: Caller, request: Request, effects: &mut Effects) {
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         let Some(view) = view!(self) else {
-            let node = desk.name();
+            let node = cx.name();
             let failure = if self.has_left { Failure::Left { node } } else { Failure::Waiting { node } };
-            return desk.answer(caller, 0, Err(failure));
+            return cx.answer(caller, 0, Err(failure));
         };
-        self.coordinator.begin(&mut desk, view, caller, request);
+        self.coordinator.begin(&mut cx, view, caller, request);
     }
 
     /// What an administrator wants done by this node alone.
     fn repair(&mut self, now: Now, call: CallId, admin: Admin, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        self.repairs.ask(&mut desk!(self, now, effects), view, call, admin);
+        self.repairs.ask(&mut cx!(self, now, effects), view, call, admin);
         self.compare(now, effects);
     }
 
@@ -371,17 +371,17 @@ impl Node {
     fn drain(&mut self, now: Now, call: CallId, drain: bool, effects: &mut Effects) {
         let since = self.members.draining_since.unwrap_or(now.monotonic);
         self.members.draining_since = drain.then_some(since);
-        let mut desk = desk!(self, now, effects);
-        self.members.liveness.up().for_each(|member| desk.send(member, Body::Pong));
-        self.hints.look(&mut desk);
-        desk.publish(Notice::Draining { is_draining: drain });
-        desk.reply(call, Reply::Admin(Ok(Done::Begun)));
+        let mut cx = cx!(self, now, effects);
+        self.members.liveness.up().for_each(|member| cx.send(member, Body::Pong));
+        self.hints.look(&mut cx);
+        cx.publish(Notice::Draining { is_draining: drain });
+        cx.reply(call, Reply::Admin(Ok(Done::Begun)));
     }
 
     /// What an administrator wants done with the hints that are kept here.
     fn hints(&mut self, now: Now, call: CallId, admin: &Admin, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        self.hints.ask(&mut desk!(self, now, effects), view, call, admin);
+        self.hints.ask(&mut cx!(self, now, effects), view, call, admin);
     }
 
     fn look(&mut self, now: Now, call: CallId, asked: &shared::wire::look::Look, effects: &mut Effects) {
@@ -393,28 +393,28 @@ impl Node {
             repairs: &self.repairs,
             has_left: self.has_left,
         };
-        look::ask(&mut desk!(self, now, effects), view!(self), &rooms, call, asked);
+        look::ask(&mut cx!(self, now, effects), view!(self), &rooms, call, asked);
     }
 
     fn tick(&mut self, now: Now, effects: &mut Effects) {
-        self.founding.tick(&mut desk!(self, now, effects));
+        self.founding.tick(&mut cx!(self, now, effects));
         self.gossip_round(now, effects);
         if view!(self).is_none() {
             return;
         }
-        for node in self.members.liveness.tick(&mut desk!(self, now, effects)) {
+        for node in self.members.liveness.tick(&mut cx!(self, now, effects)) {
             self.unreachable(now, node, effects);
         }
-        self.members.ask_hints(&mut desk!(self, now, effects));
+        self.members.ask_hints(&mut cx!(self, now, effects));
         if let Some(declared) = &self.declared {
-            self.members.ask_epochs(&mut desk!(self, now, effects), &declared.state);
+            self.members.ask_epochs(&mut cx!(self, now, effects), &declared.state);
         }
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
-        self.coordinator.tick(&mut desk, view);
-        self.hints.tick(&mut desk, view);
-        self.reaper.tick(&mut desk, view);
-        self.retirement.tick(&mut desk, view);
+        let mut cx = cx!(self, now, effects);
+        self.coordinator.tick(&mut cx, view);
+        self.hints.tick(&mut cx, view);
+        self.reaper.tick(&mut cx, view);
+        self.retirement.tick(&mut cx, view);
         self.compare(now, effects);
         self.settle(now, effects);
         self.move_partitions(now, effects);
@@ -424,28 +424,28 @@ impl Node {
     fn gossip_round(&mut self, now: Now, effects: &mut Effects) {
         if !self.has_left {
             let linked = self.linked.iter().copied();
-            let mut desk = desk!(self, now, effects);
-            self.gossip.tick(&mut desk, known!(self), &self.members, linked);
+            let mut cx = cx!(self, now, effects);
+            self.gossip.tick(&mut cx, known!(self), &self.members, linked);
         }
     }
 
     /// What is wanted of consensus: an administrator's change, or the next step of a transition.
     fn put_to_the_vote(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
-        let above = acceptor::promised(&self.keeper, view.base);
-        self.agenda.tick(&mut desk, view, above);
+        let mut cx = cx!(self, now, effects);
+        let above = acceptor::promised(&self.durable_state, view.base);
+        self.agenda.tick(&mut cx, view, above);
         if self.agenda.is_free() {
-            let begun = desk.counters.hints_kept;
+            let begun = cx.counters.hints_kept;
             let own = || progress(&self.transfers, &self.hints, &self.coordinator, view, begun);
-            if let Some(next) = self.conductor.tick(&mut desk, view, own) {
-                self.agenda.step(&mut desk, view, above, next, "the ring cannot move on");
-            } else if let Some(next) = self.naming.tick(&mut desk, &mut self.keeper, view) {
+            if let Some(next) = self.conductor.tick(&mut cx, view, own) {
+                self.agenda.step(&mut cx, view, above, next, "the ring cannot move on");
+            } else if let Some(next) = self.naming.tick(&mut cx, &mut self.durable_state, view) {
                 let without = "the votes of this node were lost with its store, and do not count yet";
-                self.agenda.step(&mut desk, view, above, next, without);
-            } else if let Some(next) = self.relocating.tick(&mut desk, view) {
+                self.agenda.step(&mut cx, view, above, next, without);
+            } else if let Some(next) = self.relocating.tick(&mut cx, view) {
                 let without = "members have other addresses than the declared state says, and clients do not learn of it";
-                self.agenda.step(&mut desk, view, above, next, without);
+                self.agenda.step(&mut cx, view, above, next, without);
             }
         }
     }
@@ -453,30 +453,30 @@ impl Node {
     /// Goes on with what moves here.
     fn move_partitions(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         for (peer, partition, purpose, course) in self.anti_entropy.taken() {
-            self.transfers.took(&mut desk, peer, partition, purpose, course);
+            self.transfers.took(&mut cx, peer, partition, purpose, course);
         }
         let under_way = &self.anti_entropy;
-        let wants = self.transfers.tick(&mut desk, view, |want| under_way.is_under_way(want));
+        let wants = self.transfers.tick(&mut cx, view, |want| under_way.is_under_way(want));
         self.anti_entropy.give_up(|want| self.transfers.is_useless(want));
         for want in wants {
-            self.anti_entropy.begin(&mut desk, view, want);
+            self.anti_entropy.begin(&mut cx, view, want);
         }
         let transfers = &mut self.transfers;
-        self.anti_entropy.release(&mut desk, || transfers.may_go(now.monotonic, view.state()));
+        self.anti_entropy.release(&mut cx, || transfers.may_go(now.monotonic, view.state()));
     }
 
     /// A node is heard that was not up: it may want its hints, and it may keep some for this node.
     fn returned(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         if view.members.caught_up.asks_hints_of(node) {
-            let life = desk.ids.life();
-            desk.send(node, Body::AskHints { life });
+            let life = cx.ids.life();
+            cx.send(node, Body::AskHints { life });
         }
         self.hints.returned(node);
-        self.hints.tick(&mut desk, view);
+        self.hints.tick(&mut cx, view);
         self.anti_entropy.returned(node);
         self.compare(now, effects);
     }
@@ -484,37 +484,37 @@ impl Node {
     /// Goes on with comparisons: first those that an administrator wants.
     fn compare(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         for (peer, report) in self.anti_entropy.reports() {
             self.repairs.report(view, peer, &report);
         }
         let is_free = |peer| self.anti_entropy.is_free(now.monotonic, view, peer);
-        for demand in self.repairs.tick(&mut desk, view, is_free) {
-            self.anti_entropy.demand(&mut desk, view, demand);
+        for demand in self.repairs.tick(&mut cx, view, is_free) {
+            self.anti_entropy.demand(&mut cx, view, demand);
         }
-        self.anti_entropy.tick(&mut desk, view);
+        self.anti_entropy.tick(&mut cx, view);
     }
 
     /// Reads what was found damaged here from its other owners: that refills it.
     fn refill(&mut self, now: Now, effects: &mut Effects) {
         let refills = self.repairs.refills(now, std::mem::take(&mut self.damaged));
         let Some(view) = view!(self).filter(|_| !refills.is_empty()) else { return };
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         for refill in refills {
-            self.coordinator.begin(&mut desk, view, Caller::Nobody, refill);
+            self.coordinator.begin(&mut cx, view, Caller::Nobody, refill);
         }
     }
 
     fn unreachable(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
-        self.coordinator.unreachable(&mut desk!(self, now, effects), view, node);
+        self.coordinator.unreachable(&mut cx!(self, now, effects), view, node);
     }
 
     /// Partitions were found equal, or made so: what that is worth is for others to say.
     fn compared(&mut self, now: Now, equal: Vec<Equal>, effects: &mut Effects) {
         if self.transfers.is_active() {
             for equal in &equal {
-                self.transfers.compared(&mut desk!(self, now, effects), *equal);
+                self.transfers.compared(&mut cx!(self, now, effects), *equal);
             }
             self.move_partitions(now, effects);
         }
@@ -544,14 +544,14 @@ impl Node {
         if self.reaper.behind(partition, heard) {
             let lacks_data = self.members.caught_up.lose(partition);
             self.anti_entropy.forget(partition);
-            let mut desk = desk!(self, now, effects);
-            self.keeper.change(&mut desk, |kept| kept.lacks_data |= lacks_data, Duty::SetAside);
+            let mut cx = cx!(self, now, effects);
+            self.durable_state.change(&mut cx, |kept| kept.lacks_data |= lacks_data, AfterSync::Quarantine);
         }
     }
 
     /// This node's store has lost records: in the partitions that may have held them it answers for nothing until it is refilled.
     /// That it lacks data has to outlive a restart.
-    fn lost(&mut self, now: Now, arc: Arc128, effects: &mut Effects) {
+    fn lost(&mut self, now: Now, arc: TokenRange, effects: &mut Effects) {
         let Some(partitions) = self.declared.as_ref().map(|declared| declared.state.partitions) else {
             return;
         };
@@ -559,7 +559,11 @@ impl Node {
             self.members.caught_up.lose(partition);
             self.anti_entropy.forget(partition);
         }
-        self.keeper.change(&mut desk!(self, now, effects), |kept| kept.lacks_data = true, Duty::Nothing);
+        self.durable_state.change(
+            &mut cx!(self, now, effects),
+            |kept| kept.lacks_data = true,
+            AfterSync::Nothing,
+        );
         self.compare(now, effects);
         self.settle(now, effects);
     }
@@ -570,17 +574,17 @@ impl Node {
         let is_last = caught_up.settle(&declared.state, liveness.up());
         let refilled = caught_up.take_refilled();
         if let Some(view) = view!(self).filter(|_| !refilled.is_empty()) {
-            let mut desk = desk!(self, now, effects);
-            refilled.into_iter().for_each(|partition| Reaper::refilled(&mut desk, view, partition));
+            let mut cx = cx!(self, now, effects);
+            refilled.into_iter().for_each(|partition| Reaper::refilled(&mut cx, view, partition));
         }
-        let mut desk = desk!(self, now, effects);
+        let mut cx = cx!(self, now, effects);
         if is_last {
-            desk.publish(Notice::Compared);
+            cx.publish(Notice::Compared);
         }
         // Nothing is waited for: whatever was noted at some time, this store is whole.
-        let is_noted = self.keeper.submitted().is_some_and(|kept| kept.lacks_data);
+        let is_noted = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
         if is_noted && !self.members.caught_up.is_waiting() {
-            self.keeper.change(&mut desk, |kept| kept.lacks_data = false, Duty::Nothing);
+            self.durable_state.change(&mut cx, |kept| kept.lacks_data = false, AfterSync::Nothing);
         }
     }
 }

@@ -17,21 +17,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::id::NodeId;
 use shared::token::PartitionId;
 
-use super::Duty;
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Reap};
+use crate::pending::{Pending, ReapStep};
 use crate::row::Row;
 use crate::store::query::Reapable;
 use crate::store::{Query, Reaped};
 use crate::time::Instant;
+use crate::view::View;
 
 /// How often an unanswered question is asked before the reaping is given up.
 const ASKED_MAX: u32 = 5;
 
 /// Where it stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum LeadState {
     /// What could go is looked up.
     Find,
     /// All members are brought to this epoch.
@@ -51,7 +52,7 @@ enum Stage {
 #[derive(Debug)]
 pub(super) struct Lead {
     partition: PartitionId,
-    stage: Stage,
+    stage: LeadState,
     op: OpId,
     /// The epoch of the partition's placement.
     placement: u64,
@@ -69,23 +70,23 @@ pub(super) struct Lead {
 impl Lead {
     /// Looks up what could go, from that row on.
     pub(super) fn find(
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         partition: PartitionId,
         after: Option<Row>,
     ) -> Self {
-        let (arc, limit) = (view.arc(partition), desk.config.reap_rows);
-        let query = Query::Garbage { arc, after, limit, wall: desk.now.wall };
-        desk.query(query, Errand::Reap(Duty::Garbage { partition }));
+        let (arc, limit) = (view.arc(partition), cx.config.reap_rows);
+        let query = Query::Garbage { arc, after, limit, wall: cx.now.wall };
+        cx.query(query, Pending::Reap(ReapStep::Garbage { partition }));
         Self {
             partition,
-            stage: Stage::Find,
-            op: desk.ids.operation(),
+            stage: LeadState::Find,
+            op: cx.ids.operation(),
             placement: view.state().placed(partition).epoch,
             rows: Vec::new(),
             awaited: BTreeSet::new(),
             stands: BTreeMap::new(),
-            asked_at: desk.now.monotonic,
+            asked_at: cx.now.monotonic,
             asked: 0,
             obstacle: None,
             met_leftovers: false,
@@ -93,14 +94,14 @@ impl Lead {
     }
 
     /// Begins with what could go; nothing: it is over.
-    pub(super) fn begin(&mut self, desk: &mut Desk<'_>, view: View<'_>, rows: Vec<Reapable>) {
+    pub(super) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, rows: Vec<Reapable>) {
         if rows.is_empty() {
-            self.stage = Stage::Over;
+            self.stage = LeadState::Over;
             return;
         }
         self.rows = rows;
-        let first = if desk.config.flaws.reaps_on_a_timer { Stage::Go(0) } else { Stage::Gather(0) };
-        self.go_to(desk, view, first);
+        let first = if cx.config.flaws.reaps_on_a_timer { LeadState::Go(0) } else { LeadState::Gather(0) };
+        self.go_to(cx, view, first);
     }
 
     /// Whether a question of that name is open.
@@ -110,7 +111,7 @@ impl Lead {
 
     /// Whether it is done, or was given up.
     pub(super) fn is_over(&self) -> bool {
-        self.stage == Stage::Over
+        self.stage == LeadState::Over
     }
 
     /// When it last asked anything.
@@ -130,21 +131,21 @@ impl Lead {
     }
 
     /// Asks again, and gives up on who does not answer.
-    pub(super) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>, retry_after_ms: u64) {
-        if self.is_over() || desk.now.monotonic < self.asked_at.plus_ms(retry_after_ms) {
+    pub(super) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>, retry_after_ms: u64) {
+        if self.is_over() || cx.now.monotonic < self.asked_at.plus_ms(retry_after_ms) {
             return;
         }
         self.asked += 1;
-        self.asked_at = desk.now.monotonic;
+        self.asked_at = cx.now.monotonic;
         match self.awaited.first() {
             Some(&silent) if self.asked >= ASKED_MAX => self.give_up(silent, "has not answered"),
-            None if self.asked >= ASKED_MAX => self.stage = Stage::Over,
-            _ => self.ask(desk, view),
+            None if self.asked >= ASKED_MAX => self.stage = LeadState::Over,
+            _ => self.ask(cx, view),
         }
     }
 
     /// A member has answered.
-    pub(super) fn hear(&mut self, desk: &mut Desk<'_>, view: View<'_>, from: NodeId, said: Reap) {
+    pub(super) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, said: Reap) {
         if !self.awaited.contains(&from) {
             return;
         }
@@ -152,7 +153,7 @@ impl Lead {
             (_, Reap::Stand { behind, .. }) if !behind.is_empty() => {
                 self.give_up(from, "was brought back from a copy, and is being refilled");
             }
-            (Stage::Gather(epoch), Reap::Stand { epochs, .. }) => {
+            (LeadState::Gather(epoch), Reap::Stand { epochs, .. }) => {
                 for (_, stands) in epochs {
                     self.stands.insert(from, stands.raised);
                 }
@@ -160,13 +161,14 @@ impl Lead {
                 if self.awaited.is_empty() {
                     let newest = self.stands.values().copied().max().unwrap_or_default();
                     let is_one = self.stands.values().all(|&stands| stands == newest);
-                    let next = if is_one { Stage::Agree(newest) } else { Stage::Gather(newest.max(epoch)) };
-                    self.go_to(desk, view, next);
+                    let next =
+                        if is_one { LeadState::Agree(newest) } else { LeadState::Gather(newest.max(epoch)) };
+                    self.go_to(cx, view, next);
                 }
             }
-            (Stage::Agree(agreed_in), Reap::Agreed { rows, epoch, .. }) => {
+            (LeadState::Agree(agreed_in), Reap::Agreed { rows, epoch, .. }) => {
                 if epoch.raised != agreed_in {
-                    self.stage = Stage::Over;
+                    self.stage = LeadState::Over;
                     return;
                 }
                 let mut theirs: BTreeMap<Row, Reaped> = rows.into_iter().collect();
@@ -177,76 +179,78 @@ impl Lead {
                         Some(Reapable { what, ..ours })
                     })
                     .collect();
-                self.answered(desk, view, from, Stage::Raise(agreed_in + 1));
+                self.answered(cx, view, from, LeadState::Raise(agreed_in + 1));
                 if self.rows.is_empty() {
-                    self.stage = Stage::Over;
+                    self.stage = LeadState::Over;
                 }
             }
-            (Stage::Raise(to), Reap::Stand { epochs, .. }) => match epochs.first() {
-                Some((_, stands)) if stands.raised != to => self.stage = Stage::Over,
-                Some((_, stands)) if stands.had_leftovers && !desk.config.flaws.reaps_over_leftovers => {
+            (LeadState::Raise(to), Reap::Stand { epochs, .. }) => match epochs.first() {
+                Some((_, stands)) if stands.raised != to => self.stage = LeadState::Over,
+                Some((_, stands)) if stands.had_leftovers && !cx.config.flaws.reaps_over_leftovers => {
                     self.met_leftovers = true;
                     self.give_up(from, "keeps hints of a partition with deleted keys, or an old copy of it");
                 }
-                _ => self.answered(desk, view, from, Stage::Confirm(to + 1)),
+                _ => self.answered(cx, view, from, LeadState::Confirm(to + 1)),
             },
-            (Stage::Confirm(to), Reap::Stand { epochs, .. })
+            (LeadState::Confirm(to), Reap::Stand { epochs, .. })
                 if epochs.first().is_some_and(|(_, stands)| stands.raised >= to) =>
             {
-                self.answered(desk, view, from, Stage::Go(to));
+                self.answered(cx, view, from, LeadState::Go(to));
             }
-            (Stage::Go(_), Reap::Gone { .. }) => self.answered(desk, view, from, Stage::Over),
+            (LeadState::Go(_), Reap::Gone { .. }) => self.answered(cx, view, from, LeadState::Over),
             _ => {}
         }
     }
 
-    fn answered(&mut self, desk: &mut Desk<'_>, view: View<'_>, from: NodeId, next: Stage) {
+    fn answered(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, next: LeadState) {
         self.awaited.remove(&from);
         if self.awaited.is_empty() {
-            self.go_to(desk, view, next);
+            self.go_to(cx, view, next);
         }
     }
 
     fn give_up(&mut self, node: NodeId, what: &'static str) {
         self.obstacle = Some((node, what));
-        self.stage = Stage::Over;
+        self.stage = LeadState::Over;
     }
 
-    fn go_to(&mut self, desk: &mut Desk<'_>, view: View<'_>, next: Stage) {
+    fn go_to(&mut self, cx: &mut Context<'_>, view: View<'_>, next: LeadState) {
         let state = view.state();
         self.stage = next;
         self.stands.clear();
         self.awaited = match next {
-            Stage::Find | Stage::Over => BTreeSet::new(),
-            Stage::Gather(_) | Stage::Raise(_) | Stage::Confirm(_) => state.members.keys().copied().collect(),
-            Stage::Agree(_) | Stage::Go(_) => {
+            LeadState::Find | LeadState::Over => BTreeSet::new(),
+            LeadState::Gather(_) | LeadState::Raise(_) | LeadState::Confirm(_) => {
+                state.members.keys().copied().collect()
+            }
+            LeadState::Agree(_) | LeadState::Go(_) => {
                 state.placed(self.partition).readers().iter().copied().collect()
             }
         };
-        self.op = desk.ids.operation();
+        self.op = cx.ids.operation();
         self.asked = 0;
-        self.asked_at = desk.now.monotonic;
-        self.ask(desk, view);
+        self.asked_at = cx.now.monotonic;
+        self.ask(cx, view);
     }
 
-    fn ask(&self, desk: &mut Desk<'_>, _view: View<'_>) {
+    fn ask(&self, cx: &mut Context<'_>, _view: View<'_>) {
         let (op, partition) = (self.op, self.partition);
         let question = match self.stage {
-            Stage::Find | Stage::Over => return,
-            Stage::Gather(epoch) | Stage::Raise(epoch) | Stage::Confirm(epoch) => {
+            LeadState::Find | LeadState::Over => return,
+            LeadState::Gather(epoch) | LeadState::Raise(epoch) | LeadState::Confirm(epoch) => {
                 Reap::Raise { op, to: vec![(partition, epoch)] }
             }
-            Stage::Agree(_) => {
+            LeadState::Agree(_) => {
                 let rows = self.rows.iter().map(|reapable| (reapable.row.clone(), reapable.hash)).collect();
                 Reap::Agree { op, partition, placement: self.placement, rows }
             }
-            Stage::Go(epoch) => {
+            LeadState::Go(epoch) => {
                 let part = |reapable: &Reapable| (reapable.row.clone(), reapable.hash, reapable.what.clone());
                 Reap::Go { op, partition, epoch, rows: self.rows.iter().map(part).collect() }
             }
         };
         for &node in &self.awaited {
-            desk.send(node, Body::Reap(question.clone()));
+            cx.send(node, Body::Reap(question.clone()));
         }
     }
 }

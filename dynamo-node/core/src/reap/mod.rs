@@ -4,15 +4,15 @@
 //! The first owner of a partition that is up leads (`lead`): all members stand at one epoch; all owners hold the same; all members go to
 //! the next epoch, and say whether anything older lay there; all go to the one after; then it goes. The step between makes a
 //! store that was brought back from a copy known for what it is: it is more than one epoch behind. What it holds is set aside
-//! (`aside`), and it is refilled.
+//! (`quarantine`), and it is refilled.
 //!
 //! Deliberately absent: what may be stamped and taken in, which is the store's (`store/epoch`).
 
-mod aside;
 mod dead;
 mod held_back;
 mod lead;
 mod member;
+mod quarantine;
 
 use std::collections::BTreeMap;
 
@@ -20,40 +20,17 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::repair::{HeldUp, Reaping};
 
-use crate::desk::{Desk, Errand, View};
-use crate::ids::OpId;
+use crate::context::Context;
 use crate::message::Reap;
-use crate::row::Row;
-use crate::store::{Effected, Found, Outcome, Raised, ReapEpoch, Reaped, StoreOp};
+use crate::pending::{Pending, ReapStep};
+use crate::store::{Effected, Found, Outcome, Raised, StoreOp};
 use crate::time::Instant;
+use crate::view::View;
 
-use aside::Asides;
 use dead::{Dead, Looked};
 use held_back::HeldBack;
 use lead::Lead;
-
-/// What is awaited of the store.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Duty {
-    /// To follow another store to its epoch.
-    Follow { partition: PartitionId, heard: u64 },
-    /// To stand where a leader wants it, and to say so when it is safe.
-    Stand { to: NodeId, op: OpId, partition: PartitionId, epoch: Option<ReapEpoch> },
-    /// What of a partition that this node leads could go.
-    Garbage { partition: PartitionId },
-    /// What this node holds as a leader does.
-    Agree { to: NodeId, op: OpId, partition: PartitionId },
-    /// That this is safe.
-    AgreeSynced { to: NodeId, op: OpId, partition: PartitionId, rows: Vec<(Row, Reaped)>, epoch: ReapEpoch },
-    /// To let something of a row go: so many records, and so many entries of clocks.
-    Go { records: u64, entries: u64 },
-    /// That all of them are gone.
-    Gone { to: NodeId, op: OpId, partition: PartitionId },
-    /// To set a part of a partition aside.
-    SetAside { partition: PartitionId },
-    /// What of it the others had too.
-    Sift { partition: PartitionId },
-}
+use quarantine::Quarantining;
 
 /// Everything that this node leads, and what it sets aside.
 #[derive(Debug, Default)]
@@ -67,34 +44,28 @@ pub(crate) struct Reaper {
     dead: BTreeMap<PartitionId, Dead>,
     held_up: BTreeMap<Option<NodeId>, String>,
     held_back: HeldBack,
-    asides: Asides,
+    quarantining: Quarantining,
 }
 
 /// How many partitions are reaped at once: a round trip of one is filled by the others.
 const LEADS_MAX: usize = 16;
 
-/// Follows another store to its reap epoch, if this one is one behind; finds out if it is further.
-pub(crate) fn follow(desk: &mut Desk<'_>, view: View<'_>, partition: PartitionId, heard: u64) {
-    let raise = view.raise(partition, heard);
-    desk.store(StoreOp::Raise(raise), Errand::Reap(Duty::Follow { partition, heard }));
-}
-
 impl Reaper {
     /// Leads what can be led, asks again what was not answered, and begins a round when the last one is over.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let now = desk.now.monotonic;
-        let retry_after_ms = desk.config.retry_after_ms;
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let now = cx.now.monotonic;
+        let retry_after_ms = cx.config.retry_after_ms;
         for lead in self.leads.values_mut() {
-            lead.tick(desk, view, retry_after_ms);
+            lead.tick(cx, view, retry_after_ms);
         }
-        self.sweep(desk, view);
+        self.sweep(cx, view);
         let is_due = self.next_round.is_none_or(|next| now >= next);
         if is_due && self.leads.is_empty() {
-            let interval_ms = desk.config.reap_interval_ms;
+            let interval_ms = cx.config.reap_interval_ms;
             // The first round comes after a while: a start has other things to do.
             if self.next_round.replace(now.plus_ms(interval_ms)).is_some() {
-                self.begin_round(desk, view);
-                self.sweep(desk, view);
+                self.begin_round(cx, view);
+                self.sweep(cx, view);
             }
         }
     }
@@ -129,8 +100,8 @@ impl Reaper {
     }
 
     /// Another node says something of a reaping: a leader asks, or a member answers.
-    pub(crate) fn hear(&mut self, desk: &mut Desk<'_>, view: View<'_>, from: NodeId, said: Reap) {
-        let Some(said) = member::ask(desk, view, from, said) else { return };
+    pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, said: Reap) {
+        let Some(said) = member::ask(cx, view, from, said) else { return };
         let (op, partition) = match &said {
             Reap::Stand { op, epochs, behind } => {
                 let first = epochs.first().map(|(partition, _)| *partition).or(behind.first().copied());
@@ -141,45 +112,45 @@ impl Reaper {
             Reap::Raise { .. } | Reap::Agree { .. } | Reap::Go { .. } => return,
         };
         if let Some(lead) = self.leads.get_mut(&partition).filter(|lead| lead.is_asking(op)) {
-            lead.hear(desk, view, from, said);
-            self.sweep(desk, view);
+            lead.hear(cx, view, from, said);
+            self.sweep(cx, view);
         }
     }
 
     /// The store has read or applied. Says of which partition this node is too far behind, and where others stand.
     pub(crate) fn applied(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
-        duty: Duty,
+        step: ReapStep,
         outcome: Outcome,
     ) -> Option<(PartitionId, u64)> {
-        match (duty, outcome) {
-            (Duty::Follow { partition, heard }, Outcome::Raised(Raised { is_behind: true, .. })) => {
+        match (step, outcome) {
+            (ReapStep::Follow { partition, heard }, Outcome::Raised(Raised { is_behind: true, .. })) => {
                 return Some((partition, heard));
             }
-            (Duty::Garbage { partition }, Outcome::Query(Found::Garbage { rows, next })) => {
-                let limit = desk.config.reap_rows;
-                self.found(desk, view, partition, Looked { rows, next, limit });
+            (ReapStep::Garbage { partition }, Outcome::Query(Found::Garbage { rows, next })) => {
+                let limit = cx.config.reap_rows;
+                self.found(cx, view, partition, Looked { rows, next, limit });
             }
-            (Duty::Agree { to, op, partition }, Outcome::Query(Found::Agreed { rows, epoch })) => {
-                member::agreed(desk, view, Duty::AgreeSynced { to, op, partition, rows, epoch });
+            (ReapStep::Agree { to, op, partition }, Outcome::Query(Found::Agreed { rows, epoch })) => {
+                member::agreed(cx, view, ReapStep::AgreeSynced { to, op, partition, rows, epoch });
             }
-            (Duty::Go { records, entries }, Outcome::Lane(Effected { removed: true, .. })) => {
-                desk.counters.reaped_records += records;
-                desk.counters.retired_entries += entries;
+            (ReapStep::Go { records, entries }, Outcome::Lane(Effected { removed: true, .. })) => {
+                cx.counters.reaped_records += records;
+                cx.counters.retired_entries += entries;
             }
-            (Duty::Sift { partition }, Outcome::Query(Found::KnownAsides { rows, next })) => {
+            (ReapStep::Sift { partition }, Outcome::Query(Found::KnownQuarantined { rows, next })) => {
                 for row in rows {
-                    desk.store(StoreOp::ForgetAside { row }, Errand::Nobody);
+                    cx.store(StoreOp::ForgetQuarantined { row }, Pending::Nobody);
                 }
                 if next.is_some() {
-                    aside::sift(desk, view, partition, next);
+                    quarantine::sift(cx, view, partition, next);
                 }
             }
-            (Duty::SetAside { partition }, Outcome::PutAside(put)) => {
-                desk.counters.quarantined_records += put.records;
-                self.asides.put(desk, view, partition, put);
+            (ReapStep::Quarantine { partition }, Outcome::QuarantineProgress(put)) => {
+                cx.counters.quarantined_records += put.records;
+                self.quarantining.put(cx, view, partition, put);
             }
             _ => {}
         }
@@ -187,50 +158,50 @@ impl Reaper {
     }
 
     /// The store stands where a leader wants it, or cannot: known when it is applied, told when it is synced.
-    pub(crate) fn stands(duty: &mut Duty, outcome: &Outcome) {
-        if let (Duty::Stand { epoch, .. }, Outcome::Raised(raised)) = (duty, outcome) {
+    pub(crate) fn stands(step: &mut ReapStep, outcome: &Outcome) {
+        if let (ReapStep::Stand { epoch, .. }, Outcome::Raised(raised)) = (step, outcome) {
             *epoch = (!raised.is_behind).then_some(raised.epoch);
         }
     }
 
     /// The partition that is set aside by this.
-    pub(crate) fn sets_aside(duty: &Duty) -> Option<PartitionId> {
-        if let Duty::SetAside { partition } = duty { Some(*partition) } else { None }
+    pub(crate) fn quarantines(step: &ReapStep) -> Option<PartitionId> {
+        if let ReapStep::Quarantine { partition } = step { Some(*partition) } else { None }
     }
 
     /// The store has synced.
-    pub(crate) fn synced(desk: &mut Desk<'_>, duty: Duty) {
-        member::synced(desk, duty);
+    pub(crate) fn synced(cx: &mut Context<'_>, step: ReapStep) {
+        member::synced(cx, step);
     }
 
     /// The store could not.
-    pub(crate) fn failed(&mut self, duty: &Duty) {
-        match duty {
-            Duty::Garbage { partition } => _ = self.leads.remove(partition),
-            Duty::SetAside { partition } => self.asides.failed(*partition),
+    pub(crate) fn failed(&mut self, step: &ReapStep) {
+        match step {
+            ReapStep::Garbage { partition } => _ = self.leads.remove(partition),
+            ReapStep::Quarantine { partition } => self.quarantining.failed(*partition),
             _ => {}
         }
     }
 
     /// This node's store is too far behind others in a partition. True if that is news.
     pub(crate) fn behind(&mut self, partition: PartitionId, heard: u64) -> bool {
-        self.asides.note(partition, heard)
+        self.quarantining.note(partition, heard)
     }
 
     /// That this node lacks data is safely noted: now what lies in the way may be set aside.
-    pub(crate) fn set_aside(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        self.asides.begin(desk, view);
+    pub(crate) fn quarantine(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.quarantining.begin(cx, view);
     }
 
     /// A partition that was set aside is refilled: what the others had too need not be kept aside.
-    pub(crate) fn refilled(desk: &mut Desk<'_>, view: View<'_>, partition: PartitionId) {
-        aside::sift(desk, view, partition, None);
+    pub(crate) fn refilled(cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) {
+        quarantine::sift(cx, view, partition, None);
     }
 
-    fn begin_round(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    fn begin_round(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.held_up.clear();
         let state = view.state();
-        let me = desk.me.node;
+        let me = cx.me.node;
         if let Some(transition) = &state.transition {
             let reason = format!("the ring is changing (operation {})", transition.operation);
             self.held_up.insert(None, reason);
@@ -242,7 +213,7 @@ impl Reaper {
         }
         self.dead.retain(|partition, _| leads(view, *partition, me));
         self.held_back.retain(|partition| leads(view, partition, me));
-        let now = desk.now.monotonic;
+        let now = cx.now.monotonic;
         let may_go =
             |partition: &PartitionId| leads(view, *partition, me) && !self.held_back.waits(*partition, now);
         self.ahead = state.partitions.iter().filter(may_go).collect();
@@ -250,7 +221,7 @@ impl Reaper {
     }
 
     /// Looks at the next partitions, and forgets those that are done.
-    fn sweep(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
+    fn sweep(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let ended: Vec<PartitionId> =
             self.leads.iter().filter(|(_, lead)| lead.is_over()).map(|(&partition, _)| partition).collect();
         for partition in ended {
@@ -258,8 +229,8 @@ impl Reaper {
             let met_leftovers = lead.met_leftovers();
             match lead.into_obstacle(view) {
                 Some(obstacle) if met_leftovers => {
-                    let interval_ms = desk.config.reap_interval_ms;
-                    self.held_back.met(partition, desk.now.monotonic, interval_ms, obstacle);
+                    let interval_ms = cx.config.reap_interval_ms;
+                    self.held_back.met(partition, cx.now.monotonic, interval_ms, obstacle);
                 }
                 Some((node, reason)) => _ = self.held_up.insert(node, reason),
                 None => self.held_back.met_nothing(partition),
@@ -269,20 +240,20 @@ impl Reaper {
             && let Some(partition) = self.ahead.pop()
         {
             let after = self.dead.get(&partition).and_then(Dead::after);
-            self.leads.insert(partition, Lead::find(desk, view, partition, after));
+            self.leads.insert(partition, Lead::find(cx, view, partition, after));
         }
     }
 
     /// What could go of a partition: what has been dead for long enough goes, if nobody is in the way.
-    fn found(&mut self, desk: &mut Desk<'_>, view: View<'_>, partition: PartitionId, looked: Looked) {
-        let now = desk.now.monotonic;
+    fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, looked: Looked) {
+        let now = cx.now.monotonic;
         let dead = self.dead.entry(partition).or_default();
-        let ripe = dead.looked(looked, now, desk.config.reap_after_ms);
-        let is_free = self.held_up.is_empty() || desk.config.flaws.reaps_on_a_timer;
+        let ripe = dead.looked(looked, now, cx.config.reap_after_ms);
+        let is_free = self.held_up.is_empty() || cx.config.flaws.reaps_on_a_timer;
         if let Some(lead) = self.leads.get_mut(&partition) {
-            lead.begin(desk, view, if is_free { ripe } else { Vec::new() });
+            lead.begin(cx, view, if is_free { ripe } else { Vec::new() });
         }
-        self.sweep(desk, view);
+        self.sweep(cx, view);
     }
 }
 

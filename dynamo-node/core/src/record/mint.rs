@@ -9,7 +9,7 @@ use shared::wire::conflict::Circumstances;
 
 use super::{Content, Losses, Record, Sibling};
 use crate::time::Timestamp;
-use crate::version::actor::Pen;
+use crate::version::actor::Minter;
 use crate::version::context::Past;
 use crate::version::{Actor, Dot, Stamp};
 
@@ -89,7 +89,7 @@ impl Record {
     /// Adds a write to everything this node holds of the key (rule P1: never to less).
     ///
     /// What the writer saw is replaced; what it did not see stays beside it as a sibling. Where there are only deletions, whoever
-    /// saw nothing saw all that there was to see: a key that is deleted and written again is no conflict. The pen changes to `fresh`
+    /// saw nothing saw all that there was to see: a key that is deleted and written again is no conflict. The minter changes to `fresh`
     /// if the record or the writer has seen more of its actor than it minted: then its own past was lost
     /// (rule P4), and counting on would give a dot twice.
     ///
@@ -98,7 +98,7 @@ impl Record {
     pub fn mint(
         &mut self,
         mut write: Write,
-        pen: &mut Pen,
+        minter: &mut Minter,
         fresh: Actor,
         bounds: &Bounds,
     ) -> Result<Minted, Overgrown> {
@@ -109,11 +109,11 @@ impl Record {
             write.past = self.past();
         }
         self.refuse_growth(&write, bounds)?;
-        if self.clock.get(pen.actor).max(write.past.clock.get(pen.actor)) > pen.minted {
-            *pen = Pen::new(fresh);
+        if self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)) > minter.minted {
+            *minter = Minter::new(fresh);
         }
-        pen.minted += 1;
-        let dot = Dot { actor: pen.actor, counter: pen.minted };
+        minter.minted += 1;
+        let dot = Dot { actor: minter.actor, counter: minter.minted };
         let seen = write.past.stamp.max(self.ahead(write.policy, bounds.stamps_until));
         let stamp = Stamp::mint(write.wall, seen);
         let united = self.replace_seen(&write.past);

@@ -40,6 +40,16 @@ pub enum Content {
     Tombstone,
 }
 
+impl Content {
+    /// How long its value is.
+    pub(crate) fn value_bytes(&self) -> usize {
+        match self {
+            Self::Value(value) => value.len(),
+            Self::Tombstone => 0,
+        }
+    }
+}
+
 impl fmt::Debug for Content {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -160,11 +170,7 @@ impl Record {
 
     /// How many bytes its values have together.
     pub fn value_bytes(&self) -> usize {
-        let bytes = |sibling: &Sibling| match &sibling.content {
-            Content::Value(value) => value.len(),
-            Content::Tombstone => 0,
-        };
-        self.siblings.values().map(bytes).sum()
+        self.siblings.values().map(|sibling| sibling.content.value_bytes()).sum()
     }
 
     /// Whether a person has to choose: more than one sibling.

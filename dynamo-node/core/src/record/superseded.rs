@@ -49,6 +49,10 @@ impl Superseded {
 
     /// Adds a request whose write was replaced in this generation.
     pub(super) fn insert(&mut self, request: RequestId, generation: u64) {
+        // As they are when they are decoded.
+        if self.0.last().is_none_or(|(last, _)| *last < request) {
+            return self.0.push((request, generation));
+        }
         match self.position(request) {
             Ok(at) => {
                 if let Some((_, latest)) = self.0.get_mut(at) {
@@ -61,7 +65,15 @@ impl Superseded {
 
     /// Unites two sets and says how many ids were dropped for want of room.
     pub(super) fn unite(&mut self, other: &Self) -> u64 {
-        other.0.iter().for_each(|&(request, generation)| self.insert(request, generation));
+        // Both are ordered and nearly the same: one walk finds every place.
+        let mut at = 0;
+        for &(request, generation) in &other.0 {
+            at += self.0.iter().skip(at).take_while(|(known, _)| *known < request).count();
+            match self.0.get_mut(at) {
+                Some((known, latest)) if *known == request => *latest = generation.max(*latest),
+                _ => self.0.insert(at, (request, generation)),
+            }
+        }
         self.bound()
     }
 

@@ -6,7 +6,7 @@ use shared::map::ConflictPolicy;
 
 use super::*;
 use crate::version::Actor;
-use crate::version::actor::Pen;
+use crate::version::actor::Minter;
 
 fn write(request: u128, past: Past, text: &'static str) -> Write {
     Write {
@@ -34,34 +34,34 @@ const FRESH: Actor = Actor(999);
 
 #[test]
 fn two_clients_through_one_coordinator_make_siblings() {
-    let (mut record, mut pen) = (Record::default(), Pen::new(Actor(1)));
-    record.mint(write(1, Past::default(), "milk"), &mut pen, FRESH, &Bounds::NONE).unwrap();
-    record.mint(write(2, Past::default(), "eggs"), &mut pen, FRESH, &Bounds::NONE).unwrap();
+    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(2, Past::default(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&record), ["\"milk\"", "\"eggs\""]);
 }
 
 #[test]
 fn a_write_replaces_what_its_writer_saw_and_nothing_else() {
-    let (mut record, mut pen) = (Record::default(), Pen::new(Actor(1)));
-    record.mint(write(1, Past::default(), "milk"), &mut pen, FRESH, &Bounds::NONE).unwrap();
+    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     let seen = record.past();
-    record.mint(write(2, Past::default(), "eggs"), &mut pen, FRESH, &Bounds::NONE).unwrap();
-    record.mint(write(3, seen, "oat milk"), &mut pen, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(2, Past::default(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(3, seen, "oat milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&record), ["\"eggs\"", "\"oat milk\""]);
 }
 
 #[test]
 fn a_retry_is_written_once() {
-    let (mut record, mut pen) = (Record::default(), Pen::new(Actor(1)));
-    record.mint(write(1, Past::default(), "milk"), &mut pen, FRESH, &Bounds::NONE).unwrap();
+    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(
-        record.mint(write(1, Past::default(), "milk"), &mut pen, FRESH, &Bounds::NONE).unwrap(),
+        record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap(),
         Minted::Duplicate
     );
     let seen = record.past();
-    record.mint(write(2, seen, "eggs"), &mut pen, FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(2, seen, "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(
-        record.mint(write(1, Past::default(), "milk"), &mut pen, FRESH, &Bounds::NONE).unwrap(),
+        record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap(),
         Minted::Duplicate
     );
     assert_eq!(values(&record), ["\"eggs\""]);
@@ -73,11 +73,11 @@ fn a_retry_is_written_once() {
 #[test]
 fn the_late_twin_of_a_deleted_write_stays_deleted() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
-    at_a.mint(write(1, Past::default(), "milk"), &mut Pen::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
-    let mut pen_b = Pen::new(Actor(2));
-    at_b.mint(write(1, Past::default(), "milk"), &mut pen_b, FRESH, &Bounds::NONE).unwrap();
+    at_a.mint(write(1, Past::default(), "milk"), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
+    let mut minter_b = Minter::new(Actor(2));
+    at_b.mint(write(1, Past::default(), "milk"), &mut minter_b, FRESH, &Bounds::NONE).unwrap();
     let delete = Write { content: Content::Tombstone, ..write(2, at_b.past(), "") };
-    at_b.mint(delete, &mut pen_b, FRESH, &Bounds::NONE).unwrap();
+    at_b.mint(delete, &mut minter_b, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&merged(&at_b, &at_a)), ["tombstone"]);
     assert_eq!(values(&merged(&at_a, &at_b)), ["tombstone"]);
 }
@@ -88,11 +88,11 @@ fn the_late_twin_of_a_deleted_write_stays_deleted() {
 #[test]
 fn a_twin_is_known_though_what_replaced_it_was_replaced_too() {
     let (mut at_n1, mut at_n3) = (Record::default(), Record::default());
-    let (mut pen_n1, mut pen_n3) = (Pen::new(Actor(1)), Pen::new(Actor(3)));
-    at_n1.mint(write(1, Past::default(), "milk"), &mut pen_n1, FRESH, &Bounds::NONE).unwrap();
-    at_n3.mint(write(1, Past::default(), "milk"), &mut pen_n3, FRESH, &Bounds::NONE).unwrap();
-    at_n1.mint(write(2, at_n1.past(), "eggs"), &mut pen_n1, FRESH, &Bounds::NONE).unwrap();
-    at_n3.mint(write(3, at_n1.past(), "bread"), &mut pen_n3, FRESH, &Bounds::NONE).unwrap();
+    let (mut minter_n1, mut minter_n3) = (Minter::new(Actor(1)), Minter::new(Actor(3)));
+    at_n1.mint(write(1, Past::default(), "milk"), &mut minter_n1, FRESH, &Bounds::NONE).unwrap();
+    at_n3.mint(write(1, Past::default(), "milk"), &mut minter_n3, FRESH, &Bounds::NONE).unwrap();
+    at_n1.mint(write(2, at_n1.past(), "eggs"), &mut minter_n1, FRESH, &Bounds::NONE).unwrap();
+    at_n3.mint(write(3, at_n1.past(), "bread"), &mut minter_n3, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&at_n3), ["\"bread\""]);
 }
 
@@ -102,13 +102,13 @@ fn a_twin_is_known_though_what_replaced_it_was_replaced_too() {
 #[test]
 fn a_retry_of_what_was_replaced_elsewhere_is_recognised_by_the_context() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
-    let (mut pen_a, mut pen_b) = (Pen::new(Actor(1)), Pen::new(Actor(2)));
-    at_a.mint(write(1, Past::default(), "milk"), &mut pen_a, FRESH, &Bounds::NONE).unwrap();
+    let (mut minter_a, mut minter_b) = (Minter::new(Actor(1)), Minter::new(Actor(2)));
+    at_a.mint(write(1, Past::default(), "milk"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
     let seen = at_a.past();
-    at_a.mint(write(2, seen, "eggs"), &mut pen_a, FRESH, &Bounds::NONE).unwrap();
-    at_b.mint(write(3, at_a.past(), "oat milk"), &mut pen_b, FRESH, &Bounds::NONE).unwrap();
+    at_a.mint(write(2, seen, "eggs"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
+    at_b.mint(write(3, at_a.past(), "oat milk"), &mut minter_b, FRESH, &Bounds::NONE).unwrap();
     assert_eq!(
-        at_b.mint(write(1, Past::default(), "milk"), &mut pen_b, FRESH, &Bounds::NONE).unwrap(),
+        at_b.mint(write(1, Past::default(), "milk"), &mut minter_b, FRESH, &Bounds::NONE).unwrap(),
         Minted::Duplicate
     );
     assert_eq!(values(&at_b), ["\"oat milk\""]);
@@ -120,12 +120,12 @@ fn a_retry_of_what_was_replaced_elsewhere_is_recognised_by_the_context() {
 #[test]
 fn a_clock_that_jumps_a_day_ahead_does_not_make_a_twin_forgotten() {
     let (mut record, mut twin) = (Record::default(), Record::default());
-    let mut pen = Pen::new(Actor(1));
-    record.mint(write(1, Past::default(), "milk"), &mut pen, FRESH, &Bounds::NONE).unwrap();
-    twin.mint(write(1, Past::default(), "milk"), &mut Pen::new(Actor(2)), FRESH, &Bounds::NONE).unwrap();
-    record.mint(write(2, record.past(), "eggs"), &mut pen, FRESH, &Bounds::NONE).unwrap();
+    let mut minter = Minter::new(Actor(1));
+    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    twin.mint(write(1, Past::default(), "milk"), &mut Minter::new(Actor(2)), FRESH, &Bounds::NONE).unwrap();
+    record.mint(write(2, record.past(), "eggs"), &mut minter, FRESH, &Bounds::NONE).unwrap();
     let tomorrow = Write { wall: Timestamp(86_400_000), ..write(3, record.past(), "bread") };
-    record.mint(tomorrow, &mut pen, FRESH, &Bounds::NONE).unwrap();
+    record.mint(tomorrow, &mut minter, FRESH, &Bounds::NONE).unwrap();
     record.merge(&twin);
     assert_eq!(values(&record), ["\"bread\""]);
 }
@@ -133,14 +133,14 @@ fn a_clock_that_jumps_a_day_ahead_does_not_make_a_twin_forgotten() {
 /// A fallback minted (f, 10), handed it off and forgot it. Had it counted on with the same actor on an empty record, its
 /// next clock {f: 11} would have claimed the handed-off write as seen. The actor changed with the forgetting.
 #[test]
-fn a_write_seen_elsewhere_ahead_of_the_pen_changes_the_actor() {
-    let mut pen = Pen { actor: Actor(1), minted: 3 };
+fn a_write_seen_elsewhere_ahead_of_the_minter_changes_the_actor() {
+    let mut minter = Minter { actor: Actor(1), minted: 3 };
     let ahead: VectorClock = [Dot { actor: Actor(1), counter: 9 }].into_iter().collect();
     let mut record = Record::default();
     record
-        .mint(write(1, Past { clock: ahead, ..Past::default() }, "milk"), &mut pen, FRESH, &Bounds::NONE)
+        .mint(write(1, Past { clock: ahead, ..Past::default() }, "milk"), &mut minter, FRESH, &Bounds::NONE)
         .unwrap();
-    assert_eq!(pen, Pen { actor: FRESH, minted: 1 });
+    assert_eq!(minter, Minter { actor: FRESH, minted: 1 });
 }
 
 #[test]
@@ -151,8 +151,8 @@ fn last_writer_wins_by_stamp_then_dot_whichever_comes_first() {
         ..write(request, Past::default(), if wall == 5 { "old" } else { "new" })
     };
     let (mut left, mut right) = (Record::default(), Record::default());
-    left.mint(lww(1, 5), &mut Pen::new(Actor(9)), FRESH, &Bounds::NONE).unwrap();
-    right.mint(lww(2, 6), &mut Pen::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
+    left.mint(lww(1, 5), &mut Minter::new(Actor(9)), FRESH, &Bounds::NONE).unwrap();
+    right.mint(lww(2, 6), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
     assert_eq!(values(&merged(&left, &right)), ["\"new\""]);
     assert_eq!(merged(&left, &right), merged(&right, &left));
 }
@@ -166,13 +166,13 @@ fn a_clock_that_ran_ahead_shuts_nobodys_later_write_out() {
     };
     let bounds = Bounds { stamps_until: Timestamp(100), ..Bounds::NONE };
     let mut record = Record::default();
-    let mut pen = Pen::new(Actor(1));
-    record.mint(lww(1, 90, "near"), &mut pen, FRESH, &bounds).unwrap();
-    record.mint(lww(2, 80, "earlier"), &mut pen, FRESH, &bounds).unwrap();
+    let mut minter = Minter::new(Actor(1));
+    record.mint(lww(1, 90, "near"), &mut minter, FRESH, &bounds).unwrap();
+    record.mint(lww(2, 80, "earlier"), &mut minter, FRESH, &bounds).unwrap();
     assert_eq!(values(&record), ["\"near\""], "the later stamp wins, as far as clocks may be apart");
-    record.mint(lww(3, 600, "ahead"), &mut pen, FRESH, &bounds).unwrap();
+    record.mint(lww(3, 600, "ahead"), &mut minter, FRESH, &bounds).unwrap();
     let elsewhere = record.clone();
-    record.mint(lww(4, 95, "now"), &mut pen, FRESH, &bounds).unwrap();
+    record.mint(lww(4, 95, "now"), &mut minter, FRESH, &bounds).unwrap();
     assert_eq!(values(&merged(&record, &elsewhere)), ["\"now\""]);
 }
 
@@ -180,7 +180,7 @@ fn a_clock_that_ran_ahead_shuts_nobodys_later_write_out() {
 fn an_expired_sibling_is_hidden_and_still_there() {
     let mut record = Record::default();
     let expiring = Write { expires: Some(Timestamp(2_000)), ..write(1, Past::default(), "milk") };
-    record.mint(expiring, &mut Pen::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
+    record.mint(expiring, &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
     assert!(record.is_visible(Timestamp(1_999)));
     assert!(!record.is_visible(Timestamp(2_000)));
     assert_eq!(record.siblings.len(), 1);
@@ -191,13 +191,13 @@ fn an_expired_sibling_is_hidden_and_still_there() {
 #[test]
 fn a_write_that_replaces_a_twin_of_what_it_saw_is_not_taken_for_one_that_adds() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
-    let mut pen_a = Pen::new(Actor(1));
-    at_a.mint(write(1, Past::default(), "milk"), &mut pen_a, FRESH, &Bounds::NONE).unwrap();
-    at_b.mint(write(1, Past::default(), "milk"), &mut Pen::new(Actor(2)), FRESH, &Bounds::NONE).unwrap();
+    let mut minter_a = Minter::new(Actor(1));
+    at_a.mint(write(1, Past::default(), "milk"), &mut minter_a, FRESH, &Bounds::NONE).unwrap();
+    at_b.mint(write(1, Past::default(), "milk"), &mut Minter::new(Actor(2)), FRESH, &Bounds::NONE).unwrap();
     let full = Bounds { siblings_max: 1, bytes_max: 4, ..Bounds::NONE };
-    at_a.mint(write(2, at_b.past(), "eggs"), &mut pen_a, FRESH, &full).unwrap();
+    at_a.mint(write(2, at_b.past(), "eggs"), &mut minter_a, FRESH, &full).unwrap();
     assert_eq!(values(&at_a), ["\"eggs\""]);
-    let blind = at_a.mint(write(3, Past::default(), "tea"), &mut pen_a, FRESH, &full);
+    let blind = at_a.mint(write(3, Past::default(), "tea"), &mut minter_a, FRESH, &full);
     assert_eq!(blind, Err(Overgrown::Siblings(1)));
 }
 
@@ -206,14 +206,14 @@ fn a_write_that_replaces_a_twin_of_what_it_saw_is_not_taken_for_one_that_adds() 
 #[test]
 fn what_was_cut_off_a_clock_is_kept_beside_a_tombstone() {
     let (mut cut, mut deleted) = (Record::default(), Record::default());
-    cut.mint(write(1, Past::default(), "milk"), &mut Pen::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
+    cut.mint(write(1, Past::default(), "milk"), &mut Minter::new(Actor(1)), FRESH, &Bounds::NONE).unwrap();
     deleted.merge(&cut);
     let one = Bounds { entries_max: 1, entries_until: Timestamp(u64::MAX), ..Bounds::NONE };
     let eggs = write(2, cut.past(), "eggs");
-    cut.mint(eggs, &mut Pen::new(Actor(2)), FRESH, &one).unwrap();
+    cut.mint(eggs, &mut Minter::new(Actor(2)), FRESH, &one).unwrap();
     assert_eq!(cut.clock.get(Actor(1)), 0, "the only other entry was cut off");
     let delete = Write { content: Content::Tombstone, ..write(3, deleted.past(), "") };
-    deleted.mint(delete, &mut Pen::new(Actor(3)), FRESH, &Bounds::NONE).unwrap();
+    deleted.mint(delete, &mut Minter::new(Actor(3)), FRESH, &Bounds::NONE).unwrap();
     for record in [merged(&cut, &deleted), merged(&deleted, &cut)] {
         assert_eq!(values(&record), ["\"eggs\"", "tombstone"]);
         assert_eq!(record.clock.get(Actor(1)), 1);

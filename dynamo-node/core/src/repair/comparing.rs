@@ -8,8 +8,9 @@ use shared::token::PartitionId;
 use shared::wire::repair::{Scope, Task, TaskKind};
 
 use super::new_task;
-use crate::anti_entropy::{Demand, Report};
-use crate::desk::{Desk, View};
+use crate::comparison::{Demand, Report};
+use crate::context::Context;
+use crate::view::View;
 
 /// How many partitions are asked for at once.
 const AT_ONCE: usize = 256;
@@ -27,8 +28,8 @@ pub(super) struct Comparing {
 
 impl Comparing {
     /// Begins, if there is anything to compare in that scope.
-    pub(super) fn begin(desk: &Desk<'_>, view: View<'_>, scope: Scope) -> Result<Self, Failure> {
-        let (state, me) = (view.state(), desk.me.node);
+    pub(super) fn begin(cx: &Context<'_>, view: View<'_>, scope: Scope) -> Result<Self, Failure> {
+        let (state, me) = (view.state(), cx.me.node);
         let mut ahead: BTreeMap<NodeId, BTreeSet<PartitionId>> = BTreeMap::new();
         let is_meant = |partition: &PartitionId| scope.partition.is_none_or(|only| only == *partition);
         for partition in state.answered_by(me).filter(is_meant) {
@@ -38,14 +39,14 @@ impl Comparing {
             }
         }
         if ahead.is_empty() && (scope.partition.is_some() || scope.peer.is_some()) {
-            return Err(Failure::Refused { reason: nothing(desk, view, scope) });
+            return Err(Failure::Refused { reason: nothing(cx, view, scope) });
         }
         if let Some(peer) = scope.peer.filter(|&peer| !view.members.is_not_down(peer)) {
             let reason = format!("{} does not answer; nothing was begun", state.name_of(peer));
             return Err(Failure::Refused { reason });
         }
         let total = ahead.values().map(BTreeSet::len).sum();
-        let task = new_task(TaskKind::Repair, scope, desk.now.wall, total);
+        let task = new_task(TaskKind::Repair, scope, cx.now.wall, total);
         Ok(Self { task, ahead, tries: BTreeMap::new() })
     }
 
@@ -57,7 +58,7 @@ impl Comparing {
     /// What is wanted of comparisons now. Peers that do not answer are not waited for: they are compared when they return.
     pub(super) fn go_on(
         &mut self,
-        desk: &Desk<'_>,
+        cx: &Context<'_>,
         view: View<'_>,
         is_free: impl Fn(NodeId) -> bool,
     ) -> Vec<Demand> {
@@ -68,7 +69,7 @@ impl Comparing {
         let mut missed = Vec::new();
         for (&peer, partitions) in &mut self.ahead {
             let before = partitions.len();
-            partitions.retain(|&partition| is_shared(view, partition, desk.me.node, peer));
+            partitions.retain(|&partition| is_shared(view, partition, cx.me.node, peer));
             self.task.total -= count(before - partitions.len());
             let tries = self.tries.get(&peer).copied().unwrap_or_default();
             if partitions.is_empty() {
@@ -89,7 +90,7 @@ impl Comparing {
         }
         self.ahead.retain(|_, partitions| !partitions.is_empty());
         if self.ahead.is_empty() {
-            self.task.ended_ms = Some(desk.now.wall.0);
+            self.task.ended_ms = Some(cx.now.wall.0);
         }
         demands
     }
@@ -120,8 +121,8 @@ impl Comparing {
     }
 }
 
-fn nothing(desk: &Desk<'_>, view: View<'_>, scope: Scope) -> String {
-    let (me, name_of) = (&desk.me.name, |node| view.state().name_of(node));
+fn nothing(cx: &Context<'_>, view: View<'_>, scope: Scope) -> String {
+    let (me, name_of) = (&cx.me.name, |node| view.state().name_of(node));
     match (scope.partition, scope.peer) {
         (Some(partition), Some(peer)) => {
             format!("{me} does not share partition {partition} with {}", name_of(peer))

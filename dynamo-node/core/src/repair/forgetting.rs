@@ -7,10 +7,10 @@ use shared::id::BucketId;
 use shared::key::Key;
 use shared::wire::admin::Done;
 
-use super::Duty;
-use crate::desk::{Desk, Errand};
+use crate::context::Context;
 use crate::effect::Reply;
 use crate::ids::CallId;
+use crate::pending::{Pending, RepairStep};
 use crate::row::Row;
 use crate::store::{StoreFailure, StoreOp};
 
@@ -29,45 +29,48 @@ pub(super) struct Forgetting {
 
 impl Forgetting {
     /// Begins with the first of them. `None`: there is nothing to forget, and that is said.
-    pub(super) fn begin(desk: &mut Desk<'_>, call: CallId, keys: Vec<(BucketId, Key)>) -> Option<Self> {
+    pub(super) fn begin(cx: &mut Context<'_>, call: CallId, keys: Vec<(BucketId, Key)>) -> Option<Self> {
         let rows: BTreeSet<Row> = keys.into_iter().map(|(bucket, key)| Row::new(bucket, key)).collect();
         let ahead = rows.into_iter().collect();
         let mut forgetting = Self { call, ahead, under_way: 0, forgotten: 0, failure: None };
         for _ in 0..AT_ONCE {
-            forgetting.next(desk);
+            forgetting.next(cx);
         }
-        (!forgetting.is_over(desk)).then_some(forgetting)
+        (!forgetting.is_over(cx)).then_some(forgetting)
     }
 
     /// One is gone, or stays. True if that was the last, and the administrator was answered.
-    pub(super) fn done(&mut self, desk: &mut Desk<'_>, failure: Option<&StoreFailure>) -> bool {
+    pub(super) fn done(&mut self, cx: &mut Context<'_>, failure: Option<&StoreFailure>) -> bool {
         self.under_way -= 1;
         match failure {
             None => self.forgotten += 1,
             Some(failure) => self.failure = Some(failure.clone()),
         }
-        self.next(desk);
-        self.is_over(desk)
+        self.next(cx);
+        self.is_over(cx)
     }
 
-    fn next(&mut self, desk: &mut Desk<'_>) {
+    fn next(&mut self, cx: &mut Context<'_>) {
         if let Some(row) = self.ahead.pop() {
             self.under_way += 1;
-            desk.store(StoreOp::ForgetAside { row }, Errand::Repair(Duty::Forget { call: self.call }));
+            cx.store(
+                StoreOp::ForgetQuarantined { row },
+                Pending::Repair(RepairStep::Forget { call: self.call }),
+            );
         }
     }
 
-    fn is_over(&self, desk: &mut Desk<'_>) -> bool {
+    fn is_over(&self, cx: &mut Context<'_>) -> bool {
         let is_over = self.under_way == 0;
         if is_over {
             let result = match &self.failure {
                 None => Ok(Done::Dropped { records: self.forgotten }),
                 Some(failure) => {
                     let reason = format!("{failure}; {} were forgotten", self.forgotten);
-                    Err(Failure::StoreFailed { node: desk.name(), reason })
+                    Err(Failure::StoreFailed { node: cx.name(), reason })
                 }
             };
-            desk.reply(self.call, Reply::Admin(result));
+            cx.reply(self.call, Reply::Admin(result));
         }
         is_over
     }

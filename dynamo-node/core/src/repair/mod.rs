@@ -18,13 +18,15 @@ use shared::wire::admin::{Admin, Done};
 use shared::wire::client::{Get, Request, Verb};
 use shared::wire::repair::{Scope, Task, TaskKind};
 
-use crate::anti_entropy::{Demand, Report};
-use crate::desk::{Desk, View};
+use crate::comparison::{Demand, Report};
+use crate::context::Context;
 use crate::effect::Reply;
 use crate::ids::CallId;
+use crate::pending::RepairStep;
 use crate::row::Row;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::{Instant, Now, Timestamp};
+use crate::view::View;
 
 use comparing::Comparing;
 use forgetting::Forgetting;
@@ -32,19 +34,6 @@ use verifying::Verifying;
 
 /// After how long the other owners are asked again for a damaged row that is met again, in milliseconds.
 const MET_AGAIN_MS: u64 = 3_000;
-
-/// What is awaited of the store.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Duty {
-    /// To forget a record that was set aside.
-    Forget { call: CallId },
-    /// A page that is read back.
-    Page { task: u64 },
-    /// To set a leaf right.
-    Mend { task: u64 },
-    /// Which of the damaged rows can be read again.
-    Refilled { task: u64 },
-}
 
 /// Everything that administrators want of this node, and the last that they wanted.
 #[derive(Debug, Default)]
@@ -65,32 +54,32 @@ impl Repairs {
     }
 
     /// An administrator wants something.
-    pub(crate) fn ask(&mut self, desk: &mut Desk<'_>, view: View<'_>, call: CallId, admin: Admin) {
+    pub(crate) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, call: CallId, admin: Admin) {
         let begun = match admin {
-            Admin::Repair(scope) => self.begin_repair(desk, view, scope),
-            Admin::Verify(scope) => self.begin_verify(desk, view, scope),
+            Admin::Repair(scope) => self.begin_repair(cx, view, scope),
+            Admin::Verify(scope) => self.begin_verify(cx, view, scope),
             Admin::DropQuarantined { keys } => {
-                let forgetting = Forgetting::begin(desk, call, keys);
+                let forgetting = Forgetting::begin(cx, call, keys);
                 self.forgetting.extend(forgetting.map(|forgetting| (call, forgetting)));
                 return;
             }
             _ => Err(Failure::Malformed { reason: "this is answered elsewhere in the node".to_owned() }),
         };
-        desk.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
+        cx.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
     }
 
     /// Goes on with everything; returns the comparisons that are wanted. `is_free`: whether one may begin with a peer.
     pub(crate) fn tick(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         is_free: impl Fn(NodeId) -> bool,
     ) -> Vec<Demand> {
         if let Some(verifying) = &mut self.verifying {
-            verifying.tick(desk, view);
+            verifying.tick(cx, view);
         }
         let comparing = self.comparing.as_mut();
-        comparing.map(|comparing| comparing.go_on(desk, view, is_free)).unwrap_or_default()
+        comparing.map(|comparing| comparing.go_on(cx, view, is_free)).unwrap_or_default()
     }
 
     /// When this room next wants to look.
@@ -129,17 +118,23 @@ impl Repairs {
     }
 
     /// The store has read or applied.
-    pub(crate) fn applied(&mut self, desk: &mut Desk<'_>, view: View<'_>, duty: &Duty, outcome: Outcome) {
-        if let Some(verifying) = self.verifying_for(duty) {
-            verifying.applied(desk, view, outcome);
+    pub(crate) fn applied(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        step: &RepairStep,
+        outcome: Outcome,
+    ) {
+        if let Some(verifying) = self.verifying_for(step) {
+            verifying.applied(cx, view, outcome);
         }
     }
 
     /// The store has synced.
-    pub(crate) fn synced(&mut self, desk: &mut Desk<'_>, view: View<'_>, duty: &Duty) {
-        match (duty, self.verifying_for(duty)) {
-            (&Duty::Forget { call }, _) => self.forgot(desk, call, None),
-            (Duty::Mend { .. }, Some(verifying)) => verifying.leaf_done(desk, view),
+    pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, step: &RepairStep) {
+        match (step, self.verifying_for(step)) {
+            (&RepairStep::Forget { call }, _) => self.forgot(cx, call, None),
+            (RepairStep::Mend { .. }, Some(verifying)) => verifying.leaf_done(cx, view),
             _ => {}
         }
     }
@@ -147,44 +142,45 @@ impl Repairs {
     /// The store could not.
     pub(crate) fn failed(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: Option<View<'_>>,
-        duty: &Duty,
+        step: &RepairStep,
         failure: &StoreFailure,
     ) {
-        match (duty, self.verifying_for(duty), view) {
-            (&Duty::Forget { call }, ..) => self.forgot(desk, call, Some(failure)),
-            (Duty::Mend { .. }, Some(verifying), Some(view)) => verifying.leaf_done(desk, view),
-            (Duty::Page { .. }, Some(verifying), _) => verifying.failed(desk, failure),
+        match (step, self.verifying_for(step), view) {
+            (&RepairStep::Forget { call }, ..) => self.forgot(cx, call, Some(failure)),
+            (RepairStep::Mend { .. }, Some(verifying), Some(view)) => verifying.leaf_done(cx, view),
+            (RepairStep::Page { .. }, Some(verifying), _) => verifying.failed(cx, failure),
             _ => {}
         }
     }
 
-    fn begin_repair(&mut self, desk: &Desk<'_>, view: View<'_>, scope: Scope) -> Result<(), Failure> {
+    fn begin_repair(&mut self, cx: &Context<'_>, view: View<'_>, scope: Scope) -> Result<(), Failure> {
         check(view, scope)?;
         refuse_second(self.comparing.as_ref().map(Comparing::task))?;
-        self.comparing = Some(Comparing::begin(desk, view, scope)?);
+        self.comparing = Some(Comparing::begin(cx, view, scope)?);
         Ok(())
     }
 
-    fn begin_verify(&mut self, desk: &Desk<'_>, view: View<'_>, scope: Scope) -> Result<(), Failure> {
+    fn begin_verify(&mut self, cx: &Context<'_>, view: View<'_>, scope: Scope) -> Result<(), Failure> {
         check(view, scope)?;
         refuse_second(self.verifying.as_ref().map(Verifying::task))?;
         self.verified += 1;
-        self.verifying = Some(Verifying::begin(desk, view, scope, self.verified)?);
+        self.verifying = Some(Verifying::begin(cx, view, scope, self.verified)?);
         Ok(())
     }
 
-    fn verifying_for(&mut self, duty: &Duty) -> Option<&mut Verifying> {
-        let (Duty::Page { task } | Duty::Mend { task } | Duty::Refilled { task }) = *duty else {
+    fn verifying_for(&mut self, step: &RepairStep) -> Option<&mut Verifying> {
+        let (RepairStep::Page { task } | RepairStep::Mend { task } | RepairStep::Refilled { task }) = *step
+        else {
             return None;
         };
         self.verifying.as_mut().filter(|verifying| verifying.is(task))
     }
 
-    fn forgot(&mut self, desk: &mut Desk<'_>, call: CallId, failure: Option<&StoreFailure>) {
+    fn forgot(&mut self, cx: &mut Context<'_>, call: CallId, failure: Option<&StoreFailure>) {
         let forgetting = self.forgetting.get_mut(&call);
-        if forgetting.is_some_and(|forgetting| forgetting.done(desk, failure)) {
+        if forgetting.is_some_and(|forgetting| forgetting.done(cx, failure)) {
             self.forgetting.remove(&call);
         }
     }

@@ -9,11 +9,13 @@ use shared::error::Failure;
 use shared::token::PartitionId;
 use shared::wire::repair::{Scope, Task, TaskKind};
 
-use super::{Duty, new_task};
-use crate::desk::{Desk, Errand, View};
+use super::new_task;
+use crate::context::Context;
+use crate::pending::{Pending, RepairStep};
 use crate::row::Row;
 use crate::store::{Found, Outcome, Query, StoreFailure, StoreOp};
 use crate::time::Instant;
+use crate::view::View;
 
 /// How many rows a page has at most, and how many the first has.
 const ROWS_MAX: usize = 256;
@@ -48,13 +50,13 @@ pub(super) struct Verifying {
     rows_since_pause: u64,
     /// How often in a row the store could not read a page.
     failures: u32,
-    stage: Stage,
+    stage: VerifyState,
     /// Damaged rows that nobody has been asked for yet.
     damaged: Vec<Row>,
 }
 
 #[derive(Debug)]
-enum Stage {
+enum VerifyState {
     /// The store is left alone until then.
     Pause {
         until: Instant,
@@ -81,27 +83,27 @@ struct Mending {
 
 impl Verifying {
     /// Begins, if this node holds anything in that scope.
-    pub(super) fn begin(desk: &Desk<'_>, view: View<'_>, scope: Scope, id: u64) -> Result<Self, Failure> {
+    pub(super) fn begin(cx: &Context<'_>, view: View<'_>, scope: Scope, id: u64) -> Result<Self, Failure> {
         if scope.peer.is_some() {
             let reason = "a node verifies what it holds itself: there is no other node to name".to_owned();
             return Err(Failure::Refused { reason });
         }
         let is_meant = |partition: &PartitionId| scope.partition.is_none_or(|only| only == *partition);
-        let mut ahead: Vec<PartitionId> = view.state().held_by(desk.me.node).filter(is_meant).collect();
+        let mut ahead: Vec<PartitionId> = view.state().held_by(cx.me.node).filter(is_meant).collect();
         if let Some(partition) = scope.partition.filter(|_| ahead.is_empty()) {
-            let reason = format!("{} does not hold partition {partition}", desk.me.name);
+            let reason = format!("{} does not hold partition {partition}", cx.me.name);
             return Err(Failure::Refused { reason });
         }
         ahead.reverse();
         Ok(Self {
             id,
-            task: new_task(TaskKind::Verify, scope, desk.now.wall, ahead.len()),
+            task: new_task(TaskKind::Verify, scope, cx.now.wall, ahead.len()),
             ahead,
             after: None,
             rows_max: ROWS_FIRST,
             rows_since_pause: 0,
             failures: 0,
-            stage: Stage::Pause { until: desk.now.monotonic },
+            stage: VerifyState::Pause { until: cx.now.monotonic },
             damaged: Vec::new(),
         })
     }
@@ -124,31 +126,31 @@ impl Verifying {
     /// When it next wants to look.
     pub(super) fn deadline(&self) -> Option<Instant> {
         match &self.stage {
-            Stage::Pause { until } => Some(*until),
-            Stage::Mending(mending) if !mending.rows.is_empty() => Some(mending.look),
+            VerifyState::Pause { until } => Some(*until),
+            VerifyState::Mending(mending) if !mending.rows.is_empty() => Some(mending.look),
             _ => None,
         }
     }
 
     /// Time has passed.
-    pub(super) fn tick(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let now = desk.now.monotonic;
+    pub(super) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let now = cx.now.monotonic;
         match &mut self.stage {
-            Stage::Pause { until } if now >= *until => {
+            VerifyState::Pause { until } if now >= *until => {
                 self.rows_since_pause = 0;
-                self.read(desk, view);
+                self.read(cx, view);
             }
-            Stage::Mending(mending) if now >= mending.until.plus_ms(REFILLED_WITHIN_MS) => {
+            VerifyState::Mending(mending) if now >= mending.until.plus_ms(REFILLED_WITHIN_MS) => {
                 // The store does not even say.
                 mending.rows.clear();
-                self.go_on(desk, view);
+                self.go_on(cx, view);
             }
-            Stage::Mending(mending) if now >= mending.look && !mending.rows.is_empty() => {
+            VerifyState::Mending(mending) if now >= mending.look && !mending.rows.is_empty() => {
                 mending.look = now.plus_ms(LOOK_MS);
                 if let Some(&partition) = self.ahead.last() {
                     let rows = mending.rows.iter().cloned().collect();
-                    let errand = Errand::Repair(Duty::Refilled { task: self.id });
-                    desk.query(Query::HeldMany { rows, partition }, errand);
+                    let pending = Pending::Repair(RepairStep::Refilled { task: self.id });
+                    cx.query(Query::HeldMany { rows, partition }, pending);
                 }
             }
             _ => {}
@@ -156,7 +158,7 @@ impl Verifying {
     }
 
     /// The store has read or applied.
-    pub(super) fn applied(&mut self, desk: &mut Desk<'_>, view: View<'_>, outcome: Outcome) {
+    pub(super) fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, outcome: Outcome) {
         match outcome {
             Outcome::Query(Found::Verified { records, bytes, damaged, leaves, next }) => {
                 self.task.records += records;
@@ -166,18 +168,18 @@ impl Verifying {
                     let rows = PAGE_BYTES / each.max(1);
                     self.rows_max = usize::try_from(rows).unwrap_or(ROWS_MAX).clamp(1, ROWS_MAX);
                 }
-                self.mend(desk, view, damaged, &leaves, next);
-                self.go_on(desk, view);
+                self.mend(cx, view, damaged, &leaves, next);
+                self.go_on(cx, view);
             }
             Outcome::Query(Found::HeldMany { records, .. }) => {
-                if let Stage::Mending(mending) = &mut self.stage {
+                if let VerifyState::Mending(mending) = &mut self.stage {
                     let refilled = records.iter().filter(|(row, _)| mending.rows.remove(row)).count();
                     self.task.refilled += refilled as u64;
-                    if desk.now.monotonic >= mending.until {
+                    if cx.now.monotonic >= mending.until {
                         mending.rows.clear();
                     }
                 }
-                self.go_on(desk, view);
+                self.go_on(cx, view);
             }
             Outcome::Mended(is_mended) => self.task.leaves_mended += u64::from(is_mended),
             _ => {}
@@ -185,16 +187,16 @@ impl Verifying {
     }
 
     /// A leaf is as it should be, or could not be mended.
-    pub(super) fn leaf_done(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        if let Stage::Mending(mending) = &mut self.stage {
+    pub(super) fn leaf_done(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        if let VerifyState::Mending(mending) = &mut self.stage {
             mending.leaves = mending.leaves.saturating_sub(1);
         }
-        self.go_on(desk, view);
+        self.go_on(cx, view);
     }
 
     /// The store could not read a page: it is asked again after a while, and left alone with this partition after many times.
-    pub(super) fn failed(&mut self, desk: &Desk<'_>, failure: &StoreFailure) {
-        if !matches!(self.stage, Stage::Reading { .. }) {
+    pub(super) fn failed(&mut self, cx: &Context<'_>, failure: &StoreFailure) {
+        if !matches!(self.stage, VerifyState::Reading { .. }) {
             return;
         }
         self.failures += 1;
@@ -207,52 +209,55 @@ impl Verifying {
             self.after = None;
             self.ahead.pop();
         }
-        self.stage = Stage::Pause { until: desk.now.monotonic.plus_ms(desk.config.retry_after_ms) };
+        self.stage = VerifyState::Pause { until: cx.now.monotonic.plus_ms(cx.config.retry_after_ms) };
     }
 
-    fn read(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let me = desk.me.node;
+    fn read(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let me = cx.me.node;
         let is_held = |partition: PartitionId| view.state().placed(partition).is_holder(me);
         while let Some(&partition) = self.ahead.last() {
             if is_held(partition) {
-                self.stage = Stage::Reading { since: desk.now.monotonic };
+                self.stage = VerifyState::Reading { since: cx.now.monotonic };
                 let (arc, after, limit) = (view.arc(partition), self.after.clone(), self.rows_max);
-                let errand = Errand::Repair(Duty::Page { task: self.id });
-                return desk.query(Query::Verify { arc, after, limit }, errand);
+                let pending = Pending::Repair(RepairStep::Page { task: self.id });
+                return cx.query(Query::Verify { arc, after, limit }, pending);
             }
             // Given up meanwhile.
             self.after = None;
             self.ahead.pop();
             self.task.total -= 1;
         }
-        self.stage = Stage::Over;
-        self.task.ended_ms = Some(desk.now.wall.0);
+        self.stage = VerifyState::Over;
+        self.task.ended_ms = Some(cx.now.wall.0);
     }
 
     /// Sets right what a page showed.
     fn mend(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         damaged: Vec<Row>,
         leaves: &[u32],
         next: Option<Row>,
     ) {
-        let Stage::Reading { since } = self.stage else { return };
+        let VerifyState::Reading { since } = self.stage else { return };
         let Some(&partition) = self.ahead.last() else { return };
-        let now = desk.now.monotonic;
-        desk.counters.damaged_records += damaged.len() as u64;
+        let now = cx.now.monotonic;
+        cx.counters.damaged_records += damaged.len() as u64;
         self.task.damaged += damaged.len() as u64;
         if std::mem::take(&mut self.failures) > 0 {
             self.task.stalled = None;
         }
         for &leaf in leaves {
-            desk.store(StoreOp::MendLeaf { partition, leaf }, Errand::Repair(Duty::Mend { task: self.id }));
+            cx.store(
+                StoreOp::MendLeaf { partition, leaf },
+                Pending::Repair(RepairStep::Mend { task: self.id }),
+            );
         }
         let bucket = self.task.scope.bucket;
         let is_wanted = |row: &Row| bucket.is_none_or(|only| row.bucket() == only) && !view.is_retired(row);
         self.damaged = damaged.into_iter().filter(is_wanted).collect();
-        self.stage = Stage::Mending(Mending {
+        self.stage = VerifyState::Mending(Mending {
             leaves: leaves.len(),
             rows: self.damaged.iter().cloned().collect(),
             look: now.plus_ms(LOOK_MS),
@@ -264,8 +269,8 @@ impl Verifying {
     }
 
     /// Goes on with the next page when this one is as it should be, or as it can be.
-    fn go_on(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let Stage::Mending(mending) = &self.stage else { return };
+    fn go_on(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let VerifyState::Mending(mending) = &self.stage else { return };
         if mending.leaves > 0 || !mending.rows.is_empty() {
             return;
         }
@@ -275,9 +280,9 @@ impl Verifying {
             self.task.done += 1;
         }
         if self.rows_since_pause >= self.rows_max as u64 {
-            self.stage = Stage::Pause { until: desk.now.monotonic.plus_ms(pause_ms) };
+            self.stage = VerifyState::Pause { until: cx.now.monotonic.plus_ms(pause_ms) };
         } else {
-            self.read(desk, view);
+            self.read(cx, view);
         }
     }
 }

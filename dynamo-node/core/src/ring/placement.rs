@@ -10,16 +10,16 @@
 //! 3. empty places are *filled* with those that are short of their quotas;
 //! 4. members above theirs *shed* replicas to members below;
 //! 5. *chains* of members pass replicas on where the zones allow no direct hand-over; with them the quotas are met exactly;
-//! 6. *heads*: first positions are balanced, for nothing.
+//! 6. *leaders*: first positions are balanced, for nothing.
 //!
 //! Steps 3 to 5 are a shortest-path minimum-cost flow whose first paths are found without a search. What this room does not
 //! do: say in which order replicas travel, or how a list changes while it is in use.
 
 mod chain;
 mod fill;
-mod heads;
 mod layers;
 mod layout;
+mod leaders;
 mod members;
 mod queue;
 mod quota;
@@ -127,7 +127,7 @@ pub fn rearrange_at_most(
     let number = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
     let nodes = || members.nodes().iter().copied();
     Ok(Placement {
-        ring: ring(&layout, &heads::balanced(&layout)),
+        ring: ring(&layout, &leaders::balanced(&layout)),
         replicas_moved: number(layout.moved()),
         replicas_moved_least: number((0..members.len()).map(gained).sum()),
         ideal_millireplicas: nodes().zip(quotas.ideal_millireplicas.iter().copied()).collect(),
@@ -150,10 +150,10 @@ fn held(ring: &Ring, members: &Members) -> Table<usize> {
 }
 
 /// The ring that was laid out, with these members first on its lists and the others behind them in order.
-fn ring(layout: &Layout<'_>, heads: &Table<usize>) -> Ring {
+fn ring(layout: &Layout<'_>, leaders: &Table<usize>) -> Ring {
     let list = |(partition, head): (usize, usize)| {
         let others = layout.list(partition).iter().copied().filter(|&member| member != head);
         std::iter::once(head).chain(others).filter_map(|member| layout.members().node(member)).collect()
     };
-    Ring::new(heads.iter().enumerate().map(list).collect())
+    Ring::new(leaders.iter().enumerate().map(list).collect())
 }

@@ -11,7 +11,7 @@ use shared::wire::cluster::Program;
 
 use super::consensus::Base;
 use super::{ClusterState, Declared, Edition};
-use crate::desk::Desk;
+use crate::context::Context;
 use crate::durable::Me;
 use crate::effect::{Effect, Notice};
 use crate::membership::Members;
@@ -30,6 +30,8 @@ pub(crate) struct Gossip {
     last_round: Option<Instant>,
     /// Who was asked for a newer state, and when.
     asked: BTreeMap<NodeId, Instant>,
+    /// Nobody else is asked for it before then.
+    ask_from: Instant,
     /// Whose digest was answered with one, and when.
     asked_back: BTreeMap<NodeId, Instant>,
 }
@@ -55,13 +57,13 @@ impl Gossip {
     /// is linked to: it knows no members.
     pub(crate) fn tick(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         known: Known<'_>,
         members: &Members,
         linked: impl Iterator<Item = NodeId>,
     ) {
-        let now = desk.now.monotonic;
-        if self.last_round.is_some_and(|last| now < last.plus_ms(desk.config.gossip_interval_ms)) {
+        let now = cx.now.monotonic;
+        if self.last_round.is_some_and(|last| now < last.plus_ms(cx.config.gossip_interval_ms)) {
             return;
         }
         self.last_round = Some(now);
@@ -70,15 +72,20 @@ impl Gossip {
         }
         let Some((declared, _)) = known.declared else {
             for peer in linked {
-                send_digest(desk, peer, known, members, false);
+                send_digest(cx, peer, known, members, false);
             }
             return;
         };
-        let me = desk.me.node;
-        let others: Vec<NodeId> = declared.state.members.keys().copied().filter(|&node| node != me).collect();
-        let drawn = desk.entropy.draw_below(others.len());
+        let me = cx.me.node;
+        let state = &declared.state;
+        // A seed that is unknown here may know that this node, and all that it knows, have left.
+        let unknown =
+            linked.filter(|node| !state.members.contains_key(node) && !state.left.contains_key(node));
+        let others: Vec<NodeId> =
+            state.members.keys().copied().filter(|&node| node != me).chain(unknown).collect();
+        let drawn = cx.entropy.draw_below(others.len());
         if let Some(&peer) = others.get(drawn) {
-            send_digest(desk, peer, known, members, false);
+            send_digest(cx, peer, known, members, false);
         }
     }
 
@@ -88,10 +95,10 @@ impl Gossip {
     }
 
     /// A link stands to a member that may not know where this node is: it is told at once.
-    pub(crate) fn greet(desk: &mut Desk<'_>, known: Known<'_>, members: &Members, node: NodeId) {
-        let own = known.declared.and_then(|(declared, _)| declared.state.members.get(&desk.me.node));
-        if own.is_some_and(|own| own.address != desk.me.address) {
-            send_digest(desk, node, known, members, false);
+    pub(crate) fn greet(cx: &mut Context<'_>, known: Known<'_>, members: &Members, node: NodeId) {
+        let own = known.declared.and_then(|(declared, _)| declared.state.members.get(&cx.me.node));
+        if own.is_some_and(|own| own.address != cx.me.address) {
+            send_digest(cx, node, known, members, false);
         }
     }
 
@@ -103,7 +110,7 @@ impl Gossip {
     /// A node has a version that is not known here: it is asked at once, and not too often.
     pub(crate) fn catch_up(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         known: Known<'_>,
         members: &Members,
         peer: NodeId,
@@ -113,29 +120,33 @@ impl Gossip {
         let is_known = ours.is_some_and(|ours| {
             ours == theirs || (ours.lineage == theirs.lineage && ours.version > theirs.version)
         });
-        if !is_known && is_time(&mut self.asked, peer, desk.now.monotonic) {
-            send_digest(desk, peer, known, members, false);
+        let now = cx.now.monotonic;
+        // Everybody who is asked sends the whole state.
+        if !is_known && now >= self.ask_from && is_time(&mut self.asked, peer, now) {
+            self.ask_from =
+                now.plus_ms(known.declared.map_or(0, |(declared, _)| declared.state.pause_ms() / 4));
+            send_digest(cx, peer, known, members, false);
         }
     }
 
     /// Another node says what it knows: it is sent what it lacks, and asked for what is lacking here.
     pub(crate) fn hear_digest(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         from: NodeId,
         theirs: &Digest,
         known: Known<'_>,
         members: &mut Members,
     ) {
-        note_newcomers(desk, from, theirs, known, members);
+        note_newcomers(cx, from, theirs, known, members);
         if let Some((declared, _)) = known.declared {
             let Members { whereabouts, liveness, .. } = members;
-            whereabouts.hear(desk, &declared.state, (from, liveness.boot_of(from)), theirs.sender.address);
-            whereabouts.hear_of(desk, &declared.state, &theirs.moved, |node| liveness.is_up(node));
+            whereabouts.hear(cx, &declared.state, (from, liveness.boot_of(from)), theirs.sender.address);
+            whereabouts.hear_of(cx, &declared.state, &theirs.moved, |node| liveness.is_up(node));
         }
-        let asks_back = answer_digest(desk, from, theirs, known);
-        if asks_back && is_time(&mut self.asked_back, from, desk.now.monotonic) {
-            send_digest(desk, from, known, members, true);
+        let asks_back = answer_digest(cx, from, theirs, known);
+        if asks_back && is_time(&mut self.asked_back, from, cx.now.monotonic) {
+            send_digest(cx, from, known, members, true);
         }
     }
 }
@@ -150,9 +161,9 @@ fn is_time(asked: &mut BTreeMap<NodeId, Instant>, peer: NodeId, now: Instant) ->
 }
 
 /// Sends a node what it lacks by its own digest, and says whether it is to be asked for what is lacking here.
-fn answer_digest(desk: &mut Desk<'_>, from: NodeId, theirs: &Digest, known: Known<'_>) -> bool {
+fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Known<'_>) -> bool {
     let Some((declared, _)) = known.declared else {
-        desk.effects.push(Effect::Introduce(from, theirs.sender.address));
+        cx.effects.push(Effect::Introduce(from, theirs.sender.address));
         return theirs.state.is_some();
     };
     let stand = compare(known.declared, theirs.state, &theirs.ancestors);
@@ -160,15 +171,15 @@ fn answer_digest(desk: &mut Desk<'_>, from: NodeId, theirs: &Digest, known: Know
     if !is_member {
         let has_left = declared.state.left.contains_key(&from);
         if has_left || (theirs.state.is_some() && stand == Stand::OursIsNewer) {
-            desk.effects.push(Effect::Introduce(from, theirs.sender.address));
-            desk.send(from, farewell(&declared.state, from));
+            cx.effects.push(Effect::Introduce(from, theirs.sender.address));
+            cx.send(from, farewell(&declared.state, from));
             return false;
         }
         // It may know why it is a member and this node does not.
         return theirs.state.is_some() && stand == Stand::TheirsIsNewer;
     }
     if stand == Stand::Forked {
-        desk.publish(Notice::Forked { node: from });
+        cx.publish(Notice::Forked { node: from });
         return false;
     }
     let newer = (stand == Stand::OursIsNewer).then(|| Arc::clone(declared));
@@ -188,7 +199,7 @@ fn answer_digest(desk: &mut Desk<'_>, from: NodeId, theirs: &Digest, known: Know
         }
     };
     if newer.is_some() || !lacking.is_empty() {
-        desk.send(from, Body::Delta(Delta { declared: newer, actors: lacking }));
+        cx.send(from, Body::Delta(Delta { declared: newer, actors: lacking }));
     }
     stand == Stand::TheirsIsNewer || wants_counts
 }
@@ -202,36 +213,38 @@ pub(crate) fn farewell(state: &ClusterState, node: NodeId) -> Body {
 pub(crate) fn newer_in(
     me: &Me,
     newer: Arc<Declared>,
-    declared: Option<(&Arc<Declared>, Base)>,
+    declared: Option<&Arc<Declared>>,
 ) -> Option<Arc<Declared>> {
-    let theirs = Base { edition: newer.state.edition(), hash: newer.state.hash() };
+    // A hash costs as much as the state is long, and tells only two of one version apart, of which neither is newer.
+    let unhashed = |declared: &Declared| Base { edition: declared.state.edition(), hash: 0 };
+    let (theirs, declared) = (unhashed(&newer), declared.map(|declared| (declared, unhashed(declared))));
     let belongs = newer.state.cluster == me.cluster && newer.state.members.contains_key(&me.node);
     let stand = compare(declared, Some(theirs), &newer.state.ancestors);
     (belongs && stand == Stand::TheirsIsNewer).then_some(newer)
 }
 
 /// What is told of this node by its own description.
-pub(crate) fn newcomer(desk: &Desk<'_>, members: &Members) -> Newcomer {
+pub(crate) fn newcomer(cx: &Context<'_>, members: &Members) -> Newcomer {
     Newcomer {
-        name: desk.me.name.clone(),
-        address: desk.me.address,
-        zone: desk.me.zone.clone(),
-        load: members.loads.get(&desk.me.node).copied(),
-        program: Some(desk.me.program.clone()),
+        name: cx.me.name.clone(),
+        address: cx.me.address,
+        zone: cx.me.zone.clone(),
+        load: members.loads.get(&cx.me.node).copied(),
+        program: Some(cx.me.program.clone()),
     }
 }
 
 fn note_newcomers(
-    desk: &mut Desk<'_>,
+    cx: &mut Context<'_>,
     from: NodeId,
     theirs: &Digest,
     known: Known<'_>,
     members: &mut Members,
 ) {
-    let now = desk.now.monotonic;
+    let now = cx.now.monotonic;
     let state = known.declared.map(|(declared, _)| &declared.state);
     let is_known = |node: NodeId| {
-        node == desk.me.node
+        node == cx.me.node
             || state.is_some_and(|state| state.members.contains_key(&node) || state.left.contains_key(&node))
     };
     if let Some(load) = theirs.sender.load {
@@ -241,7 +254,7 @@ fn note_newcomers(
         members.programs.insert(from, theirs.sender.program.clone().unwrap_or_else(Program::first));
     }
     if theirs.state.is_none() && !is_known(from) {
-        desk.effects.push(Effect::Introduce(from, theirs.sender.address));
+        cx.effects.push(Effect::Introduce(from, theirs.sender.address));
         members.waiting.heard_of(from, theirs.sender.clone(), 0, now);
     }
     for (node, newcomer, ago_ms) in &theirs.waiting {
@@ -255,24 +268,24 @@ fn count_of(counts: &[(NodeId, u32)], node: NodeId) -> u32 {
     counts.iter().find(|(of, _)| *of == node).map_or(0, |&(_, count)| count)
 }
 
-fn send_digest(desk: &mut Desk<'_>, to: NodeId, known: Known<'_>, members: &Members, in_full: bool) {
+fn send_digest(cx: &mut Context<'_>, to: NodeId, known: Known<'_>, members: &Members, in_full: bool) {
     let state = known.declared.map(|(declared, _)| &declared.state);
     let actors = if in_full {
         ActorsKnown::Counts(known.actors.counts())
     } else {
         ActorsKnown::Tag(known.actors.tag())
     };
-    let waiting = members.waiting.iter(desk.now.monotonic);
+    let waiting = members.waiting.iter(cx.now.monotonic);
     let digest = Digest {
         state: known.declared.map(|(_, base)| base),
         ancestors: state.map(|state| state.ancestors.clone()).unwrap_or_default(),
         actors,
-        sender: newcomer(desk, members),
+        sender: newcomer(cx, members),
         your_boot: members.liveness.boot_of(to).max(members.lives.boot_of(to)),
         waiting: waiting.map(|(node, newcomer, ago_ms)| (node, newcomer.clone(), ago_ms)).collect(),
         moved: members.whereabouts.moved(),
     };
-    desk.send(to, Body::Digest(digest));
+    cx.send(to, Body::Digest(digest));
 }
 
 /// A line that says where it branched off ours is newer than what came before the branch; nothing else is comparable.

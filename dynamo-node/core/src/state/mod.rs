@@ -6,9 +6,10 @@
 //! may be on is `quorums`.
 
 pub mod consensus;
+pub(crate) mod durable_state;
 pub(crate) mod gossip;
-pub(crate) mod keeper;
 mod quorums;
+pub(crate) mod relocation;
 pub mod transition;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -184,6 +185,8 @@ pub struct First {
 
 impl From<First> for ClusterState {
     fn from(first: First) -> Self {
+        // Each step of a change takes a version, so a large ring takes large steps.
+        let partitions_at_once = PARTITIONS_AT_ONCE.max(first.partitions.count() / 64);
         Self {
             cluster: first.cluster,
             name: first.name,
@@ -208,7 +211,7 @@ impl From<First> for ClusterState {
             retired: BTreeMap::new(),
             staged: Vec::new(),
             staged_ever: 0,
-            limits: FIRST_LIMITS,
+            limits: TransferLimits { partitions_at_once, ..FIRST_LIMITS },
             transition: None,
             operations: Vec::new(),
             history: Vec::new(),
@@ -218,6 +221,19 @@ impl From<First> for ClusterState {
 }
 
 impl ClusterState {
+    /// Whether a node cannot keep anything for long: it leaves, or its joining is being taken back. As long as partitions are its own it
+    /// may have to stay, since they cannot move back to owners that are down.
+    pub(crate) fn is_leaving(&self, node: NodeId) -> bool {
+        let is_cancelled = self.transition.as_ref().is_some_and(|transition| transition.is_cancelled);
+        let owns_any = || self.ring.lists().iter().any(|list| list.contains(&node));
+        let leaves = |member: &Member| match member.status {
+            Status::Leaving => !is_cancelled,
+            Status::Joining => is_cancelled && !owns_any(),
+            _ => false,
+        };
+        self.members.get(&node).is_none_or(leaves)
+    }
+
     /// The hash of this version, 128 bits.
     pub fn hash(&self) -> u128 {
         self.form().1
@@ -228,6 +244,11 @@ impl ClusterState {
         let (protocol, bytes) = encode_oldest(self);
         let hash = blake3::hash(&bytes);
         (protocol, u128::from_be_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes")))
+    }
+
+    /// For how long a node is to be left alone with one version, in milliseconds: it is encoded, sent and stored whole, and grows with the ring.
+    pub(crate) fn pause_ms(&self) -> u64 {
+        u64::from(self.partitions.count()) / 32
     }
 
     /// Which version it is.

@@ -7,12 +7,10 @@ use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
-use super::aside::Aside;
-use super::epoch::ReapEpoch;
-use super::shelf::HintBody;
+use super::types::{QuarantineEntry, ReapEpoch};
+use super::view::HintBody;
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
-use crate::version::Actor;
 
 /// log2 of how many Merkle leaves the ring is cut into, for every Q alike (rule P15): 2^18 leaves are 4 MiB of sums,
 /// 38 keys a leaf at ten million keys. A partition's leaves lie side by side, as its rows do.
@@ -55,7 +53,7 @@ pub enum Change {
         canonical: Bytes,
         /// The hash of that.
         hash: RecordHash,
-        /// How many bytes the record had that was there before ([`Stored::bytes`](super::shelf::Stored)); `None`: there
+        /// How many bytes the record had that was there before ([`Stored::bytes`](super::view::Stored)); `None`: there
         /// was none.
         replaces: Option<u64>,
     },
@@ -95,11 +93,11 @@ pub enum Change {
         epoch: ReapEpoch,
     },
     /// A record that is set aside.
-    Aside {
+    QuarantineEntry {
         /// Which.
         row: Row,
         /// `None` forgets it.
-        entry: Option<Aside>,
+        entry: Option<QuarantineEntry>,
     },
     /// What is kept for an absent owner.
     Hint {
@@ -111,12 +109,5 @@ pub enum Change {
         body: Option<HintBody>,
         /// Whether there was a hint before.
         existed: bool,
-    },
-    /// That a new actor of this node mints for a partition, so that operators can read its name for ever.
-    Actor {
-        /// Where it mints.
-        partition: PartitionId,
-        /// Who.
-        actor: Actor,
     },
 }

@@ -7,23 +7,11 @@
 //!
 //! Deliberately absent: when to go on, and what may go then. That is `reap`'s.
 
-use serde::{Deserialize, Serialize};
+use super::types::{ReapEpoch, StoreFailure, TokenRange};
 use shared::token::PartitionId;
 
-use super::StoreFailure;
 use super::change::Change;
-use super::query::Arc128;
-use super::shelf::{Damaged, Shelf};
-
-/// Where a partition stands in one store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
-pub struct ReapEpoch {
-    /// The epoch: state that was read before it is not taken in any more.
-    pub raised: u64,
-    /// Whether hints of the partition, or an old copy of it, lay here when it was raised: they may be older than what the owners
-    /// agreed on before.
-    pub had_leftovers: bool,
-}
+use super::view::{Damaged, StoreView};
 
 /// Raises a partition's epoch: `Applied`, then `Synced` when it is safe.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,7 +19,7 @@ pub struct Raise {
     /// Which partition.
     pub partition: PartitionId,
     /// Its arc.
-    pub arc: Arc128,
+    pub arc: TokenRange,
     /// To this epoch; what stands there or beyond stays.
     pub to: u64,
     /// Whether this node is an owner: if not, objects of the partition are an old copy.
@@ -48,11 +36,11 @@ pub struct Raised {
 }
 
 /// Runs a raise against what its lane can see.
-pub fn raise<S: Shelf + ?Sized>(raise: &Raise, shelf: &S) -> Result<(Raised, Vec<Change>), StoreFailure> {
+pub fn raise<S: StoreView + ?Sized>(raise: &Raise, store: &S) -> Result<(Raised, Vec<Change>), StoreFailure> {
     let &Raise { partition, arc, to, is_owner } = raise;
-    let epoch = shelf.epoch(partition);
+    let epoch = store.epoch(partition);
     let place = Place { partition, arc, is_owner };
-    match step(shelf, place, to)? {
+    match step(store, place, to)? {
         Step::Stays => Ok((Raised { epoch, is_behind: false }, Vec::new())),
         Step::Behind => Ok((Raised { epoch, is_behind: true }, Vec::new())),
         Step::To(epoch) => Ok((Raised { epoch, is_behind: false }, vec![Change::Epoch { partition, epoch }])),
@@ -63,21 +51,21 @@ pub fn raise<S: Shelf + ?Sized>(raise: &Raise, shelf: &S) -> Result<(Raised, Vec
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place {
     pub(super) partition: PartitionId,
-    pub(super) arc: Arc128,
+    pub(super) arc: TokenRange,
     pub(super) is_owner: bool,
 }
 
 /// Lets in what another store stamped with an epoch: this one follows if it is one behind, or holds nothing.
-pub(super) fn admit<S: Shelf + ?Sized>(
-    shelf: &S,
+pub(super) fn admit<S: StoreView + ?Sized>(
+    store: &S,
     place: Place,
     stamped: u64,
 ) -> Result<Option<Change>, StoreFailure> {
-    let raised = shelf.epoch(place.partition).raised;
+    let raised = store.epoch(place.partition).raised;
     if stamped < raised {
         return Err(StoreFailure::Outdated { stamped, raised });
     }
-    match step(shelf, place, stamped)? {
+    match step(store, place, stamped)? {
         Step::Stays => Ok(None),
         Step::To(epoch) => Ok(Some(Change::Epoch { partition: place.partition, epoch })),
         Step::Behind => Err(StoreFailure::Behind { partition: place.partition, raised, heard: stamped }),
@@ -90,13 +78,13 @@ enum Step {
     Behind,
 }
 
-fn step<S: Shelf + ?Sized>(shelf: &S, place: Place, to: u64) -> Result<Step, Damaged> {
-    let raised = shelf.epoch(place.partition).raised;
+fn step<S: StoreView + ?Sized>(store: &S, place: Place, to: u64) -> Result<Step, Damaged> {
+    let raised = store.epoch(place.partition).raised;
     if to <= raised {
         return Ok(Step::Stays);
     }
-    let has_hints = has_hints(shelf, place.arc)?;
-    let has_objects = has_objects(shelf, place.arc)?;
+    let has_hints = has_hints(store, place.arc)?;
+    let has_objects = has_objects(store, place.arc)?;
     if to > raised + 1 && (has_hints || has_objects) {
         return Ok(Step::Behind);
     }
@@ -104,13 +92,13 @@ fn step<S: Shelf + ?Sized>(shelf: &S, place: Place, to: u64) -> Result<Step, Dam
     Ok(Step::To(ReapEpoch { raised: to, had_leftovers }))
 }
 
-fn has_objects<S: Shelf + ?Sized>(shelf: &S, arc: Arc128) -> Result<bool, Damaged> {
-    Ok(!shelf.stored(arc.first, arc.last, None, 1)?.is_empty())
+fn has_objects<S: StoreView + ?Sized>(store: &S, arc: TokenRange) -> Result<bool, Damaged> {
+    Ok(!store.stored(arc.first, arc.last, None, 1)?.is_empty())
 }
 
-pub(super) fn has_hints<S: Shelf + ?Sized>(shelf: &S, arc: Arc128) -> Result<bool, Damaged> {
-    for (owner, _) in shelf.hinted_owners() {
-        if !shelf.hints_within(owner, arc.first, arc.last)?.is_empty() {
+pub(super) fn has_hints<S: StoreView + ?Sized>(store: &S, arc: TokenRange) -> Result<bool, Damaged> {
+    for (owner, _) in store.hinted_owners() {
+        if !store.hints_within(owner, arc.first, arc.last)?.is_empty() {
             return Ok(true);
         }
     }

@@ -8,18 +8,16 @@ use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
-use super::aside::Aside;
 use super::change::{Change, LEAVES, leaf_of, leaf_share};
-use super::epoch::ReapEpoch;
-use super::shelf::{Damaged, HintBody, Hinted, Shelf, Stored};
 use super::span::Span;
+use super::types::{QuarantineEntry, ReapEpoch};
+use super::view::{Damaged, HintBody, Hinted, StoreView, Stored};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
-use crate::version::Actor;
 
 /// Everything that a store holds but what a node keeps of itself.
 #[derive(Debug, Clone, Default)]
-pub struct MemoryShelf {
+pub struct MemoryStore {
     /// Objects by row.
     pub objects: BTreeMap<Row, Arc<Record>>,
     /// What is kept for absent owners.
@@ -31,9 +29,7 @@ pub struct MemoryShelf {
     /// Reap epochs of partitions that were ever raised.
     pub epochs: BTreeMap<PartitionId, ReapEpoch>,
     /// What was set aside.
-    pub asides: BTreeMap<Row, Aside>,
-    /// Actors in the order in which they began, with where they mint.
-    pub actors: Vec<(PartitionId, Actor)>,
+    pub quarantined: BTreeMap<Row, QuarantineEntry>,
     /// Rows whose objects cannot be read now.
     pub damaged: BTreeSet<Row>,
     /// Hints that cannot be read now: for whom, and of which row.
@@ -74,7 +70,7 @@ impl Leaves {
     }
 }
 
-impl MemoryShelf {
+impl MemoryStore {
     /// Writes one row.
     pub fn apply(&mut self, change: &Change) {
         match change {
@@ -91,13 +87,12 @@ impl MemoryShelf {
             Change::Conflict { row, note } => set(&mut self.conflicts, row, note.as_ref()),
             Change::Garbage { row, garbage } => set(&mut self.garbage, row, garbage.as_ref()),
             Change::Epoch { partition, epoch } => _ = self.epochs.insert(*partition, *epoch),
-            Change::Aside { row, entry } => set(&mut self.asides, row, entry.as_ref()),
+            Change::QuarantineEntry { row, entry } => set(&mut self.quarantined, row, entry.as_ref()),
             Change::Hint { owner, row, body: Some(body), .. } => {
                 self.damaged_hints.remove(&(*owner, row.clone()));
                 self.hints.entry(*owner).or_default().insert(row.clone(), body.clone());
             }
             Change::Hint { owner, row, body: None, .. } => self.forget_hint(*owner, row),
-            Change::Actor { partition, actor } => self.actors.push((*partition, *actor)),
         }
     }
 
@@ -196,7 +191,7 @@ fn page<V: Clone>(index: &BTreeMap<Row, V>, after: Option<&Row>, limit: usize) -
     beyond.take(limit).map(|(row, value)| (row.clone(), value.clone())).collect()
 }
 
-impl Shelf for MemoryShelf {
+impl StoreView for MemoryStore {
     fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
         match self.damaged.contains(row) {
             true if self.damage_is_absence => Ok(None),
@@ -292,11 +287,11 @@ impl Shelf for MemoryShelf {
         self.epochs.get(&partition).copied().unwrap_or_default()
     }
 
-    fn aside(&self, row: &Row) -> Result<Option<Aside>, Damaged> {
-        Ok(self.asides.get(row).cloned())
+    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Damaged> {
+        Ok(self.quarantined.get(row).cloned())
     }
 
-    fn asides(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, Aside)>, Damaged> {
-        Ok(page(&self.asides, after, limit))
+    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Damaged> {
+        Ok(page(&self.quarantined, after, limit))
     }
 }

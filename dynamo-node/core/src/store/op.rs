@@ -8,16 +8,15 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::PartitionId;
 
-use super::StoreFailure;
 use super::change::{Change, leaf_of, leaf_share};
 use super::epoch::{Place, admit};
-use super::query::Arc128;
 pub use super::removal::mend_leaf;
 use super::removal::{drop_object, reap, sum_of_leaf};
-use super::shelf::{HintBody, Shelf, joined, with_hints};
+use super::types::{StoreFailure, TokenRange};
+use super::view::{HintBody, StoreView, joined, with_hints};
 use crate::record::{Bounds, Losses, Minted, Overgrown, Record, RecordHash, Write};
 use crate::row::Row;
-use crate::version::actor::Pen;
+use crate::version::actor::Minter;
 use crate::version::{Actor, Dot};
 
 /// One operation on one row.
@@ -25,10 +24,10 @@ use crate::version::{Actor, Dot};
 pub struct LaneOp {
     /// Which row.
     pub row: Row,
-    /// The partition it lies in: whose pen is used, and whose reap epoch counts.
+    /// The partition it lies in: whose minter is used, and whose reap epoch counts.
     pub partition: PartitionId,
     /// Its arc.
-    pub arc: Arc128,
+    pub arc: TokenRange,
     /// What `Synced` must have reached (rule P11).
     pub durability: Durability,
     /// What to do.
@@ -42,7 +41,7 @@ pub enum OpKind {
     Coordinate {
         /// The client's write.
         write: Box<Write>,
-        /// The actor to take if the partition has no pen, or has to change it.
+        /// The actor to take if the partition has no minter, or has to change it.
         fresh: Actor,
         /// Whether this node is an owner: the result is its object, and absent owners are marked. If not, the result
         /// is kept whole as a hint for the first absent owner.
@@ -113,6 +112,17 @@ pub enum OpKind {
 }
 
 impl OpKind {
+    /// How many bytes of values it brings.
+    pub(crate) fn value_bytes(&self) -> usize {
+        match self {
+            Self::Coordinate { write, .. } => write.content.value_bytes(),
+            Self::Merge { record, .. }
+            | Self::Refill { record, .. }
+            | Self::Keep { body: HintBody::Full(record), .. } => record.value_bytes(),
+            _ => 0,
+        }
+    }
+
     /// Whether it is done even if there is no room: it only removes.
     pub fn makes_room(&self) -> bool {
         matches!(self, Self::ForgetIf { .. } | Self::ForgetUnreadable { .. } | Self::Reap { .. } | Self::Drop)
@@ -167,59 +177,59 @@ impl Effected {
     }
 }
 
-/// The pens of a lane: who mints for each of its partitions. They live in memory only (rule P1).
-pub type Pens = BTreeMap<PartitionId, Pen>;
+/// The minters of a lane: who mints for each of its partitions. They live in memory only (rule P1).
+pub type Minters = BTreeMap<PartitionId, Minter>;
 
 /// Runs one operation against what its lane can see.
 ///
-/// On failure nothing is to be written, and the partition's pen is gone: a node that cannot read what it wrote must
+/// On failure nothing is to be written, and the partition's minter is gone: a node that cannot read what it wrote must
 /// not count on from it.
-pub fn run<S: Shelf + ?Sized>(
+pub fn run<S: StoreView + ?Sized>(
     op: LaneOp,
-    shelf: &S,
-    pens: &mut Pens,
+    store: &S,
+    minters: &mut Minters,
 ) -> Result<(Effected, Vec<Change>), StoreFailure> {
     let partition = op.partition;
-    let stamped = shelf.epoch(partition).raised;
-    let done = run_kind(op, shelf, pens);
+    let stamped = store.epoch(partition).raised;
+    let done = run_kind(op, store, minters);
     if matches!(done, Err(StoreFailure::Damaged(_) | StoreFailure::Full(_) | StoreFailure::Broken(_))) {
-        pens.remove(&partition);
+        minters.remove(&partition);
     }
     done.map(|(effected, changes)| (Effected { stamped, ..effected }, changes))
 }
 
-fn run_kind<S: Shelf + ?Sized>(op: LaneOp, shelf: &S, pens: &mut Pens) -> Done {
+fn run_kind<S: StoreView + ?Sized>(op: LaneOp, store: &S, minters: &mut Minters) -> Done {
     let LaneOp { row, partition, arc, kind, .. } = op;
     let place = |is_owner| Place { partition, arc, is_owner };
     match kind {
         OpKind::Coordinate { write, fresh, as_owner, absent, bounds } => {
             let coordinate_as = Coordinate { write: *write, fresh, as_owner, absent, bounds };
-            coordinate(shelf, pens, &row, partition, coordinate_as)
+            coordinate(store, minters, &row, partition, coordinate_as)
         }
         OpKind::Merge { record, stamped } => {
-            let raised = admit(shelf, place(true), stamped)?;
-            with(raised, merge(shelf, shelf.object(&row)?.as_ref(), &row, &record))
+            let raised = admit(store, place(true), stamped)?;
+            with(raised, merge(store, store.object(&row)?.as_ref(), &row, &record))
         }
         OpKind::Refill { record, stamped } => {
-            let raised = admit(shelf, place(true), stamped)?;
-            with(raised, refill(shelf, pens, &row, partition, &record))
+            let raised = admit(store, place(true), stamped)?;
+            with(raised, refill(store, minters, &row, partition, &record))
         }
         OpKind::Keep { owner, body, stamped } => {
             // A mark brings nothing along: what it stands for is here.
             let is_whole = matches!(body, HintBody::Full(_));
-            let raised = if is_whole { admit(shelf, place(false), stamped)? } else { None };
-            with(raised, keep(shelf, &row, owner, body))
+            let raised = if is_whole { admit(store, place(false), stamped)? } else { None };
+            with(raised, keep(store, &row, owner, body))
         }
-        OpKind::ForgetIf { owner, hash } => forget_if(shelf, pens, &row, partition, owner, hash),
+        OpKind::ForgetIf { owner, hash } => forget_if(store, minters, &row, partition, owner, hash),
         OpKind::RefillHints { record, stamped } => {
-            let raised = admit(shelf, place(false), stamped)?;
-            with(raised, Ok(refill_hints(shelf, pens, &row, partition, &record)))
+            let raised = admit(store, place(false), stamped)?;
+            with(raised, Ok(refill_hints(store, minters, &row, partition, &record)))
         }
         OpKind::ForgetUnreadable { owner, accepts_loss } => {
-            Ok(forget_unreadable(shelf, pens, &row, partition, owner, accepts_loss))
+            Ok(forget_unreadable(store, minters, &row, partition, owner, accepts_loss))
         }
-        OpKind::Reap { hash, what, epoch } => reap(shelf, &row, partition, hash, what, epoch),
-        OpKind::Drop => drop_object(shelf, &row),
+        OpKind::Reap { hash, what, epoch } => reap(store, &row, partition, hash, what, epoch),
+        OpKind::Drop => drop_object(store, &row),
     }
 }
 
@@ -240,34 +250,30 @@ struct Coordinate {
     bounds: Bounds,
 }
 
-fn coordinate<S: Shelf + ?Sized>(
-    shelf: &S,
-    pens: &mut Pens,
+fn coordinate<S: StoreView + ?Sized>(
+    store: &S,
+    minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
     Coordinate { write, fresh, as_owner, absent, bounds }: Coordinate,
 ) -> Done {
-    let object = shelf.object(row)?;
-    let mut record = with_hints(shelf, row, object.clone())?.unwrap_or_default();
-    let before = pens.get(&partition).copied();
-    let mut pen = before.unwrap_or(Pen::new(fresh));
-    let minted = Arc::make_mut(&mut record).mint(write, &mut pen, fresh, &bounds);
+    let object = store.object(row)?;
+    let mut record = with_hints(store, row, object.clone())?.unwrap_or_default();
+    let mut minter = minters.get(&partition).copied().unwrap_or(Minter::new(fresh));
+    let minted = Arc::make_mut(&mut record).mint(write, &mut minter, fresh, &bounds);
     let minted = minted.map_err(|overgrown| match overgrown {
         Overgrown::Siblings(siblings) => StoreFailure::Overgrown { siblings, bytes: 0, is_too_large: false },
         Overgrown::Bytes(bytes) => StoreFailure::Overgrown { siblings: 0, bytes, is_too_large: true },
     })?;
     let mut changes = Vec::new();
-    if before.map(|before| before.actor) != Some(pen.actor) {
-        changes.push(Change::Actor { partition, actor: pen.actor });
-    }
-    pens.insert(partition, pen);
+    minters.insert(partition, minter);
     if as_owner {
-        put_object(shelf, row, object.as_ref(), &record, &mut changes)?;
+        put_object(store, row, object.as_ref(), &record, &mut changes)?;
         for owner in absent {
-            put_hint(shelf, row, owner, HintBody::Mark, &mut changes)?;
+            put_hint(store, row, owner, HintBody::Mark, &mut changes)?;
         }
     } else if let Some(&owner) = absent.first() {
-        put_hint(shelf, row, owner, HintBody::Full(Arc::clone(&record)), &mut changes)?;
+        put_hint(store, row, owner, HintBody::Full(Arc::clone(&record)), &mut changes)?;
     }
     let (minted, losses) = match minted {
         Minted::Fresh { dot, losses } => (Some(dot), losses),
@@ -276,8 +282,8 @@ fn coordinate<S: Shelf + ?Sized>(
     Ok((Effected { minted, losses, ..Effected::holding(Some(record)) }, changes))
 }
 
-fn merge<S: Shelf + ?Sized>(
-    shelf: &S,
+fn merge<S: StoreView + ?Sized>(
+    store: &S,
     before: Option<&Arc<Record>>,
     row: &Row,
     record: &Arc<Record>,
@@ -293,28 +299,28 @@ fn merge<S: Shelf + ?Sized>(
         }
     };
     let mut changes = Vec::new();
-    put_object(shelf, row, before, &object, &mut changes)?;
+    put_object(store, row, before, &object, &mut changes)?;
     Ok((Effected { losses, ..Effected::holding(Some(object)) }, changes))
 }
 
-fn refill<S: Shelf + ?Sized>(
-    shelf: &S,
-    pens: &mut Pens,
+fn refill<S: StoreView + ?Sized>(
+    store: &S,
+    minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
     record: &Arc<Record>,
 ) -> Done {
-    if let Ok(before) = shelf.object(row) {
-        return merge(shelf, before.as_ref(), row, record);
+    if let Ok(before) = store.object(row) {
+        return merge(store, before.as_ref(), row, record);
     }
     // A record is set aside: the partition's next write is minted by another actor (rule P1).
-    pens.remove(&partition);
-    let (effected, mut changes) = merge(shelf, None, row, record)?;
+    minters.remove(&partition);
+    let (effected, mut changes) = merge(store, None, row, record)?;
     for change in &mut changes {
         if let Change::Leaf { leaf, delta } = change {
             // The row's own share is not known any more: the leaf is built anew on those of the others.
-            let others = sum_of_leaf(shelf, *leaf, |other| other != row)?;
-            *delta = delta.wrapping_add(others).wrapping_sub(shelf.leaf(*leaf));
+            let others = sum_of_leaf(store, *leaf, |other| other != row)?;
+            *delta = delta.wrapping_add(others).wrapping_sub(store.leaf(*leaf));
         }
         if let Change::Object { replaces, .. } = change {
             // How much there was is not known here; a store that counts bytes knows how long the damaged row is.
@@ -327,9 +333,9 @@ fn refill<S: Shelf + ?Sized>(
     Ok((effected, changes))
 }
 
-fn keep<S: Shelf + ?Sized>(shelf: &S, row: &Row, owner: NodeId, body: HintBody) -> Done {
+fn keep<S: StoreView + ?Sized>(store: &S, row: &Row, owner: NodeId, body: HintBody) -> Done {
     let mut changes = Vec::new();
-    let body = match (shelf.hint(owner, row)?, body) {
+    let body = match (store.hint(owner, row)?, body) {
         (Some(HintBody::Full(kept)), HintBody::Full(record)) => HintBody::Full(joined(Some(kept), &record)),
         // A whole record says more than a mark.
         (Some(HintBody::Full(kept)), HintBody::Mark) => HintBody::Full(kept),
@@ -337,68 +343,68 @@ fn keep<S: Shelf + ?Sized>(shelf: &S, row: &Row, owner: NodeId, body: HintBody) 
     };
     let record = match &body {
         HintBody::Full(record) => Some(Arc::clone(record)),
-        HintBody::Mark => shelf.object(row)?,
+        HintBody::Mark => store.object(row)?,
     };
-    put_hint(shelf, row, owner, body, &mut changes)?;
+    put_hint(store, row, owner, body, &mut changes)?;
     Ok((Effected::holding(record), changes))
 }
 
-fn forget_if<S: Shelf + ?Sized>(
-    shelf: &S,
-    pens: &mut Pens,
+fn forget_if<S: StoreView + ?Sized>(
+    store: &S,
+    minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
     owner: NodeId,
     hash: RecordHash,
 ) -> Done {
-    let Some(body) = shelf.hint(owner, row)? else { return Ok((Effected::holding(None), Vec::new())) };
+    let Some(body) = store.hint(owner, row)? else { return Ok((Effected::holding(None), Vec::new())) };
     let now = match &body {
         HintBody::Full(record) => Some(Arc::clone(record)),
-        HintBody::Mark => shelf.object(row)?,
+        HintBody::Mark => store.object(row)?,
     };
     if now.as_ref().is_some_and(|record| record.hash() != hash) {
         return Ok((Effected::holding(now), Vec::new()));
     }
     if matches!(body, HintBody::Full(_)) {
         // A record is forgotten: the partition's next write is minted by another actor (rule P1).
-        pens.remove(&partition);
+        minters.remove(&partition);
     }
     let forget = Change::Hint { owner, row: row.clone(), body: None, existed: true };
     Ok((Effected { forgot: true, ..Effected::holding(None) }, vec![forget]))
 }
 
-fn refill_hints<S: Shelf + ?Sized>(
-    shelf: &S,
-    pens: &mut Pens,
+fn refill_hints<S: StoreView + ?Sized>(
+    store: &S,
+    minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
     record: &Arc<Record>,
 ) -> (Effected, Vec<Change>) {
-    let owners = shelf.hinted_owners().into_iter().map(|(owner, _)| owner);
+    let owners = store.hinted_owners().into_iter().map(|(owner, _)| owner);
     let refill = |owner| Change::Hint {
         owner,
         row: row.clone(),
         body: Some(HintBody::Full(Arc::clone(record))),
         existed: true,
     };
-    let changes: Vec<Change> = owners.filter(|&owner| shelf.hint(owner, row).is_err()).map(refill).collect();
+    let changes: Vec<Change> = owners.filter(|&owner| store.hint(owner, row).is_err()).map(refill).collect();
     if !changes.is_empty() {
         // A record is replaced that may have held more: the partition's next write is minted by another actor (rule P1).
-        pens.remove(&partition);
+        minters.remove(&partition);
     }
     (Effected::holding(None), changes)
 }
 
-fn forget_unreadable<S: Shelf + ?Sized>(
-    shelf: &S,
-    pens: &mut Pens,
+fn forget_unreadable<S: StoreView + ?Sized>(
+    store: &S,
+    minters: &mut Minters,
     row: &Row,
     partition: PartitionId,
     owner: NodeId,
     accepts_loss: bool,
 ) -> (Effected, Vec<Change>) {
-    let goes = match shelf.hint(owner, row) {
-        Ok(Some(HintBody::Mark)) => shelf.object(row).is_err(),
+    let goes = match store.hint(owner, row) {
+        Ok(Some(HintBody::Mark)) => store.object(row).is_err(),
         Ok(_) => false,
         Err(_) => accepts_loss,
     };
@@ -406,14 +412,14 @@ fn forget_unreadable<S: Shelf + ?Sized>(
         return (Effected::holding(None), Vec::new());
     }
     // What this node minted may have been in it: the partition's next write is minted by another actor (rule P1).
-    pens.remove(&partition);
+    minters.remove(&partition);
     let forget = Change::Hint { owner, row: row.clone(), body: None, existed: true };
     (Effected { forgot: true, ..Effected::holding(None) }, vec![forget])
 }
 
 /// Writes an object with its leaf and its place in the conflict index, unless it is what is there.
-pub(super) fn put_object<S: Shelf + ?Sized>(
-    shelf: &S,
+pub(super) fn put_object<S: StoreView + ?Sized>(
+    store: &S,
     row: &Row,
     before: Option<&Arc<Record>>,
     record: &Arc<Record>,
@@ -427,7 +433,7 @@ pub(super) fn put_object<S: Shelf + ?Sized>(
     }
     let canonical = record.to_canonical_bytes();
     let hash = RecordHash::of_bytes(&canonical);
-    let old = before.map(|before| shelf.fingerprint(row, before));
+    let old = before.map(|before| store.fingerprint(row, before));
     let old_share = old.map_or(0, |(old, _)| leaf_share(row, old));
     let delta = leaf_share(row, hash).wrapping_sub(old_share);
     changes.push(Change::Leaf { leaf: leaf_of(row.token()), delta });
@@ -450,14 +456,14 @@ pub(super) fn put_object<S: Shelf + ?Sized>(
 }
 
 /// Writes a hint unless it is what is there.
-fn put_hint<S: Shelf + ?Sized>(
-    shelf: &S,
+fn put_hint<S: StoreView + ?Sized>(
+    store: &S,
     row: &Row,
     owner: NodeId,
     body: HintBody,
     changes: &mut Vec<Change>,
 ) -> Result<(), StoreFailure> {
-    let before = shelf.hint(owner, row)?;
+    let before = store.hint(owner, row)?;
     if before.as_ref() != Some(&body) {
         changes.push(Change::Hint { owner, row: row.clone(), body: Some(body), existed: before.is_some() });
     }

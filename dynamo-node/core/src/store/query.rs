@@ -1,37 +1,20 @@
-//! The reads that change nothing. Pure: answered from a shelf.
+//! The reads that change nothing. Pure: answered from a store.
 
 use std::sync::Arc;
 
 use shared::id::{BucketId, NodeId};
 use shared::key::{Key, VALUE_BYTES_MAX};
-use shared::token::{PartitionId, Partitions, Token};
+use shared::token::{PartitionId, Partitions};
 use shared::wire::conflict::ConflictNote;
 
-use super::aside::Aside;
-use super::epoch::ReapEpoch;
 use super::op::Reaped;
-use super::shelf::{Damaged, HintBody, Shelf, held, with_hints};
 use super::span::Span;
+use super::types::{QuarantineEntry, ReapEpoch, TokenRange};
 use super::verify::read_back;
+use super::view::{Damaged, HintBody, StoreView, held, with_hints};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
 use crate::time::Timestamp;
-
-/// An arc of the ring, both ends included: a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Arc128 {
-    /// The first token.
-    pub first: Token,
-    /// The last token.
-    pub last: Token,
-}
-
-impl Arc128 {
-    /// Whether a token lies in it.
-    pub fn contains(self, token: Token) -> bool {
-        self.first <= token && token <= self.last
-    }
-}
 
 /// What to read.
 #[derive(Debug, Clone, PartialEq)]
@@ -62,7 +45,7 @@ pub enum Query {
     /// The keys of a bucket in an arc that have a visible value.
     Keys {
         /// Where.
-        arc: Arc128,
+        arc: TokenRange,
         /// Whose.
         bucket: BucketId,
         /// Only those after this row.
@@ -88,7 +71,7 @@ pub enum Query {
     /// The Merkle roots of several partitions.
     Roots {
         /// Which, with their arcs.
-        partitions: Vec<(PartitionId, Arc128)>,
+        partitions: Vec<(PartitionId, TokenRange)>,
     },
     /// The sums of several spans of leaves.
     Sums {
@@ -113,7 +96,7 @@ pub enum Query {
     /// The hashes of an arc's objects, without their values being looked at.
     Hashes {
         /// Which.
-        arc: Arc128,
+        arc: TokenRange,
         /// Only those after this row.
         after: Option<Row>,
         /// At most so many.
@@ -122,7 +105,7 @@ pub enum Query {
     /// Objects read back whole, to see whether they can be, and whether the leaves are their sums.
     Verify {
         /// Which.
-        arc: Arc128,
+        arc: TokenRange,
         /// Only those after this row.
         after: Option<Row>,
         /// At most so many.
@@ -140,7 +123,7 @@ pub enum Query {
     /// What of an arc could be reaped by now.
     Garbage {
         /// Which.
-        arc: Arc128,
+        arc: TokenRange,
         /// Only what lies after this row.
         after: Option<Row>,
         /// At most so many; [`PASSED_OVER_MAX`] times as many entries of the index are looked at.
@@ -164,16 +147,16 @@ pub enum Query {
         partitions: Vec<PartitionId>,
     },
     /// Of what was set aside of an arc: the rows that hold nothing but what is held here otherwise, or was replaced by it.
-    KnownAsides {
+    KnownQuarantined {
         /// Which.
-        arc: Arc128,
+        arc: TokenRange,
         /// Only what lies after this row.
         after: Option<Row>,
         /// Look at so many rows at most.
         limit: usize,
     },
     /// What was set aside.
-    Asides {
+    Quarantined {
         /// Only what lies after this row.
         after: Option<Row>,
         /// At most so many.
@@ -196,6 +179,8 @@ pub enum Found {
     Held {
         /// What.
         record: Option<Arc<Record>>,
+        /// Its hash, where the store has it at hand.
+        hash: Option<RecordHash>,
         /// The reap epoch before it was read.
         stamped: u64,
     },
@@ -277,17 +262,17 @@ pub enum Found {
     },
     /// To [`Query::Epochs`], in the same order.
     Epochs(Vec<ReapEpoch>),
-    /// To [`Query::KnownAsides`]; `next` continues, if not everything was looked at.
-    KnownAsides {
+    /// To [`Query::KnownQuarantined`]; `next` continues, if not everything was looked at.
+    KnownQuarantined {
         /// In the order of the ring.
         rows: Vec<Row>,
         /// The last row looked at.
         next: Option<Row>,
     },
-    /// To [`Query::Asides`]; `next` continues.
-    Asides {
+    /// To [`Query::Quarantined`]; `next` continues.
+    Quarantined {
         /// In the order of the ring.
-        rows: Vec<(Row, Aside)>,
+        rows: Vec<(Row, QuarantineEntry)>,
         /// The last row looked at.
         next: Option<Row>,
     },
@@ -304,100 +289,104 @@ pub struct Reapable {
     pub what: Reaped,
 }
 
-/// Answers a query from what the shelf shows.
-pub fn answer<S: Shelf + ?Sized>(query: &Query, shelf: &S) -> Result<Found, Damaged> {
+/// Answers a query from what the store shows.
+pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, Damaged> {
     Ok(match query {
         Query::Held { row, partition } => {
             // The epoch first: a stamp may be too old, never too new.
-            let stamped = shelf.epoch(*partition).raised;
-            Found::Held { record: held(shelf, row)?, stamped }
+            let stamped = store.epoch(*partition).raised;
+            Found::Held { record: held(store, row)?, hash: None, stamped }
         }
         Query::HeldUnless { row, partition, known } => {
-            let stamped = shelf.epoch(*partition).raised;
-            let object = shelf.object(row)?;
-            // A shelf knows the hash of what it has just read.
-            let is_same = object.as_ref().is_some_and(|object| shelf.fingerprint(row, object).0 == *known);
-            let record = with_hints(shelf, row, object.clone())?;
+            let stamped = store.epoch(*partition).raised;
+            let object = store.object(row)?;
+            // A store knows the hash of what it has just read.
+            let is_same = object.as_ref().is_some_and(|object| store.fingerprint(row, object).0 == *known);
+            let record = with_hints(store, row, object.clone())?;
             let is_all = record.as_ref().zip(object.as_ref()).is_some_and(|(all, one)| Arc::ptr_eq(all, one));
-            if is_same && is_all { Found::Same { stamped } } else { Found::Held { record, stamped } }
+            if is_same && is_all {
+                Found::Same { stamped }
+            } else {
+                Found::Held { record, hash: None, stamped }
+            }
         }
         Query::HeldMany { rows, partition } => {
-            let stamped = shelf.epoch(*partition).raised;
-            let (records, damaged) = held_many(shelf, rows);
+            let stamped = store.epoch(*partition).raised;
+            let (records, damaged) = held_many(store, rows);
             Found::HeldMany { records, damaged, stamped }
         }
         Query::Keys { arc, bucket, after, limit, wall } => {
-            let (mut objects, next) = page_of_bucket(shelf, *arc, *bucket, after.clone(), *limit)?;
+            let (mut objects, next) = page_of_bucket(store, *arc, *bucket, after.clone(), *limit)?;
             objects.retain(|(_, record)| record.is_visible(*wall));
             Found::Keys { keys: objects.into_iter().map(|(row, _)| row.key().clone()).collect(), next }
         }
         Query::Hints { owner, after, limit, partitions } => {
-            Found::Hints(hints(shelf, *owner, after.as_ref(), *limit, *partitions)?)
+            Found::Hints(hints(store, *owner, after.as_ref(), *limit, *partitions)?)
         }
-        Query::HintedOwners => Found::HintedOwners(shelf.hinted_owners()),
+        Query::HintedOwners => Found::HintedOwners(store.hinted_owners()),
         Query::Roots { partitions } => {
-            let read = |&(partition, arc): &(PartitionId, Arc128)| {
-                let stamped = shelf.epoch(partition).raised;
-                (shelf.sum(Span::of(arc)), stamped)
+            let read = |&(partition, arc): &(PartitionId, TokenRange)| {
+                let stamped = store.epoch(partition).raised;
+                (store.sum(Span::of(arc)), stamped)
             };
             Found::Roots(partitions.iter().map(read).collect())
         }
-        Query::Sums { spans } => Found::Sums(spans.iter().map(|&span| shelf.sum(span)).collect()),
-        Query::Listed { spans, after, limit } => listed(shelf, spans, after.as_ref(), *limit)?,
-        Query::Lacking { rows } => Found::Lacking(lacking(shelf, rows)?),
+        Query::Sums { spans } => Found::Sums(spans.iter().map(|&span| store.sum(span)).collect()),
+        Query::Listed { spans, after, limit } => listed(store, spans, after.as_ref(), *limit)?,
+        Query::Lacking { rows } => Found::Lacking(lacking(store, rows)?),
         Query::Hashes { arc, after, limit } => {
-            let rows = shelf.hashes(arc.first, arc.last, after.as_ref(), *limit)?;
+            let rows = store.hashes(arc.first, arc.last, after.as_ref(), *limit)?;
             let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
             Found::Hashes { rows, next }
         }
-        Query::Verify { arc, after, limit } => read_back(shelf, *arc, after.as_ref(), *limit)?,
+        Query::Verify { arc, after, limit } => read_back(store, *arc, after.as_ref(), *limit)?,
         Query::Conflicts { after, limit, wall } => {
-            let mut rows = shelf.conflicts(after.as_ref(), *limit)?;
+            let mut rows = store.conflicts(after.as_ref(), *limit)?;
             let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
-            rows.retain(|(row, _)| is_read_as_conflict(shelf, row, *wall));
+            rows.retain(|(row, _)| is_read_as_conflict(store, row, *wall));
             Found::Conflicts { rows, next }
         }
         Query::Garbage { arc, after, limit, wall } => {
-            let (rows, next) = garbage(shelf, *arc, after.as_ref(), *limit, *wall)?;
+            let (rows, next) = garbage(store, *arc, after.as_ref(), *limit, *wall)?;
             Found::Garbage { rows, next }
         }
         Query::Agreed { partition, rows, wall } => {
             let agreed = |(row, hash): &(Row, RecordHash)| {
-                let record = shelf.object(row).ok().flatten().filter(|record| record.hash() == *hash)?;
+                let record = store.object(row).ok().flatten().filter(|record| record.hash() == *hash)?;
                 Some((row.clone(), reapable(&record, *wall)?))
             };
             let rows = rows.iter().filter_map(agreed).collect();
-            Found::Agreed { rows, epoch: shelf.epoch(*partition) }
+            Found::Agreed { rows, epoch: store.epoch(*partition) }
         }
         Query::Epochs { partitions } => {
-            Found::Epochs(partitions.iter().map(|&partition| shelf.epoch(partition)).collect())
+            Found::Epochs(partitions.iter().map(|&partition| store.epoch(partition)).collect())
         }
-        Query::KnownAsides { arc, after, limit } => {
-            let looked_at = shelf.asides(after.as_ref(), *limit)?;
+        Query::KnownQuarantined { arc, after, limit } => {
+            let looked_at = store.quarantined(after.as_ref(), *limit)?;
             let next = (looked_at.len() >= *limit).then(|| looked_at.last().map(|(row, _)| row.clone()));
             let within = looked_at.into_iter().filter(|(row, _)| arc.contains(row.token()));
-            let rows = within.filter(|(row, aside)| is_known(shelf, row, aside));
-            Found::KnownAsides { rows: rows.map(|(row, _)| row).collect(), next: next.flatten() }
+            let rows = within.filter(|(row, aside)| is_known(store, row, aside));
+            Found::KnownQuarantined { rows: rows.map(|(row, _)| row).collect(), next: next.flatten() }
         }
-        Query::Asides { after, limit } => {
-            let rows = shelf.asides(after.as_ref(), *limit)?;
+        Query::Quarantined { after, limit } => {
+            let rows = store.quarantined(after.as_ref(), *limit)?;
             let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
-            Found::Asides { rows, next }
+            Found::Quarantined { rows, next }
         }
     })
 }
 
 /// Whether all of a record that was set aside is held, or was seen by what is held.
-fn is_known<S: Shelf + ?Sized>(shelf: &S, row: &Row, aside: &Aside) -> bool {
+fn is_known<S: StoreView + ?Sized>(store: &S, row: &Row, aside: &QuarantineEntry) -> bool {
     let Some(record) = &aside.record else { return false };
-    let Ok(Some(held)) = shelf.object(row) else { return false };
+    let Ok(Some(held)) = store.object(row) else { return false };
     record.siblings.keys().all(|&dot| held.clock.contains(dot))
 }
 
 /// Whether a row of the conflict index has more than one sibling that has not expired. Only where the index of what could go says that
 /// something has, the record is looked at; one that cannot be read stays listed.
-fn is_read_as_conflict<S: Shelf + ?Sized>(shelf: &S, row: &Row, wall: Timestamp) -> bool {
-    let Ok(garbage) = shelf.garbage(row.token(), row.token(), None, usize::MAX) else { return true };
+fn is_read_as_conflict<S: StoreView + ?Sized>(store: &S, row: &Row, wall: Timestamp) -> bool {
+    let Ok(garbage) = store.garbage(row.token(), row.token(), None, usize::MAX) else { return true };
     let has_expired = garbage.iter().any(|(other, garbage)| {
         other == row
             && match garbage {
@@ -408,7 +397,7 @@ fn is_read_as_conflict<S: Shelf + ?Sized>(shelf: &S, row: &Row, wall: Timestamp)
     if !has_expired {
         return true;
     }
-    let Ok(Some(record)) = shelf.object(row) else { return true };
+    let Ok(Some(record)) = store.object(row) else { return true };
     record.siblings.values().filter(|sibling| !sibling.is_expired(wall)).count() > 1
 }
 
@@ -432,15 +421,15 @@ pub const PASSED_OVER_MAX: usize = 16;
 /// A page of hints ends with the one that reaches so many bytes: what is sent at once holds up nothing else for long.
 const HINTS_BYTES_MAX: usize = 4 << 20;
 
-fn garbage<S: Shelf + ?Sized>(
-    shelf: &S,
-    arc: Arc128,
+fn garbage<S: StoreView + ?Sized>(
+    store: &S,
+    arc: TokenRange,
     after: Option<&Row>,
     limit: usize,
     wall: Timestamp,
 ) -> Result<(Vec<Reapable>, Option<Row>), Damaged> {
     let looks_at = limit.saturating_mul(PASSED_OVER_MAX);
-    let entries = shelf.garbage(arc.first, arc.last, after, looks_at)?;
+    let entries = store.garbage(arc.first, arc.last, after, looks_at)?;
     let mut next = entries.last().filter(|_| entries.len() >= looks_at).map(|(row, _)| row.clone());
     let mut found = Vec::new();
     for (row, garbage) in entries {
@@ -452,7 +441,7 @@ fn garbage<S: Shelf + ?Sized>(
             continue;
         }
         // A damaged one waits until it is refilled: it must not hold the others up.
-        let Ok(Some(record)) = shelf.object(&row) else { continue };
+        let Ok(Some(record)) = store.object(&row) else { continue };
         if let Some(what) = reapable(&record, wall) {
             found.push(Reapable { row, hash: record.hash(), what });
         }
@@ -463,28 +452,28 @@ fn garbage<S: Shelf + ?Sized>(
 type Objects = Vec<(Row, Arc<Record>)>;
 
 /// A page of objects, and the row to go on after if the arc may hold more.
-fn page<S: Shelf + ?Sized>(
-    shelf: &S,
-    arc: Arc128,
+fn page<S: StoreView + ?Sized>(
+    store: &S,
+    arc: TokenRange,
     after: Option<&Row>,
     limit: usize,
 ) -> Result<(Objects, Option<Row>), Damaged> {
-    let objects = shelf.objects(arc.first, arc.last, after, limit)?;
+    let objects = store.objects(arc.first, arc.last, after, limit)?;
     let next = (objects.len() >= limit).then(|| objects.last().map(|(row, _)| row.clone())).flatten();
     Ok((objects, next))
 }
 
 /// The same of one bucket. Callers go on after a key of it, which says nothing of where those of other buckets lie: so a page
 /// ends with a row of its own, however many of others come before.
-fn page_of_bucket<S: Shelf + ?Sized>(
-    shelf: &S,
-    arc: Arc128,
+fn page_of_bucket<S: StoreView + ?Sized>(
+    store: &S,
+    arc: TokenRange,
     bucket: BucketId,
     mut after: Option<Row>,
     limit: usize,
 ) -> Result<(Objects, Option<Row>), Damaged> {
     loop {
-        let (mut objects, next) = page(shelf, arc, after.as_ref(), limit)?;
+        let (mut objects, next) = page(store, arc, after.as_ref(), limit)?;
         objects.retain(|(row, _)| row.bucket() == bucket);
         if next.is_none() || !objects.is_empty() {
             let last = objects.last().map(|(row, _)| row.clone());
@@ -496,11 +485,11 @@ fn page_of_bucket<S: Shelf + ?Sized>(
 
 /// The first of them, up to what one message should carry, and one in any case: whoever wants the rest asks again. A damaged one
 /// must not hold the others up.
-fn held_many<S: Shelf + ?Sized>(shelf: &S, rows: &[Row]) -> (Objects, Vec<Row>) {
+fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row]) -> (Objects, Vec<Row>) {
     let (mut found, mut damaged): (Objects, Vec<Row>) = (Vec::new(), Vec::new());
     let mut bytes = 0;
     for row in rows {
-        let record = match held(shelf, row) {
+        let record = match held(store, row) {
             Ok(Some(record)) => record,
             Ok(None) => continue,
             Err(_) => {
@@ -518,8 +507,8 @@ fn held_many<S: Shelf + ?Sized>(shelf: &S, rows: &[Row]) -> (Objects, Vec<Row>) 
 }
 
 /// A mark stands for the object, as it is now. What cannot be read must not hold the others up.
-fn hints<S: Shelf + ?Sized>(
-    shelf: &S,
+fn hints<S: StoreView + ?Sized>(
+    store: &S,
     owner: NodeId,
     after: Option<&Row>,
     limit: usize,
@@ -533,14 +522,14 @@ fn hints<S: Shelf + ?Sized>(
         let most = found.len().clamp(1, limit - found.len());
         let fit = ((HINTS_BYTES_MAX - bytes) / each).clamp(1, most);
         let after = found.last().map(|(row, ..)| row.clone()).or_else(|| after.cloned());
-        let read = shelf.hints_of(owner, after.as_ref(), fit)?;
+        let read = store.hints_of(owner, after.as_ref(), fit)?;
         let is_last = read.len() < fit;
         for (row, body) in read {
             // The epoch first: a stamp may be too old, never too new. So what was found is read once more.
-            let stamped = shelf.epoch(partitions.of(row.token())).raised;
-            let record = match shelf.hint(owner, &row).map(|now| now.or(body)) {
+            let stamped = store.epoch(partitions.of(row.token())).raised;
+            let record = match store.hint(owner, &row).map(|now| now.or(body)) {
                 Ok(Some(HintBody::Full(record))) => Some(record),
-                Ok(Some(HintBody::Mark)) => shelf.object(&row).ok().map(Option::unwrap_or_default),
+                Ok(Some(HintBody::Mark)) => store.object(&row).ok().map(Option::unwrap_or_default),
                 Ok(None) | Err(_) => None,
             };
             bytes += record.as_ref().map_or(0, |record| record.value_bytes());
@@ -553,8 +542,8 @@ fn hints<S: Shelf + ?Sized>(
     Ok(found)
 }
 
-fn listed<S: Shelf + ?Sized>(
-    shelf: &S,
+fn listed<S: StoreView + ?Sized>(
+    store: &S,
     spans: &[Span],
     after: Option<&Row>,
     limit: usize,
@@ -565,7 +554,7 @@ fn listed<S: Shelf + ?Sized>(
         if after.is_some_and(|after| last < after.token()) {
             continue;
         }
-        rows.extend(shelf.hashes(first, last, after, limit - rows.len())?);
+        rows.extend(store.hashes(first, last, after, limit - rows.len())?);
         if rows.len() >= limit {
             break;
         }
@@ -574,10 +563,10 @@ fn listed<S: Shelf + ?Sized>(
     Ok(Found::Listed { rows, next })
 }
 
-fn lacking<S: Shelf + ?Sized>(shelf: &S, rows: &[(Row, RecordHash)]) -> Result<Vec<Row>, Damaged> {
+fn lacking<S: StoreView + ?Sized>(store: &S, rows: &[(Row, RecordHash)]) -> Result<Vec<Row>, Damaged> {
     let mut lacking = Vec::new();
     for (row, hash) in rows {
-        let held = shelf.hashes(row.token(), row.token(), None, usize::MAX)?;
+        let held = store.hashes(row.token(), row.token(), None, usize::MAX)?;
         if !held.iter().any(|(held, theirs)| held == row && theirs == hash) {
             lacking.push(row.clone());
         }

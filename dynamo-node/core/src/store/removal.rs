@@ -5,26 +5,26 @@ use std::sync::Arc;
 
 use shared::token::PartitionId;
 
-use super::StoreFailure;
 use super::change::{Change, leaf_ends, leaf_of, leaf_share};
 use super::op::{Done, Effected, Reaped, put_object};
-use super::shelf::Shelf;
+use super::types::StoreFailure;
+use super::view::StoreView;
 use crate::record::{Record, RecordHash};
 use crate::row::Row;
 
 /// A store that does not stand where all have said that they stand, or holds something newer, keeps it: the next reaping asks
 /// again.
-pub(super) fn reap<S: Shelf + ?Sized>(
-    shelf: &S,
+pub(super) fn reap<S: StoreView + ?Sized>(
+    store: &S,
     row: &Row,
     partition: PartitionId,
     hash: RecordHash,
     what: Reaped,
     epoch: u64,
 ) -> Done {
-    let object = shelf.object(row)?;
+    let object = store.object(row)?;
     let agreed = object.as_ref().filter(|object| object.hash() == hash);
-    let Some(before) = agreed.filter(|_| shelf.epoch(partition).raised >= epoch) else {
+    let Some(before) = agreed.filter(|_| store.epoch(partition).raised >= epoch) else {
         return Ok((Effected::holding(object), Vec::new()));
     };
     let mut changes = Vec::new();
@@ -34,32 +34,32 @@ pub(super) fn reap<S: Shelf + ?Sized>(
             None
         }
         Reaped::Entries(actors) => {
-            Some(trim(shelf, row, before, before.without_entries(&actors), &mut changes)?)
+            Some(trim(store, row, before, before.without_entries(&actors), &mut changes)?)
         }
         Reaped::Siblings(dots) => {
-            Some(trim(shelf, row, before, before.without_siblings(&dots), &mut changes)?)
+            Some(trim(store, row, before, before.without_siblings(&dots), &mut changes)?)
         }
     };
     Ok((Effected { removed: true, ..Effected::holding(record) }, changes))
 }
 
-fn trim<S: Shelf + ?Sized>(
-    shelf: &S,
+fn trim<S: StoreView + ?Sized>(
+    store: &S,
     row: &Row,
     before: &Arc<Record>,
     trimmed: Record,
     changes: &mut Vec<Change>,
 ) -> Result<Arc<Record>, StoreFailure> {
     let trimmed = Arc::new(trimmed);
-    put_object(shelf, row, Some(before), &trimmed, changes)?;
+    put_object(store, row, Some(before), &trimmed, changes)?;
     Ok(trimmed)
 }
 
 /// A record is removed outside of a reaping. Its row is never written again, so that the partition's actor may mint on: what was
 /// minted for other rows is theirs alone (rule P1).
-pub(super) fn drop_object<S: Shelf + ?Sized>(shelf: &S, row: &Row) -> Done {
+pub(super) fn drop_object<S: StoreView + ?Sized>(store: &S, row: &Row) -> Done {
     let mut changes = Vec::new();
-    let removed = match shelf.object(row) {
+    let removed = match store.object(row) {
         Ok(None) => false,
         Ok(Some(before)) => {
             remove_object(row, Some(&before), leaf_share(row, before.hash()), &mut changes);
@@ -67,8 +67,8 @@ pub(super) fn drop_object<S: Shelf + ?Sized>(shelf: &S, row: &Row) -> Done {
         }
         Err(_) => {
             let leaf = leaf_of(row.token());
-            let others = sum_of_leaf(shelf, leaf, |other| other != row)?;
-            remove_object(row, None, shelf.leaf(leaf).wrapping_sub(others), &mut changes);
+            let others = sum_of_leaf(store, leaf, |other| other != row)?;
+            remove_object(row, None, store.leaf(leaf).wrapping_sub(others), &mut changes);
             true
         }
     };
@@ -89,21 +89,21 @@ fn remove_object(row: &Row, before: Option<&Arc<Record>>, share: u128, changes: 
 }
 
 /// Sets a leaf to the sum of its readable rows. Says whether it was another.
-pub fn mend_leaf<S: Shelf + ?Sized>(leaf: u32, shelf: &S) -> Result<(bool, Vec<Change>), StoreFailure> {
-    let (is, ought) = (shelf.leaf(leaf), sum_of_leaf(shelf, leaf, |_| true)?);
+pub fn mend_leaf<S: StoreView + ?Sized>(leaf: u32, store: &S) -> Result<(bool, Vec<Change>), StoreFailure> {
+    let (is, ought) = (store.leaf(leaf), sum_of_leaf(store, leaf, |_| true)?);
     let delta = ought.wrapping_sub(is);
     let changes = if delta == 0 { Vec::new() } else { vec![Change::Leaf { leaf, delta }] };
     Ok((delta != 0, changes))
 }
 
 /// The sum of a leaf over those of its readable objects that count.
-pub(super) fn sum_of_leaf<S: Shelf + ?Sized>(
-    shelf: &S,
+pub(super) fn sum_of_leaf<S: StoreView + ?Sized>(
+    store: &S,
     leaf: u32,
     counts: impl Fn(&Row) -> bool,
 ) -> Result<u128, StoreFailure> {
     let (first, last) = leaf_ends(leaf);
-    let objects = shelf.objects(first, last, None, usize::MAX)?;
+    let objects = store.objects(first, last, None, usize::MAX)?;
     let counted = objects.iter().filter(|(row, _)| counts(row));
     Ok(counted.fold(0, |sum, (row, record)| sum.wrapping_add(leaf_share(row, record.hash()))))
 }

@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 
 use super::change::Change;
-use super::shelf::{HintBody, Shelf};
+use super::view::{HintBody, StoreView};
 use crate::record::{Content, Record};
 use crate::version::Dot;
 
 /// Whether changes put a value where there was none, or another in the place of one. Deletions do not, nor does one value in the
 /// place of several siblings; what it comes to is asked rather than who wants it, so that all owners of a key answer alike.
-pub fn takes_room<S: Shelf + ?Sized>(changes: &[Change], shelf: &S) -> bool {
+pub fn takes_room<S: StoreView + ?Sized>(changes: &[Change], store: &S) -> bool {
     changes.iter().any(|change| match change {
         Change::Object { row, record, .. } => {
-            grows(shelf.object(row).ok().flatten().as_deref().unwrap_or(&Record::default()), record)
+            grows(store.object(row).ok().flatten().as_deref().unwrap_or(&Record::default()), record)
         }
         Change::Hint { owner, row, body: Some(HintBody::Full(record)), .. } => {
-            let before = match shelf.hint(*owner, row) {
+            let before = match store.hint(*owner, row) {
                 Ok(Some(HintBody::Full(before))) => Some(before),
-                _ => shelf.object(row).ok().flatten(),
+                _ => store.object(row).ok().flatten(),
             };
             grows(before.as_deref().unwrap_or(&Record::default()), record)
         }

@@ -3,11 +3,11 @@
 //!
 //! No inner node is kept anywhere: the value of a span is the sum of its leaves, which are in memory, mod 2^128.
 
+use super::types::TokenRange;
 use serde::{Deserialize, Serialize};
 use shared::token::Token;
 
 use super::change::{leaf_ends, leaf_of};
-use super::query::Arc128;
 
 /// Into how many a span is cut on the way down: three levels from a partition's root to its leaves at Q=64, two at Q=1,024.
 pub const FAN_OUT: u32 = 16;
@@ -23,7 +23,7 @@ pub struct Span {
 
 impl Span {
     /// The leaves that an arc is made of.
-    pub fn of(arc: Arc128) -> Self {
+    pub fn of(arc: TokenRange) -> Self {
         let (first, last) = (leaf_of(arc.first), leaf_of(arc.last));
         Self { first, leaves: last.saturating_sub(first) + 1 }
     }

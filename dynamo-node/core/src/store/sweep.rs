@@ -10,21 +10,20 @@ use std::collections::BTreeSet;
 
 use shared::token::{PartitionId, Token};
 
-use super::StoreFailure;
 use super::change::{Change, leaf_ends, leaf_of};
-use super::op::Pens;
-use super::query::Arc128;
+use super::op::Minters;
 use super::removal::sum_of_leaf;
-use super::shelf::{HintBody, Shelf, Stored};
+use super::types::{StoreFailure, TokenRange};
+use super::view::{HintBody, StoreView, Stored};
 use crate::row::Row;
 
 /// A step of removing a partition's objects.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Sweep {
-    /// Which partition: its pen is dropped, so that its next write is minted by another actor (rule P1).
+    /// Which partition: its minter is dropped, so that its next write is minted by another actor (rule P1).
     pub partition: PartitionId,
     /// Its arc; nothing outside of it is touched.
-    pub arc: Arc128,
+    pub arc: TokenRange,
     /// Where to go on: [`Swept::next`] of the step before. `None`: at the front of the arc. Nothing depends on it but
     /// time: a store walks over what it has deleted, so that beginning at the front costs more with each step.
     pub after: Option<Row>,
@@ -51,17 +50,17 @@ pub struct Swept {
 /// A damaged object is removed as well, though nobody knows its share any more. So what is left of a leaf is never
 /// found by subtracting: a leaf that was passed as a whole is zero, and one that was passed in part is the sum over
 /// what remains in it.
-pub fn sweep<S: Shelf + ?Sized>(
+pub fn sweep<S: StoreView + ?Sized>(
     step: &Sweep,
-    shelf: &S,
-    pens: &mut Pens,
+    store: &S,
+    minters: &mut Minters,
 ) -> Result<(Swept, Vec<Change>), StoreFailure> {
-    pens.remove(&step.partition);
+    minters.remove(&step.partition);
     let limit = step.rows_max.max(1);
     let arc = step.arc;
     // Only a row of this arc says where to go on in it.
     let after = step.after.as_ref().filter(|after| after.token() >= arc.first);
-    let gone = shelf.stored(arc.first, arc.last, after, limit)?;
+    let gone = store.stored(arc.first, arc.last, after, limit)?;
     let mut swept = Swept {
         rows: gone.len() as u64,
         bytes: gone.iter().map(|stored| stored.bytes).sum(),
@@ -79,14 +78,14 @@ pub fn sweep<S: Shelf + ?Sized>(
     };
 
     let mut changes = Vec::new();
-    for (owner, _) in shelf.hinted_owners() {
-        for (row, body) in shelf.hints_within(owner, passed.first, passed.last)? {
+    for (owner, _) in store.hinted_owners() {
+        for (row, body) in store.hints_within(owner, passed.first, passed.last)? {
             if body == Some(HintBody::Mark) {
                 changes.push(Change::Hint { owner, row, body: None, existed: true });
             }
         }
     }
-    let is_left_behind = sweep_leaves(step, shelf, &passed, &gone, &mut changes)?;
+    let is_left_behind = sweep_leaves(step, store, &passed, &gone, &mut changes)?;
     for Stored { row, bytes, record } in gone {
         // Whether a damaged one was in an index is not known.
         if record.as_ref().is_none_or(|record| record.is_conflict()) {
@@ -123,9 +122,9 @@ impl Passed {
 
 /// Sets the leaves that a step passes to what is left in them. Says whether the last step leaves anything behind in the
 /// arc: what was written before the place where it went on.
-fn sweep_leaves<S: Shelf + ?Sized>(
+fn sweep_leaves<S: StoreView + ?Sized>(
     step: &Sweep,
-    shelf: &S,
+    store: &S,
     passed: &Passed,
     gone: &[Stored],
     changes: &mut Vec<Change>,
@@ -137,15 +136,15 @@ fn sweep_leaves<S: Shelf + ?Sized>(
     };
     let mut is_left_behind = false;
     for leaf in leaf_of(passed.first)..=leaf_of(passed.last) {
-        let is = shelf.leaf(leaf);
+        let is = store.leaf(leaf);
         let left =
-            if passed.empties(leaf) { 0 } else { sum_of_leaf(shelf, leaf, |row| !gone.contains(row))? };
+            if passed.empties(leaf) { 0 } else { sum_of_leaf(store, leaf, |row| !gone.contains(row))? };
         if left != is {
             changes.push(Change::Leaf { leaf, delta: left.wrapping_sub(is) });
         }
         is_left_behind |= left != 0 && is_within(leaf);
     }
     let mut before = leaf_of(step.arc.first)..leaf_of(passed.first);
-    is_left_behind |= before.any(|leaf| is_within(leaf) && shelf.leaf(leaf) != 0);
+    is_left_behind |= before.any(|leaf| is_within(leaf) && store.leaf(leaf) != 0);
     Ok(is_left_behind && passed.ends_leaf)
 }

@@ -5,19 +5,20 @@
 use std::collections::BTreeMap;
 
 use super::change::{leaf_of, leaf_share};
-use super::query::{Arc128, Found};
-use super::shelf::{Damaged, Shelf, Stored};
+use super::query::Found;
+use super::types::TokenRange;
+use super::view::{Damaged, StoreView, Stored};
 use crate::row::Row;
 
 /// Reads a page back.
-pub(super) fn read_back<S: Shelf + ?Sized>(
-    shelf: &S,
-    arc: Arc128,
+pub(super) fn read_back<S: StoreView + ?Sized>(
+    store: &S,
+    arc: TokenRange,
     after: Option<&Row>,
     limit: usize,
 ) -> Result<Found, Damaged> {
     let limit = limit.max(1);
-    let mut stored = shelf.stored(arc.first, arc.last, after, limit)?;
+    let mut stored = store.stored(arc.first, arc.last, after, limit)?;
     let is_last_page = stored.len() < limit;
     let begun = after.map(|after| leaf_of(after.token()));
     // The leaf that the page breaks off in is left to the next page, unless it is the only one.
@@ -30,7 +31,7 @@ pub(super) fn read_back<S: Shelf + ?Sized>(
     let next = stored.last().map(|stored| stored.row.clone()).filter(|_| !is_last_page);
     let first = begun.map_or(leaf_of(arc.first), |begun| begun + 1);
     let end = broken_off.unwrap_or(leaf_of(arc.last) + 1);
-    let mut leaves = amiss(shelf, first..end, &stored);
+    let mut leaves = amiss(store, first..end, &stored);
     // A leaf of more than a page cannot be told by one: it is named once, where it begins.
     leaves.extend(broken_off.filter(|leaf| is_long && begun != Some(*leaf)));
     let (whole, damaged): (Vec<_>, Vec<_>) = stored.into_iter().partition(|stored| stored.record.is_some());
@@ -44,7 +45,7 @@ pub(super) fn read_back<S: Shelf + ?Sized>(
 }
 
 /// Leaves that are not the sum of their rows. One with a damaged row cannot be told, and is built anew when that is refilled.
-fn amiss<S: Shelf + ?Sized>(shelf: &S, leaves: std::ops::Range<u32>, stored: &[Stored]) -> Vec<u32> {
+fn amiss<S: StoreView + ?Sized>(store: &S, leaves: std::ops::Range<u32>, stored: &[Stored]) -> Vec<u32> {
     let mut sums: BTreeMap<u32, Option<u128>> = BTreeMap::new();
     for Stored { row, record, .. } in stored {
         let sum = sums.entry(leaf_of(row.token())).or_insert(Some(0));
@@ -52,8 +53,8 @@ fn amiss<S: Shelf + ?Sized>(shelf: &S, leaves: std::ops::Range<u32>, stored: &[S
         *sum = sum.zip(share).map(|(sum, share)| sum.wrapping_add(share));
     }
     let is_amiss = |leaf: &u32| match sums.get(leaf) {
-        None => shelf.leaf(*leaf) != 0,
-        Some(sum) => sum.is_some_and(|sum| shelf.leaf(*leaf) != sum),
+        None => store.leaf(*leaf) != 0,
+        Some(sum) => sum.is_some_and(|sum| store.leaf(*leaf) != sum),
     };
     leaves.filter(is_amiss).collect()
 }

@@ -10,10 +10,10 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::operation::TransferStage;
 
-use crate::anti_entropy::{Course, Purpose, Want};
-use crate::desk::View;
+use crate::comparison::{Course, Purpose, Want};
 use crate::ring::phase::Placed;
 use crate::time::Instant;
+use crate::view::View;
 
 /// After how long a source that had no answer for us is asked again, in milliseconds.
 const TRY_AGAIN_MS: u64 = 500;

@@ -14,20 +14,25 @@ use shared::id::NodeId;
 use shared::token::PartitionId;
 use shared::wire::operation::{Transfer as Shown, TransferStage};
 
-use crate::anti_entropy::{Course, Equal, Purpose, Want};
-use crate::desk::{Desk, Errand, View};
+use crate::comparison::{Course, Equal, Purpose, Want};
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Progress, Transfer};
+use crate::pending::Pending;
 use crate::state::ClusterState;
 use crate::store::{Query, Swept};
 use crate::time::Instant;
+use crate::view::View;
 
 use fill::{Fill, Rules};
-use old_copy::{OldCopy, Stage};
+use old_copy::{CopyState, OldCopy};
 use pace::Pace;
 
 /// How often this room looks while there is something to do, in milliseconds.
 const LOOK_MS: u64 = 100;
+
+/// How many old copies are verified at once: each is a comparison at every one of its owners.
+const VERIFYING_MAX: usize = 32;
 
 /// Everything on the move here.
 #[derive(Debug, Default)]
@@ -44,22 +49,22 @@ pub(crate) struct Transfers {
 
 impl Transfers {
     /// This node has started: what lies here of partitions that others hold?
-    pub(crate) fn search(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        let me = desk.me.node;
+    pub(crate) fn search(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let me = cx.me.node;
         let state = view.state();
         let foreign = |partition: &PartitionId| !state.placed(*partition).is_holder(me);
         let partitions: Vec<PartitionId> = state.partitions.iter().filter(foreign).collect();
         if !partitions.is_empty() {
             let arcs = partitions.iter().map(|&partition| (partition, view.arc(partition))).collect();
             self.is_searching = true;
-            desk.query(Query::Roots { partitions: arcs }, Errand::Leftovers(partitions));
+            cx.query(Query::Roots { partitions: arcs }, Pending::Leftovers(partitions));
         }
     }
 
     /// The store has answered: a root that is not zero has something under it.
     pub(crate) fn found(
         &mut self,
-        desk: &Desk<'_>,
+        cx: &Context<'_>,
         view: View<'_>,
         partitions: &[PartitionId],
         roots: &[u128],
@@ -67,13 +72,13 @@ impl Transfers {
         self.is_searching = false;
         let something = partitions.iter().zip(roots).filter(|(_, root)| **root != 0);
         for (&partition, _) in something {
-            self.note_copy(desk, view, partition);
+            self.note_copy(cx, view, partition);
         }
     }
 
     /// The store could not answer; it is asked again.
-    pub(crate) fn not_found(&mut self, desk: &mut Desk<'_>, view: View<'_>) {
-        self.search(desk, view);
+    pub(crate) fn not_found(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.search(cx, view);
     }
 
     /// Whether everything of a partition was brought here since this node started, and is still here.
@@ -87,13 +92,13 @@ impl Transfers {
         let placed = state.placed(partition);
         placed.readers().contains(&me)
             || placed.current.contains(&me)
-            || self.copies.get(&partition).is_some_and(|copy| copy.stage == Stage::Verifying)
+            || self.copies.get(&partition).is_some_and(|copy| copy.stage == CopyState::Verifying)
     }
 
     /// Another version is in force. `before`: the one until now.
-    pub(crate) fn moved(&mut self, desk: &Desk<'_>, view: View<'_>, before: Option<&ClusterState>) {
-        let (state, me) = (view.state(), desk.me.node);
-        let now = desk.now.monotonic;
+    pub(crate) fn moved(&mut self, cx: &Context<'_>, view: View<'_>, before: Option<&ClusterState>) {
+        let (state, me) = (view.state(), cx.me.node);
+        let now = cx.now.monotonic;
         self.fills.retain(|&partition, fill| {
             let placed = state.placed(partition);
             placed.is_filling(me) && placed.epoch == fill.epoch
@@ -109,7 +114,7 @@ impl Transfers {
         for partition in state.partitions.iter() {
             let was_holder = before.placed(partition).is_holder(me);
             if was_holder && !state.placed(partition).is_holder(me) {
-                self.note_copy(desk, view, partition);
+                self.note_copy(cx, view, partition);
             }
         }
     }
@@ -117,16 +122,24 @@ impl Transfers {
     /// Goes on with everything; returns the comparisons that are wanted.
     pub(crate) fn tick(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         is_under_way: impl Fn(Want) -> bool,
     ) -> Vec<Want> {
-        self.looked = Some(desk.now.monotonic);
+        self.looked = Some(cx.now.monotonic);
         let state = view.state();
-        let mut wants = self.fill(desk, view, &is_under_way);
-        wants.extend(self.verify(desk.now.monotonic, state, desk.me.node, &is_under_way));
+        let mut wants = self.fill(cx, view, &is_under_way);
+        wants.extend(self.verify(cx.now.monotonic, state, cx.me.node, &is_under_way));
+        let mut verifying = 0;
         for (&partition, copy) in &mut self.copies {
-            copy.go_on(desk, view, partition, &state.placed(partition));
+            let placed = state.placed(partition);
+            copy.go_on(cx, view, partition, &placed);
+            // One that waits for an owner who is down takes no turn.
+            let can_end = placed.lists().flatten().all(|&owner| view.members.is_not_down(owner));
+            verifying += usize::from(can_end && copy.stage == CopyState::Verifying);
+            if verifying == VERIFYING_MAX {
+                break;
+            }
         }
         wants
     }
@@ -161,22 +174,22 @@ impl Transfers {
     /// A comparison took records in.
     pub(crate) fn took(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         peer: NodeId,
         partition: PartitionId,
         purpose: Purpose,
         course: Course,
     ) {
         self.pace.spend(course.bytes);
-        desk.counters.transferred_records += course.records;
-        desk.counters.transferred_bytes += course.bytes;
+        cx.counters.transferred_records += course.records;
+        cx.counters.transferred_bytes += course.bytes;
         if let Some(fill) = self.fills.get_mut(&partition).filter(|_| purpose == Purpose::Fill) {
             fill.took(peer, course);
         }
     }
 
     /// A comparison has come to its end.
-    pub(crate) fn compared(&mut self, desk: &mut Desk<'_>, equal: Equal) {
+    pub(crate) fn compared(&mut self, cx: &mut Context<'_>, equal: Equal) {
         let Equal { partition, peer, purpose, epoch, .. } = equal;
         match purpose {
             Purpose::Fill => {
@@ -186,7 +199,7 @@ impl Transfers {
             }
             Purpose::Verify => {
                 if let Some((op, _)) = self.verifications.remove(&(peer, partition)) {
-                    desk.send(peer, Body::Transfer(Transfer::Verified { op }));
+                    cx.send(peer, Body::Transfer(Transfer::Verified { op }));
                 }
             }
             _ => {}
@@ -197,14 +210,14 @@ impl Transfers {
     /// the other holds the partition, or that it does not hold it itself.
     pub(crate) fn verify_for(
         &mut self,
-        desk: &Desk<'_>,
+        cx: &Context<'_>,
         view: View<'_>,
         from: NodeId,
         op: OpId,
         partition: PartitionId,
     ) {
         let placed = view.state().placed(partition);
-        if placed.is_holder(desk.me.node) && !placed.is_holder(from) {
+        if placed.is_holder(cx.me.node) && !placed.is_holder(from) {
             self.verifications.entry((from, partition)).or_insert((op, None)).0 = op;
         }
     }
@@ -221,7 +234,7 @@ impl Transfers {
     /// The store has deleted a part of an old copy; or could not.
     pub(crate) fn swept(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         partition: PartitionId,
         swept: Option<Swept>,
@@ -229,17 +242,17 @@ impl Transfers {
         // No copy: this node holds the partition again, and goes no further.
         let Some(copy) = self.copies.get_mut(&partition) else { return };
         match swept {
-            Some(swept) => copy.swept(desk, view, partition, swept),
-            None => copy.failed(desk.now.monotonic),
+            Some(swept) => copy.swept(cx, view, partition, swept),
+            None => copy.failed(cx.now.monotonic),
         }
-        self.copies.retain(|_, copy| copy.stage != Stage::Gone);
+        self.copies.retain(|_, copy| copy.stage != CopyState::Gone);
     }
 
     /// How far this node is. `hints`: what it keeps for others.
     pub(crate) fn progress(&self, view: View<'_>, hints: u64) -> Progress {
         let waits = |(partition, copy): &(&PartitionId, &OldCopy)| {
             let owners = view.state().placed(**partition).holders();
-            copy.stage == Stage::Verifying && owners.iter().any(|&owner| !view.members.is_not_down(owner))
+            copy.stage == CopyState::Verifying && owners.iter().any(|&owner| !view.members.is_not_down(owner))
         };
         let whole = self.fills.iter().filter(|(_, fill)| fill.is_whole);
         let stalled = self.fills.iter().find_map(|(partition, fill)| match &fill.stage {
@@ -277,8 +290,8 @@ impl Transfers {
             source: Some(me),
             target: view.state().placed(partition).readers().first().copied().unwrap_or(me),
             stage: match copy.stage {
-                Stage::Verifying => TransferStage::Verifying,
-                Stage::Dropping | Stage::Gone => TransferStage::Dropping,
+                CopyState::Verifying => TransferStage::Verifying,
+                CopyState::Dropping | CopyState::Gone => TransferStage::Dropping,
             },
             records: copy.rows,
             bytes: copy.bytes,
@@ -288,23 +301,23 @@ impl Transfers {
         fills.chain(copies).collect()
     }
 
-    fn note_copy(&mut self, desk: &Desk<'_>, view: View<'_>, partition: PartitionId) {
+    fn note_copy(&mut self, cx: &Context<'_>, view: View<'_>, partition: PartitionId) {
         let placed = view.state().placed(partition);
-        if !placed.is_holder(desk.me.node) {
-            let now = desk.now.monotonic;
+        if !placed.is_holder(cx.me.node) {
+            let now = cx.now.monotonic;
             self.copies.entry(partition).or_insert_with(|| OldCopy::new(placed.epoch, now));
         }
     }
 
-    fn fill(&mut self, desk: &Desk<'_>, view: View<'_>, is_under_way: &impl Fn(Want) -> bool) -> Vec<Want> {
+    fn fill(&mut self, cx: &Context<'_>, view: View<'_>, is_under_way: &impl Fn(Want) -> bool) -> Vec<Want> {
         let state = view.state();
         let rules = Rules {
-            now: desk.now.monotonic,
+            now: cx.now.monotonic,
             is_paused: state.limits.is_paused,
-            fills_nothing: desk.config.flaws.fills_nothing,
-            skips_fence: desk.config.flaws.skips_fence,
+            fills_nothing: cx.config.flaws.fills_nothing,
+            skips_fence: cx.config.flaws.skips_fence,
         };
-        let mut at_once = desk.config.fills_at_once;
+        let mut at_once = cx.config.fills_at_once;
         let mut wants = Vec::new();
         for (&partition, fill) in self.fills.iter_mut().filter(|(_, fill)| !fill.is_whole) {
             if at_once == 0 {

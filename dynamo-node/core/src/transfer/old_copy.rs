@@ -6,13 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::id::NodeId;
 use shared::token::PartitionId;
 
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Transfer};
+use crate::pending::Pending;
 use crate::ring::phase::Placed;
 use crate::row::Row;
 use crate::store::{StoreOp, Sweep, Swept};
 use crate::time::Instant;
+use crate::view::View;
 
 /// How often owners that have not answered are asked again, in milliseconds.
 const ASK_AGAIN_MS: u64 = 1_000;
@@ -24,7 +26,7 @@ pub(super) struct OldCopy {
     asked: BTreeMap<OpId, NodeId>,
     asked_at: Option<Instant>,
     verified: BTreeSet<NodeId>,
-    pub(super) stage: Stage,
+    pub(super) stage: CopyState,
     pub(super) rows: u64,
     pub(super) bytes: u64,
     pub(super) since: Instant,
@@ -32,7 +34,7 @@ pub(super) struct OldCopy {
 
 /// How far it is on its way out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stage {
+pub(super) enum CopyState {
     /// Its owners compare themselves with it.
     Verifying,
     /// It is being deleted.
@@ -48,7 +50,7 @@ impl OldCopy {
             asked: BTreeMap::new(),
             asked_at: None,
             verified: BTreeSet::new(),
-            stage: Stage::Verifying,
+            stage: CopyState::Verifying,
             rows: 0,
             bytes: 0,
             since: now,
@@ -58,7 +60,7 @@ impl OldCopy {
     /// Asks those owners that have not verified; begins to delete when all have.
     pub(super) fn go_on(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         partition: PartitionId,
         placed: &Placed<'_>,
@@ -66,28 +68,28 @@ impl OldCopy {
         if placed.epoch != self.epoch {
             // Others own it now: they have to be asked.
             let (stage, rows, bytes) = (self.stage, self.rows, self.bytes);
-            *self = Self { stage, rows, bytes, ..Self::new(placed.epoch, desk.now.monotonic) };
+            *self = Self { stage, rows, bytes, ..Self::new(placed.epoch, cx.now.monotonic) };
         }
-        if self.stage != Stage::Verifying {
+        if self.stage != CopyState::Verifying {
             return;
         }
         let owners = placed.holders();
         let is_verified = owners.iter().all(|owner| self.verified.contains(owner));
-        if is_verified || desk.config.flaws.drops_early {
-            self.stage = Stage::Dropping;
-            self.since = desk.now.monotonic;
-            return step(desk, view, partition, None);
+        if is_verified || cx.config.flaws.drops_early {
+            self.stage = CopyState::Dropping;
+            self.since = cx.now.monotonic;
+            return step(cx, view, partition, None);
         }
-        let now = desk.now.monotonic;
+        let now = cx.now.monotonic;
         if self.asked_at.is_some_and(|asked| now < asked.plus_ms(ASK_AGAIN_MS)) {
             return;
         }
         self.asked_at = Some(now);
         for owner in owners.into_iter().filter(|owner| !self.verified.contains(owner)) {
             let asked = self.asked.iter().find(|(_, asked)| **asked == owner).map(|(&op, _)| op);
-            let op = asked.unwrap_or_else(|| desk.ids.operation());
+            let op = asked.unwrap_or_else(|| cx.ids.operation());
             self.asked.insert(op, owner);
-            desk.send(owner, Body::Transfer(Transfer::Verify { op, partition }));
+            cx.send(owner, Body::Transfer(Transfer::Verify { op, partition }));
         }
     }
 
@@ -103,29 +105,29 @@ impl OldCopy {
     /// The store has deleted a part of it.
     pub(super) fn swept(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         view: View<'_>,
         partition: PartitionId,
         swept: Swept,
     ) {
         self.rows += swept.rows;
         self.bytes += swept.bytes;
-        desk.counters.swept_records += swept.rows;
+        cx.counters.swept_records += swept.rows;
         if swept.more {
-            step(desk, view, partition, swept.next);
+            step(cx, view, partition, swept.next);
         } else {
-            self.stage = Stage::Gone;
+            self.stage = CopyState::Gone;
         }
     }
 
     /// The store could not: it is begun again at the next look.
     pub(super) fn failed(&mut self, now: Instant) {
-        self.stage = Stage::Verifying;
+        self.stage = CopyState::Verifying;
         self.asked_at = Some(now);
     }
 }
 
-fn step(desk: &mut Desk<'_>, view: View<'_>, partition: PartitionId, after: Option<Row>) {
-    let sweep = Sweep { partition, arc: view.arc(partition), after, rows_max: desk.config.sweep_rows };
-    desk.store(StoreOp::Sweep(sweep), Errand::Sweep(partition));
+fn step(cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, after: Option<Row>) {
+    let sweep = Sweep { partition, arc: view.arc(partition), after, rows_max: cx.config.sweep_rows };
+    cx.store(StoreOp::Sweep(sweep), Pending::Sweep(partition));
 }

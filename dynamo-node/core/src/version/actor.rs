@@ -7,10 +7,31 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use shared::id::NodeId;
 
-/// 64 random bits, one per node, start and partition.
+/// One per node, start and partition: 16 bits that tell its node, and 48 random ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Actor(pub u64);
+
+/// Only the actors in one key's clock have to differ, and those of two nodes mostly do by their tags.
+const RANDOM_BITS: u32 = 48;
+
+impl Actor {
+    /// A new actor of a node.
+    pub fn of(node: NodeId, random: u64) -> Self {
+        Self(Self::tag_of(node) << RANDOM_BITS | random >> (u64::BITS - RANDOM_BITS))
+    }
+
+    /// The bits with which all actors of a node begin.
+    pub fn tag_of(node: NodeId) -> u64 {
+        (node.0 ^ node.0 >> 16 ^ node.0 >> 32 ^ node.0 >> 48) & 0xffff
+    }
+
+    /// The bits that tell its node.
+    pub fn tag(self) -> u64 {
+        self.0 >> RANDOM_BITS
+    }
+}
 
 impl fmt::Display for Actor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -24,16 +45,16 @@ impl fmt::Debug for Actor {
     }
 }
 
-/// An actor and how far it has counted: the pen of one partition, held by its lane.
+/// An actor and how far it has counted: the minter of one partition, held by its lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Pen {
+pub struct Minter {
     /// Who mints.
     pub actor: Actor,
     /// The last count it gave; one counter for all keys of the partition.
     pub minted: u64,
 }
 
-impl Pen {
+impl Minter {
     /// An actor that has not minted.
     pub fn new(actor: Actor) -> Self {
         Self { actor, minted: 0 }

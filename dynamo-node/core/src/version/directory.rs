@@ -1,6 +1,7 @@
 //! Directory: which node each actor belongs to, so that operators read `(node-a, 3)` and not 64 random bits.
 //!
-//! Names only: nothing that is decided depends on it. Members tell each other by gossip.
+//! Names only: nothing that is decided depends on it. An actor tells its node by its tag. Those of release 0.1 are all
+//! random; its stores list them, and members tell each other of them by gossip. Nothing is added to those lists.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,12 +12,19 @@ use super::Actor;
 /// What is known of whose actors are whose.
 #[derive(Debug, Default)]
 pub struct ActorDirectory {
+    /// Members and former ones by their tags; `None`: two have it.
+    tagged: BTreeMap<u64, Option<NodeId>>,
     of_node: BTreeMap<NodeId, BTreeSet<Actor>>,
     owners: BTreeMap<Actor, NodeId>,
 }
 
 impl ActorDirectory {
-    /// Learns an actor of a node.
+    /// Learns of a node that may mint, or once did.
+    pub fn meet(&mut self, node: NodeId) {
+        self.tagged.entry(Actor::tag_of(node)).or_insert(Some(node)).take_if(|known| *known != node);
+    }
+
+    /// Learns an actor without a tag.
     pub fn learn(&mut self, node: NodeId, actor: Actor) {
         if self.owners.insert(actor, node).is_none() {
             self.of_node.entry(node).or_default().insert(actor);
@@ -25,7 +33,7 @@ impl ActorDirectory {
 
     /// The node that an actor belongs to, where it is known.
     pub fn owner_of(&self, actor: Actor) -> Option<NodeId> {
-        self.owners.get(&actor).copied()
+        self.owners.get(&actor).copied().or_else(|| *self.tagged.get(&actor.tag())?)
     }
 
     /// How many actors of each node are known.
@@ -46,5 +54,21 @@ impl ActorDirectory {
     /// All known actors of a node.
     pub fn of(&self, node: NodeId) -> Vec<Actor> {
         self.of_node.get(&node).map(|actors| actors.iter().copied().collect()).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_actor_is_named_by_its_tag_or_its_list_and_never_by_a_guess() {
+        let (one, two, like_two) = (NodeId(1), NodeId(2), NodeId(2 << 16));
+        let mut directory = ActorDirectory::default();
+        [one, two, one, like_two, two].into_iter().for_each(|node| directory.meet(node));
+        assert_eq!(directory.owner_of(Actor::of(one, u64::MAX)), Some(one));
+        assert_eq!(directory.owner_of(Actor::of(two, 7)), None, "two nodes have that tag");
+        directory.learn(two, Actor::of(one, 0));
+        assert_eq!(directory.owner_of(Actor::of(one, 0)), Some(two), "a random one may look like another's");
     }
 }

@@ -95,8 +95,8 @@ fn came_to(stage: &Stage, node: u64) -> BTreeSet<Row> {
 
 fn assert_equal(stage: &Stage, nodes: &[u64]) {
     for &node in nodes {
-        assert_eq!(stage.shelf(node).objects, stage.shelf(nodes[0]).objects, "node {node}");
-        assert_eq!(stage.shelf(node).leaves(), stage.shelf(node).leaves_by_objects(), "node {node}");
+        assert_eq!(stage.store(node).objects, stage.store(nodes[0]).objects, "node {node}");
+        assert_eq!(stage.store(node).leaves(), stage.store(node).leaves_by_objects(), "node {node}");
     }
 }
 
@@ -124,7 +124,7 @@ fn one_stale_key_among_many_costs_four_questions_of_sums_and_one_record() {
     for number in 0..20_000 {
         stage.lay(1, &format!("key-{number}"), &record_of(number));
     }
-    *stage.shelf_mut(2) = stage.shelf(1).clone();
+    *stage.store_mut(2) = stage.store(1).clone();
     stage.lay(2, "key-77", &record_of(1 << 40));
     stage.heard.clear();
     let task = repair(&mut stage, 1);
@@ -172,7 +172,7 @@ fn one_missing_key_is_found_by_either_side() {
         for number in 0..5_000 {
             stage.lay(1, &format!("key-{number}"), &record_of(number));
         }
-        *stage.shelf_mut(2) = stage.shelf(1).clone();
+        *stage.store_mut(2) = stage.store(1).clone();
         stage.lay(2, "one more", &record_of(1 << 40));
         stage.heard.clear();
         repair(&mut stage, asked);
@@ -223,9 +223,9 @@ proptest! {
         stage.pass(200);
         prop_assert_eq!(came_to(&stage, 1), lacking);
         prop_assert_eq!(came_to(&stage, 2), theirs_lacking);
-        prop_assert_eq!(&stage.shelf(1).objects, &stage.shelf(2).objects);
-        prop_assert_eq!(stage.shelf(1).leaves(), stage.shelf(2).leaves());
-        prop_assert_eq!(stage.shelf(1).leaves(), stage.shelf(1).leaves_by_objects());
+        prop_assert_eq!(&stage.store(1).objects, &stage.store(2).objects);
+        prop_assert_eq!(stage.store(1).leaves(), stage.store(2).leaves());
+        prop_assert_eq!(stage.store(1).leaves(), stage.store(1).leaves_by_objects());
     }
 }
 
@@ -237,7 +237,7 @@ fn what_two_sides_have_each_alone_is_on_both_after_an_interval() {
     }
     stage.pass(15_000);
     assert_equal(&stage, &[1, 2, 3]);
-    assert_eq!(stage.shelf(1).objects.len(), 60);
+    assert_eq!(stage.store(1).objects.len(), 60);
     let counters = [1, 2, 3].map(|node| stage.counters(node));
     assert_eq!(counters.iter().map(|counters| counters.repaired_records).sum::<u64>(), 120);
     let rounds = status(&mut stage, 1).rounds;
@@ -267,7 +267,7 @@ fn what_goes_on_differing_is_looked_at_once_in_an_interval() {
     for number in 0..50 {
         [1, 2].into_iter().for_each(|node| stage.lay(node, &format!("key-{number}"), &record_of(number)));
     }
-    stage.shelf_mut(1).apply(&Change::Leaf { leaf: 4_711, delta: 1 });
+    stage.store_mut(1).apply(&Change::Leaf { leaf: 4_711, delta: 1 });
     stage.heard.clear();
     stage.pass(100_000);
     let invited = said(&stage).iter().filter(|(_, said)| matches!(said, Compare::Invite { .. })).count();
@@ -283,14 +283,14 @@ fn a_verification_mends_leaves_and_refills_what_is_damaged() {
     }
     let damaged = stage.row("key-7");
     let (empty, full) = (4_711, leaf_of(stage.row("key-9").token()));
-    let shelf = stage.shelf_mut(2);
-    [empty, full].into_iter().for_each(|leaf| shelf.apply(&Change::Leaf { leaf, delta: 5 }));
-    shelf.damaged.insert(damaged.clone());
+    let store = stage.store_mut(2);
+    [empty, full].into_iter().for_each(|leaf| store.apply(&Change::Leaf { leaf, delta: 5 }));
+    store.damaged.insert(damaged.clone());
     let task = run(&mut stage, 2, Admin::Verify(Scope::default()));
     assert_eq!((task.total, task.done, task.records), (16, 16, 99));
     assert_eq!((task.damaged, task.refilled, task.leaves_mended), (1, 1, 2));
     assert_eq!(task.stalled, None);
-    assert!(stage.shelf(2).damaged.is_empty());
+    assert!(stage.store(2).damaged.is_empty());
     assert_equal(&stage, &[1, 2, 3]);
     let again = run(&mut stage, 2, Admin::Verify(Scope::default()));
     assert_eq!((again.records, again.damaged, again.leaves_mended), (100, 0, 0));
@@ -304,10 +304,10 @@ fn what_nobody_can_refill_is_counted_and_left_as_it_is() {
     stage.stop(1);
     stage.pass(6_000);
     let row = stage.row("cart");
-    stage.shelf_mut(2).damaged.insert(row.clone());
+    stage.store_mut(2).damaged.insert(row.clone());
     let task = run(&mut stage, 2, Admin::Verify(Scope::default()));
     assert_eq!((task.damaged, task.refilled), (1, 0));
-    assert!(stage.shelf(2).damaged.contains(&row));
+    assert!(stage.store(2).damaged.contains(&row));
 }
 
 /// Pages end between leaves: one that is longer than a page is judged all the same, and the empty ones around it.
@@ -322,13 +322,13 @@ fn a_verification_judges_every_leaf_whatever_the_pages() {
     let leaves: Vec<u32> = (3 << 14..4 << 14).step_by(97).chain([3 << 14, (4 << 14) - 1]).collect();
     let distinct: BTreeSet<u32> = leaves.iter().copied().collect();
     for &leaf in &distinct {
-        stage.shelf_mut(1).apply(&Change::Leaf { leaf, delta: 1 });
+        stage.store_mut(1).apply(&Change::Leaf { leaf, delta: 1 });
     }
     let scope = Scope { partition: Some(PartitionId(3)), ..Scope::default() };
     let task = run(&mut stage, 1, Admin::Verify(scope));
     assert_eq!((task.total, task.done), (1, 1));
     assert_eq!(task.leaves_mended, distinct.len() as u64);
-    assert_eq!(stage.shelf(1).leaves(), stage.shelf(1).leaves_by_objects());
+    assert_eq!(stage.store(1).leaves(), stage.store(1).leaves_by_objects());
 }
 
 #[test]
@@ -346,7 +346,7 @@ fn a_repair_of_one_bucket_takes_in_its_rows_alone() {
     }
     let task = run(&mut stage, 1, Admin::Repair(Scope { bucket: Some(carts), ..Scope::default() }));
     assert_eq!(task.records, 10);
-    assert!(stage.shelf(1).objects.keys().all(|row| row.bucket() == carts));
+    assert!(stage.store(1).objects.keys().all(|row| row.bucket() == carts));
     assert_eq!(repair(&mut stage, 1).records, 30);
     assert_equal(&stage, &[1, 2]);
 }
@@ -363,9 +363,9 @@ fn a_scope_narrows_a_repair_to_a_partition_and_a_peer() {
     let task = run(&mut stage, 1, Admin::Repair(scope));
     assert_eq!((task.total, task.done, task.scope), (1, 1, scope));
     let is_there = |row: &&Row| row.token().0 >> 124 == 5;
-    let of_two: BTreeSet<Row> = stage.shelf(2).objects.keys().filter(is_there).cloned().collect();
+    let of_two: BTreeSet<Row> = stage.store(2).objects.keys().filter(is_there).cloned().collect();
     assert!(!of_two.is_empty());
-    assert_eq!(stage.shelf(1).objects.keys().cloned().collect::<BTreeSet<Row>>(), of_two);
+    assert_eq!(stage.store(1).objects.keys().cloned().collect::<BTreeSet<Row>>(), of_two);
 }
 
 #[test]
@@ -420,8 +420,8 @@ fn a_damaged_record_does_not_hold_its_neighbours_up() {
         stage.lay(2, &format!("key-{number}"), &record_of(number));
     }
     let row = stage.row("key-7");
-    stage.shelf_mut(2).damaged.insert(row.clone());
+    stage.store_mut(2).damaged.insert(row.clone());
     let task = repair(&mut stage, 1);
     assert_eq!((task.done, task.records), (16, 199));
-    assert!(!stage.shelf(1).objects.contains_key(&row));
+    assert!(!stage.store(1).objects.contains_key(&row));
 }

@@ -79,7 +79,7 @@ fn a_hint_is_given_up_once_w_of_the_other_owners_have_it() {
     let others: Vec<u64> = stage.owners(&key).into_iter().filter(|&owner| owner != 1).collect();
     // As if the second owner had missed the write.
     let row = stage.row(&key);
-    stage.shelf_mut(others[1]).objects.remove(&row);
+    stage.store_mut(others[1]).objects.remove(&row);
     assert!(stage.object(others[1], &key).is_none());
 
     let given_up = drop(&mut stage, keeper, 1, false);
@@ -134,11 +134,11 @@ fn a_damaged_object_does_not_hold_up_what_is_kept_for_an_owner() {
     (0..20).for_each(|key| _ = stage.put(1, &format!("key-{key}"), "value"));
     assert_eq!(stage.hints(1, 3), 20);
     let damaged = stage.row("key-7");
-    stage.shelf_mut(1).damaged.insert(damaged);
+    stage.store_mut(1).damaged.insert(damaged);
     stage.start(3);
     stage.pass(20_000);
     assert_eq!(stage.hints(1, 3), 0);
-    assert!(stage.shelf(1).damaged.is_empty(), "it is refilled");
+    assert!(stage.store(1).damaged.is_empty(), "it is refilled");
     assert!((0..20).all(|key| stage.object(3, &format!("key-{key}")).is_some()));
     stage.stop(2);
     stage.pass(6_000);
@@ -155,7 +155,7 @@ fn a_damaged_object_at_an_owner_that_is_back_does_not_keep_its_hint_from_going_h
     stage.pass(6_000);
     stage.update(1, "cart", "bread");
     let damaged = stage.row("cart");
-    stage.shelf_mut(3).damaged.insert(damaged);
+    stage.store_mut(3).damaged.insert(damaged);
     stage.start(3);
     stage.pass(20_000);
     assert_eq!(stage.hints(1, 3), 0);
@@ -172,7 +172,7 @@ fn a_damaged_hint_stays_unless_its_loss_is_accepted() {
     let mut stage = Stage::of(5);
     let (key, keeper) = hinted(&mut stage, 1);
     let damaged = (NodeId(1), stage.row(&key));
-    stage.shelf_mut(keeper).damaged_hints.insert(damaged);
+    stage.store_mut(keeper).damaged_hints.insert(damaged);
 
     let given_up = drop(&mut stage, keeper, 1, false);
     assert_eq!((given_up.forgotten, given_up.stays), (0, 1));
@@ -188,7 +188,7 @@ fn a_damaged_hint_is_refilled_from_the_owners_and_goes_home() {
     let mut stage = Stage::of(5);
     let (key, keeper) = hinted(&mut stage, 1);
     let damaged = (NodeId(1), stage.row(&key));
-    stage.shelf_mut(keeper).damaged_hints.insert(damaged);
+    stage.store_mut(keeper).damaged_hints.insert(damaged);
     stage.start(1);
     stage.pass(20_000);
     assert_eq!(stage.hints(keeper, 1), 0);

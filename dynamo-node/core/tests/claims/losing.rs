@@ -6,8 +6,8 @@ use dynamo_core::durable::{Durable, Me, Recovery};
 use dynamo_core::effect::{Effect, Effects};
 use dynamo_core::input::Input;
 use dynamo_core::node::Node;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_of, leaf_share};
-use dynamo_core::store::query::Arc128;
 use dynamo_core::store::{Change, StoreOp};
 use dynamo_core::time::{Instant, Now, Timestamp};
 use shared::id::{Boot, ClusterId, NodeId};
@@ -49,11 +49,11 @@ fn records_that_a_running_store_loses_are_no_absence_and_are_refilled() {
 
     let lost = stage.row(&keys[7]);
     let record = stage.object(3, &keys[7]).unwrap();
-    let shelf = stage.shelf_mut(3);
+    let store = stage.store_mut(3);
     let delta = 0_u128.wrapping_sub(leaf_share(&lost, record.hash()));
-    shelf.apply(&Change::Leaf { leaf: leaf_of(lost.token()), delta });
-    shelf.apply(&Change::Gone { row: lost.clone(), bytes: 0 });
-    stage.tell(3, Input::Lost(Arc128 { first: lost.token(), last: lost.token() }));
+    store.apply(&Change::Leaf { leaf: leaf_of(lost.token()), delta });
+    store.apply(&Change::Gone { row: lost.clone(), bytes: 0 });
+    stage.tell(3, Input::Lost(TokenRange { first: lost.token(), last: lost.token() }));
     stage.settle();
     assert_eq!(stage.lacks_data(3), Some(true), "should it end now, its next start knows");
 
@@ -75,7 +75,7 @@ fn a_comparison_with_an_owner_that_cannot_read_a_record_proves_no_absence() {
     stage.stop(2);
     stage.stop(3);
     stage.wipe(3);
-    stage.shelf_mut(1).damaged.insert(row);
+    stage.store_mut(1).damaged.insert(row);
     stage.start(3);
     stage.pass(8_000);
     let read = stage.get_with(3, "cart", &How::default());
@@ -94,7 +94,7 @@ fn a_record_that_no_owner_can_read_does_not_keep_a_wiped_node_out_for_ever() {
     let row = stage.row("cart");
     stage.stop(3);
     stage.wipe(3);
-    (1..=2).for_each(|node| _ = stage.shelf_mut(node).damaged.insert(row.clone()));
+    (1..=2).for_each(|node| _ = stage.store_mut(node).damaged.insert(row.clone()));
     stage.start(3);
     stage.pass(8_000);
     assert_eq!(stage.lacks_data(3), Some(false));

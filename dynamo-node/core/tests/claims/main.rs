@@ -16,6 +16,7 @@ mod paper;
 mod pauses;
 mod reaping;
 mod ring;
+mod rooms;
 mod stage;
 mod standing_in;
 mod starts;

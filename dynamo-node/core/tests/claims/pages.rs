@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use dynamo_core::store::Aside;
+use dynamo_core::store::QuarantineEntry;
 use dynamo_core::time::Timestamp;
 use shared::error::Failure;
 use shared::id::BucketId;
@@ -140,10 +140,10 @@ fn only_owners_tell_of_a_conflict() {
     stage.put(2, "cart", "eggs");
     stage.pass(100);
     let owners = stage.owners("cart");
-    let note = stage.shelf(owners[0]).conflicts[&stage.row("cart")];
+    let note = stage.store(owners[0]).conflicts[&stage.row("cart")];
     let row = stage.row("cart");
     for node in 1..=5 {
-        stage.shelf_mut(node).conflicts.insert(row.clone(), note);
+        stage.store_mut(node).conflicts.insert(row.clone(), note);
         let found = conflicts(&mut stage, node, ConflictsAsked::all()).conflicts.len();
         assert_eq!(found, usize::from(owners.contains(&node)), "node {node}");
     }
@@ -156,9 +156,9 @@ fn what_was_set_aside_is_shown_and_forgotten_on_request() {
     let mut record = stage.object(1, "cart").unwrap();
     Arc::make_mut(&mut record).siblings.values_mut().for_each(|sibling| sibling.expires = Some(Timestamp(9)));
     let (whole, damaged) = (stage.row("cart"), stage.row("list"));
-    let asides = &mut stage.shelf_mut(1).asides;
-    asides.insert(whole.clone(), Aside { record: Some(record), bytes: 50, at: Timestamp(7) });
-    asides.insert(damaged.clone(), Aside { record: None, bytes: 60, at: Timestamp(8) });
+    let quarantined = &mut stage.store_mut(1).quarantined;
+    quarantined.insert(whole.clone(), QuarantineEntry { record: Some(record), bytes: 50, at: Timestamp(7) });
+    quarantined.insert(damaged.clone(), QuarantineEntry { record: None, bytes: 60, at: Timestamp(8) });
     let page = quarantine(&mut stage, 1, 16);
     assert_eq!(page.next, None);
     let shown = |key: &str| page.records.iter().find(|record| record.key.to_string() == key).unwrap();
@@ -186,8 +186,8 @@ fn a_page_of_large_records_fits_a_message() {
     for number in 0..5 {
         let row = stage.row(&format!("key-{number}"));
         let bytes = shared::key::VALUE_BYTES_MAX as u64 / 2;
-        let aside = Aside { record: Some(record.clone()), bytes, at: Timestamp(7) };
-        stage.shelf_mut(1).asides.insert(row, aside);
+        let aside = QuarantineEntry { record: Some(record.clone()), bytes, at: Timestamp(7) };
+        stage.store_mut(1).quarantined.insert(row, aside);
     }
     let mut after = None;
     let mut pages = Vec::new();

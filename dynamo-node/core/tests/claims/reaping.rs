@@ -46,7 +46,7 @@ fn a_deleted_key_leaves_nothing_behind_and_begins_anew() {
     assert!(holders(&stage, 4, "cart").is_empty(), "until everybody has it");
     assert_eq!(reaped(&mut stage, 4), 3);
     for node in 1..=4 {
-        assert!(stage.shelf(node).leaves().is_empty() && stage.shelf(node).garbage.is_empty());
+        assert!(stage.store(node).leaves().is_empty() && stage.store(node).garbage.is_empty());
         assert!(stage.get(node, "cart").is_empty());
     }
     stage.put(3, "cart", "eggs");
@@ -81,7 +81,7 @@ fn what_has_expired_beside_others_takes_no_room_and_goes() {
     assert_eq!(stage.get(2, "session"), ["stays"]);
     for node in 1..=3 {
         assert_eq!(stage.object(node, "session").unwrap().siblings.len(), 1);
-        assert!(stage.shelf(node).conflicts.is_empty() && stage.shelf(node).garbage.is_empty());
+        assert!(stage.store(node).conflicts.is_empty() && stage.store(node).garbage.is_empty());
     }
 }
 
@@ -189,8 +189,8 @@ fn brought_back() -> (Stage, String, String) {
     (stage, beside, apart)
 }
 
-fn set_aside(stage: &Stage, node: u64) -> Vec<String> {
-    stage.shelf(node).asides.keys().map(|row| row.key().to_string()).collect()
+fn quarantine(stage: &Stage, node: u64) -> Vec<String> {
+    stage.store(node).quarantined.keys().map(|row| row.key().to_string()).collect()
 }
 
 #[test]
@@ -204,7 +204,7 @@ fn a_store_brought_back_from_a_copy_is_set_aside_and_refilled() {
     }
     assert!(holders(&stage, 3, "cart").is_empty());
     assert_eq!(stage.lacks_data(3), Some(false), "it is whole again");
-    assert_eq!(set_aside(&stage, 3), ["cart"], "what it alone had can be looked at, and nothing else");
+    assert_eq!(quarantine(&stage, 3), ["cart"], "what it alone had can be looked at, and nothing else");
 }
 
 #[test]
@@ -212,13 +212,13 @@ fn what_others_have_too_does_not_stay_aside_though_the_node_is_restarted_while_i
     let (mut stage, beside, _) = brought_back();
     stage.split(3, 1);
     stage.pass(REAPED_MS);
-    assert_eq!(set_aside(&stage, 3).len(), 2, "it lacks data until it has heard of both");
+    assert_eq!(quarantine(&stage, 3).len(), 2, "it lacks data until it has heard of both");
     stage.stop(3);
     stage.heal();
     stage.start(3);
     stage.pass(REAPED_MS);
     assert_eq!(stage.get(3, &beside), ["soap"]);
-    assert_eq!(set_aside(&stage, 3), ["cart"]);
+    assert_eq!(quarantine(&stage, 3), ["cart"]);
 }
 
 #[test]

@@ -507,7 +507,7 @@ fn a_joiner_that_is_taken_back_has_others_stand_in_for_the_lost_member() {
     let row_of = |key: &String| stage.row(key);
     for key in late.iter().filter(|key| stage.owners(key).contains(&lost)) {
         let keeps = |&node: &u64| {
-            let kept = stage.shelf(node).hints.get(&NodeId(lost));
+            let kept = stage.store(node).hints.get(&NodeId(lost));
             stage.object(node, key).is_some() || kept.is_some_and(|kept| kept.contains_key(&row_of(key)))
         };
         assert!((1..=5).filter(keeps).count() >= 3, "{key} is still on three disks");
@@ -527,7 +527,7 @@ fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
     stage.stop(holder);
     stage.pass(6_000);
     let damaged = stage.row("cart");
-    stage.shelf_mut(leaver).damaged.insert(damaged);
+    stage.store_mut(leaver).damaged.insert(damaged);
     let before = stage.get_with(without, "cart", &How::default());
     assert!(before.is_err(), "nobody who can be reached knows: {before:?}");
 

@@ -17,7 +17,7 @@ fn leave(node: u64) -> Change {
 fn copies(stage: &Stage, nodes: u64, key: &str) -> usize {
     let row = stage.row(key);
     let is_kept = |node: &u64| {
-        let mut kept = stage.shelf(*node).hints.values();
+        let mut kept = stage.store(*node).hints.values();
         kept.any(|rows| matches!(rows.get(&row), Some(HintBody::Full(_))))
     };
     (1..=nodes).filter(|node| stage.object(*node, key).is_some() || is_kept(node)).count()

@@ -140,7 +140,7 @@ fn a_page_of_hints_is_bounded_by_its_bytes_and_none_is_left_out() {
     loop {
         let partitions = Partitions::new(16).unwrap();
         let query = Query::Hints { owner: NodeId(3), after: after.clone(), limit: 64, partitions };
-        let Found::Hints(page) = answer(&query, stage.shelf(1)).unwrap() else { panic!("no hints") };
+        let Found::Hints(page) = answer(&query, stage.store(1)).unwrap() else { panic!("no hints") };
         let Some((last, ..)) = page.last() else { break };
         after = Some(last.clone());
         let bytes: usize =

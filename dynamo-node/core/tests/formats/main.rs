@@ -16,7 +16,7 @@ use any::{any, any_with};
 use dynamo_core::durable::Kept;
 use dynamo_core::message::Envelope;
 use dynamo_core::record::{Garbage, Record};
-use dynamo_core::store::Aside;
+use dynamo_core::store::QuarantineEntry;
 use form::Forms;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -47,7 +47,7 @@ fn visit_all(visit: &mut impl Visit) {
 /// What is kept or compared without a word of its protocol: it cannot grow.
 fn visit_plain(visit: &mut impl Visit) {
     visit.visit::<Record>("stored-record");
-    visit.visit::<Aside>("stored-quarantine");
+    visit.visit::<QuarantineEntry>("stored-quarantine");
     visit.visit::<Garbage>("stored-garbage");
     visit.visit::<ConflictNote>("stored-conflict");
     visit.visit::<Sample>("telemetry-sample");

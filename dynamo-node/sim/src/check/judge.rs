@@ -8,7 +8,7 @@ use shared::level::Durability;
 use super::past::{Gone, Pasts};
 use super::session::Sessions;
 use super::{Check, Circumstances, Judgement, Left, Violation};
-use crate::history::{History, Moment, Read, Told, WriteId, Wrote};
+use crate::history::{History, Moment, Read, WriteId, WriteOutcome, Wrote};
 use crate::set::Set;
 
 /// What was acknowledged by a time, and what those writes had replaced.
@@ -98,7 +98,9 @@ impl<'a> Judge<'a> {
 
     fn acknowledge(&mut self, write: WriteId, at_us: u64) {
         let wrote = self.wrote(write);
-        let Told::Done { replicas, fallbacks, durability: Durability::Synced } = wrote.told else { return };
+        let WriteOutcome::Done { replicas, fallbacks, durability: Durability::Synced } = wrote.told else {
+            return;
+        };
         let owners = replicas.saturating_sub(fallbacks);
         let add = |acknowledged: &mut Acknowledged| {
             acknowledged.writes.insert(self.pasts.nth(write));
@@ -188,7 +190,7 @@ impl<'a> Judge<'a> {
                     format!("{:?} names both {} and {}", sibling.dot, self.told(before), self.told(write));
                 return Err((Check::OneDotOneWrite, what));
             }
-            if self.wrote(write).told == Told::Refused {
+            if self.wrote(write).told == WriteOutcome::Refused {
                 return Err((Check::RefusalKept, format!("{} was read", self.told(write))));
             }
             seen.push(write);

@@ -1,6 +1,6 @@
 //! Past: who had seen what, and what may be gone without a trace. Judged from what clients attempted and were told.
 
-use crate::history::{History, Told, WriteId};
+use crate::history::{History, WriteId, WriteOutcome};
 use crate::set::Set;
 
 /// The causal pasts of all writes. Within its place a write is known by its position among the writes there.
@@ -77,7 +77,7 @@ impl Gone {
             let hides_us = wrote.hides_us.map(|hides_us| if clocks_ahead { wrote.at_us } else { hides_us });
             let ends_us = if wrote.deletes { Some(wrote.at_us) } else { hides_us };
             if let (Some(ends_us), Some(of_place)) = (ends_us, ahead.get_mut(wrote.place))
-                && wrote.told != Told::Refused
+                && wrote.told != WriteOutcome::Refused
             {
                 of_place.push((ends_us, WriteId(number)));
             }

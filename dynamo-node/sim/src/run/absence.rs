@@ -3,7 +3,7 @@
 
 use crate::check::{Check, Violation};
 use crate::disk::Stop;
-use crate::manners::{Deed, Errand};
+use crate::manners::{Deed, Job};
 use crate::network::{Rule, Side, What};
 use crate::platters::differences_without;
 
@@ -116,7 +116,7 @@ impl Run {
             };
             for (deed, what) in [(Deed::Read { is_last: false }, "read"), (write, "written")] {
                 let before = self.answered();
-                self.errand(Errand { place, deed, strict: None, quorum: None, patience_ms })?;
+                self.job(Job { place, deed, strict: None, quorum: None, patience_ms })?;
                 if self.answered() == before {
                     let name = &self.world.machine(away).me.name;
                     let what = format!("place {place} cannot be {what} while {name} is away ({how:?})");

@@ -2,7 +2,8 @@
 //! is quiet, and one clock that is wrong hides nothing.
 
 use crate::check::{Check, Violation};
-use crate::manners::{Deed, Errand};
+use crate::manners::{Deed, Job};
+use crate::world::World;
 
 use super::{Run, owners};
 
@@ -18,8 +19,8 @@ const IDLE_BYTES_MAX: u64 = 19_000;
 /// And for the root of each partition, in comparisons.
 const ROOT_BYTES_MAX: u64 = 60;
 
-/// How long it may take until new addresses are declared, in microseconds: who has tried often rests for half a minute.
-const DECLARED_WITHIN_US: u64 = 45_000_000;
+/// How long it may take until stores are refilled and new addresses declared, in microseconds: who has tried often rests for half a minute.
+const MENDED_WITHIN_US: u64 = 45_000_000;
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -52,12 +53,16 @@ impl Run {
         Ok(())
     }
 
-    /// The declared state comes to say where every member is, so that clients find them.
-    pub(super) fn settle_addresses(&mut self) -> Result<(), Violation> {
-        let until_us = self.world.now_us + DECLARED_WITHIN_US;
-        while let Some(what) = self.world.member_declared_elsewhere() {
+    /// Waits until something is wrong no more, and not for ever.
+    pub(super) fn outlast(
+        &mut self,
+        check: Check,
+        wrong: fn(&World) -> Option<String>,
+    ) -> Result<(), Violation> {
+        let until_us = self.world.now_us + MENDED_WITHIN_US;
+        while let Some(what) = wrong(&self.world) {
             if self.world.now_us > until_us {
-                return Err(self.violation(Check::Addresses, what));
+                return Err(self.violation(check, what));
             }
             self.pause(500_000)?;
         }
@@ -80,7 +85,9 @@ impl Run {
         let lives_ms = Some(HOUR_MS.unsigned_abs());
         let deed =
             Deed::Write { context: None, deletes: false, lives_ms, durability: None, is_forged: false };
-        self.errand(Errand { place, deed, strict: None, quorum: None, patience_ms: 4_000 })?;
+        // To every owner: each is asked for its keys below.
+        let quorum = Some(self.options.setup.quorum.n());
+        self.job(Job { place, deed, strict: Some(true), quorum, patience_ms: 4_000 })?;
         for _ in 0..2 * members.len() {
             let (read, before) = (self.workload.history.reads.len(), self.answered());
             self.read(place)?;

@@ -86,11 +86,6 @@ impl At<'_> {
         rows.objects.values().map(|record| record.clock.len()).max().unwrap_or(0)
     }
 
-    /// How many actors it has ever minted with, by its disk.
-    pub fn actors(&mut self) -> usize {
-        self.cluster.world.machine(self.position).disk.live.actors.len()
-    }
-
     /// Stops the process, to be continued after so many milliseconds.
     pub fn freeze(&mut self, ms: u64) {
         self.cluster.world.freeze(self.position, ms * 1_000);

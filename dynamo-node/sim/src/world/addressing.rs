@@ -76,13 +76,8 @@ impl World {
         }
     }
 
-    /// A node that is no member yet, or misses one, finds out who answers at its seeds.
+    /// A node finds out who answers at its seed.
     pub(super) fn ask_seed(&mut self, position: usize) {
-        let machine = self.machine(position);
-        let is_reached = |&node: &NodeId| node == machine.me.node || self.is_linked(position, node);
-        if !machine.book.members.is_empty() && machine.book.members.iter().all(is_reached) {
-            return;
-        }
         let active = self.in_force().members.iter().filter(|(_, member)| member.status != Status::Joining);
         let mut seeds = active.filter_map(|(&node, _)| self.position_of(node));
         let seed = seeds.find(|&seed| seed != position && !self.machine(seed).is_destroyed);

@@ -17,6 +17,15 @@ impl World {
         })
     }
 
+    /// A member whose disk was replaced, and that does not count on all others yet: one of them may still tell it so.
+    pub fn member_that_has_not_met_all(&self) -> Option<String> {
+        let mut replaced = self.members().into_iter().filter(|&member| self.machine(member).may_lack_data);
+        let has_met_all = |status: &NodeStatus| status.peers.iter().all(|peer| peer.liveness == Liveness::Up);
+        let member =
+            replaced.find(|member| !self.statuses.get(member).is_some_and(|status| has_met_all(status)))?;
+        Some(format!("everybody is there, and {} does not call them all up", self.machine(member).me.name))
+    }
+
     /// A change of the ring is not called stalled where nothing has gone wrong.
     pub(super) fn judge_report(&mut self, from: usize, body: &Body) {
         let (Body::Transfer(Transfer::Progress(progress)), false) = (body, self.was_disturbed) else {

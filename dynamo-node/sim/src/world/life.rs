@@ -40,7 +40,9 @@ impl World {
         let durable = machine.durable(mutant);
         machine.recovery = Recovery::Intact;
         if mutant == Some(Mutant::ActorReused) {
-            machine.disk.pens = mutant::pens_from_disk(&machine.disk.live, |row| partitions.of(row.token()));
+            machine.disk.minters = mutant::minters_from_disk(&machine.disk.live, machine.me.node, |row| {
+                partitions.of(row.token())
+            });
         }
         let now = machine.now(now_us);
         let node = Node::new(now, machine.me.clone(), config, durable, seed, &mut effects);
@@ -115,12 +117,12 @@ impl World {
 
     /// Puts the copy of its disk into a machine whose node does not run, if there is one. It will start as if it had not been since.
     ///
-    /// Where the ring changes, its files were copied one by one, which a store notices when it is opened. Elsewhere the whole disk is
+    /// Where the ring or addresses change, its files were copied one by one, which a store notices when it is opened. Elsewhere the whole disk is
     /// brought back to an earlier state, and only others can tell: votes that were given since would be given anew, and two versions of
     /// one number be decided, if nobody who knows is in reach (seeds 41274 and 73000963; a limit that `README.md` of this crate tells).
     pub fn restore(&mut self, position: usize) {
         let Some((copy, boot)) = self.machine_mut(position).copy.take() else { return };
-        let is_known = self.setup.spares > 0;
+        let is_known = self.setup.spares > 0 || self.setup.learns_addresses;
         self.machine_mut(position).disk.restore(copy, is_known);
         self.replaced(position, boot);
         self.sometimes.count("disk was restored from a copy");

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use dynamo_core::input::Input;
 use dynamo_core::record::{Garbage, Record, RecordHash};
 use dynamo_core::row::Row;
-use dynamo_core::store::{Effected, OpKind, Outcome, PutAside, Query, StoreOp, Ticket};
+use dynamo_core::store::{Effected, OpKind, Outcome, QuarantineProgress, Query, StoreOp, Ticket};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Dot;
 use shared::id::NodeId;
@@ -37,8 +37,8 @@ impl World {
             }
             StoreOp::Sweep(step) => Task::Sweep(step),
             StoreOp::Raise(raise) => Task::Raise(raise),
-            StoreOp::SetAside(step) => Task::SetAside(step),
-            StoreOp::ForgetAside { row } => Task::ForgetAside(partitions.of(row.token()), row),
+            StoreOp::Quarantine(step) => Task::Quarantine(step),
+            StoreOp::ForgetQuarantined { row } => Task::ForgetQuarantined(partitions.of(row.token()), row),
             StoreOp::MendLeaf { partition, leaf } => Task::MendLeaf(partition, leaf),
             StoreOp::Barrier { partition, .. } => Task::Barrier(partition),
             StoreOp::Query(query) => return self.read_soon(position, ticket, query),
@@ -85,7 +85,7 @@ impl World {
                     (Some(Outcome::Lane(Effected { removed: true, record, .. })), Some((row, before))) => {
                         self.reaped(row, &before, record.as_deref());
                     }
-                    (Some(Outcome::PutAside(put)), _) => self.set_aside(position, *put),
+                    (Some(Outcome::QuarantineProgress(put)), _) => self.quarantine(position, *put),
                     _ => {}
                 }
                 if let Some(Outcome::Lane(effected)) = &outcome {
@@ -122,7 +122,7 @@ impl World {
         }
     }
 
-    fn set_aside(&mut self, position: usize, put: PutAside) {
+    fn quarantine(&mut self, position: usize, put: QuarantineProgress) {
         self.forgets();
         self.write_down_less(position);
         if !put.more {

@@ -2,8 +2,8 @@
 
 use dynamo_core::durable::Recovery;
 use dynamo_core::record::RecordHash;
-use dynamo_core::store::query::Arc128;
-use dynamo_core::store::{MemoryShelf, Outcome, Query, Span, StoreFailure, answer};
+use dynamo_core::store::TokenRange;
+use dynamo_core::store::{MemoryStore, Outcome, Query, Span, StoreFailure, answer};
 use dynamo_core::time::Timestamp;
 use shared::id::{Boot, BucketId};
 use shared::token::{PartitionId, Token};
@@ -16,7 +16,7 @@ use crate::store::model::partitions;
 const WALL: Timestamp = Timestamp(500);
 
 /// A partition's span of leaves, cut once.
-fn spans(arc: Arc128) -> Vec<Span> {
+fn spans(arc: TokenRange) -> Vec<Span> {
     Span::of(arc).children().collect()
 }
 
@@ -25,12 +25,12 @@ fn query(script: &mut Script) -> Query {
     let arc = any_arc(script);
     let row = script.row();
     let (partition, own) = arc_of(&row);
-    let narrow = Arc128 { first: own.first, last: Token(own.first.0 | (u128::MAX >> 12)) };
+    let narrow = TokenRange { first: own.first, last: Token(own.first.0 | (u128::MAX >> 12)) };
     let after = script.one_in(2).then(|| script.row());
     let limit = usize::try_from(1 + script.draw() % 12).unwrap();
     match script.draw() % 19 {
         0 if script.one_in(2) => {
-            let known = script.model.shelf.objects.get(&row).map_or(RecordHash(0), |record| record.hash());
+            let known = script.model.store.objects.get(&row).map_or(RecordHash(0), |record| record.hash());
             Query::HeldUnless { row, partition, known }
         }
         0 => Query::Held { row, partition },
@@ -46,11 +46,11 @@ fn query(script: &mut Script) -> Query {
         11..13 => Query::Conflicts { after, limit, wall: Timestamp(0) },
         13..15 => Query::Garbage { arc, after, limit, wall: WALL },
         15 => Query::Epochs { partitions: (0..8).map(PartitionId).collect() },
-        16 => Query::Asides { after, limit },
-        17 => Query::KnownAsides { arc, after, limit },
+        16 => Query::Quarantined { after, limit },
+        17 => Query::KnownQuarantined { arc, after, limit },
         choice => {
             // Every other hash is another row's.
-            let objects = &script.model.shelf.objects;
+            let objects = &script.model.store.objects;
             let others = objects.iter().step_by(2).flat_map(|object| [object, object]);
             let rows = objects.keys().zip(others).take(limit);
             let rows = rows.map(|(row, (_, record))| (row.clone(), record.hash())).collect();
@@ -73,7 +73,7 @@ fn plainly<T>(result: Result<T, StoreFailure>) -> Result<T, StoreFailure> {
 fn step(stage: &mut Stage, script: &mut Script) {
     if script.one_in(3) {
         let query = query(script);
-        let expected = answer(&query, &script.model.shelf).map_err(StoreFailure::from);
+        let expected = answer(&query, &script.model.store).map_err(StoreFailure::from);
         assert_eq!(plainly(stage.ask(query.clone())), plainly(expected), "{query:?}");
         return;
     }
@@ -83,11 +83,11 @@ fn step(stage: &mut Stage, script: &mut Script) {
 }
 
 /// Which kinds of things there are.
-fn kinds(shelf: &MemoryShelf) -> [bool; 5] {
-    let MemoryShelf { conflicts, garbage, hints, asides, epochs, .. } = shelf;
-    let are_none = [conflicts.is_empty(), garbage.is_empty(), hints.is_empty(), asides.is_empty()];
-    let [conflicts, garbage, hints, asides] = are_none.map(|is_none| !is_none);
-    [conflicts, garbage, hints, asides, !epochs.is_empty()]
+fn kinds(store: &MemoryStore) -> [bool; 5] {
+    let MemoryStore { conflicts, garbage, hints, quarantined, epochs, .. } = store;
+    let are_none = [conflicts.is_empty(), garbage.is_empty(), hints.is_empty(), quarantined.is_empty()];
+    let [conflicts, garbage, hints, quarantined] = are_none.map(|is_none| !is_none);
+    [conflicts, garbage, hints, quarantined, !epochs.is_empty()]
 }
 
 fn run_seed(seed: u64, lanes: usize) {
@@ -99,18 +99,17 @@ fn run_seed(seed: u64, lanes: usize) {
         let mut stage = open(dir.path(), config).unwrap();
         assert_eq!(stage.durable.boot, Boot(start));
         assert_eq!(stage.durable.recovery, if start == 1 { Recovery::Fresh } else { Recovery::Intact });
-        let actors = script.model.shelf.actors.iter().map(|(_, actor)| *actor);
-        assert_eq!(stage.durable.actors, actors.collect::<Vec<_>>(), "in the order in which they began");
+        assert_eq!(stage.durable.actors, [], "no start leaves rows behind");
         assert_eq!(stage.rows(), script.model.rows(), "after start {start}");
         stage.check_derived();
         for _ in 0..400 {
             step(&mut stage, &mut script);
-            let kinds = kinds(&script.model.shelf);
+            let kinds = kinds(&script.model.store);
             sometimes.iter_mut().zip(kinds).for_each(|(sometimes, now)| *sometimes |= now);
         }
         stage.store.close();
-        // Pens live in memory only.
-        script.model.pens.clear();
+        // Minters live in memory only.
+        script.model.minters.clear();
     }
     assert_eq!(sometimes, [true; 5], "seed {seed} left something out");
 }
@@ -132,7 +131,7 @@ fn the_number_of_lanes_may_change_between_starts() {
         for _ in 0..60 {
             step(&mut stage, &mut script);
         }
-        script.model.pens.clear();
+        script.model.minters.clear();
     }
 }
 
@@ -145,19 +144,19 @@ fn the_store_answers_as_the_model_does_while_records_are_damaged() {
         for start in 1..=6 {
             let mut stage = open(dir.path(), StoreConfig { lanes: 3, ..roomy() }).unwrap();
             assert_eq!(stage.rows(), script.model.rows(), "after start {start}");
-            stage.check_against(&script.model.shelf);
+            stage.check_against(&script.model.store);
             for _ in 0..120 {
-                let before = script.model.shelf.damaged.len();
+                let before = script.model.store.damaged.len();
                 step(&mut stage, &mut script);
-                refilled += before.saturating_sub(script.model.shelf.damaged.len());
+                refilled += before.saturating_sub(script.model.store.damaged.len());
             }
             stage.store.close();
-            script.model.pens.clear();
-            let whole = |row: &&dynamo_core::row::Row| !script.model.shelf.damaged.contains(*row);
-            let rows: Vec<_> = script.model.shelf.objects.keys().filter(whole).step_by(3).cloned().collect();
+            script.model.minters.clear();
+            let whole = |row: &&dynamo_core::row::Row| !script.model.store.damaged.contains(*row);
+            let rows: Vec<_> = script.model.store.objects.keys().filter(whole).step_by(3).cloned().collect();
             for row in rows {
                 damage_object(dir.path(), &row);
-                script.model.shelf.damaged.insert(row);
+                script.model.store.damaged.insert(row);
             }
         }
         assert!(refilled > 0, "seed {seed} never put a damaged record right");

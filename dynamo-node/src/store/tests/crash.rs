@@ -103,7 +103,7 @@ fn what_was_acknowledged_survives_kill_9_and_the_rest_is_a_prefix() {
             _ = script.model.run(op);
         }
         let found = stage.rows();
-        assert!(until < 700 || (!found.epochs.is_empty() && !found.asides.is_empty()), "seed {seed}");
+        assert!(until < 700 || (!found.epochs.is_empty() && !found.quarantined.is_empty()), "seed {seed}");
         for lane in 0..stage.store.inner.overlays.len() {
             let is_in_lane = |token| stage.store.inner.lane_of(token) == lane;
             let in_lane =

@@ -10,10 +10,10 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_of;
-use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, Outcome, Query, Shelf, StoreFailure, StoreOp};
+use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, Outcome, Query, StoreFailure, StoreOp, StoreView};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::Past;
 use fjall::{PersistMode, Slice};
 use shared::id::{Boot, RequestId};
@@ -93,7 +93,7 @@ fn holding(value: Vec<u8>) -> Arc<Record> {
         wall: Timestamp(1),
         circumstances: Circumstances::default(),
     };
-    record.mint(write, &mut Pen::new(Actor(1)), Actor(0), &Bounds::NONE).unwrap();
+    record.mint(write, &mut Minter::new(Actor(1)), Actor(0), &Bounds::NONE).unwrap();
     Arc::new(record)
 }
 
@@ -301,9 +301,9 @@ fn records_that_are_counted_and_not_there_are_missed() {
 fn a_record_that_is_known_to_be_damaged_on_the_disk_is_not_served_from_memory() {
     let dir = fresh_dir();
     let script = write_batches(dir.path(), 41, 60);
-    let (row, record) = script.model.shelf.objects.iter().next().unwrap();
+    let (row, record) = script.model.store.objects.iter().next().unwrap();
     let (partition, arc) = arc_of(row);
-    let stamped = script.model.shelf.epoch(partition).raised;
+    let stamped = script.model.store.epoch(partition).raised;
     let mut stage = open(dir.path(), roomy()).unwrap();
     let held = Query::Held { row: row.clone(), partition };
     assert!(stage.ask(held.clone()).is_ok());
@@ -321,10 +321,10 @@ fn a_record_that_is_known_to_be_damaged_on_the_disk_is_not_served_from_memory() 
 /// A store in which one record with siblings is damaged, and which.
 fn damaged_conflict(dir: &Path, seed: u64) -> (Script, Row) {
     let mut script = write_batches(dir, seed, 60);
-    script.model.pens.clear();
-    let row = script.model.shelf.conflicts.keys().next().unwrap().clone();
+    script.model.minters.clear();
+    let row = script.model.store.conflicts.keys().next().unwrap().clone();
     damage_object(dir, &row);
-    script.model.shelf.damaged.insert(row.clone());
+    script.model.store.damaged.insert(row.clone());
     (script, row)
 }
 
@@ -343,7 +343,7 @@ fn a_damaged_record_is_never_served_never_taken_for_absent_and_hides_nothing_els
     let held = stage.ask(Query::Held { row: row.clone(), partition });
     assert!(matches!(held, Err(StoreFailure::Damaged(_))), "{held:?}");
     assert_eq!(stage.store.damaged_records(), 1);
-    let (record, stamped) = (script.foreign(&row), script.model.shelf.epoch(partition).raised);
+    let (record, stamped) = (script.foreign(&row), script.model.store.epoch(partition).raised);
     let (_, merged) = stage.run(op(&row, OpKind::Merge { record: Arc::clone(&record), stamped }));
     assert!(matches!(merged, Err(StoreFailure::Damaged(_))), "{merged:?}");
     assert_eq!(stage.store.damaged_records(), 2);
@@ -357,7 +357,7 @@ fn a_damaged_record_is_never_served_never_taken_for_absent_and_hides_nothing_els
     let verified = stage.ask(Query::Verify { arc, after: None, limit: usize::MAX });
     assert!(matches!(verified, Ok(Found::Verified { damaged, .. }) if damaged == [row.clone()]));
     let hashes = stage.ask(Query::Hashes { arc, after: None, limit: usize::MAX });
-    let hash = script.model.shelf.objects[&row].hash();
+    let hash = script.model.store.objects[&row].hash();
     let Ok(Found::Hashes { rows, .. }) = hashes else { panic!("{hashes:?}") };
     assert!(rows.contains(&(row.clone(), hash)), "under the hash that it should have");
 
@@ -388,7 +388,7 @@ fn a_damaged_record_of_a_deleted_bucket_is_dropped_with_all_that_stood_for_it() 
 fn a_leaf_that_is_not_the_sum_of_its_rows_is_set_right() {
     let dir = fresh_dir();
     let script = write_batches(dir.path(), 37, 60);
-    let row = script.model.shelf.objects.keys().next().unwrap().clone();
+    let row = script.model.store.objects.keys().next().unwrap().clone();
     let (partition, leaf) = (arc_of(&row).0, leaf_of(row.token()));
     let engine = Engine::open(&dir.path().join("db"), &StoreConfig::default()).unwrap();
     let wrong = ((Space::Index, Slice::from(layout::leaf_key(leaf))), Some(Slice::from([7; 16])));
@@ -410,10 +410,10 @@ fn a_leaf_that_is_not_the_sum_of_its_rows_is_set_right() {
 fn a_damaged_hint_hides_no_other_and_goes_only_if_its_loss_is_accepted() {
     let dir = fresh_dir();
     let script = write_batches(dir.path(), 38, 80);
-    let mut hints = script.model.shelf.hints.iter();
+    let mut hints = script.model.store.hints.iter();
     let whole = |(row, body): (&Row, &HintBody)| matches!(body, HintBody::Full(_)).then(|| row.clone());
     let (owner, row) = hints.find_map(|(&owner, rows)| Some((owner, rows.iter().find_map(whole)?))).unwrap();
-    let kept = script.model.shelf.hints[&owner].len();
+    let kept = script.model.store.hints[&owner].len();
     let engine = Engine::open(&dir.path().join("db"), &StoreConfig::default()).unwrap();
     let key = Slice::from(layout::hint_key(owner, &row));
     let mut bytes = engine.space(Space::Hints).get(&key).unwrap().unwrap().to_vec();

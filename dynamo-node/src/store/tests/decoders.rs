@@ -16,7 +16,7 @@ fn decode_everything(bytes: &[u8]) {
     _ = form::decode_hash(bytes);
     _ = form::decode_note(bytes);
     _ = form::decode_garbage(bytes);
-    _ = form::decode_aside(bytes);
+    _ = form::decode_quarantined(bytes);
     _ = form::decode_kept(bytes);
     _ = form::decode_epoch(bytes);
     _ = form::decode_actor(bytes);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use dynamo_core::record::Garbage;
 use dynamo_core::row::Row;
 use dynamo_core::store::change::LEAVES;
-use dynamo_core::store::{MemoryShelf, ReapEpoch};
+use dynamo_core::store::{MemoryStore, ReapEpoch};
 use shared::token::PartitionId;
 use shared::wire::conflict::ConflictNote;
 use shared::wire::telemetry::RANGES;
@@ -29,23 +29,23 @@ impl Stage {
     }
 
     /// The same against what a model has kept up, whose damaged records cannot be scanned.
-    pub(super) fn check_against(&self, shelf: &MemoryShelf) {
+    pub(super) fn check_against(&self, store: &MemoryStore) {
         let found = self.index();
-        assert_eq!(found.conflicts, shelf.conflicts, "the conflict index");
-        assert_eq!(found.garbage, shelf.garbage, "the index of garbage");
-        assert_eq!(found.leaves, shelf.leaves(), "the leaves");
-        self.check_counts(&found, &self.rows(), shelf);
+        assert_eq!(found.conflicts, store.conflicts, "the conflict index");
+        assert_eq!(found.garbage, store.garbage, "the index of garbage");
+        assert_eq!(found.leaves, store.leaves(), "the leaves");
+        self.check_counts(&found, &self.rows(), store);
     }
 
-    fn check_counts(&self, found: &IndexRows, rows: &Rows, shelf: &MemoryShelf) {
+    fn check_counts(&self, found: &IndexRows, rows: &Rows, store: &MemoryStore) {
         let status = self.store.status();
-        let sizes = sizes_of(&shelf.objects);
-        assert_eq!(status.records, shelf.objects.len() as u64);
+        let sizes = sizes_of(&store.objects);
+        assert_eq!(status.records, store.objects.len() as u64);
         assert_eq!(self.store.bytes_by_range(), sizes, "the sizes in memory");
         assert_eq!(found.sizes, sizes, "the sizes on the disk");
         assert_eq!(status.stored_bytes, RangeSize::sum(&sizes).bytes);
         assert_eq!(status.conflicts, found.conflicts.len() as u64);
-        assert_eq!(status.quarantined, rows.asides.len() as u64);
+        assert_eq!(status.quarantined, rows.quarantined.len() as u64);
         assert_eq!(found.epochs, rows.epochs, "the epochs on the disk");
         assert_eq!(status.hints, rows.hints.len() as u64);
         let bytes = rows.hints.values().map(|body| form::encode_hint(body).len() as u64);

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use dynamo_core::durable::Recovery;
-use dynamo_core::store::{Change, Shelf, StoreOp};
+use dynamo_core::store::{Change, StoreOp, StoreView};
 use dynamo_testkit::damage::{Damage, files};
 use shared::id::NodeId;
 use shared::level::Durability;
@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use super::script::Script;
 use super::writing::kept;
 use super::{CLUSTER, Stage, copy_dir, fresh_dir, one_by_one, open, roomy};
-use crate::store::view::View;
+use crate::store::view::LaneView;
 use crate::store::{OpenError, Opened, Store, StoreConfig};
 
 /// Which seeds the long run tells stories of: the first, and how many.
@@ -84,8 +84,8 @@ impl Story {
         assert_ne!(recovery, Recovery::Fresh, "{what}");
         // A block of a table is checked when it is read, and a merge that meets a damaged one ends the store.
         let has_rotted = is_table(file) && damage == Damage::FlippedBit;
-        let view = View::new(&stage.store.inner);
-        for (row, record) in &self.script.model.shelf.objects {
+        let view = LaneView::new(&stage.store.inner);
+        for (row, record) in &self.script.model.store.objects {
             match view.object(row) {
                 Ok(found) if recovery == Recovery::Intact => {
                     assert_eq!(found.as_ref(), Some(record), "{what}: {row:?}");
@@ -126,7 +126,7 @@ fn is_table(file: &Path) -> bool {
 /// Writes a number of batches, each synced by itself, and closes the store.
 fn write(script: &mut Script, mut stage: Stage, batches: usize) {
     // Each start mints under other actors.
-    script.model.pens.clear();
+    script.model.minters.clear();
     let before = script.model.history.len();
     let written = |script: &Script| {
         let new = script.model.history.iter().skip(before);

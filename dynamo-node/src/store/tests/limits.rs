@@ -5,11 +5,11 @@ use std::sync::Arc;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::store::change::leaf_of;
 use dynamo_core::store::{
-    Found, HintBody, LaneOp, OpKind, Query, Raise, Reaped, SetAside, StoreFailure, StoreOp,
+    Found, HintBody, LaneOp, OpKind, Quarantine, Query, Raise, Reaped, StoreFailure, StoreOp,
 };
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::Past;
 use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
@@ -39,9 +39,9 @@ fn record() -> Arc<Record> {
 
 /// So many values beside each other.
 fn record_of(values: u128) -> Arc<Record> {
-    let (mut record, mut pen) = (Record::default(), Pen::new(Actor(1)));
+    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
     for request in 1..=values {
-        record.mint(write(request), &mut pen, Actor(2), &Bounds::NONE).unwrap();
+        record.mint(write(request), &mut minter, Actor(2), &Bounds::NONE).unwrap();
     }
     Arc::new(record)
 }
@@ -81,7 +81,7 @@ fn below_the_low_water_mark_writes_are_refused_and_reads_and_hand_off_go_on() {
     }
     let (partition, arc) = arc_of(&row("cart"));
     let held = stage.ask(Query::Held { row: row("cart"), partition });
-    assert_eq!(held, Ok(Found::Held { record: Some(record()), stamped: 0 }));
+    assert_eq!(held, Ok(Found::Held { record: Some(record()), hash: None, stamped: 0 }));
     let forgot = stage.run_through(op(OpKind::ForgetIf { owner: ABSENT, hash: record().hash() }));
     assert!(forgot.forgot);
 
@@ -92,9 +92,9 @@ fn below_the_low_water_mark_writes_are_refused_and_reads_and_hand_off_go_on() {
     let reap = OpKind::Reap { hash: record().hash(), what: Reaped::Record, epoch: 1 };
     assert!(stage.run_through(op(reap)).removed);
     assert!(!stage.run_through(op(OpKind::Drop)).removed, "there is nothing left");
-    let step = SetAside { partition, arc, to: 3, rows_max: 1, at: Timestamp(1) };
-    stage.run_through_any(StoreOp::SetAside(step));
-    stage.run_through_any(StoreOp::ForgetAside { row: row("cart") });
+    let step = Quarantine { partition, arc, to: 3, rows_max: 1, at: Timestamp(1) };
+    stage.run_through_any(StoreOp::Quarantine(step));
+    stage.run_through_any(StoreOp::ForgetQuarantined { row: row("cart") });
     stage.store.close();
 
     let mut stage = open(dir.path(), roomy()).unwrap();

@@ -25,9 +25,9 @@ use std::time::{Duration, Instant};
 
 use dynamo_core::durable::Durable;
 use dynamo_core::row::Row;
-use dynamo_core::store::query::Arc128;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::{
-    Effected, Found, LaneOp, Outcome, Query, Shelf, StoreFailure, StoreOp, Sweep, Swept, Ticket,
+    Effected, Found, LaneOp, Outcome, Query, StoreFailure, StoreOp, StoreView, Sweep, Swept, Ticket,
 };
 use fjall::{PersistMode, Slice};
 use shared::id::{BucketId, ClusterId, NodeId};
@@ -39,7 +39,7 @@ use tempfile::TempDir;
 use super::engine::{self, Engine};
 use super::layout::{self, Space};
 use super::model::{Rows, partitions};
-use super::view::View;
+use super::view::LaneView;
 use super::{Complete, Completion, OpenError, Opened, Store, StoreConfig};
 
 const CLUSTER: ClusterId = ClusterId(0xc1);
@@ -56,7 +56,7 @@ struct Stage {
     applied: BTreeMap<Ticket, Result<Outcome, StoreFailure>>,
     synced: BTreeMap<Ticket, Durability>,
     /// Where objects were lost.
-    lost: Vec<Arc128>,
+    lost: Vec<TokenRange>,
     poisoned: Vec<String>,
     tickets: u64,
 }
@@ -87,10 +87,10 @@ fn row(key: &str) -> Row {
 }
 
 /// The partition that a row lies in, and its arc.
-fn arc_of(row: &Row) -> (PartitionId, Arc128) {
+fn arc_of(row: &Row) -> (PartitionId, TokenRange) {
     let partition = partitions().of(row.token());
     let (first, last) = (partitions().first_token(partition), partitions().last_token(partition));
-    (partition, Arc128 { first, last })
+    (partition, TokenRange { first, last })
 }
 
 fn await_condition(what: &str, condition: impl Fn() -> bool) {
@@ -220,7 +220,7 @@ impl Stage {
 
     /// Runs whatever changes something, and waits until it is applied, or synced if it brings nothing.
     fn run_any(&mut self, op: StoreOp) -> Result<Option<Outcome>, StoreFailure> {
-        let brings_nothing = matches!(op, StoreOp::ForgetAside { .. });
+        let brings_nothing = matches!(op, StoreOp::ForgetQuarantined { .. });
         let ticket = self.submit(op);
         if brings_nothing {
             assert_eq!(self.synced(ticket), Durability::Synced);
@@ -260,12 +260,12 @@ impl Stage {
 
     /// Everything that reads see.
     fn rows(&self) -> Rows {
-        let view = View::new(&self.store.inner);
+        let view = LaneView::new(&self.store.inner);
         let objects = view.objects(Token(0), Token(u128::MAX), None, usize::MAX).unwrap();
         let mut rows = Rows {
             objects: objects.into_iter().collect(),
             epochs: self.store.inner.epochs.all(),
-            asides: view.asides(None, usize::MAX).unwrap().into_iter().collect(),
+            quarantined: view.quarantined(None, usize::MAX).unwrap().into_iter().collect(),
             ..Rows::default()
         };
         for (owner, count) in view.hinted_owners() {

@@ -1,26 +1,26 @@
 //! What is applied is seen at once, by every kind of read, while the writer has not yet taken it.
 
 use dynamo_core::row::Row;
-use dynamo_core::store::op::Pens;
-use dynamo_core::store::{Shelf, StoreOp, Ticket, raise, run, set_aside, sweep};
+use dynamo_core::store::op::Minters;
+use dynamo_core::store::{StoreOp, StoreView, Ticket, quarantine, raise, run, sweep};
 use shared::level::Durability;
 use shared::token::Token;
 
 use super::script::{Script, any_arc};
 use super::{Stage, fresh_dir, open, roomy};
 use crate::store::staged::Staged;
-use crate::store::view::View;
+use crate::store::view::LaneView;
 
 /// Applies an operation as its lane would, and writes nothing.
-fn apply_only(stage: &Stage, op: StoreOp, pens: &mut Pens, generation: u64) {
+fn apply_only(stage: &Stage, op: StoreOp, minters: &mut Minters, generation: u64) {
     let inner = &stage.store.inner;
-    let view = View::new(inner);
+    let view = LaneView::new(inner);
     let (token, changes) = match op {
-        StoreOp::Lane(op) => (op.row.token(), run(op, &view, pens).map(|(_, changes)| changes)),
-        StoreOp::Sweep(step) => (step.arc.first, sweep(&step, &view, pens).map(|(_, changes)| changes)),
+        StoreOp::Lane(op) => (op.row.token(), run(op, &view, minters).map(|(_, changes)| changes)),
+        StoreOp::Sweep(step) => (step.arc.first, sweep(&step, &view, minters).map(|(_, changes)| changes)),
         StoreOp::Raise(step) => (step.arc.first, raise(&step, &view).map(|(_, changes)| changes)),
-        StoreOp::SetAside(step) => {
-            (step.arc.first, set_aside(&step, &view, pens).map(|(_, changes)| changes))
+        StoreOp::Quarantine(step) => {
+            (step.arc.first, quarantine(&step, &view, minters).map(|(_, changes)| changes))
         }
         _ => return,
     };
@@ -39,21 +39,21 @@ fn every_listing_merges_what_is_applied_with_what_is_committed() {
             assert_eq!(stage.run_any(op.clone()), script.model.run(op));
         }
         stage.store.close();
-        script.model.pens.clear();
+        script.model.minters.clear();
 
         let stage = open(dir.path(), roomy()).unwrap();
-        let mut pens = Pens::new();
+        let mut minters = Minters::new();
         for generation in 1..=120 {
             let op = script.any_op();
-            if matches!(op, StoreOp::ForgetAside { .. } | StoreOp::MendLeaf { .. }) {
+            if matches!(op, StoreOp::ForgetQuarantined { .. } | StoreOp::MendLeaf { .. }) {
                 continue;
             }
-            apply_only(&stage, op.clone(), &mut pens, generation);
+            apply_only(&stage, op.clone(), &mut minters, generation);
             _ = script.model.run(op);
             check_listings(&stage, &mut script);
         }
-        assert_eq!(stage.store.status().conflicts, script.model.shelf.conflicts.len() as u64);
-        assert_eq!(stage.store.status().quarantined, script.model.shelf.asides.len() as u64);
+        assert_eq!(stage.store.status().conflicts, script.model.store.conflicts.len() as u64);
+        assert_eq!(stage.store.status().quarantined, script.model.store.quarantined.len() as u64);
     }
 }
 
@@ -63,14 +63,14 @@ fn check_listings(stage: &Stage, script: &mut Script) {
     let (first, last) = (arc.first, arc.last);
     let after = script.one_in(2).then(|| script.row());
     let (after, limit) = (after.as_ref(), usize::try_from(1 + script.draw() % 12).unwrap());
-    let (view, shelf) = (View::new(&stage.store.inner), &script.model.shelf);
-    assert_eq!(view.conflicts(after, limit), shelf.conflicts(after, limit));
-    assert_eq!(view.garbage(first, last, after, limit), shelf.garbage(first, last, after, limit));
-    assert_eq!(view.asides(after, limit), shelf.asides(after, limit));
-    assert_eq!(view.hashes(first, last, after, limit), shelf.hashes(first, last, after, limit));
-    assert_eq!(view.stored(first, last, after, limit), shelf.stored(first, last, after, limit));
+    let (view, store) = (LaneView::new(&stage.store.inner), &script.model.store);
+    assert_eq!(view.conflicts(after, limit), store.conflicts(after, limit));
+    assert_eq!(view.garbage(first, last, after, limit), store.garbage(first, last, after, limit));
+    assert_eq!(view.quarantined(after, limit), store.quarantined(after, limit));
+    assert_eq!(view.hashes(first, last, after, limit), store.hashes(first, last, after, limit));
+    assert_eq!(view.stored(first, last, after, limit), store.stored(first, last, after, limit));
     for (owner, _) in view.hinted_owners() {
-        assert_eq!(view.hints_within(owner, first, last), shelf.hints_within(owner, first, last));
+        assert_eq!(view.hints_within(owner, first, last), store.hints_within(owner, first, last));
     }
 }
 
@@ -78,7 +78,7 @@ fn check_listings(stage: &Stage, script: &mut Script) {
 fn a_stretch_of_the_ring_that_cannot_be_is_empty() {
     let dir = fresh_dir();
     let stage = open(dir.path(), roomy()).unwrap();
-    let view = View::new(&stage.store.inner);
+    let view = LaneView::new(&stage.store.inner);
     let none: Vec<(Row, _)> = Vec::new();
     assert_eq!(view.hashes(Token(9), Token(3), None, 5), Ok(none));
 }

@@ -10,12 +10,12 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
 use dynamo_core::store::{
-    Found, HintBody, LaneOp, OpKind, Outcome, PutAside, Query, Raise, Raised, ReapEpoch, SetAside,
-    StoreFailure, StoreOp,
+    Found, HintBody, LaneOp, OpKind, Outcome, Quarantine, QuarantineProgress, Query, Raise, Raised,
+    ReapEpoch, StoreFailure, StoreOp,
 };
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::Past;
 use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
@@ -48,8 +48,8 @@ fn record(request: u128) -> Arc<Record> {
         wall: Timestamp(1),
         circumstances: Circumstances::default(),
     };
-    let mut pen = Pen::new(Actor(u64::try_from(request).unwrap()));
-    record.mint(write, &mut pen, Actor(0), &Bounds::NONE).unwrap();
+    let mut minter = Minter::new(Actor(u64::try_from(request).unwrap()));
+    record.mint(write, &mut minter, Actor(0), &Bounds::NONE).unwrap();
     Arc::new(record)
 }
 
@@ -78,14 +78,14 @@ fn epoch(stage: &mut Stage) -> u64 {
     }
 }
 
-fn set_aside(rows_max: usize) -> StoreOp {
+fn quarantine(rows_max: usize) -> StoreOp {
     let (partition, arc) = arc_of(&rows(1, true)[0]);
-    StoreOp::SetAside(SetAside { partition, arc, to: 3, rows_max, at: AT })
+    StoreOp::Quarantine(Quarantine { partition, arc, to: 3, rows_max, at: AT })
 }
 
-fn put_aside(stage: &mut Stage, rows_max: usize) -> PutAside {
-    match stage.run_through_any(set_aside(rows_max)) {
-        Some(Outcome::PutAside(put)) => put,
+fn quarantine_step(stage: &mut Stage, rows_max: usize) -> QuarantineProgress {
+    match stage.run_through_any(quarantine(rows_max)) {
+        Some(Outcome::QuarantineProgress(put)) => put,
         other => panic!("{other:?}"),
     }
 }
@@ -140,12 +140,12 @@ fn a_returned_store_is_behind_takes_nothing_in_and_is_set_aside_step_by_step() {
     assert_eq!(stage.run(merge(&mine[0], 3, 0)).1, Err(outdated));
     assert_eq!(stage.rows(), before, "nothing of it was taken in");
 
-    assert_eq!(put_aside(&mut stage, 12), PutAside { records: 12, more: true });
+    assert_eq!(quarantine_step(&mut stage, 12), QuarantineProgress { records: 12, more: true });
     assert_eq!(epoch(&mut stage), 1, "as long as anything is left");
     assert_eq!(stage.run(merge(&mine[19], 3, 3)).1, Err(behind));
     stage.check_derived();
     // The rest, and the two whole hints: one of a row that was set aside already.
-    assert_eq!(put_aside(&mut stage, 12), PutAside { records: 10, more: false });
+    assert_eq!(quarantine_step(&mut stage, 12), QuarantineProgress { records: 10, more: false });
     check_set_aside(&mut stage, &before.objects.into_keys().collect::<Vec<_>>());
 }
 
@@ -157,17 +157,17 @@ fn check_set_aside(stage: &mut Stage, held: &[Row]) {
     let left: Vec<&Row> = held.iter().filter(|row| arc_of(row).0 != RETURNED).collect();
     assert_eq!(found.objects.keys().collect::<Vec<_>>(), left);
     assert!(found.hints.is_empty());
-    assert_eq!(found.asides.keys().collect::<Vec<_>>(), mine.iter().collect::<Vec<_>>());
-    let siblings = |row: &Row| found.asides[row].record.as_ref().map(|record| record.siblings.len());
+    assert_eq!(found.quarantined.keys().collect::<Vec<_>>(), mine.iter().collect::<Vec<_>>());
+    let siblings = |row: &Row| found.quarantined[row].record.as_ref().map(|record| record.siblings.len());
     assert_eq!(siblings(&mine[0]), Some(2), "the object's and the hint's");
     assert_eq!(siblings(&mine[20]), Some(1));
-    assert!(found.asides.values().all(|aside| aside.at == AT));
+    assert!(found.quarantined.values().all(|aside| aside.at == AT));
     assert_eq!(stage.store.status().quarantined, 21);
     assert_eq!(found.epochs[&RETURNED], ReapEpoch { raised: 3, had_leftovers: false });
     stage.run_through(merge(&mine[0], 3, 3));
 
     for row in mine.iter().take(2).chain(&mine[..1]) {
-        assert_eq!(stage.run_through_any(StoreOp::ForgetAside { row: row.clone() }), None);
+        assert_eq!(stage.run_through_any(StoreOp::ForgetQuarantined { row: row.clone() }), None);
     }
     assert_eq!(stage.store.status().quarantined, 19, "forgetting twice is once");
     stage.check_derived();
@@ -179,10 +179,10 @@ fn a_crash_in_the_middle_of_setting_aside_goes_on() {
     copied(dir.path(), copy.path());
     let mut stage = open(copy.path(), roomy()).unwrap();
     let held: Vec<Row> = stage.rows().objects.into_keys().collect();
-    assert_eq!(put_aside(&mut stage, 7), PutAside { records: 7, more: true });
+    assert_eq!(quarantine_step(&mut stage, 7), QuarantineProgress { records: 7, more: true });
     let after_one = stage.rows();
     let witness = fs::read(copy.path().join("WITNESS")).unwrap();
-    assert_eq!(put_aside(&mut stage, 7), PutAside { records: 7, more: true });
+    assert_eq!(quarantine_step(&mut stage, 7), QuarantineProgress { records: 7, more: true });
     stage.store.close();
     // The power went while the second step was being written.
     let path = journal(copy.path());
@@ -196,11 +196,11 @@ fn a_crash_in_the_middle_of_setting_aside_goes_on() {
     assert_eq!((epoch(&mut stage), stage.store.status().quarantined), (1, 7));
     stage.check_derived();
     // The third is under way when the store is closed.
-    stage.submit(set_aside(7));
+    stage.submit(quarantine(7));
     stage.store.close();
     let mut stage = open(copy.path(), roomy()).unwrap();
     assert_eq!((epoch(&mut stage), stage.store.status().quarantined), (1, 14));
-    assert!(!put_aside(&mut stage, 7).more);
+    assert!(!quarantine_step(&mut stage, 7).more);
     check_set_aside(&mut stage, &held);
 }
 
@@ -211,8 +211,8 @@ fn a_damaged_record_is_set_aside_as_what_cannot_be_read() {
     let mine = rows(21, true);
     damage_object(copy.path(), &mine[5]);
     let mut stage = open(copy.path(), roomy()).unwrap();
-    assert_eq!(put_aside(&mut stage, 100), PutAside { records: 21, more: false });
-    let aside = stage.rows().asides[&mine[5]].clone();
+    assert_eq!(quarantine_step(&mut stage, 100), QuarantineProgress { records: 21, more: false });
+    let aside = stage.rows().quarantined[&mine[5]].clone();
     assert_eq!((aside.record, aside.bytes), (None, record(1).to_canonical_bytes().len() as u64));
     stage.check_derived();
 }

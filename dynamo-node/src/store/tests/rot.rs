@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use dynamo_core::durable::Recovery;
 use dynamo_core::row::Row;
-use dynamo_core::store::query::Arc128;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::{Found, Query, StoreFailure, StoreOp};
 use fjall::{AbstractTree, PersistMode, Slice};
 use shared::level::Durability;
@@ -99,11 +99,11 @@ fn assert_lost_little(stage: &Stage, before: &Rows) {
     stage.check_derived();
 }
 
-fn list(stage: &mut Stage, arc: Arc128) -> Result<Found, StoreFailure> {
+fn list(stage: &mut Stage, arc: TokenRange) -> Result<Found, StoreFailure> {
     stage.ask(Query::Hashes { arc, after: None, limit: usize::MAX })
 }
 
-const RING: Arc128 = Arc128 { first: Token(0), last: Token(u128::MAX) };
+const RING: TokenRange = TokenRange { first: Token(0), last: Token(u128::MAX) };
 
 #[test]
 fn older_rows_do_not_come_back_from_under_a_damaged_block_and_newer_ones_stay() {
@@ -183,7 +183,7 @@ fn a_read_of_a_lost_row_says_that_it_cannot_be_read_and_later_that_it_was_told_a
     let inner = &stage.store.inner;
     await_condition("it is looked into", || inner.mending.losses() > 0);
     let held = stage.ask(Query::Held { row: lost.clone(), partition: arc_of(&lost).0 });
-    assert_eq!(held, Ok(Found::Held { record: None, stamped: 0 }));
+    assert_eq!(held, Ok(Found::Held { record: None, hash: None, stamped: 0 }));
     assert_lost_little(&stage, &before);
 }
 

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use dynamo_core::record::{Bounds, Content, Garbage, Record, Write};
 use dynamo_core::row::Row;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
-use dynamo_core::store::query::Arc128;
-use dynamo_core::store::{HintBody, LaneOp, OpKind, Raise, Reaped, SetAside, Shelf, StoreOp, Sweep};
+use dynamo_core::store::{HintBody, LaneOp, OpKind, Quarantine, Raise, Reaped, StoreOp, StoreView, Sweep};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
 use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
 use shared::map::ConflictPolicy;
@@ -28,12 +28,12 @@ pub(super) struct Script {
     state: u64,
     pub(super) model: Model,
     /// Another node, whose records arrive.
-    peer: Pen,
+    peer: Minter,
 }
 
 impl Script {
     pub(super) fn new(seed: u64) -> Self {
-        let peer = Pen::new(Actor(u64::MAX - seed));
+        let peer = Minter::new(Actor(u64::MAX - seed));
         Self { state: seed, model: Model::default(), peer }
     }
 
@@ -63,8 +63,8 @@ impl Script {
         match self.draw() % 72 {
             0..3 => StoreOp::Sweep(self.sweep()),
             3..6 => StoreOp::Raise(self.raise()),
-            6..9 => StoreOp::SetAside(self.set_aside()),
-            9..11 => StoreOp::ForgetAside { row: self.aside() },
+            6..9 => StoreOp::Quarantine(self.quarantine()),
+            9..11 => StoreOp::ForgetQuarantined { row: self.quarantine_entry() },
             11..13 => {
                 let row = self.row();
                 let leaf = leaf_of(row.token());
@@ -84,21 +84,21 @@ impl Script {
 
     fn raise(&mut self) -> Raise {
         let (partition, arc) = arc_of(&self.row());
-        let to = self.model.shelf.epoch(partition).raised + self.draw() % 4;
+        let to = self.model.store.epoch(partition).raised + self.draw() % 4;
         Raise { partition, arc, to, is_owner: self.one_in(2) }
     }
 
-    fn set_aside(&mut self) -> SetAside {
+    fn quarantine(&mut self) -> Quarantine {
         let (partition, arc) = arc_of(&self.row());
-        let to = self.model.shelf.epoch(partition).raised + 2;
+        let to = self.model.store.epoch(partition).raised + 2;
         let rows_max = usize::try_from(1 + self.draw() % 5).unwrap();
-        SetAside { partition, arc, to, rows_max, at: Timestamp(self.draw() % 1_000) }
+        Quarantine { partition, arc, to, rows_max, at: Timestamp(self.draw() % 1_000) }
     }
 
     /// A row that was set aside, if there is any.
-    fn aside(&mut self) -> Row {
+    fn quarantine_entry(&mut self) -> Row {
         let nth = usize::try_from(self.draw() % 8).unwrap();
-        let aside = self.model.shelf.asides.keys().nth(nth).cloned();
+        let aside = self.model.store.quarantined.keys().nth(nth).cloned();
         aside.unwrap_or_else(|| self.row())
     }
 
@@ -127,7 +127,7 @@ impl Script {
 
     /// The epoch that another node may have read at: mostly this one's.
     fn stamp(&mut self, partition: PartitionId) -> u64 {
-        let raised = self.model.shelf.epoch(partition).raised;
+        let raised = self.model.store.epoch(partition).raised;
         match self.draw() % 16 {
             0 => raised.saturating_sub(1),
             1 => raised + 1,
@@ -153,7 +153,7 @@ impl Script {
 
     /// A write by somebody who saw what is held, or who did not.
     fn write(&mut self, row: &Row) -> Write {
-        let seen = self.model.shelf.object(row).ok().flatten().filter(|_| self.one_in(2));
+        let seen = self.model.store.object(row).ok().flatten().filter(|_| self.one_in(2));
         let value = vec![b'v'; usize::try_from(self.draw() % 600).unwrap()];
         let expires = self.one_in(8).then_some(Timestamp(self.draw() % 1_000));
         let blind = seen.is_none();
@@ -170,7 +170,7 @@ impl Script {
 
     /// A record as another node may have it.
     pub(super) fn foreign(&mut self, row: &Row) -> Arc<Record> {
-        let held = self.model.shelf.object(row).ok().flatten().filter(|_| self.one_in(2));
+        let held = self.model.store.object(row).ok().flatten().filter(|_| self.one_in(2));
         let mut record = Arc::unwrap_or_clone(held.unwrap_or_default());
         let write = self.write(row);
         let fresh = Actor(self.draw());
@@ -180,7 +180,7 @@ impl Script {
 
     /// A reaping of what can be reaped of a row, or of what cannot any more.
     fn reap(&mut self, row: &Row) -> Option<OpKind> {
-        let object = self.model.shelf.object(row).ok().flatten()?;
+        let object = self.model.store.object(row).ok().flatten()?;
         let what = match object.garbage() {
             Some(Garbage::Dead { .. }) => Reaped::Record,
             Some(Garbage::Clock) => Reaped::Entries(object.spare_entries().collect()),
@@ -188,16 +188,16 @@ impl Script {
             None => Reaped::Entries(object.spare_entries().take(1).collect()),
         };
         let hash = if self.one_in(8) { self.foreign(row).hash() } else { object.hash() };
-        let raised = self.model.shelf.epoch(partitions().of(row.token())).raised;
+        let raised = self.model.store.epoch(partitions().of(row.token())).raised;
         let epoch = if self.one_in(8) { raised + 1 } else { raised };
         Some(OpKind::Reap { hash, what, epoch })
     }
 
     fn forget(&mut self, row: &Row) -> OpKind {
         let owner = self.owner();
-        let kept = match self.model.shelf.hint(owner, row).unwrap() {
+        let kept = match self.model.store.hint(owner, row).unwrap() {
             Some(HintBody::Full(record)) => Some(record),
-            Some(HintBody::Mark) => self.model.shelf.object(row).ok().flatten(),
+            Some(HintBody::Mark) => self.model.store.object(row).ok().flatten(),
             None => None,
         };
         let kept = kept.unwrap_or_else(|| self.foreign(row));
@@ -206,9 +206,9 @@ impl Script {
 }
 
 /// Any arc of interest: a partition's, or the whole ring.
-pub(super) fn any_arc(script: &mut Script) -> Arc128 {
+pub(super) fn any_arc(script: &mut Script) -> TokenRange {
     if script.one_in(3) {
-        return Arc128 { first: Token(0), last: Token(u128::MAX) };
+        return TokenRange { first: Token(0), last: Token(u128::MAX) };
     }
     arc_of(&script.row()).1
 }

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::{leaf_of, leaf_share};
-use dynamo_core::store::query::Arc128;
-use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, Query, Shelf, StoreOp, Sweep};
+use dynamo_core::store::{Found, HintBody, LaneOp, OpKind, Query, StoreOp, StoreView, Sweep};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::Past;
 use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
@@ -23,7 +23,7 @@ use shared::wire::conflict::Circumstances;
 use super::script::Script;
 use super::{Stage, arc_of, await_condition, damage_object, fresh_dir, open, roomy, row};
 use crate::store::StoreConfig;
-use crate::store::view::View;
+use crate::store::view::LaneView;
 
 const GIVEN_UP: PartitionId = PartitionId(3);
 const ABSENT: [NodeId; 2] = [NodeId(7), NodeId(9)];
@@ -35,7 +35,7 @@ fn partition_of(row: &Row) -> PartitionId {
 /// A step of giving the partition up.
 fn step(after: Option<Row>, rows_max: usize) -> Sweep {
     let partitions = Partitions::new(8).unwrap();
-    let arc = Arc128 { first: partitions.first_token(GIVEN_UP), last: partitions.last_token(GIVEN_UP) };
+    let arc = TokenRange { first: partitions.first_token(GIVEN_UP), last: partitions.last_token(GIVEN_UP) };
     Sweep { partition: GIVEN_UP, arc, after, rows_max }
 }
 
@@ -77,9 +77,9 @@ fn write(request: u128, value: Vec<u8>) -> Write {
 /// What another node has written; with siblings, if several did.
 fn record(requests: u128) -> Arc<Record> {
     let mut record = Record::default();
-    let mut pen = Pen::new(Actor(1));
+    let mut minter = Minter::new(Actor(1));
     for request in 0..requests {
-        record.mint(write(request, b"milk".to_vec()), &mut pen, Actor(2), &Bounds::NONE).unwrap();
+        record.mint(write(request, b"milk".to_vec()), &mut minter, Actor(2), &Bounds::NONE).unwrap();
     }
     Arc::new(record)
 }
@@ -218,7 +218,7 @@ fn a_damaged_object_goes_too_and_leaves_no_share_behind() {
     let swept = stage.sweep(step(None, 2)).unwrap();
     assert_eq!((swept.rows, swept.bytes), (2, 2 * bytes));
     let last = &given_up[2];
-    let leaf = View::new(&stage.store.inner).leaf(leaf_of(last.token()));
+    let leaf = LaneView::new(&stage.store.inner).leaf(leaf_of(last.token()));
     assert_eq!(leaf, leaf_share(last, record(2).hash()), "what is left in the leaf, exactly");
     stage.check_derived();
     assert_eq!(sweep_all(&mut stage, 2), [1]);
@@ -282,8 +282,8 @@ pub(super) fn fill(stage: &mut Stage, rows: &[Row]) {
     for (number, row) in rows.iter().enumerate() {
         let value = (0..VALUE_BYTES / 8).flat_map(|_| noise.draw().to_be_bytes()).collect();
         let mut record = Record::default();
-        let mut pen = Pen::new(Actor(number as u64));
-        record.mint(write(number as u128, value), &mut pen, Actor(0), &Bounds::NONE).unwrap();
+        let mut minter = Minter::new(Actor(number as u64));
+        record.mint(write(number as u128, value), &mut minter, Actor(0), &Bounds::NONE).unwrap();
         let merge = OpKind::Merge { record: Arc::new(record), stamped: 0 };
         tickets.push(stage.submit(StoreOp::Lane(op(row, merge))));
     }

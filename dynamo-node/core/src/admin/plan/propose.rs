@@ -31,19 +31,19 @@ pub(crate) fn propose(
     let first = make(ground, staged)?.plan;
     let draft =
         Draft::of(ground, staged.iter()).map_err(|misfit| misfit.into_failure("nothing was proposed"))?;
-    let mut desk = Desk { ground, staged, draft: &draft, moves_max, found: Vec::new() };
-    desk.as_staged();
-    desk.fewest_moves();
-    desk.part_of_the_way();
-    desk.by_disk();
+    let mut gathered = Gathered { ground, staged, draft: &draft, moves_max, found: Vec::new() };
+    gathered.as_staged();
+    gathered.fewest_moves();
+    gathered.part_of_the_way();
+    gathered.by_disk();
     if objective == Objective::Load {
-        desk.by_load();
+        gathered.by_load();
     }
-    desk.with_who_waits();
-    if desk.found.len() < 2 {
-        desk.finer_weights();
+    gathered.with_who_waits();
+    if gathered.found.len() < 2 {
+        gathered.finer_weights();
     }
-    let mut proposals: Vec<Proposal> = desk.found.into_iter().map(|(_, proposal)| proposal).collect();
+    let mut proposals: Vec<Proposal> = gathered.found.into_iter().map(|(_, proposal)| proposal).collect();
     proposals.sort_by_cached_key(|proposal| merit(ground, &draft, objective, &proposal.plan));
     if proposals.is_empty() {
         return Err(Failure::Refused {
@@ -60,7 +60,7 @@ pub(crate) fn propose(
 }
 
 /// Where proposals are gathered.
-struct Desk<'a> {
+struct Gathered<'a> {
     ground: &'a Ground<'a>,
     staged: &'a [Change],
     draft: &'a Draft<'a>,
@@ -68,7 +68,7 @@ struct Desk<'a> {
     found: Vec<(Ring, Proposal)>,
 }
 
-impl Desk<'_> {
+impl Gathered<'_> {
     fn as_staged(&mut self) {
         let (title, why) = if self.staged.is_empty() {
             ("as it is", "No weight changes; evens out what is there, as far as that is needed.")

@@ -5,10 +5,12 @@ use std::sync::Arc;
 use shared::level::Durability;
 
 use super::Get;
-use crate::desk::{Desk, Errand, View};
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Replicate};
+use crate::pending::Pending;
 use crate::store::OpKind;
+use crate::view::View;
 
 impl Get {
     /// Whether the merge lacks nothing acknowledged: of any W owners that hold a write, the one that cannot read its own
@@ -27,11 +29,14 @@ impl Get {
     }
 
     /// Dynamo §5, read repair: owners that answered with less are sent the merge of everything that was answered.
-    pub(super) fn repair(&mut self, desk: &mut Desk<'_>, view: View<'_>, op: OpId) {
+    pub(super) fn repair(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let Some(merged) = self.merged.take().filter(|merged| !merged.is_empty()) else { return };
         let stamped = self.stamped.unwrap_or_default();
-        let newest = Some(merged.hash());
-        let me = desk.me.node;
+        // Where all agree, the merge is what each of them holds.
+        let first = self.answers.values().next().copied().flatten();
+        let agreed = first.filter(|_| self.answers.values().all(|answer| *answer == first));
+        let newest = agreed.or_else(|| Some(merged.hash()));
+        let me = cx.me.node;
         for &owner in &self.list.readers {
             let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest);
             let refills = self.unreadable.contains(&owner) && self.lacks_nothing();
@@ -41,8 +46,8 @@ impl Get {
             if is_given_up || !(is_stale || refills) {
                 continue;
             }
-            desk.counters.read_repairs += 1;
-            self.log.repaired(desk.now, owner);
+            cx.counters.read_repairs += 1;
+            self.log.repaired(cx.now, owner);
             if owner == me {
                 let record = Arc::clone(&merged);
                 let kind = if refills {
@@ -50,7 +55,7 @@ impl Get {
                 } else {
                     OpKind::Merge { record, stamped }
                 };
-                desk.lane(view.synced(self.row.clone(), kind), Errand::Nobody);
+                cx.lane(view.synced(self.row.clone(), kind), Pending::Nobody);
             } else {
                 let (row, record) = (self.row.clone(), Arc::clone(&merged));
                 let durability = Durability::Synced;
@@ -58,12 +63,12 @@ impl Get {
                 let stands_in_for = None;
                 let replicate =
                     Replicate { op, row, epoch, record, stands_in_for, durability, refills, stamped };
-                desk.send(owner, Body::Replicate(replicate));
+                cx.send(owner, Body::Replicate(replicate));
             }
         }
         if self.is_for_repair && self.lacks_nothing_kept() {
             let refill = OpKind::RefillHints { record: merged, stamped };
-            desk.lane(view.synced(self.row.clone(), refill), Errand::Nobody);
+            cx.lane(view.synced(self.row.clone(), refill), Pending::Nobody);
         }
     }
 }

@@ -12,7 +12,7 @@ use shared::map::ConflictPolicy;
 
 use crate::record::*;
 use crate::version::Actor;
-use crate::version::actor::Pen;
+use crate::version::actor::Minter;
 
 /// One step of a history.
 #[derive(Debug, Clone)]
@@ -81,7 +81,7 @@ pub(super) struct Known {
 #[derive(Debug)]
 pub(super) struct World {
     pub(super) replicas: [Record; 3],
-    pens: [Pen; 3],
+    minters: [Minter; 3],
     actors: u64,
     pub(super) bounds: Bounds,
     contexts: Vec<(Past, BTreeSet<u128>)>,
@@ -99,7 +99,7 @@ impl World {
     pub(super) fn after(steps: &[Step], bounds: Bounds) -> Self {
         let mut world = Self {
             replicas: [Record::default(), Record::default(), Record::default()],
-            pens: [1, 2, 3].map(|actor| Pen::new(Actor(actor << 32))),
+            minters: [1, 2, 3].map(|actor| Minter::new(Actor(actor << 32))),
             actors: 3,
             bounds,
             contexts: Vec::new(),
@@ -148,7 +148,7 @@ impl World {
             }
             Step::Restart { at } => {
                 self.actors += 1;
-                self.pens[at] = Pen::new(Actor(self.actors << 32));
+                self.minters[at] = Minter::new(Actor(self.actors << 32));
             }
             Step::Barrier => self.barrier(),
         }
@@ -157,7 +157,7 @@ impl World {
     fn mint(&mut self, at: usize, write: Write) {
         let before = self.replicas[at].clone();
         let past = write.past.clone();
-        let minted = self.replicas[at].mint(write, &mut self.pens[at], Actor(u64::MAX), &self.bounds);
+        let minted = self.replicas[at].mint(write, &mut self.minters[at], Actor(u64::MAX), &self.bounds);
         if let Ok(Minted::Fresh { dot, losses }) = minted {
             check_cut(&before, &past, &self.replicas[at], dot, losses);
             if past == Past::default() && before.is_deleted() {

@@ -23,11 +23,13 @@ use std::collections::BTreeSet;
 use shared::id::NodeId;
 
 use super::super::ClusterState;
-use super::super::keeper::{Duty, Keeper};
+use super::super::durable_state::DurableState;
 use super::Base;
-use crate::desk::{Desk, View};
+use crate::context::Context;
 use crate::durable::Kept;
+use crate::pending::AfterSync;
 use crate::time::Instant;
+use crate::view::View;
 
 /// How long the naming of a memory that found no majority rests, in milliseconds: until then somebody may be back.
 const AGAIN_MS: u64 = 30_000;
@@ -71,12 +73,12 @@ impl Naming {
     /// Drafts the version that names this node's memory, if its votes do not count and it is time to try.
     pub(crate) fn tick(
         &mut self,
-        desk: &mut Desk<'_>,
-        keeper: &mut Keeper,
+        cx: &mut Context<'_>,
+        durable_state: &mut DurableState,
         view: View<'_>,
     ) -> Option<ClusterState> {
-        let (me, state, now) = (desk.me.node, view.state(), desk.now.monotonic);
-        let kept = keeper.submitted()?;
+        let (me, state, now) = (cx.me.node, view.state(), cx.now.monotonic);
+        let kept = durable_state.submitted()?;
         // What is on its way to the disk is voted on when it is there.
         let is_in_force = kept.declared.state.edition() == state.edition();
         if !is_in_force || !is_lost(kept, me) || !state.voters().any(|voter| voter == me) {
@@ -87,7 +89,7 @@ impl Naming {
             return None;
         }
         self.tried = Some((view.base, now));
-        let memory = kept.memory.unwrap_or_else(|| renew(desk, keeper));
+        let memory = kept.memory.unwrap_or_else(|| renew(cx, durable_state));
         let mut next = state.successor(view.base.hash);
         next.remember_votes(me, memory);
         Some(next)
@@ -95,9 +97,9 @@ impl Naming {
 }
 
 /// Votes may be lost: those that are given from now on do not count before a version names the new memory.
-pub(crate) fn renew(desk: &mut Desk<'_>, keeper: &mut Keeper) -> u64 {
-    let memory = desk.entropy.draw_u64();
-    keeper.change(desk, |kept| kept.memory = Some(memory), Duty::Nothing);
+pub(crate) fn renew(cx: &mut Context<'_>, durable_state: &mut DurableState) -> u64 {
+    let memory = cx.entropy.draw_u64();
+    durable_state.change(cx, |kept| kept.memory = Some(memory), AfterSync::Nothing);
     memory
 }
 

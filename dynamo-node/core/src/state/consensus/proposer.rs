@@ -9,7 +9,7 @@ use shared::id::NodeId;
 
 use super::memory::Electorate;
 use super::{Answer, Ballot, Base, Consensus};
-use crate::desk::Desk;
+use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::Body;
 use crate::state::ClusterState;
@@ -46,14 +46,14 @@ pub(crate) struct Proposer {
     electorate: Electorate,
     ballot: Ballot,
     wanted: Box<ClusterState>,
-    stage: Stage,
+    stage: ProposerState,
     again_at: Instant,
     pause_ms: u64,
     until: Instant,
 }
 
 #[derive(Debug)]
-enum Stage {
+enum ProposerState {
     /// Promises, with what each had accepted.
     Preparing { promises: BTreeMap<NodeId, Promise> },
     /// Votes for this version, and whether who gave them is forgetful.
@@ -72,26 +72,26 @@ struct Promise {
 impl Proposer {
     /// Begins. `above`: the highest ballot that this node knows of.
     pub(crate) fn begin(
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         base: Base,
         electorate: Electorate,
         above: Option<Ballot>,
         wanted: ClusterState,
     ) -> Self {
-        let now = desk.now.monotonic;
-        let ballot = Ballot { round: 0, node: desk.me.node, life: desk.ids.life() };
+        let now = cx.now.monotonic;
+        let ballot = Ballot { round: 0, node: cx.me.node, life: cx.ids.life() };
         let mut proposer = Self {
-            op: desk.ids.operation(),
+            op: cx.ids.operation(),
             base,
             electorate,
             ballot,
             wanted: Box::new(wanted),
-            stage: Stage::BackingOff,
+            stage: ProposerState::BackingOff,
             again_at: now,
             pause_ms: AGAIN_MS,
             until: now.plus_ms(PATIENCE_MS),
         };
-        proposer.prepare(desk, above.map_or(0, |above| above.round));
+        proposer.prepare(cx, above.map_or(0, |above| above.round));
         proposer
     }
 
@@ -101,20 +101,20 @@ impl Proposer {
     }
 
     /// An acceptor has answered.
-    pub(crate) fn hear(&mut self, desk: &mut Desk<'_>, from: NodeId, answer: Answer) -> Option<Verdict> {
+    pub(crate) fn hear(&mut self, cx: &mut Context<'_>, from: NodeId, answer: Answer) -> Option<Verdict> {
         if !self.electorate.voters.contains(&from) {
             return None;
         }
         match answer {
             Answer::Promise { op, accepted, forgetful } if op == self.op => {
-                if let Stage::Preparing { promises } = &mut self.stage {
+                if let ProposerState::Preparing { promises } = &mut self.stage {
                     promises.insert(from, Promise { accepted, forgetful });
-                    self.propose(desk);
+                    self.propose(cx);
                 }
                 None
             }
             Answer::Accepted { op, forgetful } if op == self.op => {
-                let Stage::Accepting { state, accepted } = &mut self.stage else { return None };
+                let ProposerState::Accepting { state, accepted } = &mut self.stage else { return None };
                 accepted.insert(from, forgetful);
                 if !self.electorate.is_enough(accepted.values().copied()) {
                     return None;
@@ -123,7 +123,7 @@ impl Proposer {
                 Some(Verdict::Decided { state: state.clone(), is_own })
             }
             Answer::Outbid { op, promised } if op == self.op => {
-                self.back_off(desk, promised);
+                self.back_off(cx, promised);
                 None
             }
             Answer::OtherBase { op, edition } if op == self.op => edition
@@ -134,8 +134,8 @@ impl Proposer {
     }
 
     /// Says again what was not answered; gives up after a while, or when another version is in force.
-    pub(crate) fn tick(&mut self, desk: &mut Desk<'_>, base: Base) -> Option<Verdict> {
-        let now = desk.now.monotonic;
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, base: Base) -> Option<Verdict> {
+        let now = cx.now.monotonic;
         if base != self.base {
             return Some(Verdict::Overtaken);
         }
@@ -149,10 +149,10 @@ impl Proposer {
             });
         }
         if now >= self.again_at {
-            if matches!(self.stage, Stage::BackingOff) {
-                self.prepare(desk, self.ballot.round);
+            if matches!(self.stage, ProposerState::BackingOff) {
+                self.prepare(cx, self.ballot.round);
             } else {
-                self.say(desk);
+                self.say(cx);
             }
         }
         None
@@ -161,60 +161,60 @@ impl Proposer {
     /// Whether a voter that has answered is forgetful; `None`: it has not answered.
     fn answer_of(&self, node: NodeId) -> Option<bool> {
         match &self.stage {
-            Stage::Preparing { promises } => promises.get(&node).map(|promise| promise.forgetful),
-            Stage::Accepting { accepted, .. } => accepted.get(&node).copied(),
-            Stage::BackingOff => None,
+            ProposerState::Preparing { promises } => promises.get(&node).map(|promise| promise.forgetful),
+            ProposerState::Accepting { accepted, .. } => accepted.get(&node).copied(),
+            ProposerState::BackingOff => None,
         }
     }
 
     /// Under a new name, so that an answer to an earlier ballot is not taken for one to this.
-    fn prepare(&mut self, desk: &mut Desk<'_>, above: u64) {
-        self.op = desk.ids.operation();
+    fn prepare(&mut self, cx: &mut Context<'_>, above: u64) {
+        self.op = cx.ids.operation();
         self.ballot.round = above.saturating_add(1);
-        self.stage = Stage::Preparing { promises: BTreeMap::new() };
+        self.stage = ProposerState::Preparing { promises: BTreeMap::new() };
         self.pause_ms = AGAIN_MS;
-        self.say(desk);
+        self.say(cx);
     }
 
     /// With a majority of promises: what was accepted under the highest ballot may be decided already, and is finished.
-    fn propose(&mut self, desk: &mut Desk<'_>) {
-        let Stage::Preparing { promises } = &self.stage else { return };
+    fn propose(&mut self, cx: &mut Context<'_>) {
+        let ProposerState::Preparing { promises } = &self.stage else { return };
         if !self.electorate.is_enough(promises.values().map(|promise| promise.forgetful)) {
             return;
         }
         let accepted = promises.values().filter_map(|promise| promise.accepted.as_ref());
         let found = accepted.max_by_key(|(ballot, _)| *ballot);
         let state = match found {
-            Some((_, found)) if !desk.config.flaws.ignores_accepted => found.clone(),
+            Some((_, found)) if !cx.config.flaws.ignores_accepted => found.clone(),
             _ => self.wanted.clone(),
         };
-        self.stage = Stage::Accepting { state, accepted: BTreeMap::new() };
-        self.say(desk);
+        self.stage = ProposerState::Accepting { state, accepted: BTreeMap::new() };
+        self.say(cx);
     }
 
-    fn back_off(&mut self, desk: &mut Desk<'_>, promised: Ballot) {
+    fn back_off(&mut self, cx: &mut Context<'_>, promised: Ballot) {
         self.ballot.round = self.ballot.round.max(promised.round);
-        self.stage = Stage::BackingOff;
+        self.stage = ProposerState::BackingOff;
         let (least_ms, spread_ms) = BACKOFF_MS;
-        let wait_ms = least_ms + desk.entropy.draw_below(spread_ms) as u64;
-        self.again_at = desk.now.monotonic.plus_ms(wait_ms);
+        let wait_ms = least_ms + cx.entropy.draw_below(spread_ms) as u64;
+        self.again_at = cx.now.monotonic.plus_ms(wait_ms);
     }
 
-    fn say(&mut self, desk: &mut Desk<'_>) {
-        self.again_at = desk.now.monotonic.plus_ms(self.pause_ms);
-        if matches!(self.stage, Stage::Accepting { .. }) {
+    fn say(&mut self, cx: &mut Context<'_>) {
+        self.again_at = cx.now.monotonic.plus_ms(self.pause_ms);
+        if matches!(self.stage, ProposerState::Accepting { .. }) {
             self.pause_ms = (self.pause_ms * 2).min(AGAIN_MS_MAX);
         }
         let (op, base, ballot) = (self.op, self.base, self.ballot);
         for &voter in self.electorate.voters.iter().filter(|&&voter| self.answer_of(voter).is_none()) {
             let said = match &self.stage {
-                Stage::Preparing { .. } => Consensus::Prepare { op, base, ballot },
-                Stage::Accepting { state, .. } => {
+                ProposerState::Preparing { .. } => Consensus::Prepare { op, base, ballot },
+                ProposerState::Accepting { state, .. } => {
                     Consensus::Accept { op, base, ballot, state: state.clone() }
                 }
-                Stage::BackingOff => continue,
+                ProposerState::BackingOff => continue,
             };
-            desk.send(voter, Body::Consensus(said));
+            cx.send(voter, Body::Consensus(said));
         }
     }
 }

@@ -34,10 +34,10 @@ fn assert_default_is_whole(stage: &mut Stage, nodes: u64) {
 fn assert_gone(stage: &Stage, nodes: u64, bucket: shared::id::BucketId) {
     for node in 1..=nodes {
         assert_eq!(left(stage, node, bucket), (0, 0), "node {node}");
-        let shelf = stage.shelf(node);
-        assert_eq!(shelf.leaves(), shelf.leaves_by_objects(), "node {node}");
-        assert_eq!(shelf.conflicts, shelf.conflicts_by_objects());
-        assert_eq!(shelf.garbage, shelf.garbage_by_objects());
+        let store = stage.store(node);
+        assert_eq!(store.leaves(), store.leaves_by_objects(), "node {node}");
+        assert_eq!(store.conflicts, store.conflicts_by_objects());
+        assert_eq!(store.garbage, store.garbage_by_objects());
     }
 }
 
@@ -128,8 +128,8 @@ fn a_node_that_was_away_drops_it_and_gives_it_to_nobody() {
     assert_gone(&stage, 3, carts);
     assert_eq!(stage.hints(1, 3) + stage.hints(2, 3), 0, "the other hints went home");
     assert_default_is_whole(&mut stage, 3);
-    let leaves = stage.shelf(1).leaves();
-    (2..=3).for_each(|node| assert_eq!(stage.shelf(node).leaves(), leaves, "replicas are equal"));
+    let leaves = stage.store(1).leaves();
+    (2..=3).for_each(|node| assert_eq!(stage.store(node).leaves(), leaves, "replicas are equal"));
 }
 
 /// It crashed in the middle, and nothing says how far it was: it looks again.

@@ -43,8 +43,8 @@ fn delete(stage: &mut Stage, node: u64, bucket: BucketId) -> AdminResult {
 
 /// How much of a bucket lies on a node's disk: objects, and hints for others.
 fn left(stage: &Stage, node: u64, bucket: BucketId) -> (usize, usize) {
-    let shelf = stage.shelf(node);
-    let objects = shelf.objects.keys().filter(|row| row.bucket() == bucket).count();
-    let hints = shelf.hints.values().flat_map(|rows| rows.keys());
+    let store = stage.store(node);
+    let objects = store.objects.keys().filter(|row| row.bucket() == bucket).count();
+    let hints = store.hints.values().flat_map(|rows| rows.keys());
     (objects, hints.filter(|row| row.bucket() == bucket).count())
 }

@@ -6,21 +6,21 @@ use dynamo_core::durable::Kept;
 use dynamo_core::input::Input;
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
-use dynamo_core::store::op::Pens;
+use dynamo_core::store::op::Minters;
 use dynamo_core::store::removal::mend_leaf;
 use dynamo_core::store::{
-    Change, MemoryShelf, Outcome, StoreFailure, StoreOp, Ticket, answer, raise, run, set_aside, sweep,
+    Change, MemoryStore, Outcome, StoreFailure, StoreOp, Ticket, answer, quarantine, raise, run, sweep,
 };
 use shared::level::Durability;
 
 use super::Stage;
 
-/// Rows, what the node keeps of itself, and its pens.
+/// Rows, what the node keeps of itself, and its minters.
 #[derive(Default)]
 pub(crate) struct Disk {
-    pub(crate) shelf: MemoryShelf,
+    pub(crate) store: MemoryStore,
     pub(crate) kept: Option<Kept>,
-    pub(crate) pens: Pens,
+    pub(crate) minters: Minters,
     /// How often a node was started with it.
     pub(crate) boot: u64,
     /// While it is stuck: what is said of the node's own row when it goes on.
@@ -31,7 +31,7 @@ impl Disk {
     /// Does it, and says what follows.
     pub(crate) fn perform(&mut self, ticket: Ticket, op: StoreOp) -> Vec<Input> {
         match op {
-            StoreOp::Query(query) => match answer(&query, &self.shelf) {
+            StoreOp::Query(query) => match answer(&query, &self.store) {
                 Ok(found) => vec![Input::Applied(ticket, Outcome::Query(found))],
                 Err(damaged) => vec![Input::Failed(ticket, damaged.into())],
             },
@@ -45,27 +45,28 @@ impl Disk {
                 Vec::new()
             }
             StoreOp::Barrier { .. } => vec![Input::Synced(ticket, Durability::Synced)],
-            StoreOp::ForgetAside { row } => {
-                self.shelf.apply(&Change::Aside { row, entry: None });
+            StoreOp::ForgetQuarantined { row } => {
+                self.store.apply(&Change::QuarantineEntry { row, entry: None });
                 vec![Input::Synced(ticket, Durability::Synced)]
             }
             StoreOp::Lane(op) => {
                 let durability = op.durability;
-                self.change_by(ticket, durability, |shelf, pens| {
-                    run(op, shelf, pens).map(|(effected, changes)| (Outcome::Lane(effected), changes))
+                self.change_by(ticket, durability, |store, minters| {
+                    run(op, store, minters).map(|(effected, changes)| (Outcome::Lane(effected), changes))
                 })
             }
-            StoreOp::Sweep(step) => self.change_by(ticket, Durability::Synced, |shelf, pens| {
-                sweep(&step, shelf, pens).map(|(swept, changes)| (Outcome::Swept(swept), changes))
+            StoreOp::Sweep(step) => self.change_by(ticket, Durability::Synced, |store, minters| {
+                sweep(&step, store, minters).map(|(swept, changes)| (Outcome::Swept(swept), changes))
             }),
-            StoreOp::Raise(step) => self.change_by(ticket, Durability::Synced, |shelf, _| {
-                raise(&step, shelf).map(|(raised, changes)| (Outcome::Raised(raised), changes))
+            StoreOp::Raise(step) => self.change_by(ticket, Durability::Synced, |store, _| {
+                raise(&step, store).map(|(raised, changes)| (Outcome::Raised(raised), changes))
             }),
-            StoreOp::SetAside(step) => self.change_by(ticket, Durability::Synced, |shelf, pens| {
-                set_aside(&step, shelf, pens).map(|(put, changes)| (Outcome::PutAside(put), changes))
+            StoreOp::Quarantine(step) => self.change_by(ticket, Durability::Synced, |store, minters| {
+                quarantine(&step, store, minters)
+                    .map(|(put, changes)| (Outcome::QuarantineProgress(put), changes))
             }),
-            StoreOp::MendLeaf { leaf, .. } => self.change_by(ticket, Durability::Synced, |shelf, _| {
-                mend_leaf(leaf, shelf).map(|(mended, changes)| (Outcome::Mended(mended), changes))
+            StoreOp::MendLeaf { leaf, .. } => self.change_by(ticket, Durability::Synced, |store, _| {
+                mend_leaf(leaf, store).map(|(mended, changes)| (Outcome::Mended(mended), changes))
             }),
         }
     }
@@ -75,12 +76,12 @@ impl Disk {
         &mut self,
         ticket: Ticket,
         durability: Durability,
-        run: impl FnOnce(&MemoryShelf, &mut Pens) -> Result<(Outcome, Vec<Change>), StoreFailure>,
+        run: impl FnOnce(&MemoryStore, &mut Minters) -> Result<(Outcome, Vec<Change>), StoreFailure>,
     ) -> Vec<Input> {
-        match run(&self.shelf, &mut self.pens) {
+        match run(&self.store, &mut self.minters) {
             Err(failure) => vec![Input::Failed(ticket, failure)],
             Ok((outcome, changes)) => {
-                changes.iter().for_each(|change| self.shelf.apply(change));
+                changes.iter().for_each(|change| self.store.apply(change));
                 vec![Input::Applied(ticket, outcome), Input::Synced(ticket, durability)]
             }
         }
@@ -88,7 +89,7 @@ impl Disk {
 
     /// The object of a row.
     pub(crate) fn object_of(&self, row: &Row) -> Option<Arc<Record>> {
-        self.shelf.objects.get(row).cloned()
+        self.store.objects.get(row).cloned()
     }
 }
 
@@ -102,7 +103,7 @@ impl Stage {
     /// A copy of a node's disk, as a backup would have it.
     pub(crate) fn backup(&self, node: u64) -> Disk {
         let disk = &self.actors[&node].disk;
-        Disk { shelf: disk.shelf.clone(), kept: disk.kept.clone(), boot: disk.boot, ..Disk::default() }
+        Disk { store: disk.store.clone(), kept: disk.kept.clone(), boot: disk.boot, ..Disk::default() }
     }
 
     /// Replaces a stopped node's disk by a copy.
@@ -111,12 +112,12 @@ impl Stage {
     }
 
     /// What lies on a node's disk.
-    pub(crate) fn shelf(&self, node: u64) -> &MemoryShelf {
-        &self.actors[&node].disk.shelf
+    pub(crate) fn store(&self, node: u64) -> &MemoryStore {
+        &self.actors[&node].disk.store
     }
 
     /// The same, to be tampered with.
-    pub(crate) fn shelf_mut(&mut self, node: u64) -> &mut MemoryShelf {
-        &mut self.actors.get_mut(&node).unwrap().disk.shelf
+    pub(crate) fn store_mut(&mut self, node: u64) -> &mut MemoryStore {
+        &mut self.actors.get_mut(&node).unwrap().disk.store
     }
 }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
-use dynamo_core::store::query::Arc128;
+use dynamo_core::store::TokenRange;
 use dynamo_core::store::{LaneOp, OpKind, StoreOp, Ticket};
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Actor;
-use dynamo_core::version::actor::Pen;
+use dynamo_core::version::actor::Minter;
 use dynamo_core::version::context::Past;
 use shared::id::RequestId;
 use shared::level::Durability;
@@ -29,7 +29,7 @@ pub(crate) fn record_of(number: u64) -> Arc<Record> {
         circumstances: Circumstances::default(),
     };
     let (mut record, actor) = (Record::default(), Actor(number));
-    record.mint(write, &mut Pen::new(actor), actor, &Bounds::NONE).unwrap();
+    record.mint(write, &mut Minter::new(actor), actor, &Bounds::NONE).unwrap();
     Arc::new(record)
 }
 
@@ -43,7 +43,8 @@ impl Stage {
     pub(crate) fn lay_row(&mut self, node: u64, row: Row, record: &Arc<Record>) {
         let partitions = self.declared(node).unwrap().state.partitions;
         let partition = partitions.of(row.token());
-        let arc = Arc128 { first: partitions.first_token(partition), last: partitions.last_token(partition) };
+        let arc =
+            TokenRange { first: partitions.first_token(partition), last: partitions.last_token(partition) };
         let kind = OpKind::Merge { record: Arc::clone(record), stamped: 0 };
         let op = LaneOp { row, partition, arc, durability: Durability::Synced, kind };
         self.actors.get_mut(&node).unwrap().disk.perform(Ticket(0), StoreOp::Lane(op));

@@ -184,7 +184,7 @@ impl Stage {
             boot: Boot(actor.disk.boot),
             recovery: if actor.disk.kept.is_none() { Recovery::Fresh } else { Recovery::Intact },
             kept: actor.disk.kept.clone(),
-            actors: actor.disk.shelf.actors.iter().map(|&(_, actor)| actor).collect(),
+            actors: Vec::new(),
         };
         let mut seed = [u8::try_from(node).unwrap(); 32];
         let [low, high, ..] = actor.starts.to_le_bytes();
@@ -287,13 +287,13 @@ impl Stage {
 
     /// How many objects lie on a node's disk.
     pub(crate) fn objects(&self, node: u64) -> usize {
-        self.actors[&node].disk.shelf.objects.len()
+        self.actors[&node].disk.store.objects.len()
     }
 
     /// Stops a node; the others notice when it does not answer.
     pub(crate) fn stop(&mut self, node: u64) {
         self.actors.get_mut(&node).unwrap().node = None;
-        self.actors.get_mut(&node).unwrap().disk.pens.clear();
+        self.actors.get_mut(&node).unwrap().disk.minters.clear();
         self.queue.retain(|(to, _)| *to != node);
     }
 
@@ -451,7 +451,7 @@ impl Stage {
 
     /// How many hints a node keeps for another.
     pub(crate) fn hints(&self, node: u64, owner: u64) -> usize {
-        self.actors[&node].disk.shelf.hints.get(&NodeId(owner)).map_or(0, BTreeMap::len)
+        self.actors[&node].disk.store.hints.get(&NodeId(owner)).map_or(0, BTreeMap::len)
     }
 
     /// What a node has counted.

@@ -1,4 +1,4 @@
-//! The keeper: the one thread that writes. What is there is written and synced together; then everybody is told.
+//! The writer: the one thread that writes. What is there is written and synced together; then everybody is told.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -27,7 +27,7 @@ pub(super) enum Job {
     Close,
 }
 
-pub(super) struct Keeper {
+pub(super) struct AuditWriter {
     log: Log,
     inbox: Receiver<Job>,
     backlog: Arc<Backlog>,
@@ -36,7 +36,7 @@ pub(super) struct Keeper {
     complained: String,
 }
 
-impl Keeper {
+impl AuditWriter {
     pub(super) fn new(log: Log, inbox: Receiver<Job>, backlog: Arc<Backlog>) -> Self {
         Self { log, inbox, backlog, folds: Folds::default(), is_closing: false, complained: String::new() }
     }

@@ -11,14 +11,14 @@ use shared::wire::Plane;
 use shared::wire::protocol::{decode_from, encode_for};
 
 use crate::address::resolve_within;
-use crate::errand::{deadline_after, surely_not_done, too_old, verdict};
+use crate::call::{deadline_after, surely_not_done, too_old, verdict};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::profile::Profile;
 use crate::settings::Settings;
 
 /// Links on one plane.
 #[derive(Debug, Clone)]
-pub(crate) struct Line {
+pub(crate) struct Channel {
     plane: Plane,
     pool: Pool,
     pub(crate) seeds: Vec<SocketAddr>,
@@ -69,7 +69,7 @@ impl Wrong {
     }
 }
 
-impl Line {
+impl Channel {
     pub(crate) async fn to_profile(plane: Plane, profile: &Profile) -> Result<Self, ClientError> {
         let credentials = profile.credentials(plane)?;
         Self::open(plane, &profile.addresses, &credentials, &Settings::default()).await

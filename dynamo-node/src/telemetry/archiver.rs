@@ -1,4 +1,4 @@
-//! Keeper: the thread that has the archive. Making a sample of a busy second takes most of a millisecond, and so does a
+//! Archiver: the thread that has the archive. Making a sample of a busy second takes most of a millisecond, and so does a
 //! page: neither may keep the runtime from its work.
 
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -18,10 +18,10 @@ use super::state::{Observed, resident_bytes};
 
 /// The archive, in its thread; the thread ends when this is dropped.
 #[derive(Debug)]
-pub(crate) struct Keeper(Sender<Told>);
+pub(crate) struct Archiver(Sender<ArchiveInput>);
 
 /// What the archive's thread is told.
-pub(crate) enum Told {
+pub(crate) enum ArchiveInput {
     /// A second is over.
     Over(Box<Second>),
     /// How things stand.
@@ -43,11 +43,14 @@ pub(crate) struct Health {
 
 /// Somebody who asks the archive's thread, and keeps it from nothing.
 #[derive(Debug, Clone)]
-pub(crate) struct Asker(Sender<Told>);
+pub(crate) struct Asker(Sender<ArchiveInput>);
 
 impl Asker {
     /// What the archive answers; `None`: it is gone.
-    pub(crate) async fn ask<T>(&self, question: impl FnOnce(oneshot::Sender<T>) -> Told) -> Option<T> {
+    pub(crate) async fn ask<T>(
+        &self,
+        question: impl FnOnce(oneshot::Sender<T>) -> ArchiveInput,
+    ) -> Option<T> {
         let (answer, answered) = oneshot::channel();
         self.0.send(question(answer)).ok()?;
         answered.await.ok()
@@ -57,7 +60,7 @@ impl Asker {
 /// A node of which no second has ended for so long does not run.
 const SILENT_MAX: Duration = Duration::from_secs(15);
 
-impl Keeper {
+impl Archiver {
     /// Gives an archive its thread.
     pub(crate) fn start(archive: Archive) -> std::io::Result<Self> {
         let (tell, told) = mpsc::channel();
@@ -67,17 +70,17 @@ impl Keeper {
 
     /// A second is over.
     pub(crate) fn add(&self, second: Second) {
-        self.tell(Told::Over(Box::new(second)));
+        self.tell(ArchiveInput::Over(Box::new(second)));
     }
 
     /// How things stand at the end of the last second; `None`: nobody knows.
     pub(crate) fn complete(&self, now: Instant, observed: Option<Observed>) {
-        self.tell(Told::Stands(now, observed.map(Box::new)));
+        self.tell(ArchiveInput::Stands(now, observed.map(Box::new)));
     }
 
     /// Answers an onlooker.
     pub(crate) fn answer(&self, since: Since, responder: Responder) {
-        self.tell(Told::Asked(since, responder));
+        self.tell(ArchiveInput::Asked(since, responder));
     }
 
     /// Somebody who may ask.
@@ -85,34 +88,34 @@ impl Keeper {
         Asker(self.0.clone())
     }
 
-    fn tell(&self, told: Told) {
+    fn tell(&self, told: ArchiveInput) {
         // Without its thread there is no telemetry; whoever asks is told by the responder that is dropped.
         _ = self.0.send(told);
     }
 }
 
-fn keep(mut archive: Archive, told: &Receiver<Told>) {
+fn keep(mut archive: Archive, told: &Receiver<ArchiveInput>) {
     let mut over_at = std::time::Instant::now();
     for told in told {
         match told {
-            Told::Over(second) => {
+            ArchiveInput::Over(second) => {
                 over_at = std::time::Instant::now();
                 archive.add(*second);
             }
             // Whoever asked may have gone meanwhile.
-            Told::Exposed(answer) => drop(answer.send(archive.exposition())),
-            Told::Healthy(answer) => {
+            ArchiveInput::Exposed(answer) => drop(answer.send(archive.exposition())),
+            ArchiveInput::Healthy(answer) => {
                 let silent = over_at.elapsed();
                 let dead =
                     (silent > SILENT_MAX).then(|| format!("it has not run for {} s", silent.as_secs()));
                 drop(answer.send(Health { unready: dead.clone().or_else(|| archive.unready()), dead }));
             }
-            Told::Stands(now, observed) => {
+            ArchiveInput::Stands(now, observed) => {
                 let observed =
                     observed.map(|observed| Observed { resident_bytes: resident_bytes(), ..*observed });
                 archive.complete(now, observed);
             }
-            Told::Asked(since, responder) => {
+            ArchiveInput::Asked(since, responder) => {
                 let seen = Seen::Telemetry(Box::new(archive.page(since)));
                 answer(responder, &LookResult::Ok(seen));
             }

@@ -1,66 +1,24 @@
-//! Keeper: the one row that a node keeps of itself, and what follows when the store has it.
+//! Durable state: the one row that a node keeps of itself, and what follows when the store has it.
 //!
 //! What is submitted goes to the disk whole and in order, so each change is made on what was submitted last, never on what
 //! is in force: an adoption that is on its way must not be undone by a vote that follows it.
 
 use std::sync::Arc;
 
-use shared::id::NodeId;
-
-use crate::desk::{Desk, Errand};
+use crate::context::Context;
 use crate::durable::{Farewell, Kept};
-use crate::ids::OpId;
+use crate::pending::{AfterSync, Origin, Pending};
 use crate::store::StoreOp;
 
 use super::Declared;
-use super::consensus::Answer;
-
-/// What follows when the row is synced.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Duty {
-    /// A declared state is in force.
-    Adopt {
-        /// Which.
-        declared: Arc<Declared>,
-        /// Where it came from.
-        origin: Origin,
-    },
-    /// A vote may be told.
-    Vote {
-        /// To whom.
-        to: NodeId,
-        /// What.
-        answer: Answer,
-    },
-    /// What this node's store holds of partitions in which it is too far behind may be set aside.
-    SetAside,
-    /// Nothing.
-    Nothing,
-}
-
-/// Where a declared state came from.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Origin {
-    /// This node founds the cluster.
-    Founder,
-    /// A founder, who wants to hear that it is adopted.
-    Founded {
-        /// Who.
-        founder: NodeId,
-        /// Under which of its operations.
-        op: OpId,
-    },
-    /// Gossip, or a vote that this node has won itself.
-    Decided,
-}
 
 /// The row as it was last given to the store; `None`: none yet.
 #[derive(Debug, Default)]
-pub(crate) struct Keeper {
+pub(crate) struct DurableState {
     submitted: Option<Kept>,
 }
 
-impl Keeper {
+impl DurableState {
     /// Begins with what the store kept.
     pub(crate) fn new(kept: Option<Kept>) -> Self {
         Self { submitted: kept }
@@ -82,16 +40,16 @@ impl Keeper {
     /// Gives a declared state to the store. Votes on versions before it are of no more use.
     pub(crate) fn adopt(
         &mut self,
-        desk: &mut Desk<'_>,
+        cx: &mut Context<'_>,
         declared: Arc<Declared>,
         lacks_data: bool,
         origin: Origin,
     ) {
-        let boot = self.submitted.as_ref().map_or(desk.boot, |kept| kept.boot.max(desk.boot));
+        let boot = self.submitted.as_ref().map_or(cx.boot, |kept| kept.boot.max(cx.boot));
         let memory = match (self.submitted(), origin) {
             (Some(kept), _) => kept.memory,
             // A node that has nothing is new, or was wiped; it cannot tell.
-            (None, Origin::Decided) => Some(desk.entropy.draw_u64()),
+            (None, Origin::Decided) => Some(cx.entropy.draw_u64()),
             (None, Origin::Founder | Origin::Founded { .. }) => None,
         };
         let mut lives = self.submitted.as_ref().map(|kept| kept.lives.clone()).unwrap_or_default();
@@ -99,19 +57,19 @@ impl Keeper {
         let declared_too = Arc::clone(&declared);
         let kept =
             Kept { declared: declared_too, lacks_data, vote: None, memory, farewell: None, boot, lives };
-        self.submit(desk, kept, Duty::Adopt { declared, origin });
+        self.submit(cx, kept, AfterSync::Adopt { declared, origin });
     }
 
     /// Gives a change of the row to the store. Without a declared state there is no row, and nothing to change.
-    pub(crate) fn change(&mut self, desk: &mut Desk<'_>, change: impl FnOnce(&mut Kept), duty: Duty) {
+    pub(crate) fn change(&mut self, cx: &mut Context<'_>, change: impl FnOnce(&mut Kept), step: AfterSync) {
         if let Some(mut kept) = self.submitted.clone() {
             change(&mut kept);
-            self.submit(desk, kept, duty);
+            self.submit(cx, kept, step);
         }
     }
 
-    fn submit(&mut self, desk: &mut Desk<'_>, kept: Kept, duty: Duty) {
-        desk.store(StoreOp::Keep(Box::new(kept.clone())), Errand::Keep(Box::new(duty)));
+    fn submit(&mut self, cx: &mut Context<'_>, kept: Kept, step: AfterSync) {
+        cx.store(StoreOp::Keep(Box::new(kept.clone())), Pending::Keep(Box::new(step)));
         self.submitted = Some(kept);
     }
 }

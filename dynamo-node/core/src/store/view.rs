@@ -1,4 +1,4 @@
-//! Shelf: what a lane can see of the store.
+//! Store view: what a lane can see of the store.
 
 use std::sync::Arc;
 
@@ -7,9 +7,8 @@ use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
-use super::aside::Aside;
-use super::epoch::ReapEpoch;
 use super::span::Span;
+use super::types::{QuarantineEntry, ReapEpoch, StoreFailure};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
 
@@ -41,11 +40,11 @@ pub struct Stored {
 }
 
 /// Everything applied so far, whether it is committed or not. Rows come in the order of the ring.
-pub trait Shelf {
+pub trait StoreView {
     /// The object of a row.
     fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged>;
 
-    /// The canonical hash of an object that was read here, and how many bytes its canonical encoding has. A shelf may know
+    /// The canonical hash of an object that was read here, and how many bytes its canonical encoding has. A store may know
     /// without encoding it again.
     fn fingerprint(&self, _row: &Row, object: &Record) -> (RecordHash, u64) {
         let canonical = object.to_canonical_bytes();
@@ -97,7 +96,7 @@ pub trait Shelf {
     /// The value of a Merkle leaf ([`super::change::leaf_of`]).
     fn leaf(&self, leaf: u32) -> u128;
 
-    /// The sum of the leaves of a span, mod 2^128. A shelf may know a faster way.
+    /// The sum of the leaves of a span, mod 2^128. A store may know a faster way.
     fn sum(&self, span: Span) -> u128 {
         (span.first..=span.last()).fold(0, |sum, leaf| sum.wrapping_add(self.leaf(leaf)))
     }
@@ -118,26 +117,26 @@ pub trait Shelf {
     fn epoch(&self, partition: PartitionId) -> ReapEpoch;
 
     /// What was set aside of a row.
-    fn aside(&self, row: &Row) -> Result<Option<Aside>, Damaged>;
+    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Damaged>;
 
     /// What was set aside, after a row, at most `limit` of it.
-    fn asides(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, Aside)>, Damaged>;
+    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Damaged>;
 }
 
 /// The merge of everything held of a row: its object and every hint. `None`: nothing is held.
-pub fn held<S: Shelf + ?Sized>(shelf: &S, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
-    with_hints(shelf, row, shelf.object(row)?)
+pub fn held<S: StoreView + ?Sized>(store: &S, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
+    with_hints(store, row, store.object(row)?)
 }
 
 /// What is held of a row, its object being known already.
-pub(super) fn with_hints<S: Shelf + ?Sized>(
-    shelf: &S,
+pub(super) fn with_hints<S: StoreView + ?Sized>(
+    store: &S,
     row: &Row,
     object: Option<Arc<Record>>,
 ) -> Result<Option<Arc<Record>>, Damaged> {
     let mut held = object;
-    for (owner, _) in shelf.hinted_owners() {
-        if let Some(HintBody::Full(record)) = shelf.hint(owner, row)? {
+    for (owner, _) in store.hinted_owners() {
+        if let Some(HintBody::Full(record)) = store.hint(owner, row)? {
             held = Some(joined(held, &record));
         }
     }
@@ -151,4 +150,10 @@ pub(super) fn joined(held: Option<Arc<Record>>, record: &Arc<Record>) -> Arc<Rec
         Arc::make_mut(&mut held).merge(record);
     }
     held
+}
+
+impl From<Damaged> for StoreFailure {
+    fn from(damaged: Damaged) -> Self {
+        Self::Damaged(damaged.0)
+    }
 }

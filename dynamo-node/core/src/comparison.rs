@@ -1,10 +1,8 @@
-//! Purpose: what comparisons are for, in the words of the rooms that want them.
+//! Comparison: what rooms ask of anti-entropy, and what they get back.
 
 use shared::id::{BucketId, NodeId};
 use shared::token::PartitionId;
 use shared::wire::repair::ComparisonPurpose;
-
-use super::exchange::{Compared, Verdict};
 
 /// What a comparison is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,16 +22,16 @@ pub(crate) enum Purpose {
 }
 
 impl Purpose {
-    pub(super) fn is_transfer(self) -> bool {
+    pub(crate) fn is_transfer(self) -> bool {
         matches!(self, Self::Fill | Self::Verify)
     }
 
-    pub(super) fn is_repair(self) -> bool {
+    pub(crate) fn is_repair(self) -> bool {
         matches!(self, Self::Scheduled | Self::Invited | Self::Demanded)
     }
 
     /// The same, as an onlooker is told of it.
-    pub(super) fn shown(self) -> ComparisonPurpose {
+    pub(crate) fn shown(self) -> ComparisonPurpose {
         match self {
             Self::CatchUp => ComparisonPurpose::CatchUp,
             Self::Fill => ComparisonPurpose::Fill,
@@ -45,7 +43,7 @@ impl Purpose {
     }
 
     /// Whether the peer is told what differed. One who was told does not tell back: what goes on differing would never end.
-    pub(super) fn invites(self) -> bool {
+    pub(crate) fn invites(self) -> bool {
         matches!(self, Self::CatchUp | Self::Scheduled | Self::Demanded)
     }
 }
@@ -100,9 +98,27 @@ pub(crate) struct Course {
     pub(crate) missing: u64,
 }
 
+/// A partition that is done with.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Compared {
+    pub(crate) partition: PartitionId,
+    pub(crate) verdict: Verdict,
+}
+
+/// How a partition was found.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The same as at the peer.
+    Same,
+    /// Other than at the peer; everything that the peer had is here by now.
+    Differed,
+    /// The peer has no whole copy of it.
+    Absent,
+}
+
 impl Report {
     /// A comparison went on.
-    pub(super) fn note(&mut self, compared: &[Compared], course: Course) {
+    pub(crate) fn note(&mut self, compared: &[Compared], course: Course) {
         for Compared { partition, verdict } in compared {
             match verdict {
                 Verdict::Absent => self.absent.push(*partition),

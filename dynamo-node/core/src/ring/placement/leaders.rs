@@ -12,14 +12,14 @@ use super::table::Table;
 
 /// Who is to be first on the list of every partition; [`NOBODY`] where there is no list. Few others than before.
 pub(super) fn balanced(layout: &Layout<'_>) -> Table<usize> {
-    let mut heads = Heads::new(layout);
+    let mut leaders = Leadership::new(layout);
     for member in 0..layout.members().len() {
         for way in [Way::Giving, Way::Taking] {
-            heads.exchange(member, way);
-            while heads.is_beyond(member, way) && heads.spread(member, way) {}
+            leaders.exchange(member, way);
+            while leaders.is_beyond(member, way) && leaders.spread(member, way) {}
         }
     }
-    heads.leaders
+    leaders.leaders
 }
 
 /// Which way a chain is looked for.
@@ -42,7 +42,7 @@ struct Link {
 
 /// Who is first where.
 #[derive(Debug)]
-struct Heads<'a> {
+struct Leadership<'a> {
     layout: &'a Layout<'a>,
     /// By partition.
     leaders: Table<usize>,
@@ -51,7 +51,7 @@ struct Heads<'a> {
     searches: usize,
 }
 
-impl<'a> Heads<'a> {
+impl<'a> Leadership<'a> {
     fn new(layout: &'a Layout<'a>) -> Self {
         let members = layout.members().len();
         let first = |partition| layout.list(partition).first().copied().unwrap_or(NOBODY);

@@ -121,10 +121,11 @@ impl OwnerTally {
 
     fn verdict(&self) -> Verdict {
         let needed = usize::from(self.needed);
-        let may_come: BTreeSet<&NodeId> = self.counted.iter().chain(self.awaited.values()).collect();
+        let all = || self.counted.iter().chain(self.awaited.values());
+        let distinct = all().enumerate().filter(|&(at, owner)| !all().take(at).any(|before| before == owner));
         if self.counted.len() >= needed {
             Verdict::Reached
-        } else if may_come.len() >= needed {
+        } else if distinct.count() >= needed {
             Verdict::Pending
         } else {
             Verdict::Lost
@@ -184,14 +185,10 @@ impl Tallies {
 
     /// Where the list stands that stands worst.
     pub(crate) fn verdict(&self) -> Verdict {
-        let verdicts: Vec<Verdict> = self.lists.iter().map(|(_, tally)| tally.verdict()).collect();
-        if verdicts.contains(&Verdict::Lost) {
-            Verdict::Lost
-        } else if verdicts.contains(&Verdict::Pending) {
-            Verdict::Pending
-        } else {
-            Verdict::Reached
-        }
+        self.lists.iter().fold(Verdict::Reached, |worst, (_, tally)| match (worst, tally.verdict()) {
+            (Verdict::Lost, _) | (_, Verdict::Reached) => worst,
+            (_, verdict) => verdict,
+        })
     }
 
     fn counted(&self) -> usize {

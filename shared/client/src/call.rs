@@ -21,24 +21,32 @@ use tokio::task::{Id, JoinSet};
 use tokio::time::{Instant, sleep_until};
 
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
+use crate::latency::Latencies;
 use crate::memory::Memory;
 use crate::route::Candidate;
 use crate::settings::{Patience, Settings};
+use crate::throttle::Throttle;
 
 /// What a node is given less than the client has, so that its own words arrive before the client stops listening.
 const WAY_BACK_MAX: Duration = Duration::from_millis(100);
 
-/// What errands have in common: the links, and what is remembered of the nodes.
+/// The longest pause that an overloaded node is granted.
+const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// What calls have in common: the links, and what is remembered of the nodes.
 #[derive(Debug)]
 pub(crate) struct Messenger {
     pub(crate) pool: Pool,
     pub(crate) memory: Memory,
     pub(crate) settings: Settings,
+    pub(crate) throttle: Throttle,
+    gets: Latencies,
+    puts: Latencies,
 }
 
 /// A request with its name.
 #[derive(Debug, Clone)]
-pub(crate) struct Errand {
+pub(crate) struct Call {
     pub(crate) id: RequestId,
     pub(crate) sent_ms: u64,
     pub(crate) verb: Verb,
@@ -55,14 +63,38 @@ pub(crate) struct Brought {
 }
 
 impl Messenger {
-    /// Runs an errand.
+    /// One that knows nothing of any node yet.
+    pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
+        let (gets, puts) = (Latencies::default(), Latencies::default());
+        Self { pool, memory: Memory::default(), settings, throttle: Throttle::default(), gets, puts }
+    }
+
+    /// How fast nodes answer requests of this kind, if that is kept.
+    pub(crate) fn latencies(&self, verb: &Verb) -> Option<&Latencies> {
+        match verb {
+            Verb::Get(_) => Some(&self.gets),
+            Verb::Put(_) => Some(&self.puts),
+            _ => None,
+        }
+    }
+
+    /// Runs a call.
     pub(crate) async fn run(
         &self,
-        errand: &Errand,
+        call: &Call,
         candidates: Vec<Candidate>,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
-        let mut asking = Asking::new(self, errand, self.in_order(candidates), deadline);
+        let mut asking = Asking::new(self, call, self.in_order(candidates), deadline);
+        // Not by way of the timer, which would add up to a millisecond.
+        if asking.wants_another() {
+            asking.ask_another();
+        }
+        // Reads only: a hedged write would be minted twice.
+        let is_read = matches!(call.verb, Verb::Get(_));
+        let now = Instant::now();
+        let late_after = is_read.then(|| self.gets.late_after(&asking.candidates)).flatten();
+        let mut hedge_at = late_after.map(|late_after| now + late_after).filter(|at| *at < deadline);
         loop {
             let step = tokio::select! {
                 biased;
@@ -71,7 +103,13 @@ impl Messenger {
                     asking.ask_another();
                     None
                 }
-                () = sleep_until(deadline) => return Err(asking.give_up()),
+                () = sleep_until(hedge_at.unwrap_or(deadline)) => {
+                    if hedge_at.take().is_none() {
+                        return Err(asking.give_up());
+                    }
+                    asking.hedge();
+                    None
+                }
             };
             match step {
                 Some(end) => return end,
@@ -85,7 +123,7 @@ impl Messenger {
     fn heard(&self, address: SocketAddr, is_draining: bool) {
         self.memory.answered(address);
         if is_draining {
-            self.memory.spare(address, Instant::now(), &self.settings);
+            self.memory.spare(address, Instant::now() + self.settings.spare_for);
         }
     }
 
@@ -97,10 +135,10 @@ impl Messenger {
     }
 }
 
-/// An errand while it runs.
+/// A call while it runs.
 struct Asking<'a> {
     messenger: &'a Messenger,
-    errand: &'a Errand,
+    call: &'a Call,
     candidates: Vec<Candidate>,
     deadline: Instant,
     /// Who is still to be asked in this round.
@@ -120,6 +158,8 @@ struct Asking<'a> {
     in_vain: Vec<Attempt>,
     /// Whether somebody who was asked has not said that nothing was changed.
     maybe_done: bool,
+    /// The pause that a node asked for in this round, because it is overloaded.
+    overloaded: Option<Duration>,
 }
 
 /// An attempt that has not ended.
@@ -163,15 +203,10 @@ impl Listening {
 type Ended = Result<(Id, Result<Response, Trouble>), tokio::task::JoinError>;
 
 impl<'a> Asking<'a> {
-    fn new(
-        messenger: &'a Messenger,
-        errand: &'a Errand,
-        candidates: Vec<Candidate>,
-        deadline: Instant,
-    ) -> Self {
+    fn new(messenger: &'a Messenger, call: &'a Call, candidates: Vec<Candidate>, deadline: Instant) -> Self {
         Self {
             messenger,
-            errand,
+            call,
             ahead: candidates.iter().cloned().collect(),
             candidates,
             deadline,
@@ -184,6 +219,7 @@ impl<'a> Asking<'a> {
             listened_to: BTreeMap::new(),
             in_vain: Vec::new(),
             maybe_done: false,
+            overloaded: None,
         }
     }
 
@@ -192,9 +228,11 @@ impl<'a> Asking<'a> {
         !self.ahead.is_empty() || self.may_go_round() && self.to_ask_again().next().is_some()
     }
 
-    /// Another round can help if somebody answered in this one, or was at least asked.
+    /// Another round can help if somebody answered in this one, or was at least asked. Overload passes: who retries at all
+    /// does so until the deadline.
     fn may_go_round(&self) -> bool {
-        self.reached && self.round < self.errand.rounds_max
+        let counted = if self.overloaded.is_some() { 1 } else { self.round };
+        self.reached && counted < self.call.rounds_max
     }
 
     /// Who can be asked again: neither those who could not be dialled, nor those who are still listened to.
@@ -226,7 +264,7 @@ impl<'a> Asking<'a> {
         let sent = Arc::<OnceLock<Sent>>::default();
         let attempt = attempt(
             self.messenger.pool.clone(),
-            self.errand.clone(),
+            self.call.clone(),
             candidate.clone(),
             self.deadline,
             Arc::clone(&sent),
@@ -236,12 +274,36 @@ impl<'a> Asking<'a> {
         self.listened_to.insert(id, Listening { candidate, since: now, patience, sent, heard: None });
     }
 
+    /// The first node is late with a read: patience with it ends now.
+    fn hedge(&mut self) {
+        let is_first = self.in_vain.is_empty() && self.listened_to.len() == 1;
+        if is_first && !self.ahead.is_empty() && self.messenger.gets.take_hedge() {
+            let none =
+                Patience { to_dial: Duration::ZERO, in_silence: Duration::ZERO, to_answer: Duration::ZERO };
+            self.listened_to.values_mut().for_each(|listening| listening.patience = none);
+            self.ask_another();
+        }
+    }
+
+    /// A node is overloaded. Another may not be; if a second one is, this client sends too much.
+    fn make_way(&mut self, candidate: &Candidate, pause: Duration) {
+        let (now, pause) = (Instant::now(), pause.min(OVERLOAD_PAUSE_MAX));
+        self.messenger.memory.spare(candidate.address, now + pause);
+        if self.overloaded.replace(pause).is_some() || self.ahead.is_empty() {
+            self.messenger.throttle.shrink(&candidate.name, pause, now);
+        }
+    }
+
     /// After the last candidate the first again, after a pause.
     fn go_round(&mut self, now: Instant) {
         self.ahead = self.to_ask_again().cloned().collect();
         self.round += 1;
         self.reached = false;
-        self.next_at = now + self.messenger.settings.pause_before(self.round);
+        let pause = self.messenger.settings.pause_before(self.round);
+        // Spread by the request's random id, so that those who were refused together do not come back together.
+        let per_mille = u32::try_from(self.call.id.0 % 1_000).unwrap_or_default();
+        let spread = pause.min(OVERLOAD_PAUSE_MAX) * per_mille / 1_000;
+        self.next_at = now + self.overloaded.take().map_or(pause, |asked| asked + spread);
     }
 
     /// Whoever is silent by now is asked later next time.
@@ -255,7 +317,7 @@ impl<'a> Asking<'a> {
         }
     }
 
-    /// Judges an attempt that ended: `Some` if the errand ends with it.
+    /// Judges an attempt that ended: `Some` if the call ends with it.
     fn ended(&mut self, ended: Ended) -> Option<Result<Brought, ClientError>> {
         let (id, went) = match ended {
             Ok(ended) => ended,
@@ -267,12 +329,19 @@ impl<'a> Asking<'a> {
         let candidate = listening.candidate;
         self.reached |= sent;
         match went {
-            Ok(Response { state_version, is_draining, result: Ok(answer) }) => {
+            Ok(Response { state_version, is_draining, result: Ok(answer), .. }) => {
+                if let Some(latencies) = self.messenger.latencies(&self.call.verb) {
+                    let now = Instant::now();
+                    latencies.add(candidate.address, now - listening.since, now);
+                }
                 self.messenger.heard(candidate.address, is_draining);
                 return Some(Ok(Brought { answer, state_version, from: candidate }));
             }
-            Ok(Response { result: Err(failure), is_draining, .. }) => {
+            Ok(Response { result: Err(failure), is_draining, retry_after_ms, .. }) => {
                 self.messenger.heard(candidate.address, is_draining);
+                if let Some(ms) = retry_after_ms {
+                    self.make_way(&candidate, Duration::from_millis(ms));
+                }
                 self.maybe_done |= failure.outcome() == Outcome::Unknown;
                 let is_final = !failure.is_worth_retrying();
                 self.in_vain.push(Attempt { node: candidate.name, trouble: Trouble::Failure(failure) });
@@ -310,7 +379,7 @@ impl<'a> Asking<'a> {
             self.in_vain.push(Attempt { node: listening.candidate.name, trouble });
         }
         let attempts = Attempts(std::mem::take(&mut self.in_vain));
-        if maybe_done && matches!(self.errand.verb, Verb::Put(_) | Verb::Trace(Traced::Put(_))) {
+        if maybe_done && matches!(self.call.verb, Verb::Put(_) | Verb::Trace(Traced::Put(_))) {
             return ClientError::OutcomeUnknown { attempts };
         }
         verdict(attempts, reached || maybe_done)
@@ -340,10 +409,10 @@ pub(crate) fn surely_not_done(error: &LinkError) -> bool {
     !matches!(error, LinkError::Closed { .. } | LinkError::Malformed { .. } | LinkError::Deadline { .. })
 }
 
-/// Asks one node, to the end of the errand.
+/// Asks one node, to the end of the call.
 async fn attempt(
     pool: Pool,
-    errand: Errand,
+    call: Call,
     candidate: Candidate,
     deadline: Instant,
     sent: Arc<OnceLock<Sent>>,
@@ -353,10 +422,10 @@ async fn attempt(
     let left = deadline.saturating_duration_since(Instant::now());
     let given = left.saturating_sub(WAY_BACK_MAX.min(left / 10));
     let request = Request {
-        id: errand.id,
-        sent_ms: errand.sent_ms,
+        id: call.id,
+        sent_ms: call.sent_ms,
         timeout_ms: u32::try_from(given.as_millis()).unwrap_or(u32::MAX).max(1),
-        verb: errand.verb,
+        verb: call.verb,
     };
     let protocol = connection.protocol();
     let request = encode_for(protocol, &request).map_err(too_old)?;
@@ -366,7 +435,7 @@ async fn attempt(
     decode_from(protocol, "response", &answer).map_err(|error| Trouble::Strange(error.to_string()))
 }
 
-/// What was asked has no words in the protocol of that node: nothing was sent.
+/// The node is too old for this request, so nothing was sent.
 pub(crate) fn too_old(error: TooOld) -> Trouble {
     Trouble::Failure(Failure::Refused { reason: format!("{error}; nothing was asked of it") })
 }
@@ -377,7 +446,7 @@ pub(crate) fn deadline_after(timeout: Duration) -> Instant {
     Instant::now() + timeout.min(FAR)
 }
 
-/// What a definite answer of the cluster looks like from outside an errand.
+/// What a definite answer of the cluster looks like from outside a call.
 pub(crate) fn failed(failure: Failure) -> ClientError {
     ClientError::Failed { failure, attempts: Attempts::default() }
 }

@@ -1,0 +1,157 @@
+//! Context: what a room may use while it handles one input: the time, ids, and where effects go.
+
+use std::collections::VecDeque;
+
+use shared::error::Failure;
+use shared::id::{Boot, NodeId};
+use shared::wire::client::{Answer, Response};
+use shared::wire::look::Counters;
+
+use crate::admission::Admission;
+use crate::config::Config;
+use crate::durable::Me;
+use crate::effect::{Effect, Effects, Notice, Reply};
+use crate::entropy::Entropy;
+use crate::ids::{CallId, Ids, OpId};
+use crate::measure::Measure;
+use crate::message::{Body, Envelope};
+use crate::pending::{Pending, PendingTable, ReapStep};
+use crate::row::Row;
+use crate::state::Edition;
+use crate::store::{LaneOp, Query, Raise, StoreOp, Ticket};
+use crate::time::Now;
+
+/// Who asked for an operation, and is to be answered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Caller {
+    /// A client of this node.
+    Client(CallId),
+    /// Another node, for a client of its own.
+    Node(NodeId, OpId),
+    /// Nobody: a get that is made for the sake of what it repairs.
+    Nobody,
+}
+
+/// What a room has at hand.
+pub(crate) struct Context<'a> {
+    pub(crate) now: Now,
+    pub(crate) me: &'a Me,
+    pub(crate) boot: Boot,
+    /// The version that is in force here.
+    pub(crate) edition: Option<Edition>,
+    /// Whether this node leaves its work to others.
+    pub(crate) is_draining: bool,
+    pub(crate) config: &'a Config,
+    pub(crate) ids: &'a mut Ids,
+    pub(crate) entropy: &'a mut Entropy,
+    pub(crate) pending: &'a mut PendingTable,
+    pub(crate) admission: &'a mut Admission,
+    pub(crate) counters: &'a mut Counters,
+    pub(crate) effects: &'a mut Effects,
+    /// What this node says to itself: heard when the input is dealt with.
+    pub(crate) own: &'a mut VecDeque<Body>,
+    /// Rows that were met here and cannot be read: they are refilled when the input is dealt with.
+    pub(crate) damaged: &'a mut Vec<Row>,
+}
+
+impl Context<'_> {
+    /// Says something to another node, or to itself.
+    pub(crate) fn send(&mut self, to: NodeId, body: Body) {
+        if to == self.me.node {
+            return self.own.push_back(body);
+        }
+        let (from, boot, edition) = (self.me.node, self.boot, self.edition);
+        let envelope = Envelope { from, boot, to, edition, is_draining: self.is_draining, body };
+        self.effects.push(Effect::Send(envelope));
+    }
+
+    /// Gives something to the store; its completions go to the room that waits.
+    pub(crate) fn store(&mut self, op: StoreOp, pending: Pending) {
+        let is_background = pending.is_background();
+        let value_bytes = if let StoreOp::Lane(op) = &op { op.kind.value_bytes() } else { 0 };
+        let ticket = self.ticket(pending, value_bytes);
+        if is_background {
+            self.admission.begins(ticket);
+        }
+        self.effects.push(Effect::Store(ticket, op));
+    }
+
+    /// Gives a read to the store. If no client waits for it, and it reads rows, it waits for its turn.
+    pub(crate) fn query(&mut self, query: Query, pending: Pending) {
+        let is_short = matches!(query, Query::Roots { .. } | Query::Sums { .. } | Query::HintedOwners);
+        if is_short || !pending.is_background() {
+            return self.store(StoreOp::Query(query), pending);
+        }
+        let ticket = self.ticket(pending, 0);
+        self.admission.ask(self.now.monotonic, ticket, query);
+    }
+
+    fn ticket(&mut self, pending: Pending, value_bytes: usize) -> Ticket {
+        let ticket = self.ids.ticket();
+        self.pending.insert(ticket, pending, self.now.monotonic, value_bytes);
+        ticket
+    }
+
+    /// Gives a read-merge-write of one row to the store.
+    pub(crate) fn lane(&mut self, op: LaneOp, pending: Pending) {
+        self.store(StoreOp::Lane(op), pending);
+    }
+
+    /// Follows another store to its reap epoch, if this one is one behind; finds out if it is further.
+    pub(crate) fn follow_epoch(&mut self, raise: Raise) {
+        let step = ReapStep::Follow { partition: raise.partition, heard: raise.to };
+        self.store(StoreOp::Raise(raise), Pending::Reap(step));
+    }
+
+    /// Answers a client's request, here or at the node that forwarded it.
+    pub(crate) fn answer(&mut self, caller: Caller, state_version: u64, result: Result<Answer, Failure>) {
+        if let Err(failure) = &result
+            && caller != Caller::Nobody
+        {
+            self.count_failure(failure);
+        }
+        let is_busy = matches!(result, Err(Failure::Busy { .. }));
+        let retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
+        let response = Response { state_version, is_draining: self.is_draining, result, retry_after_ms };
+        match caller {
+            Caller::Client(call) => self.reply(call, Reply::Client(response)),
+            Caller::Node(node, op) => self.send(node, Body::Forwarded { op, response }),
+            Caller::Nobody => {}
+        }
+    }
+
+    /// Counts a failure that a client is told.
+    pub(crate) fn count_failure(&mut self, failure: &Failure) {
+        self.counters.failures += 1;
+        let is_refusal = matches!(
+            failure,
+            Failure::Malformed { .. }
+                | Failure::UnknownBucket
+                | Failure::ValueTooLong { .. }
+                | Failure::BadQuorum { .. }
+                | Failure::ContextForged
+                | Failure::ContextForeign
+        );
+        self.counters.refused_requests += u64::from(is_refusal);
+    }
+
+    /// Answers a call.
+    pub(crate) fn reply(&mut self, call: CallId, reply: Reply) {
+        self.effects.push(Effect::Reply(call, reply));
+    }
+
+    /// Tells whoever watches.
+    pub(crate) fn publish(&mut self, notice: Notice) {
+        self.effects.push(Effect::Publish(notice));
+    }
+
+    /// Has something counted.
+    pub(crate) fn measure(&mut self, measure: Measure) {
+        self.effects.push(Effect::Measure(measure));
+    }
+
+    /// This node's name, for failures.
+    pub(crate) fn name(&self) -> String {
+        self.me.name.to_string()
+    }
+}

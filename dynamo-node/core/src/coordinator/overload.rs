@@ -1,0 +1,121 @@
+//! Overload: how many requests may wait at once, so that a node past saturation refuses some instead of delaying all.
+//!
+//! A burst drains by itself; a standing queue does not. It shows in that even the fastest request of a period is late. The limit then
+//! falls until the queue is short, and rises again while it stays so. Requests that wait for a dead replica do not lower it, as long as
+//! others are fast.
+
+use crate::config::Config;
+use crate::time::Instant;
+
+/// So many may always wait: with fewer, batches get small and less work is done.
+const LIMIT_MIN: usize = 128;
+
+/// How often the limit is judged, in milliseconds.
+const PERIOD_MS: u64 = 100;
+
+/// The limit for one kind of request.
+#[derive(Debug, Default)]
+pub(super) struct Limiter {
+    /// `None`: no queue stands.
+    limit: Option<usize>,
+    waiting: usize,
+    /// What a request takes without a queue, by the last period that had none: a far replica is no overload.
+    unloaded_us: u64,
+    period: Period,
+}
+
+#[derive(Debug, Default)]
+struct Period {
+    began: Instant,
+    fastest_us: Option<u64>,
+    waiting_max: usize,
+}
+
+impl Limiter {
+    /// Whether one more request is taken on.
+    pub(super) fn admits(&self) -> bool {
+        self.limit.is_none_or(|limit| self.waiting < limit)
+    }
+
+    /// One more waits.
+    pub(super) fn began(&mut self) {
+        self.waiting += 1;
+        self.period.waiting_max = self.period.waiting_max.max(self.waiting);
+    }
+
+    /// One that began then waits no more.
+    pub(super) fn ended(&mut self, began: Instant, now: Instant, config: &Config) {
+        self.waiting = self.waiting.saturating_sub(1);
+        let took_us = now.0.saturating_sub(began.0);
+        let fastest_us = self.period.fastest_us.map_or(took_us, |fastest_us| fastest_us.min(took_us));
+        self.period.fastest_us = Some(fastest_us);
+        if now.since_ms(self.period.began) >= PERIOD_MS {
+            self.judge(fastest_us, config);
+            self.period = Period { began: now, fastest_us: None, waiting_max: self.waiting };
+        }
+    }
+
+    fn judge(&mut self, fastest_us: u64, config: &Config) {
+        let waiting = self.period.waiting_max;
+        if waiting <= LIMIT_MIN {
+            self.unloaded_us = fastest_us;
+        }
+        let allowed_us = self.unloaded_us.saturating_add(config.overload_after_ms.saturating_mul(1_000));
+        self.limit = if fastest_us > allowed_us {
+            // The wait is in proportion to how many wait (Little's law).
+            let fitting = (waiting as u64).saturating_mul(allowed_us) / fastest_us;
+            Some(usize::try_from(fitting).unwrap_or(waiting).max(LIMIT_MIN))
+        } else {
+            self.limit.map(|limit| limit + limit / 16).filter(|&limit| limit < config.operations_max)
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::VecDeque;
+
+    use super::*;
+
+    /// A server that finishes ten requests a millisecond, none sooner than `distance_ms`, is offered so many. Of the last of twenty
+    /// seconds: how many were done, how many refused, and how long the slowest took.
+    fn serve(offered: usize, distance_ms: u64) -> (usize, usize, u64) {
+        let (mut limiter, mut queue) = (Limiter::default(), VecDeque::<Instant>::new());
+        let mut seen = (0, 0, 0);
+        for ms in 0..20_000 {
+            let now = Instant(ms * 1_000);
+            if ms % 1_000 == 0 {
+                seen = (0, 0, 0);
+            }
+            for _ in 0..offered {
+                if limiter.admits() {
+                    limiter.began();
+                    queue.push_back(now);
+                } else {
+                    seen.1 += 1;
+                }
+            }
+            for _ in 0..10 {
+                let Some(began) = queue.pop_front_if(|began| now.since_ms(*began) >= distance_ms) else {
+                    break;
+                };
+                limiter.ended(began, now, &Config::default());
+                seen = (seen.0 + 1, seen.1, now.since_ms(began).max(seen.2));
+            }
+        }
+        seen
+    }
+
+    #[test]
+    fn at_twice_saturation_as_much_is_done_as_can_be_and_nobody_waits_long() {
+        let (done, _, slowest_ms) = serve(20, 1);
+        assert_eq!(done, 10_000);
+        assert!(slowest_ms < 2 * Config::default().overload_after_ms, "{slowest_ms}");
+    }
+
+    #[test]
+    fn replicas_that_are_far_away_are_no_overload() {
+        assert_eq!(serve(9, 1), (9_000, 0, 1));
+        assert_eq!(serve(9, 150), (9_000, 0, 150));
+    }
+}

@@ -1,0 +1,104 @@
+//! Pending: work that the store has been given, and which room waits for it.
+
+mod steps;
+
+use std::collections::BTreeMap;
+
+use shared::token::PartitionId;
+
+use crate::ids::{CallId, OpId};
+use crate::store::Ticket;
+use crate::time::Instant;
+
+pub(crate) use steps::{
+    About, AfterSync, ExchangeStep, HandoffStep, Origin, Page, ReapStep, RepairStep, ReplicaStep, RetireStep,
+};
+
+/// How many bytes of values may wait for the store before new writes are refused.
+const BACKLOG_BYTES_MAX: usize = 256 << 20;
+
+/// Which room waits for a ticket's completions, and for what.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum Pending {
+    /// The coordinator, for one of its operations.
+    Coordinator(OpId),
+    /// The replica, for something that another node asked of it.
+    Replica(ReplicaStep),
+    /// The hand-off of hints.
+    Handoff(HandoffStep),
+    /// The comparison of replicas.
+    Exchange(ExchangeStep),
+    /// The storing of what this node knows of itself.
+    Keep(Box<AfterSync>),
+    /// The giving up of an old copy.
+    Sweep(PartitionId),
+    /// What lies here of partitions that are held by others.
+    Leftovers(Vec<PartitionId>),
+    /// The reaping of what was deleted.
+    Reap(ReapStep),
+    /// The removal of what deleted buckets left.
+    Retire(RetireStep),
+    /// The answer to an onlooker.
+    Look(CallId),
+    /// An onlooker's question for what is kept here for others.
+    LookAtHints(CallId),
+    /// A page for an onlooker.
+    Page(Box<Page>),
+    /// What an administrator wants done here.
+    Repair(RepairStep),
+    /// Nobody: a repair, or a hint that no client waits for.
+    Nobody,
+}
+
+impl Pending {
+    /// Whether no client waits for it.
+    pub(crate) fn is_background(&self) -> bool {
+        matches!(self, Self::Handoff(_) | Self::Exchange(_))
+    }
+}
+
+#[derive(Debug)]
+struct Entry {
+    pending: Pending,
+    since: Instant,
+    value_bytes: usize,
+}
+
+/// Everything that the store has not finished.
+#[derive(Debug, Default)]
+pub(crate) struct PendingTable {
+    entries: BTreeMap<Ticket, Entry>,
+    value_bytes: usize,
+}
+
+impl PendingTable {
+    /// The store is given work that holds so many bytes of values in memory.
+    pub(crate) fn insert(&mut self, ticket: Ticket, pending: Pending, since: Instant, value_bytes: usize) {
+        self.value_bytes += value_bytes;
+        self.entries.insert(ticket, Entry { pending, since, value_bytes });
+    }
+
+    /// Who waits for a ticket.
+    pub(crate) fn get_mut(&mut self, ticket: Ticket) -> Option<&mut Pending> {
+        self.entries.get_mut(&ticket).map(|entry| &mut entry.pending)
+    }
+
+    /// The store has finished: who has waited, and since when.
+    pub(crate) fn remove(&mut self, ticket: Ticket) -> Option<(Pending, Instant)> {
+        let entry = self.entries.remove(&ticket)?;
+        self.value_bytes -= entry.value_bytes;
+        Some((entry.pending, entry.since))
+    }
+
+    /// Forgets work whose completion nobody is to hear of.
+    pub(crate) fn retain(&mut self, is_awaited: impl Fn(&Pending) -> bool) {
+        self.entries.retain(|_, entry| is_awaited(&entry.pending));
+        self.value_bytes = self.entries.values().map(|entry| entry.value_bytes).sum();
+    }
+
+    /// Whether the store is so far behind that one more write would only take memory.
+    pub(crate) fn is_backlogged(&self, operations_max: usize) -> bool {
+        self.value_bytes >= BACKLOG_BYTES_MAX
+            || (self.value_bytes > 0 && self.entries.len() >= operations_max)
+    }
+}
