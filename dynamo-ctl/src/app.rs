@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::ArgMatches;
 use clap::parser::ValueSource;
 use dynamo_client::acquaintances::Acquaintances;
-use dynamo_client::{Administrator, Client, Looker, Profile, Profiles, Settings};
+use dynamo_client::{Administrator, Client, Observer, Profile, Profiles, Settings};
 use dynamo_transport::Role;
 use serde::Serialize;
 use shared::id::{ClusterId, Name};
@@ -38,7 +38,7 @@ pub struct App {
     origins: Vec<(&'static str, Origin)>,
     opened: Vec<Opened>,
     /// The one that was opened for the profile's addresses: whoever looks again and again need not dial again.
-    looker: Option<Looker>,
+    observer: Option<Observer>,
 }
 
 /// Where a setting came from.
@@ -63,7 +63,7 @@ pub fn acquaintances(cluster: ClusterId) -> Acquaintances {
 /// Links that are closed at the end.
 enum Opened {
     Client(Client),
-    Looker(Looker),
+    Observer(Observer),
     Administrator(Administrator),
 }
 
@@ -88,7 +88,7 @@ impl App {
             interrupt: Interrupt::default(),
             origins,
             opened: Vec::new(),
-            looker: None,
+            observer: None,
         }
     }
 
@@ -159,18 +159,18 @@ impl App {
     }
 
     /// Gets ready to look.
-    pub async fn looker(&mut self) -> Result<Looker, Stop> {
-        if let Some(looker) = &self.looker {
-            return Ok(looker.clone());
+    pub async fn observer(&mut self) -> Result<Observer, Stop> {
+        if let Some(observer) = &self.observer {
+            return Ok(observer.clone());
         }
         let (_, profile) = self.profile()?;
         let credentials = profile.credentials(Plane::Look)?;
         let met = acquaintances(credentials.identity().cluster);
-        let looker =
-            Looker::connect_with(&met.behind(&profile.addresses), &credentials, &self.settings()).await?;
-        self.opened.push(Opened::Looker(looker.clone()));
-        self.looker = Some(looker.clone());
-        Ok(looker)
+        let observer =
+            Observer::connect_with(&met.behind(&profile.addresses), &credentials, &self.settings()).await?;
+        self.opened.push(Opened::Observer(observer.clone()));
+        self.observer = Some(observer.clone());
+        Ok(observer)
     }
 
     /// Nodes do not tell clients how they are: asked all the same, every one of them would seem to be down.
@@ -186,12 +186,12 @@ impl App {
     }
 
     /// Gets ready to look at these addresses instead of the profile's.
-    pub async fn looker_at(&mut self, addresses: &[String]) -> Result<Looker, Stop> {
+    pub async fn observer_at(&mut self, addresses: &[String]) -> Result<Observer, Stop> {
         let (_, profile) = self.profile()?;
         let credentials = profile.credentials(Plane::Look)?;
-        let looker = Looker::connect_with(addresses, &credentials, &self.settings()).await?;
-        self.opened.push(Opened::Looker(looker.clone()));
-        Ok(looker)
+        let observer = Observer::connect_with(addresses, &credentials, &self.settings()).await?;
+        self.opened.push(Opened::Observer(observer.clone()));
+        Ok(observer)
     }
 
     /// Gets ready to change the cluster, beginning at these addresses.
@@ -209,7 +209,7 @@ impl App {
         for opened in self.opened.drain(..) {
             match opened {
                 Opened::Client(client) => client.close(GOODBYE).await,
-                Opened::Looker(looker) => looker.close(GOODBYE).await,
+                Opened::Observer(observer) => observer.close(GOODBYE).await,
                 Opened::Administrator(administrator) => administrator.close(GOODBYE).await,
             }
         }

@@ -223,7 +223,7 @@ impl Fake {
             Verb::Map { .. } => Ok(Answer::Map(Some(Arc::new(self.map())))),
             verb => (self.requests)(verb),
         };
-        Response { state_version: self.view.version, is_draining: false, result }
+        Response { state_version: self.view.version, is_draining: false, result, retry_after_ms: None }
     }
 
     fn look(&mut self, number: usize, look: Look) -> LookResult {

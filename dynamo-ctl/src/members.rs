@@ -7,7 +7,7 @@ use std::fmt::Display;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::{Answers, ClientError, Looker, census};
+use dynamo_client::{Answers, ClientError, Observer, census};
 use shared::id::{Name, NodeId, OperationId};
 use shared::map::ClusterMap;
 use shared::wire::admin::{Admin, Done};
@@ -34,35 +34,35 @@ const SPREAD_LOOK_MAX: Duration = Duration::from_millis(500);
 pub struct Members {
     /// As whoever knows most tells it.
     pub view: ClusterView,
-    looker: Looker,
+    observer: Observer,
     order: Vec<SocketAddr>,
 }
 
 impl Members {
     /// Asks every address of the profile; the newest view counts.
     pub async fn find(app: &mut App) -> Result<Self, Stop> {
-        let looker = app.looker().await?;
-        Self::ask(looker).await
+        let observer = app.observer().await?;
+        Self::ask(observer).await
     }
 
-    async fn ask(looker: Looker) -> Result<Self, Stop> {
-        let (view, answered) = looker.newest_cluster(looker.addresses()).await?;
+    async fn ask(observer: Observer) -> Result<Self, Stop> {
+        let (view, answered) = observer.newest_cluster(observer.addresses()).await?;
         let members = view.nodes.iter().filter(|node| is_member(node));
         acquaintances(view.cluster).meet(members.map(|node| node.address));
-        let order = order(answered, looker.addresses(), &view);
-        Ok(Self { view, looker, order })
+        let order = order(answered, observer.addresses(), &view);
+        Ok(Self { view, observer, order })
     }
 
     /// The same, to ask every member how it is, and waiting no longer than this for each answer: there may be nobody at an address of
     /// the profile.
     pub async fn find_within(app: &mut App, within: Duration) -> Result<Self, Stop> {
         app.may_see_nodes()?;
-        Self::ask(app.looker().await?.with_timeout(within)).await
+        Self::ask(app.observer().await?.with_timeout(within)).await
     }
 
     /// Asks again: whoever was known before, so that it does not matter which of them are still there.
     pub async fn refresh(&mut self) -> Result<(), Problem> {
-        let (view, answered) = self.looker.newest_cluster(&self.order).await?;
+        let (view, answered) = self.observer.newest_cluster(&self.order).await?;
         self.order = order(answered, &self.order, &view);
         self.view = view;
         Ok(())
@@ -71,7 +71,7 @@ impl Members {
     /// The same, waiting no longer than this for each answer.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
-        self.looker = self.looker.with_timeout(timeout);
+        self.observer = self.observer.with_timeout(timeout);
         self
     }
 
@@ -82,7 +82,7 @@ impl Members {
 
     /// What a plan of these changes on top of what is staged would do.
     pub async fn plan(&self, changes: Vec<Change>) -> Result<Plan, Problem> {
-        let planned = self.looker.plan_of_any(&self.order, changes).await;
+        let planned = self.observer.plan_of_any(&self.order, changes).await;
         planned.map_err(|error| what_to_try_apart(error.into()))
     }
 
@@ -92,17 +92,17 @@ impl Members {
         objective: Objective,
         moves_max: Option<u32>,
     ) -> Result<Vec<Proposal>, Problem> {
-        Ok(self.looker.proposals_of_any(&self.order, objective, moves_max).await?)
+        Ok(self.observer.proposals_of_any(&self.order, objective, moves_max).await?)
     }
 
     /// The ring, partition by partition.
     pub async fn ring(&self) -> Result<RingView, Problem> {
-        Ok(self.looker.ring_of_any(&self.order).await?)
+        Ok(self.observer.ring_of_any(&self.order).await?)
     }
 
     /// The declared state, as clients know it.
     pub async fn map(&self) -> Result<ClusterMap, Problem> {
-        Ok(self.looker.map_of_any(&self.order).await?)
+        Ok(self.observer.map_of_any(&self.order).await?)
     }
 
     /// How these members stand; whoever has not answered in time is shown to be silent.
@@ -112,7 +112,7 @@ impl Members {
         chosen: impl Fn(&NodeView) -> bool,
     ) -> Answers<NodeStatus> {
         let members = self.view.nodes.iter().filter(|node| is_member(node) && chosen(node));
-        self.looker.status_of_each(&census::each(members, within)).await
+        self.observer.status_of_each(&census::each(members, within)).await
     }
 
     /// What these members take in or give up at this moment; whoever has not answered in time is shown to be silent.
@@ -122,7 +122,7 @@ impl Members {
         chosen: impl Fn(&NodeView) -> bool,
     ) -> Answers<Vec<Transfer>> {
         let members = self.view.nodes.iter().filter(|node| is_member(node) && chosen(node));
-        self.looker.transfers_of_each(&census::each(members, within)).await
+        self.observer.transfers_of_each(&census::each(members, within)).await
     }
 
     /// Has a member make a change. A change whose answer was lost is not asked for again.
@@ -181,10 +181,10 @@ impl Members {
     ) -> Vec<Name> {
         let members: Vec<&NodeView> = members.collect();
         let addresses: Vec<SocketAddr> = members.iter().map(|node| node.address).collect();
-        let looker = self.looker.clone().with_timeout(SPREAD_LOOK_MAX);
+        let observer = self.observer.clone().with_timeout(SPREAD_LOOK_MAX);
         let poller = Poller::new(POLL_INTERVAL, Some(within));
         loop {
-            let answers = looker.whoami_of_all(&addresses).await;
+            let answers = observer.whoami_of_all(&addresses).await;
             let is_behind = |answer: &Result<Whoami, ClientError>| {
                 answer.as_ref().is_ok_and(|whoami| whoami.state_version < Some(version))
             };
@@ -207,8 +207,8 @@ impl Members {
     }
 
     /// Somebody who looks at single nodes.
-    pub fn looker(&self) -> &Looker {
-        &self.looker
+    pub fn observer(&self) -> &Observer {
+        &self.observer
     }
 
     /// The member that a name or an id means.

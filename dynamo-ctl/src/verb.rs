@@ -17,7 +17,7 @@ pub(crate) trait Verb: Args + 'static {
     /// Whether it has work for more than one thread.
     const IS_PARALLEL: bool = false;
 
-    /// Command lines for its help and its manual page. `tests/examples.rs` runs them.
+    /// Command lines for its help and its manual page. `tests/commands/examples.rs` runs them.
     const EXAMPLES: &[&str];
 
     /// Whether these arguments keep it from changing anything. `--dry-run` always does.

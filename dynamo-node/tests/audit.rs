@@ -83,8 +83,8 @@ async fn who_is_refused_is_noted_once_and_counted() {
     }
     let garbage: LookResult = admin(&stage).await.ask(&"no request of an administrator").await;
     assert!(matches!(garbage, Err(Failure::Malformed { .. })), "{garbage:?}");
-    let looker = stage.looker(1).await;
-    looker.await_status("all are counted", |status| status.counters.refused_connections == 7).await;
+    let observer = stage.observer(1).await;
+    observer.await_status("all are counted", |status| status.counters.refused_connections == 7).await;
     one.stop().await.unwrap();
 
     let entries = on_disk(&stage, 1);
@@ -110,7 +110,7 @@ async fn who_is_refused_is_noted_once_and_counted() {
 async fn operators_read_it_page_by_page_and_clients_do_not() {
     let stage = Stage::new();
     let _one = stage.start(1).await;
-    let operator = stage.looker(1).await;
+    let operator = stage.observer(1).await;
     let page = async |after| match operator.ask::<_, LookResult>(&Look::Audit { after, limit: 2 }).await {
         Ok(Seen::Audit(lines)) => lines,
         other => panic!("{other:?}"),

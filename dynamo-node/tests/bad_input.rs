@@ -24,17 +24,17 @@ use tokio::time::Instant;
 async fn garbage_is_answered_in_words_and_counted_and_the_node_lives_on() {
     let stage = Stage::new();
     let _one = stage.alone().await;
-    let (client, looker) = (stage.client(1).await, stage.looker(1).await);
+    let (client, observer) = (stage.client(1).await, stage.observer(1).await);
     for garbage in [&b""[..], b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", &[0x7f; 4096]] {
         let deadline = Instant::now() + stage::PATIENCE;
         let answer = client.connection.ask(Bytes::copy_from_slice(garbage), deadline).await.unwrap();
         let response: Response = wire::decode("response", &answer).unwrap();
         assert!(matches!(response.result, Err(Failure::Malformed { .. })), "{response:?}");
-        let answer = looker.connection.ask(Bytes::copy_from_slice(garbage), deadline).await.unwrap();
+        let answer = observer.connection.ask(Bytes::copy_from_slice(garbage), deadline).await.unwrap();
         let seen: LookResult = wire::decode("seen", &answer).unwrap();
         assert!(matches!(seen, Err(Failure::Malformed { .. })), "{seen:?}");
     }
-    assert_eq!(looker.status().await.counters.refused_requests, 6);
+    assert_eq!(observer.status().await.counters.refused_requests, 6);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -54,7 +54,7 @@ async fn garbage_of_a_node_and_messages_out_of_place_cost_the_connection() {
     client.connection.try_tell(Bytes::from_static(b"tell")).unwrap();
     let end = client.connection.closed().await;
     assert!(end.to_string().contains("wants an answer"), "{end}");
-    stage.looker(1).await.await_status("all are counted", |s| s.counters.refused_requests == 3).await;
+    stage.observer(1).await.await_status("all are counted", |s| s.counters.refused_requests == 3).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -63,7 +63,7 @@ async fn a_node_that_waits_for_a_cluster_says_so() {
     let _one = stage.start(1).await;
     let failure = stage.client(1).await.get(BucketId(1), "key").await.unwrap_err();
     assert!(matches!(&failure, Failure::Waiting { node } if node == "node-1"), "{failure}");
-    assert_eq!(stage.looker(1).await.whoami().await.state_version, None);
+    assert_eq!(stage.observer(1).await.whoami().await.state_version, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -33,10 +33,10 @@ async fn make(stage: &Stage, bucket: &str, patch: BucketPatch) -> BucketId {
 
 /// Waits until every one of these nodes goes by the version that this one has.
 async fn until_all_know(stage: &Stage, nodes: &[u8]) {
-    let version = stage.looker(nodes[0]).await.whoami().await.state_version;
+    let version = stage.observer(nodes[0]).await.whoami().await.state_version;
     for &n in nodes {
         let knows = |status: &NodeStatus| status.whoami.state_version >= version;
-        stage.looker(n).await.await_status("it knows of the change", knows).await;
+        stage.observer(n).await.await_status("it knows of the change", knows).await;
     }
 }
 
@@ -74,7 +74,7 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
     }
     for n in 1..=3 {
         let all = |status: &NodeStatus| status.store.records == 2 * KEYS;
-        stage.looker(n).await.await_status("it has every record", all).await;
+        stage.observer(n).await.await_status("it has every record", all).await;
     }
 
     processes[2].kill_9();
@@ -89,16 +89,16 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
     // The store has let a record go a moment before the node counts it.
     let gone = |status: &NodeStatus| left(status) && status.counters.dropped_records >= KEYS;
     for n in 1..=2 {
-        stage.looker(n).await.await_status("what was in it is gone, and counted", gone).await;
+        stage.observer(n).await.await_status("what was in it is gone, and counted", gone).await;
     }
 
     processes[2] = stage.spawn(3);
-    let looker = stage.looker(3).await;
+    let observer = stage.observer(3).await;
     let dropped = |status: &NodeStatus| left(status) && status.counters.dropped_records == KEYS;
-    looker.await_status("it drops what it had of it", dropped).await;
-    looker.await_status("it is compared", |s| s.partitions_compared == s.partitions_owned).await;
+    observer.await_status("it drops what it had of it", dropped).await;
+    observer.await_status("it is compared", |s| s.partitions_compared == s.partitions_owned).await;
     for n in 1..=3 {
-        let status = stage.looker(n).await.status().await;
+        let status = stage.observer(n).await.status().await;
         assert!(left(&status), "node {n}: {:?}", status.store);
     }
     // Nor does its name.

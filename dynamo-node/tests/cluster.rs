@@ -15,7 +15,7 @@ use stage::{Stage, put, request};
 async fn three_nodes_become_a_cluster_that_keeps_what_it_is_told() {
     let stage = Stage::new();
     let (one, two, three) = (stage.start(1).await, stage.start(2).await, stage.start(3).await);
-    let waiting = stage.looker(2).await.whoami().await;
+    let waiting = stage.observer(2).await.whoami().await;
     assert_eq!((waiting.name.as_str(), waiting.state_version), ("node-2", None));
     assert_eq!(waiting.program, env!("CARGO_PKG_VERSION"));
     assert_eq!(stage.found(&[1, 2, 3], Quorum::DEFAULT).await, Ok(Done::Initialised { version: 1 }));
@@ -65,7 +65,7 @@ async fn a_node_that_is_away_is_written_around_and_gets_its_hints_when_it_is_bac
     stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = stage.client(1).await;
     let bucket = client.bucket().await;
-    let (first, second) = (stage.looker(1).await, stage.looker(2).await);
+    let (first, second) = (stage.observer(1).await, stage.observer(2).await);
 
     drop(three);
     for n in 0..20 {
@@ -83,10 +83,10 @@ async fn a_node_that_is_away_is_written_around_and_gets_its_hints_when_it_is_bac
     }
 
     let _three = stage.start(3).await;
-    let third = stage.looker(3).await;
+    let third = stage.observer(3).await;
     third.await_status("node 3 has everything", |status| status.store.records == 20).await;
-    for looker in [&first, &second] {
-        looker.await_status("no hints are left", |status| status.store.hints == 0).await;
+    for observer in [&first, &second] {
+        observer.await_status("no hints are left", |status| status.store.hints == 0).await;
     }
     let reader = stage.client(3).await;
     for n in 0..20 {
@@ -146,9 +146,9 @@ async fn a_cluster_that_was_wholly_down_comes_back_by_itself() {
     }
 
     let _nodes = [stage.start(1).await, stage.start(2).await, stage.start(3).await];
-    let looker = stage.looker(2).await;
-    assert_eq!(looker.whoami().await.state_version, Some(1));
-    looker
+    let observer = stage.observer(2).await;
+    assert_eq!(observer.whoami().await.state_version, Some(1));
+    observer
         .await_status("every partition is compared", |status| {
             status.partitions_owned > 0 && status.partitions_compared == status.partitions_owned
         })
@@ -171,9 +171,9 @@ async fn a_node_that_belongs_to_a_cluster_is_not_founded_into_another() {
     let stage = Stage::new();
     let _nodes = [stage.start(1).await, stage.start(2).await];
     stage.found(&[2], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
-    let members = [stage.looker(1).await.whoami().await, stage.looker(2).await.whoami().await];
+    let members = [stage.observer(1).await.whoami().await, stage.observer(2).await.whoami().await];
     assert_eq!(members[1].address, stage.address(2));
     let failure = stage.found_with(1, &members, Quorum::new(2, 1, 2).unwrap()).await.unwrap_err();
     assert!(failure.to_string().contains("node-2"), "{failure}");
-    assert_eq!(stage.looker(1).await.whoami().await.state_version, None);
+    assert_eq!(stage.observer(1).await.whoami().await.state_version, None);
 }

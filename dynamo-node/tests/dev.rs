@@ -10,7 +10,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Child, ChildStdout, Stdio};
 
-use dynamo_client::{Client, GetOptions, Looker, Profile, Profiles, PutOptions};
+use dynamo_client::{Client, GetOptions, Observer, Profile, Profiles, PutOptions};
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Cluster, Lab, await_until, is_alive};
 use rustix::process::{Pid, Signal, kill_process};
@@ -21,7 +21,7 @@ use shared::key::{Key, Value};
 struct User {
     runtime: tokio::runtime::Runtime,
     client: Client,
-    looker: Looker,
+    observer: Observer,
     bucket: Name,
 }
 
@@ -29,10 +29,10 @@ impl User {
     fn of(lab: &Lab, cluster: &Cluster) -> Self {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let profile = profile(lab, cluster.profile());
-        let (client, looker) = runtime.block_on(async {
-            (Client::connect(&profile).await.unwrap(), Looker::connect(&profile).await.unwrap())
+        let (client, observer) = runtime.block_on(async {
+            (Client::connect(&profile).await.unwrap(), Observer::connect(&profile).await.unwrap())
         });
-        Self { runtime, client, looker, bucket: "default".parse().unwrap() }
+        Self { runtime, client, observer, bucket: "default".parse().unwrap() }
     }
 
     fn put(&self, key: &str, value: &str) {
@@ -56,7 +56,7 @@ impl User {
 
     /// Whether a node, counted from 1, answers and has compared everything that it holds.
     fn is_compared(&self, cluster: &Cluster, n: usize) -> bool {
-        let status = self.runtime.block_on(self.looker.status(cluster.addresses()[n - 1]));
+        let status = self.runtime.block_on(self.observer.status(cluster.addresses()[n - 1]));
         status.is_ok_and(|status| {
             status.partitions_owned > 0 && status.partitions_compared == status.partitions_owned
         })
@@ -100,7 +100,7 @@ impl Added {
     }
 
     fn id(&self, user: &User) -> NodeId {
-        user.runtime.block_on(user.looker.whoami(self.address)).unwrap().node
+        user.runtime.block_on(user.observer.whoami(self.address)).unwrap().node
     }
 }
 

@@ -23,8 +23,8 @@ async fn strangers_are_refused_in_words_and_counted() {
     let stage = Stage::new();
     let _one = stage.alone().await;
     let admin = Subject::Admin(name("mallory"));
-    let looker = stage.looker(1).await;
-    assert_eq!(looker.status().await.counters.refused_connections, 0);
+    let observer = stage.observer(1).await;
+    assert_eq!(observer.status().await.counters.refused_connections, 0);
 
     let elsewhere = credentials(&authority(), &stage.authority, &admin, long());
     let error = dialled(&stage, &elsewhere, Plane::Admin).await.unwrap_err();
@@ -44,7 +44,7 @@ async fn strangers_are_refused_in_words_and_counted() {
         let error = dialled(&stage, &stage.credentials(&subject, long()), plane).await.unwrap_err();
         assert!(matches!(&error, LinkError::Refused { reason, .. } if reason.contains(words)), "{error}");
     }
-    looker.await_status("seven are counted", |status| status.counters.refused_connections == 7).await;
+    observer.await_status("seven are counted", |status| status.counters.refused_connections == 7).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -64,7 +64,7 @@ async fn a_client_sees_who_a_node_is_and_not_how_the_cluster_does() {
 async fn a_node_that_speaks_in_anothers_name_is_cut_off() {
     let stage = Stage::new();
     let _one = stage.alone().await;
-    let looker = stage.looker(1).await;
+    let observer = stage.observer(1).await;
     let envelope = |from, to| {
         let (from, to) = (NodeId(from), NodeId(to));
         Envelope { from, boot: Boot(1), to, edition: None, is_draining: false, body: Body::Ping }
@@ -77,7 +77,7 @@ async fn a_node_that_speaks_in_anothers_name_is_cut_off() {
         let end = two.connection.closed().await;
         assert!(end.to_string().contains(words), "{end}");
     }
-    looker.await_status("both are counted", |status| status.counters.refused_requests == 2).await;
+    observer.await_status("both are counted", |status| status.counters.refused_requests == 2).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -93,14 +93,14 @@ async fn a_second_process_with_the_same_certificate_is_cut_off() {
 async fn new_certificates_are_taken_over_without_a_restart_and_bad_ones_are_not() {
     let stage = Stage::new();
     let mut process = stage.spawn(1);
-    let looker = stage.looker(1).await;
-    let before = looker.connection.identity().serial.clone();
+    let observer = stage.observer(1).await;
+    let before = observer.connection.identity().serial.clone();
 
     let new = stage.write_certificate(1).identity.serial;
     process.signal(Signal::HUP);
     let mut shown = before.clone();
     while shown == before {
-        shown = stage.looker(1).await.connection.identity().serial.clone();
+        shown = stage.observer(1).await.connection.identity().serial.clone();
     }
     assert_eq!(shown, new);
 
@@ -113,8 +113,8 @@ async fn new_certificates_are_taken_over_without_a_restart_and_bad_ones_are_not(
     while !std::fs::read_to_string(&log).unwrap().contains("the old ones stay") {
         stage::pause().await;
     }
-    assert_eq!(stage.looker(1).await.connection.identity().serial, new);
-    assert!(looker.connection.is_open(), "a connection outlives a new certificate");
+    assert_eq!(stage.observer(1).await.connection.identity().serial, new);
+    assert!(observer.connection.is_open(), "a connection outlives a new certificate");
     process.signal(Signal::TERM);
     assert_eq!(process.code().await, Some(0));
 }

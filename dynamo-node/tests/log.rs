@@ -21,9 +21,9 @@ async fn lives_and_stops(stage: &Stage, mut node: Process) {
     client.put(bucket, "key", Some("value"), None).await.unwrap();
     let serial = stage.write_certificate(1);
     drop(serial);
-    let before = stage.looker(1).await.whoami().await.serial;
+    let before = stage.observer(1).await.whoami().await.serial;
     node.signal(Signal::HUP);
-    while stage.looker(1).await.whoami().await.serial == before {
+    while stage.observer(1).await.whoami().await.serial == before {
         stage::pause().await;
     }
     assert_eq!(client.value(bucket, "key").await.as_deref(), Some("value"));
@@ -69,7 +69,7 @@ async fn what_was_said_while_a_reader_slept_reaches_it_when_it_wakes() {
     let (mut reader, mut writer) = std::io::pipe().unwrap();
     let filled = fill(&mut writer);
     let mut node = stage.spawn_logging_to(1, writer);
-    stage.looker(1).await;
+    stage.observer(1).await;
     let mut read = vec![0; filled];
     reader.read_exact(&mut read).unwrap();
     let mut first = String::new();

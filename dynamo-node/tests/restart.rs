@@ -23,7 +23,7 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
     let bucket = stage.client(1).await.bucket().await;
     let mut acknowledged = Vec::new();
     for round in 0..3 {
-        let boot = stage.looker(1).await.whoami().await.boot;
+        let boot = stage.observer(1).await.whoami().await.boot;
         let acked = Arc::new(Mutex::new(Vec::new()));
         let mut writers = JoinSet::new();
         for writer in 0..WRITERS {
@@ -54,9 +54,9 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
         acknowledged.append(&mut *acked.lock().await);
 
         process = stage.spawn(1);
-        let looker = stage.looker(1).await;
-        assert!(looker.whoami().await.boot > boot);
-        looker.await_status("it is whole", |s| s.partitions_compared == s.partitions_owned).await;
+        let observer = stage.observer(1).await;
+        assert!(observer.whoami().await.boot > boot);
+        observer.await_status("it is whole", |s| s.partitions_compared == s.partitions_owned).await;
         let client = stage.client(1).await;
         for key in &acknowledged {
             assert_eq!(client.value(bucket, key).await.as_deref(), Some(key.as_str()), "in round {round}");
@@ -79,11 +79,11 @@ async fn a_killed_member_comes_back_and_gets_what_it_missed() {
         client.put(bucket, &format!("key-{n}"), Some("value"), None).await.unwrap();
     }
     let _third = stage.spawn(3);
-    let looker = stage.looker(3).await;
-    looker.await_status("it has what it missed", |status| status.store.records == 50).await;
+    let observer = stage.observer(3).await;
+    observer.await_status("it has what it missed", |status| status.store.records == 50).await;
     for n in [1, 2] {
-        let looker = stage.looker(n).await;
-        looker.await_status("no hints are left", |status| status.store.hints == 0).await;
+        let observer = stage.observer(n).await;
+        observer.await_status("no hints are left", |status| status.store.hints == 0).await;
     }
 }
 
@@ -99,7 +99,11 @@ async fn told_to_stop_it_finishes_what_is_under_way_and_exits_0() {
     assert_eq!(process.code().await, Some(0));
 
     let _process = stage.spawn(1);
-    stage.looker(1).await.await_status("it is whole", |s| s.partitions_compared == s.partitions_owned).await;
+    stage
+        .observer(1)
+        .await
+        .await_status("it is whole", |s| s.partitions_compared == s.partitions_owned)
+        .await;
     assert_eq!(stage.client(1).await.value(bucket, "key").await.as_deref(), Some("value"));
 }
 
@@ -140,8 +144,8 @@ async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() 
     assert_eq!(node.code().await, Some(0));
 
     let mut node = stage.spawn(1);
-    let looker = stage.looker(1).await;
-    looker.await_status("it is whole", |s| s.partitions_compared == s.partitions_owned).await;
+    let observer = stage.observer(1).await;
+    observer.await_status("it is whole", |s| s.partitions_compared == s.partitions_owned).await;
     let client = stage.client(1).await;
     let pid = Pid::from_child(&node.0);
     let most = getrlimit(Resource::Nofile).maximum;
@@ -160,7 +164,11 @@ async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() 
 
     let _node = stage.spawn(1);
     let client = stage.client(1).await;
-    stage.looker(1).await.await_status("it is whole", |s| s.partitions_compared == s.partitions_owned).await;
+    stage
+        .observer(1)
+        .await
+        .await_status("it is whole", |s| s.partitions_compared == s.partitions_owned)
+        .await;
     for key in &keys {
         assert_eq!(client.value(bucket, key).await.as_ref(), Some(&value));
     }

@@ -40,8 +40,8 @@ async fn a_seed_of_another_cluster_is_said_once_and_in_words() {
     let _theirs = elsewhere.alone().await;
     stage.configure(2, &seeds(&[(&elsewhere, 1)]));
     let _two = stage.spawn(2);
-    let looker = elsewhere.looker(1).await;
-    looker.await_status("it was dialled often", |status| status.counters.refused_connections >= 4).await;
+    let observer = elsewhere.observer(1).await;
+    observer.await_status("it was dialled often", |status| status.counters.refused_connections >= 4).await;
     let said: Vec<String> =
         stage.log(2).lines().filter(|line| line.contains("seed")).map(str::to_owned).collect();
     assert_eq!(said.len(), 1, "{said:#?}");

@@ -18,8 +18,8 @@ use tokio::time::Instant;
 
 const EVERYTHING: Since = Since { resolution: Resolution::Second, start: Start::Oldest };
 
-async fn ask(looker: &Caller, since: Since) -> Page {
-    match looker.ask::<_, LookResult>(&Look::Telemetry(since)).await {
+async fn ask(observer: &Caller, since: Since) -> Page {
+    match observer.ask::<_, LookResult>(&Look::Telemetry(since)).await {
         Ok(Seen::Telemetry(page)) => *page,
         other => panic!("{other:?}"),
     }
@@ -27,14 +27,14 @@ async fn ask(looker: &Caller, since: Since) -> Page {
 
 /// Somebody who follows a node, from its first second on.
 struct Follower {
-    looker: Caller,
+    observer: Caller,
     since: Since,
     samples: Vec<Sample>,
 }
 
 impl Follower {
-    fn new(looker: Caller) -> Self {
-        Self { looker, since: EVERYTHING, samples: Vec::new() }
+    fn new(observer: Caller) -> Self {
+        Self { observer, since: EVERYTHING, samples: Vec::new() }
     }
 
     /// Follows until what was seen is as wanted.
@@ -42,7 +42,7 @@ impl Follower {
         let deadline = Instant::now() + PATIENCE;
         while !wanted(&self.samples) {
             assert!(Instant::now() < deadline, "not in time: {what}; {:#?}", self.samples.last());
-            let page = ask(&self.looker, self.since).await;
+            let page = ask(&self.observer, self.since).await;
             self.since = page.next();
             self.samples.extend(page.unpack().unwrap());
             stage::pause().await;
@@ -65,7 +65,7 @@ async fn puts_and_gets_are_seen_by_kind_rank_peer_range_and_key() {
     stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let client = stage.client(1).await;
     let bucket = client.bucket().await;
-    let mut follower = Follower::new(stage.looker(1).await);
+    let mut follower = Follower::new(stage.observer(1).await);
     for n in 0..30 {
         let key = if n % 3 == 0 { format!("key-{n}") } else { "hot".to_owned() };
         client.put(bucket, &key, Some("0123456789"), None).await.unwrap();
@@ -101,7 +101,7 @@ async fn every_second_has_its_number_and_says_how_things_stand() {
     let _one = stage.start(1).await;
     let two = stage.start(2).await;
     let _three = stage.start(3).await;
-    let mut follower = Follower::new(stage.looker(1).await);
+    let mut follower = Follower::new(stage.observer(1).await);
     follower.until("a second of waiting", |samples| !samples.is_empty()).await;
     assert_eq!(follower.samples[0].state, None);
     stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
@@ -131,7 +131,7 @@ async fn every_second_has_its_number_and_says_how_things_stand() {
 async fn ten_seconds_are_there_when_they_are_over() {
     let stage = Stage::new();
     let _one = stage.alone().await;
-    let mut follower = Follower::new(stage.looker(1).await);
+    let mut follower = Follower::new(stage.observer(1).await);
     follower.since.resolution = Resolution::Ten;
     follower.until("the first ten seconds", |samples| !samples.is_empty()).await;
     let ten = &follower.samples[0];
@@ -143,7 +143,7 @@ async fn ten_seconds_are_there_when_they_are_over() {
 async fn seconds_in_which_a_process_was_frozen_are_missing() {
     let stage = Stage::new();
     let process = stage.spawn(1);
-    let mut follower = Follower::new(stage.looker(1).await);
+    let mut follower = Follower::new(stage.observer(1).await);
     follower.until("a first second", |samples| !samples.is_empty()).await;
     process.signal(Signal::STOP);
     // Three seconds contain two whole ones, wherever they begin.

@@ -39,7 +39,7 @@ pub struct Cli {
     #[arg(long, value_name = "PANE", default_value = "overview", value_parser = pane)]
     pub pane: Pane,
 
-    /// Record the nodes' answers in this file, which must not exist yet
+    /// Record the nodes' answers in this file, which must not exist yet; compressed if its name ends in .gz
     #[arg(long, value_name = "FILE", conflicts_with = "replay")]
     pub record: Option<PathBuf>,
 

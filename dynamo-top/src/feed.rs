@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_client::acquaintances::Acquaintances;
-use dynamo_client::{ClientError, Looker, Profile, Settings};
+use dynamo_client::{ClientError, Observer, Profile, Settings};
 use shared::wire::Plane;
 use shared::wire::look::{Look, Seen};
 use tokio::task::JoinSet;
@@ -36,7 +36,7 @@ pub struct Heard {
 /// Questions under way.
 #[derive(Debug)]
 pub struct Feed {
-    looker: Looker,
+    observer: Observer,
     wall: WallClock,
     schedule: Schedule,
     asked: JoinSet<(SocketAddr, Topic, Result<Seen, ClientError>)>,
@@ -50,9 +50,10 @@ impl Feed {
         // A node that comes back is to be seen within a second or two.
         settings.link.back_off_max = Duration::from_secs(1);
         let met = Acquaintances::of(credentials.identity().cluster);
-        let looker = Looker::connect_with(&met.behind(&profile.addresses), &credentials, &settings).await?;
+        let observer =
+            Observer::connect_with(&met.behind(&profile.addresses), &credentials, &settings).await?;
         Ok(Self {
-            looker: looker.with_timeout(ANSWER_LIMIT),
+            observer: observer.with_timeout(ANSWER_LIMIT),
             wall: WallClock::new(WallClock::machine_ms()),
             schedule: Schedule::default(),
             asked: JoinSet::new(),
@@ -61,7 +62,7 @@ impl Feed {
 
     /// The addresses to begin with.
     pub fn addresses(&self) -> &[SocketAddr] {
-        self.looker.addresses()
+        self.observer.addresses()
     }
 
     /// Milliseconds since 1970, never less than before.
@@ -113,11 +114,11 @@ impl Feed {
     /// Says goodbye to the nodes, so that they need not find out.
     pub async fn close(&mut self) {
         self.asked.abort_all();
-        self.looker.close(Duration::from_millis(200)).await;
+        self.observer.close(Duration::from_millis(200)).await;
     }
 
     fn spawn(&mut self, address: SocketAddr, topic: Topic, look: Look) {
-        let looker = self.looker.clone();
-        self.asked.spawn(async move { (address, topic, looker.ask(address, look).await) });
+        let observer = self.observer.clone();
+        self.asked.spawn(async move { (address, topic, observer.ask(address, look).await) });
     }
 }

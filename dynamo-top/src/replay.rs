@@ -5,6 +5,7 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use dynamo_transport::files::TextReader;
+use flate2::bufread::MultiGzDecoder;
 use shared::wire::Protocol;
 
 use crate::feed::Heard;
@@ -61,9 +62,8 @@ impl std::fmt::Debug for Replay {
 impl Replay {
     /// Opens a file, and reads its header and first answer.
     pub fn open(path: &Path) -> Result<Self, CannotReplay> {
-        let file = File::open(path).map_err(|source| CannotReplay::File { path: path.to_owned(), source })?;
-        let text =
-            TextReader::new(file).map_err(|source| CannotReplay::File { path: path.to_owned(), source })?;
+        let text = unpacked(path).and_then(TextReader::new);
+        let text = text.map_err(|source| CannotReplay::File { path: path.to_owned(), source })?;
         Self::read(path, BufReader::with_capacity(READ_BYTES, text))
     }
 
@@ -154,6 +154,13 @@ impl Replay {
     }
 }
 
+/// What a file holds, whether it was compressed with gzip or not.
+fn unpacked(path: &Path) -> io::Result<Box<dyn Read + Send>> {
+    let mut file = BufReader::new(File::open(path)?);
+    let is_gzip = file.fill_buf()?.starts_with(&[0x1f, 0x8b]);
+    Ok(if is_gzip { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -185,6 +192,21 @@ mod tests {
         assert_eq!(replay.next_ms(), Some(2));
         assert_eq!(played(&mut replay), [2, 3, 4, 5]);
         assert!(replay.broken().is_none());
+    }
+
+    #[test]
+    fn a_compressed_one_plays_all_that_was_flushed_though_it_was_never_closed() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("some.jsonl.gz");
+        let mut plain = open(text(500)).unwrap();
+        let mut recorder = crate::record::Recorder::create(&path, plain.header()).unwrap();
+        std::iter::from_fn(|| plain.take_until(u64::MAX)).for_each(|heard| recorder.write(&heard).unwrap());
+        recorder.flush().unwrap();
+        assert_eq!(played(&mut Replay::open(&path).unwrap()).len(), 500);
+        drop(recorder);
+        let mut replay = Replay::open(&path).unwrap();
+        assert_eq!((played(&mut replay).len(), replay.broken().is_none()), (500, true));
+        assert!(std::fs::read(&path).unwrap().len() < text(500).len() / 3);
     }
 
     #[test]

@@ -74,8 +74,8 @@ impl Verb for Status {
         let members = match Members::find_within(app, within).await {
             Ok(members) => members,
             Err(Stop::Problem(problem)) if problem.code == "waiting" => {
-                let looker = app.looker().await?.with_timeout(within);
-                let answers = looker.whoami_of_all(looker.addresses()).await;
+                let observer = app.observer().await?.with_timeout(within);
+                let answers = observer.whoami_of_all(observer.addresses()).await;
                 app.output.document(&waiting(answers))?;
                 app.output.note("no cluster yet; `dynamo-ctl cluster init` creates it out of waiting nodes");
                 return Ok(Exit::Unavailable);
@@ -90,9 +90,9 @@ impl Verb for Status {
         let (map, ring, answers, clocks, ending, outdated) = tokio::join!(
             members.map(),
             members.ring(),
-            members.looker().status_of_each(&asked),
-            clocks::wrong(members.looker(), &nodes, &asked),
-            certificates::ending(app, members.looker(), &nodes),
+            members.observer().status_of_each(&asked),
+            clocks::wrong(members.observer(), &nodes, &asked),
+            certificates::ending(app, members.observer(), &nodes),
             profile::outdated(app, &members)
         );
         let map = map?;

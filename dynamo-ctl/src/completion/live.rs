@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::{Looker, Profile, Settings};
+use dynamo_client::{Observer, Profile, Settings};
 use shared::map::ClusterMap;
 use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
@@ -28,11 +28,11 @@ pub(super) fn ask(profile: &Profile, subject: Subject, within: Duration) -> Opti
         // Whoever is silent must not take the answers of the others along.
         let settings = Settings { timeout: within * 4 / 5, ..Settings::default() };
         let answer = async {
-            let looker = Looker::connect_with(&profile.addresses, &credentials, &settings).await.ok()?;
+            let observer = Observer::connect_with(&profile.addresses, &credentials, &settings).await.ok()?;
             match subject {
-                Subject::Cluster => cluster(&looker).await,
-                Subject::Conflicts => keys(&looker, Kind::Conflict).await,
-                Subject::Quarantine => keys(&looker, Kind::Quarantined).await,
+                Subject::Cluster => cluster(&observer).await,
+                Subject::Conflicts => keys(&observer, Kind::Conflict).await,
+                Subject::Quarantine => keys(&observer, Kind::Quarantined).await,
             }
         };
         tokio::time::timeout(within, answer).await.ok()?
@@ -42,18 +42,18 @@ pub(super) fn ask(profile: &Profile, subject: Subject, within: Duration) -> Opti
     asked
 }
 
-async fn cluster(looker: &Looker) -> Option<Names> {
-    let (view, map) = tokio::join!(first(looker, Look::Cluster), first(looker, Look::Map));
+async fn cluster(observer: &Observer) -> Option<Names> {
+    let (view, map) = tokio::join!(first(observer, Look::Cluster), first(observer, Look::Map));
     let (Some(Seen::Cluster(view)), Some(Seen::Map(map))) = (view, map) else { return None };
     Some(names(&view, &map))
 }
 
 /// What the first node answers that answers.
-async fn first(looker: &Looker, look: Look) -> Option<Seen> {
+async fn first(observer: &Observer, look: Look) -> Option<Seen> {
     let mut asked = JoinSet::new();
-    for address in looker.addresses().to_vec() {
-        let (looker, look) = (looker.clone(), look.clone());
-        asked.spawn(async move { looker.ask(address, look).await });
+    for address in observer.addresses().to_vec() {
+        let (observer, look) = (observer.clone(), look.clone());
+        asked.spawn(async move { observer.ask(address, look).await });
     }
     while let Some(answer) = asked.join_next().await {
         if let Ok(Ok(seen)) = answer {
@@ -112,13 +112,13 @@ fn node_in_words(node: &NodeView) -> String {
 }
 
 /// Keys that all the nodes of the profile know of together. Those that no shell could show are left out.
-async fn keys(looker: &Looker, kind: Kind) -> Option<Names> {
+async fn keys(observer: &Observer, kind: Kind) -> Option<Names> {
     let look = match kind {
         Kind::Conflict => Look::Conflicts(ConflictsAsked { limit: KEYS_MAX, ..ConflictsAsked::all() }),
         _ => Look::Quarantine { after: None, limit: KEYS_MAX },
     };
-    let addresses: Vec<SocketAddr> = looker.addresses().to_vec();
-    let answers = looker.ask_all(&addresses, &look).await;
+    let addresses: Vec<SocketAddr> = observer.addresses().to_vec();
+    let answers = observer.ask_all(&addresses, &look).await;
     let mut keys = BTreeMap::new();
     let mut has_answered = false;
     for (_, answer) in answers {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::{Administrator, Answers, ClientError, Looker, Profile, Settings};
+use dynamo_client::{Administrator, Answers, ClientError, Observer, Profile, Settings};
 use shared::id::{Name, NodeId};
 use shared::key::VALUE_BYTES_MAX_DEFAULT;
 use shared::level::Durability;
@@ -33,15 +33,15 @@ pub(super) async fn bring_up(kept: &Kept, nodes: &[NodeFolder], profile: &Profil
     all_listen(nodes).await?;
     let addresses = kept.addresses();
     let credentials = profile.credentials(Plane::Look)?;
-    let looker = Looker::connect_with(&profile.addresses, &credentials, &impatient())
+    let observer = Observer::connect_with(&profile.addresses, &credentials, &impatient())
         .await
         .map_err(|error| not_initialised(&error))?
         .with_timeout(ANSWER_LIMIT);
-    let members = all_answer(&looker, &addresses).await?;
+    let members = all_answer(&observer, &addresses).await?;
     if members.iter().all(|member| member.state_version.is_none()) {
         initialise(kept, profile, members).await?;
     }
-    all_serve(&looker, nodes).await
+    all_serve(&observer, nodes).await
 }
 
 /// A node writes its pid file once it listens. Dialling it before would cost a whole handshake's patience.
@@ -64,9 +64,9 @@ fn impatient() -> Settings {
     settings
 }
 
-async fn all_answer(looker: &Looker, addresses: &[SocketAddr]) -> Result<Vec<Whoami>, DevError> {
+async fn all_answer(observer: &Observer, addresses: &[SocketAddr]) -> Result<Vec<Whoami>, DevError> {
     until(async || {
-        let answers = looker.whoami_of_all(addresses).await;
+        let answers = observer.whoami_of_all(addresses).await;
         let silent = complaints(&answers, |_| None);
         if silent.is_empty() {
             Ok(answers.into_iter().filter_map(|(_, answer)| answer.ok()).collect())
@@ -102,14 +102,14 @@ fn member(whoami: Whoami) -> InitMember {
 }
 
 /// Those of the nodes that are members: one that was added may still wait, and one may have left.
-async fn all_serve(looker: &Looker, nodes: &[NodeFolder]) -> Result<(), DevError> {
+async fn all_serve(observer: &Observer, nodes: &[NodeFolder]) -> Result<(), DevError> {
     let ours: BTreeSet<SocketAddr> = nodes.iter().filter_map(NodeFolder::address).collect();
     until(async || {
         let map =
-            looker.find_map().await.map_err(|error| error.cause().unwrap_or_else(|| error.to_string()))?;
+            observer.find_map().await.map_err(|error| error.cause().unwrap_or_else(|| error.to_string()))?;
         let members = map.members.values().map(|member| member.address);
         let members: Vec<_> = members.filter(|address| ours.contains(address)).collect();
-        let answers = looker.status_of_all(&members).await;
+        let answers = observer.status_of_all(&members).await;
         let ours = answers.iter().filter_map(|(_, answer)| Some(answer.as_ref().ok()?.whoami.node)).collect();
         let missing = complaints(&answers, |status| does_not_serve(status, &ours));
         if missing.is_empty() { Ok(()) } else { Err(missing) }
@@ -120,12 +120,12 @@ async fn all_serve(looker: &Looker, nodes: &[NodeFolder]) -> Result<(), DevError
 /// Whether one node is a member, as it says itself once it answers.
 pub(super) async fn is_member(profile: &Profile, address: SocketAddr) -> Result<bool, DevError> {
     let credentials = profile.credentials(Plane::Look)?;
-    let looker = Looker::connect_with(&[address.to_string()], &credentials, &impatient())
+    let observer = Observer::connect_with(&[address.to_string()], &credentials, &impatient())
         .await
         .map_err(|error| not_initialised(&error))?
         .with_timeout(ANSWER_LIMIT);
     let whoami = until(async || {
-        looker.whoami(address).await.map_err(|error| error.cause().unwrap_or_else(|| error.to_string()))
+        observer.whoami(address).await.map_err(|error| error.cause().unwrap_or_else(|| error.to_string()))
     });
     Ok(whoami.await?.state_version.is_some())
 }
@@ -133,10 +133,10 @@ pub(super) async fn is_member(profile: &Profile, address: SocketAddr) -> Result<
 /// Where every node stands that the running cluster knows of, former members included; nothing where none can tell.
 pub(super) async fn standing(profile: &Profile, addresses: &[SocketAddr]) -> BTreeMap<Name, Status> {
     let Ok(credentials) = profile.credentials(Plane::Look) else { return BTreeMap::new() };
-    let Ok(looker) = Looker::connect_with(&profile.addresses, &credentials, &impatient()).await else {
+    let Ok(observer) = Observer::connect_with(&profile.addresses, &credentials, &impatient()).await else {
         return BTreeMap::new();
     };
-    let known = looker.with_timeout(ANSWER_LIMIT).newest_cluster(addresses).await;
+    let known = observer.with_timeout(ANSWER_LIMIT).newest_cluster(addresses).await;
     known.map_or_else(
         |_| BTreeMap::new(),
         |(cluster, _)| cluster.nodes.into_iter().map(|node| (node.name, node.status)).collect(),

@@ -70,7 +70,7 @@ impl Stage {
     pub(crate) fn quarantined_at(&self, n: usize) -> BTreeMap<String, Vec<String>> {
         let (address, mut all, mut after) = (self.cluster.addresses()[n - 1], BTreeMap::new(), None);
         loop {
-            let page = self.runtime.block_on(self.looker.quarantine(address, after, PAGE_MAX)).unwrap();
+            let page = self.runtime.block_on(self.observer.quarantine(address, after, PAGE_MAX)).unwrap();
             for record in page.records {
                 let values = record.values.iter().flat_map(|one| &one.value).map(text).collect();
                 assert_eq!(all.insert(word(&record.key), values), None, "twice: {}", record.key);
@@ -99,7 +99,7 @@ impl Stage {
     /// What the conflict index of a node has.
     pub(crate) fn conflicts_at(&self, n: usize) -> BTreeMap<String, ConflictNote> {
         let look = Look::Conflicts(ConflictsAsked { limit: PAGE_MAX, ..ConflictsAsked::all() });
-        let seen = self.runtime.block_on(self.looker.ask(self.cluster.addresses()[n - 1], look)).unwrap();
+        let seen = self.runtime.block_on(self.observer.ask(self.cluster.addresses()[n - 1], look)).unwrap();
         let Seen::Conflicts(page) = seen else { panic!("{seen:?}") };
         assert_eq!((page.next, page.uncompared), (None, 0), "that is not all");
         page.conflicts.into_iter().map(|conflict| (word(&conflict.key), conflict.note)).collect()

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use dynamo_client::{Administrator, Client, Looker, Profile, Profiles};
+use dynamo_client::{Administrator, Client, Observer, Profile, Profiles};
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Cluster, Lab, Output, await_until, is_alive};
 use dynamo_transport::{Credentials, Endpoint, Settings};
@@ -35,7 +35,7 @@ pub(crate) struct Stage {
     pub(crate) client: Client,
     pub(crate) bucket: Name,
     pub(crate) administrator: Administrator,
-    pub(crate) looker: Looker,
+    pub(crate) observer: Observer,
     profile: Profile,
     credentials: Credentials,
     lab: Lab,
@@ -57,11 +57,11 @@ impl Stage {
         let profiles = Profiles::load(Some(&lab.config_home().join("dynamo/config.toml"))).unwrap();
         let profile = profiles.get(&cluster.profile().parse().unwrap()).unwrap();
         let runtime = Runtime::new().unwrap();
-        let (client, looker, administrator) = runtime.block_on(async {
-            let looker = Looker::connect(&profile).await.unwrap();
+        let (client, observer, administrator) = runtime.block_on(async {
+            let observer = Observer::connect(&profile).await.unwrap();
             (
                 Client::connect(&profile).await.unwrap(),
-                looker,
+                observer,
                 Administrator::connect(&profile).await.unwrap(),
             )
         });
@@ -73,7 +73,7 @@ impl Stage {
             client,
             bucket: "default".parse().unwrap(),
             administrator,
-            looker,
+            observer,
             credentials: profile.credentials(Plane::Client).unwrap(),
             profile,
             lab,
@@ -120,19 +120,19 @@ impl Stage {
 
     /// The newest view of the cluster that any node has which answers.
     pub(crate) fn view(&self) -> Option<ClusterView> {
-        let newest = self.looker.newest_cluster(self.cluster.addresses());
+        let newest = self.observer.newest_cluster(self.cluster.addresses());
         self.runtime.block_on(newest).ok().map(|(view, _)| view)
     }
 
     /// Which nodes answer for each partition, as any node has it.
     pub(crate) fn ring(&self) -> RingView {
-        self.runtime.block_on(self.looker.ring_of_any(self.cluster.addresses())).unwrap()
+        self.runtime.block_on(self.observer.ring_of_any(self.cluster.addresses())).unwrap()
     }
 
     /// What a node takes in or gives up at this moment; nothing, if it does not answer.
     pub(crate) fn transfers_at(&self, n: usize) -> Vec<Transfer> {
         let address = self.cluster.addresses()[n - 1];
-        let answers = self.runtime.block_on(self.looker.transfers_of_all(&[address]));
+        let answers = self.runtime.block_on(self.observer.transfers_of_all(&[address]));
         answers.into_iter().filter_map(|(_, answer)| answer.ok()).flatten().collect()
     }
 
@@ -156,7 +156,7 @@ impl Stage {
 
     /// What a node says of itself; `None`: it does not answer.
     pub(crate) fn status(&self, n: usize) -> Option<NodeStatus> {
-        self.runtime.block_on(self.looker.status(self.cluster.addresses()[n - 1])).ok()
+        self.runtime.block_on(self.observer.status(self.cluster.addresses()[n - 1])).ok()
     }
 
     /// Looks at a node again and again, until it is as wanted.

@@ -222,7 +222,7 @@ impl Stage {
     }
 
     /// An onlooker at node `n`.
-    pub(crate) async fn looker(&self, n: u8) -> Caller {
+    pub(crate) async fn observer(&self, n: u8) -> Caller {
         self.caller(n, &Subject::Operator(name("olga")), Plane::Look).await
     }
 
@@ -230,7 +230,7 @@ impl Stage {
     pub(crate) async fn found(&self, nodes: &[u8], quorum: Quorum) -> AdminResult {
         let mut members = Vec::new();
         for &n in nodes {
-            members.push(self.looker(n).await.whoami().await);
+            members.push(self.observer(n).await.whoami().await);
         }
         self.found_with(nodes[0], &members, quorum).await
     }

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, interval_at};
 
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
-use crate::look::{Answers, Looker};
+use crate::look::{Answers, Observer};
 
 /// How long a node is waited for that others see down: long enough for one that has just come back.
 const DOWN_MAX: Duration = Duration::from_millis(200);
@@ -49,13 +49,13 @@ pub fn each<'a>(
     nodes.into_iter().map(|node| (node.address, patience(node.liveness, within))).collect()
 }
 
-impl Looker {
+impl Observer {
     /// What each of these answers within its own patience, in the order in which they were named.
     pub async fn ask_each(&self, asked: &[(SocketAddr, Duration)], look: &Look) -> Answers<Seen> {
         let mut asking = JoinSet::new();
         for (place, (address, within)) in asked.iter().copied().enumerate() {
-            let (looker, look) = (self.clone().with_timeout(within), look.clone());
-            asking.spawn(async move { (place, address, looker.ask(address, look).await) });
+            let (observer, look) = (self.clone().with_timeout(within), look.clone());
+            asking.spawn(async move { (place, address, observer.ask(address, look).await) });
         }
         let mut answers = asking.join_all().await;
         answers.sort_by_key(|(place, ..)| *place);
@@ -87,8 +87,8 @@ impl Looker {
         let began = Instant::now();
         let (mut asking, mut answers) = (JoinSet::new(), BTreeMap::new());
         for (place, (address, within)) in asked.iter().copied().enumerate() {
-            let looker = self.clone().with_timeout(within);
-            asking.spawn(async move { (place, looker.status(address).await) });
+            let observer = self.clone().with_timeout(within);
+            asking.spawn(async move { (place, observer.status(address).await) });
         }
         let mut again = interval_at(began + LOOK_AGAIN, LOOK_AGAIN);
         while answers.len() < asked.len() && !asking.is_empty() {
@@ -147,7 +147,7 @@ fn silent(address: SocketAddr, since: Duration) -> ClientError {
 /// What one node remembers.
 pub type Remembered = Result<Vec<Sample>, ClientError>;
 
-impl Looker {
+impl Observer {
     /// How the repairs of each of these stand, each within its own patience.
     pub async fn repair_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<RepairStatus> {
         self.each_of(asked, &Look::Repair, |seen| match seen {
@@ -179,8 +179,8 @@ impl Looker {
     pub async fn memory_of_each(&self, asked: &[(SocketAddr, Duration)], since: Since) -> Vec<Remembered> {
         let mut asking = JoinSet::new();
         for (place, (address, within)) in asked.iter().copied().enumerate() {
-            let looker = self.clone().with_timeout(within);
-            asking.spawn(async move { (place, looker.memory(address, since).await) });
+            let observer = self.clone().with_timeout(within);
+            asking.spawn(async move { (place, observer.memory(address, since).await) });
         }
         let mut told = asking.join_all().await;
         told.sort_by_key(|(place, _)| *place);
@@ -286,9 +286,9 @@ mod tests {
     #[tokio::test]
     async fn whoever_died_a_moment_ago_is_given_up_once_others_see_it() {
         let stage = Stage::of(3);
-        let operator = stage.credentials(&Subject::Operator("looker".parse().unwrap()));
-        let looker = Looker::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap();
-        let at: Vec<SocketAddr> = looker.addresses().to_vec();
+        let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
+        let observer = Observer::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap();
+        let at: Vec<SocketAddr> = observer.addresses().to_vec();
         let told = at.clone();
         *stage.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
             (2, _) => None,
@@ -299,7 +299,7 @@ mod tests {
         });
         // Nobody would wait for so long.
         let asked: Vec<_> = at.iter().map(|address| (*address, Duration::from_hours(1))).collect();
-        let answers = looker.status_of_each(&asked).await;
+        let answers = observer.status_of_each(&asked).await;
         assert_eq!(answers.iter().map(|(address, _)| *address).collect::<Vec<_>>(), at);
         assert_eq!(answers.iter().map(|(_, answer)| answer.is_ok()).collect::<Vec<_>>(), [true, true, false]);
     }

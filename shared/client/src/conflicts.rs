@@ -18,7 +18,11 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use crate::error::ClientError;
-use crate::look::Looker;
+use crate::look::Observer;
+
+/// The name of [`NodeConflicts`] in release 0.1.
+#[deprecated(note = "it is called `NodeConflicts`")]
+pub type Told = NodeConflicts;
 
 /// A key that has siblings, as the nodes know it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +41,7 @@ pub struct KnownConflict {
 
 /// How one node's part went.
 #[derive(Debug)]
-pub struct Told {
+pub struct NodeConflicts {
     /// Which node.
     pub address: SocketAddr,
     /// In how many of its partitions it was not compared with the others since it started, so that it may not know of
@@ -62,13 +66,13 @@ struct Node {
     uncompared: Result<u32, ClientError>,
 }
 
-impl Looker {
+impl Observer {
     /// Asks the conflict index of each of these nodes, page by page and all at the same time, for what fits.
     ///
     /// `asked.after` is where every one of them begins; `asked.limit` the size of a page.
     pub fn conflicts_of_all(&self, nodes: &[SocketAddr], asked: &ConflictsAsked) -> ConflictStream {
-        let looker = |address: &SocketAddr| (*address, self.clone());
-        conflicts(nodes.iter().map(looker), asked)
+        let observer = |address: &SocketAddr| (*address, self.clone());
+        conflicts(nodes.iter().map(observer), asked)
     }
 
     /// The same, each within its own patience for a page.
@@ -77,21 +81,21 @@ impl Looker {
         nodes: &[(SocketAddr, Duration)],
         asked: &ConflictsAsked,
     ) -> ConflictStream {
-        let looker =
+        let observer =
             |(address, within): &(SocketAddr, Duration)| (*address, self.clone().with_timeout(*within));
-        conflicts(nodes.iter().map(looker), asked)
+        conflicts(nodes.iter().map(observer), asked)
     }
 }
 
-fn conflicts(nodes: impl Iterator<Item = (SocketAddr, Looker)>, asked: &ConflictsAsked) -> ConflictStream {
+fn conflicts(nodes: impl Iterator<Item = (SocketAddr, Observer)>, asked: &ConflictsAsked) -> ConflictStream {
     let mut asking = JoinSet::new();
     let limit = asked.limit.clamp(1, CONFLICTS_PAGE_MAX);
     let nodes = nodes
-        .map(|(address, looker)| {
+        .map(|(address, observer)| {
             // One page waits while another is looked at.
             let (sender, pages) = mpsc::channel(1);
             let asked = ConflictsAsked { limit, ..asked.clone() };
-            asking.spawn(ask_one(looker, address, asked, sender));
+            asking.spawn(ask_one(observer, address, asked, sender));
             Node { address, pages, page: VecDeque::new(), is_over: false, uncompared: Ok(0) }
         })
         .collect();
@@ -99,13 +103,13 @@ fn conflicts(nodes: impl Iterator<Item = (SocketAddr, Looker)>, asked: &Conflict
 }
 
 async fn ask_one(
-    looker: Looker,
+    observer: Observer,
     address: SocketAddr,
     mut asked: ConflictsAsked,
     pages: mpsc::Sender<Result<ConflictsPage, ClientError>>,
 ) {
     loop {
-        let page = match looker.ask(address, Look::Conflicts(asked.clone())).await {
+        let page = match observer.ask(address, Look::Conflicts(asked.clone())).await {
             Ok(Seen::Conflicts(page)) => Ok(*page),
             Ok(_) => {
                 Err(ClientError::Strange { address, reason: "the answer is to another question".to_owned() })
@@ -148,8 +152,11 @@ impl ConflictStream {
     }
 
     /// How it went at each node, in the order in which they were named.
-    pub fn end(self) -> Vec<Told> {
-        self.nodes.into_iter().map(|Node { address, uncompared, .. }| Told { address, uncompared }).collect()
+    pub fn end(self) -> Vec<NodeConflicts> {
+        self.nodes
+            .into_iter()
+            .map(|Node { address, uncompared, .. }| NodeConflicts { address, uncompared })
+            .collect()
     }
 }
 
@@ -227,9 +234,9 @@ mod tests {
         ConflictsPage { conflicts, next: last.filter(|_| !is_last), uncompared: 0 }
     }
 
-    async fn looker(stage: &Stage) -> Looker {
-        let operator = stage.credentials(&Subject::Operator("looker".parse().unwrap()));
-        Looker::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap()
+    async fn observer(stage: &Stage) -> Observer {
+        let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
+        Observer::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap()
     }
 
     async fn all(stream: &mut ConflictStream) -> Vec<KnownConflict> {
@@ -252,10 +259,10 @@ mod tests {
             Look::Conflicts(asked) => Some(Ok(Seen::Conflicts(Box::new(page(&held[number], &asked))))),
             _ => None,
         });
-        let looker = looker(&stage).await;
+        let observer = observer(&stage).await;
         // Pages of two, so that they end at different places.
         let asked = ConflictsAsked { limit: 2, ..ConflictsAsked::all() };
-        let mut stream = looker.conflicts_of_all(looker.addresses(), &asked);
+        let mut stream = observer.conflicts_of_all(observer.addresses(), &asked);
         let told = all(&mut stream).await;
         assert_eq!(told.iter().map(|conflict| conflict.key.clone()).collect::<Vec<_>>(), keys);
         assert_eq!(told[0].known, [(0, note(2)), (1, note(3))]);
@@ -278,9 +285,9 @@ mod tests {
             }
             _ => None,
         });
-        let looker = looker(&stage).await;
+        let observer = observer(&stage).await;
         let asked = ConflictsAsked { limit: 1, ..ConflictsAsked::all() };
-        let mut stream = looker.conflicts_of_all(looker.addresses(), &asked);
+        let mut stream = observer.conflicts_of_all(observer.addresses(), &asked);
         assert_eq!(all(&mut stream).await.len(), 2, "the page before, and the one that gets no further");
         let ended = stream.end();
         assert!(matches!(&ended[0].uncompared, Err(error) if error.failure().is_some()), "{ended:?}");

@@ -93,10 +93,10 @@ pub mod update;
 
 pub use admin::Administrator;
 pub use client::Client;
-pub use conflicts::{ConflictStream, KnownConflict, Told};
+pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
 pub use error::{Attempt, Attempts, ClientError, Trouble};
 pub use keys::{KeyStream, PartitionMissing};
-pub use look::{Answers, Looker};
+pub use look::{Answers, Observer};
 pub use options::{DeleteOptions, GetOptions, KeysOptions, PutOptions, UpdateOptions};
 pub use profile::{Pair, Profile, ProfileError, Profiles};
 pub use settings::Settings;
@@ -104,6 +104,8 @@ pub use settings::Settings;
 pub use shared::id::Name;
 pub use shared::key::{Key, Value};
 pub use shared::wire::client::{Got, Sibling, Written};
+#[expect(deprecated, reason = "programs of release 0.1 find them here")]
+pub use {conflicts::Told, look::Looker};
 
 /// What the README shows to application programmers compiles.
 #[cfg(doctest)]

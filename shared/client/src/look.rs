@@ -30,9 +30,13 @@ const GRACE: Duration = Duration::from_millis(250);
 /// A node that is silent for so long has the next one asked as well; it is still listened to.
 const NEXT_AFTER: Duration = Duration::from_secs(1);
 
-/// Somebody who looks. Cheap to clone.
+/// The name of [`Observer`] in release 0.1.
+#[deprecated(note = "it is called `Observer`")]
+pub type Looker = Observer;
+
+/// Asks nodes about themselves and the cluster; read-only. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Looker {
+pub struct Observer {
     channel: Channel,
 }
 
@@ -42,7 +46,7 @@ type Read<T> = fn((SocketAddr, Result<Seen, Wrong>)) -> Result<T, Wrong>;
 /// What each of several nodes answered, in the order in which they were named.
 pub type Answers<T> = Vec<(SocketAddr, Result<T, ClientError>)>;
 
-impl Looker {
+impl Observer {
     /// As the profile says, with the usual [`Settings`].
     pub async fn connect(profile: &Profile) -> Result<Self, ClientError> {
         Ok(Self { channel: Channel::to_profile(Plane::Look, profile).await? })
@@ -136,8 +140,8 @@ impl Looker {
     pub async fn find_map(&self) -> Result<ClusterMap, ClientError> {
         let mut asked = JoinSet::new();
         for address in self.channel.seeds.clone() {
-            let looker = self.clone();
-            asked.spawn(async move { map(looker.look(address, Look::Map).await) });
+            let observer = self.clone();
+            asked.spawn(async move { map(observer.look(address, Look::Map).await) });
         }
         let mut in_vain = Vec::new();
         while let Some(answer) = asked.join_next().await {
@@ -161,8 +165,8 @@ impl Looker {
     ) -> Result<(ClusterView, Vec<SocketAddr>), ClientError> {
         let mut asked = JoinSet::new();
         for address in addresses.iter().copied() {
-            let looker = self.clone();
-            asked.spawn(async move { (address, cluster(looker.look(address, Look::Cluster).await)) });
+            let observer = self.clone();
+            asked.spawn(async move { (address, cluster(observer.look(address, Look::Cluster).await)) });
         }
         let (mut views, mut in_vain) = (Vec::new(), Vec::new());
         let mut silent: Vec<SocketAddr> = addresses.to_vec();
@@ -261,8 +265,8 @@ impl Looker {
         let (mut asked, mut left, mut in_vain) = (JoinSet::new(), addresses.iter().copied(), Vec::new());
         loop {
             if let Some(address) = left.next() {
-                let (looker, look) = (self.clone(), look.clone());
-                asked.spawn(async move { read(looker.look(address, look).await) });
+                let (observer, look) = (self.clone(), look.clone());
+                asked.spawn(async move { read(observer.look(address, look).await) });
             } else if asked.is_empty() {
                 return Err(Wrong::all_into_error(in_vain));
             }
@@ -288,8 +292,8 @@ impl Looker {
     ) -> Vec<(SocketAddr, Result<T, Wrong>)> {
         let mut asked = JoinSet::new();
         for (place, address) in addresses.iter().copied().enumerate() {
-            let (looker, look) = (self.clone(), look.clone());
-            asked.spawn(async move { (place, address, read(looker.look(address, look).await)) });
+            let (observer, look) = (self.clone(), look.clone());
+            asked.spawn(async move { (place, address, read(observer.look(address, look).await)) });
         }
         let mut answers = asked.join_all().await;
         answers.sort_by_key(|(place, ..)| *place);
@@ -417,9 +421,9 @@ mod tests {
     use crate::sample;
     use crate::stage::{Stage, brisk};
 
-    async fn looker(stage: &Stage) -> Looker {
-        let operator = stage.credentials(&Subject::Operator("looker".parse().unwrap()));
-        Looker::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap()
+    async fn observer(stage: &Stage) -> Observer {
+        let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
+        Observer::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap()
     }
 
     fn view(version: u64) -> ClusterView {
@@ -453,14 +457,14 @@ mod tests {
             1 => Some(Ok(Seen::Cluster(Box::new(view(5))))),
             _ => None,
         });
-        let looker = looker(&stage).await;
-        let (newest, answered) = looker.newest_cluster(looker.addresses()).await.unwrap();
+        let observer = observer(&stage).await;
+        let (newest, answered) = observer.newest_cluster(observer.addresses()).await.unwrap();
         assert_eq!(newest.version, 5);
-        assert_eq!(answered, [looker.addresses()[1], looker.addresses()[0]]);
+        assert_eq!(answered, [observer.addresses()[1], observer.addresses()[0]]);
 
         *stage.shared.look.lock().unwrap() =
             Box::new(|number, _| Some(Err(Failure::Waiting { node: format!("n{number}") })));
-        let error = looker.newest_cluster(looker.addresses()).await.unwrap_err();
+        let error = observer.newest_cluster(observer.addresses()).await.unwrap_err();
         assert!(matches!(error.failure(), Some(Failure::Waiting { .. })), "{error}");
     }
 
@@ -477,12 +481,12 @@ mod tests {
                 _ => Some(Err(Failure::Refused { reason: "no such zone".into() })),
             }
         });
-        let looker = looker(&stage).await;
-        let error = looker.plan_of_any(looker.addresses(), Vec::new()).await.unwrap_err();
+        let observer = observer(&stage).await;
+        let error = observer.plan_of_any(observer.addresses(), Vec::new()).await.unwrap_err();
         assert_eq!(error.to_string(), "no such zone");
         assert_eq!(*asked.lock().unwrap(), [0, 1, 2]);
-        let first = &looker.addresses()[2..];
-        assert_eq!(looker.plan_of_any(first, Vec::new()).await.unwrap_err().to_string(), "no such zone");
+        let first = &observer.addresses()[2..];
+        assert_eq!(observer.plan_of_any(first, Vec::new()).await.unwrap_err().to_string(), "no such zone");
         assert_eq!(asked.lock().unwrap().len(), 4);
     }
 }

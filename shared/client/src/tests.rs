@@ -28,7 +28,7 @@ use crate::options::{GetOptions, KeysOptions, PutOptions, UpdateOptions};
 use crate::sample;
 use crate::settings::Settings;
 use crate::stage::{Reply, Stage, brisk, default_bucket, hasty, key};
-use crate::{Administrator, Client, Looker};
+use crate::{Administrator, Client, Observer};
 
 fn context() -> Context {
     Context::new("sealed").unwrap()
@@ -303,7 +303,7 @@ async fn what_cannot_be_is_refused_before_anybody_is_asked() {
 #[tokio::test]
 async fn a_certificate_of_another_authority_or_role_is_not_authorised() {
     let (stage, other) = (Stage::of(3), Stage::of(1));
-    let operator = stage.credentials(&Subject::Operator("looker".parse().unwrap()));
+    let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
     for credentials in [other.client_credentials(), operator] {
         let error = Client::connect_with(&stage.addresses(), &credentials, brisk()).await.unwrap_err();
         assert_eq!(error.code(), "not-authorised", "{error:?}");
@@ -516,14 +516,14 @@ async fn an_onlooker_hears_who_answers_and_who_is_silent_in_order() {
         Look::Whoami => Some(Ok(Seen::Whoami(whoami(number)))),
         _ => Some(Err(Failure::Waiting { node: format!("n{}", number + 1) })),
     });
-    let operator = stage.credentials(&Subject::Operator("looker".parse().unwrap()));
-    let looker = Looker::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap();
-    let error = looker.find_map().await.unwrap_err();
+    let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
+    let observer = Observer::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap();
+    let error = observer.find_map().await.unwrap_err();
     assert_eq!(error.code(), "waiting");
     // Everybody is connected by now; only the silent one takes its time.
-    assert_eq!(looker.map_of_all(looker.addresses()).await.len(), 3);
-    let looker = looker.with_timeout(Duration::from_secs(1));
-    let answers = looker.whoami_of_all(looker.addresses()).await;
+    assert_eq!(observer.map_of_all(observer.addresses()).await.len(), 3);
+    let observer = observer.with_timeout(Duration::from_secs(1));
+    let answers = observer.whoami_of_all(observer.addresses()).await;
     let names: Vec<Option<String>> = answers
         .iter()
         .map(|(_, answer)| answer.as_ref().ok().map(|whoami| whoami.name.to_string()))
@@ -565,9 +565,9 @@ async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_e
     *stage.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Set { version: 2 })));
     let address = stage.addresses()[0].parse().unwrap();
     let root = stage.credentials(&Subject::Admin("root".parse().unwrap()));
-    let looker = Looker::connect_with(&stage.addresses(), &root, &brisk()).await.unwrap();
+    let observer = Observer::connect_with(&stage.addresses(), &root, &brisk()).await.unwrap();
     // It says nothing of what came later, whatever it would say to others.
-    assert_eq!(looker.whoami(address).await.unwrap().speaks, Protocol::FIRST);
+    assert_eq!(observer.whoami(address).await.unwrap().speaks, Protocol::FIRST);
 
     let admin = Administrator::connect_with(&stage.addresses(), &root, &brisk()).await.unwrap();
     assert_eq!(admin.ask(address, &Admin::Pause { pause: true }).await.unwrap(), Done::Set { version: 2 });

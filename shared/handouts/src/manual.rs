@@ -54,17 +54,19 @@ impl Manual<'_> {
         let about = command.get_about().map(ToString::to_string).unwrap_or_default();
         roff.text([roman(format!("{name} - {}", about.trim_end_matches('.')))]);
         heading(&mut roff, "SYNOPSIS");
-        roff.text(synopsis(command, above.is_none()));
+        roff.text(synopsis(command));
         heading(&mut roff, "DESCRIPTION");
         let description = command.get_long_about().or(command.get_about());
         paragraphs(&mut roff, &description.map(ToString::to_string).unwrap_or_default());
-        options(&mut roff, command, above);
-        commands(&mut roff, command);
-        let sections = (self.sections)(name);
+        let (explained, sections): (Vec<_>, Vec<_>) =
+            (self.sections)(name).into_iter().partition(|section| matches!(section, Section::Examples(_)));
         // Those that are explained stand for those of the help.
-        if !sections.iter().any(|section| matches!(section, Section::Examples(_))) {
+        if explained.is_empty() {
             examples(&mut roff, command);
         }
+        explained.into_iter().for_each(|section| section.write(&mut roff, above));
+        options(&mut roff, command, above);
+        commands(&mut roff, command);
         for section in sections {
             section.write(&mut roff, above);
         }
@@ -108,22 +110,15 @@ fn shown(command: &Command) -> impl Iterator<Item = &Arg> {
     command.get_arguments().filter(|argument| !argument.is_hide_set())
 }
 
-/// `dynamo-ctl put [-b|--bucket NAME] KEY VALUE`
-fn synopsis(command: &Command, is_root: bool) -> Vec<Inline> {
+/// `dynamo-ctl put [OPTION]... KEY VALUE`
+fn synopsis(command: &Command) -> Vec<Inline> {
     let name = command.get_bin_name().unwrap_or_else(|| command.get_name());
     let mut line = vec![bold(name)];
-    let is_plain =
-        |argument: &&Arg| !is_global(argument) && !matches!(argument.get_id().as_str(), "help" | "version");
-    for option in shown(command).filter(|argument| !argument.is_positional()).filter(is_plain) {
-        line.push(roman(if option.is_required_set() { " " } else { " [" }));
+    for option in shown(command).filter(|argument| !argument.is_positional() && argument.is_required_set()) {
+        line.push(roman(" "));
         line.extend(spelled(option, "|"));
-        line.push(roman(if option.is_required_set() { "" } else { "]" }));
     }
-    if shown(command).any(is_global) {
-        line.push(roman(" ["));
-        line.push(italic(if is_root { "OPTION" } else { "GLOBAL OPTION" }));
-        line.push(roman("]..."));
-    }
+    line.extend([roman(" ["), italic("OPTION"), roman("]...")]);
     for positional in command.get_positionals().filter(|argument| !argument.is_hide_set()) {
         let many = if takes_many(positional) { "..." } else { "" };
         line.push(roman(if positional.is_required_set() { " " } else { " [" }));
@@ -176,26 +171,30 @@ fn options(roff: &mut Roff, command: &Command, above: Option<&str>) {
         let (positionals, options): (Vec<&Arg>, Vec<&Arg>) =
             own.iter().partition(|argument| argument.is_positional());
         for argument in positionals.into_iter().chain(options) {
-            option(roff, argument, true);
+            option(roff, argument);
         }
     }
     let global: Vec<&Arg> = shown(command).filter(|argument| is_global(argument)).collect();
     if !global.is_empty() {
         heading(roff, "GLOBAL OPTIONS");
-        for argument in global {
-            option(roff, argument, above.is_none());
+        if above.is_none() {
+            return global.into_iter().for_each(|argument| option(roff, argument));
         }
+        let program = command.get_bin_name().and_then(|name| name.split(' ').next()).unwrap_or_default();
+        let names: Vec<String> =
+            global.iter().filter_map(|argument| Some(format!("--{}", argument.get_long()?))).collect();
+        roff.text([roman(format!("{}: see ", names.join(", "))), bold(program), roman("(1).")]);
     }
 }
 
-fn option(roff: &mut Roff, argument: &Arg, in_full: bool) {
+fn option(roff: &mut Roff, argument: &Arg) {
     roff.control("TP", []);
     if argument.is_positional() {
         roff.text([italic(value_of(argument))]);
     } else {
         roff.text(spelled(argument, ", "));
     }
-    let long = argument.get_long_help().filter(|_| in_full);
+    let long = argument.get_long_help();
     let help = long.or(argument.get_help()).map(ToString::to_string).unwrap_or_default();
     for (at, paragraph) in help.split("\n\n").enumerate() {
         if at > 0 {
@@ -207,9 +206,7 @@ fn option(roff: &mut Roff, argument: &Arg, in_full: bool) {
         }
         roff.text(line);
     }
-    if in_full {
-        values(roff, argument);
-    }
+    values(roff, argument);
 }
 
 fn what_if_it_is_not_given(argument: &Arg) -> Vec<Inline> {
@@ -327,8 +324,13 @@ mod tests {
             .arg(Arg::new("weight").long("weight").value_name("N").default_value("1").help("How much"))
             .arg(Arg::new("dry").short('n').long("dry-run").action(ArgAction::SetTrue).help("Only look"))
             .arg(Arg::new("as").long("as").required(true).value_parser(["guest", "member"]).help("As what"));
-        let output =
-            Arg::new("output").short('o').global(true).help_heading(GLOBAL).env("TOOL_OUTPUT").help("How");
+        let output = Arg::new("output")
+            .short('o')
+            .long("output")
+            .global(true)
+            .help_heading(GLOBAL)
+            .env("TOOL_OUTPUT")
+            .help("How");
         let tool = Command::new("tool").about("A tool").arg(output).subcommand(join);
         let sections = |_: &str| vec![Section::SeeAlso(&["other", "tool.toml(5)"])];
         let pages = Manual { command: tool, sections: &sections }.pages();
@@ -341,24 +343,26 @@ mod tests {
         for wanted in [
             ".TH TOOL-JOIN 1 ",
             "tool\\-join \\- Let somebody in\n",
-            "[\\fB\\-\\-weight\\fR \\fIN\\fR]",
-            "[\\fB\\-n\\fR|\\fB\\-\\-dry\\-run\\fR]",
+            "\\fB\\-\\-weight\\fR \\fIN\\fR",
+            "\\fB\\-n\\fR, \\fB\\-\\-dry\\-run\\fR",
             " \\fB\\-\\-as\\fR \\fIAS\\fR",
             "\\fIWHO\\fR...",
             "Not before \\fBplan commit\\fR.",
             "How much [default: 1]",
             "\\fBguest\\fR",
-            "[environment: \\fBTOOL_OUTPUT\\fR]",
+            "\\-\\-output: see \\fBtool\\fR(1).",
             "tool join anna \\-\\-weight 2\n",
             ".SH \"SEE ALSO\"\n\\fBtool\\fR(1), \\fBother\\fR(1), \\fBtool.toml\\fR(5)\n",
         ] {
             assert!(page.contains(wanted), "no {wanted} in\n{page}");
         }
+        assert!(page.find(".SH EXAMPLES") < page.find(".SH OPTIONS"), "{page}");
     }
 
     #[test]
     fn a_program_lists_its_commands() {
         let page = page("tool.1");
+        assert!(page.contains("[environment: \\fBTOOL_OUTPUT\\fR]"), "{page}");
         assert!(page.contains(".SH COMMANDS\n.TP\n\\fBtool\\-join\\fR(1)\nLet somebody in\n"), "{page}");
     }
 }

@@ -73,8 +73,8 @@ impl Verb for AuditList {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let looker = app.looker().await?;
-        let mut audits = read::all(&looker, self.node.as_ref()).await?;
+        let observer = app.observer().await?;
+        let mut audits = read::all(&observer, self.node.as_ref()).await?;
         if let (Some(name), true) = (&self.node, audits.is_empty()) {
             let unknown =
                 Problem::new(Exit::NotFound, "unknown-node", format!("no node is called `{name}` here"));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use dynamo_client::{ClientError, Looker};
+use dynamo_client::{ClientError, Observer};
 use serde::Serialize;
 use serde_json::Value;
 use shared::error::Failure;
@@ -68,14 +68,14 @@ impl Audit {
 }
 
 /// The audits of every member, and of the profile's other nodes; or only of the node of that name or id. By name.
-pub(super) async fn all(looker: &Looker, only: Option<&Name>) -> Result<Vec<Audit>, Stop> {
+pub(super) async fn all(observer: &Observer, only: Option<&Name>) -> Result<Vec<Audit>, Stop> {
     let mut asked = JoinSet::new();
-    for (address, (name, id)) in nodes(looker).await? {
+    for (address, (name, id)) in nodes(observer).await? {
         let has_id = |only: &Name| id.is_some_and(|id| id.to_string() == only.as_str());
         if only.is_none_or(|only| only.as_str() == name || has_id(only)) {
-            let looker = looker.clone();
+            let observer = observer.clone();
             asked.spawn(async move {
-                let read = whole(&looker, address).await.map_err(|error| not_done_by(&name, error));
+                let read = whole(&observer, address).await.map_err(|error| not_done_by(&name, error));
                 Audit { node: name, address, read }
             });
         }
@@ -86,8 +86,8 @@ pub(super) async fn all(looker: &Looker, only: Option<&Name>) -> Result<Vec<Audi
 }
 
 /// Whom to ask, and what they are called, with their ids: one that does not answer, by its address.
-async fn nodes(looker: &Looker) -> Result<BTreeMap<SocketAddr, (String, Option<NodeId>)>, Stop> {
-    let members = match looker.find_map().await {
+async fn nodes(observer: &Observer) -> Result<BTreeMap<SocketAddr, (String, Option<NodeId>)>, Stop> {
+    let members = match observer.find_map().await {
         Ok(map) => map.members,
         Err(error) if matches!(error.failure(), Some(Failure::Waiting { .. })) => BTreeMap::new(),
         Err(error) => return Err(error.into()),
@@ -95,9 +95,9 @@ async fn nodes(looker: &Looker) -> Result<BTreeMap<SocketAddr, (String, Option<N
     let called = members.iter().map(|(id, member)| (member.address, (member.name.to_string(), Some(*id))));
     let mut nodes: BTreeMap<SocketAddr, (String, Option<NodeId>)> = called.collect();
     let others: Vec<SocketAddr> =
-        looker.addresses().iter().copied().filter(|address| !nodes.contains_key(address)).collect();
+        observer.addresses().iter().copied().filter(|address| !nodes.contains_key(address)).collect();
     let mut known: Vec<NodeId> = members.into_keys().collect();
-    for (address, answer) in looker.whoami_of_all(&others).await {
+    for (address, answer) in observer.whoami_of_all(&others).await {
         match answer {
             // The profile may name a node twice, or a member by another address.
             Ok(whoami) if known.contains(&whoami.node) => {}
@@ -113,11 +113,11 @@ async fn nodes(looker: &Looker) -> Result<BTreeMap<SocketAddr, (String, Option<N
     Ok(nodes)
 }
 
-async fn whole(looker: &Looker, address: SocketAddr) -> Result<AuditLog, ClientError> {
+async fn whole(observer: &Observer, address: SocketAddr) -> Result<AuditLog, ClientError> {
     let mut whole = AuditLog::default();
     let mut pages = Pages::new(0);
     while let Some(after) = pages.cursor() {
-        let page = page(looker, address, after).await?;
+        let page = page(observer, address, after).await?;
         let next = page.last().map(|last| last.sequence).filter(|last| *last > after);
         if next.is_some() {
             page.into_iter().for_each(|line| whole.take(line));
@@ -127,8 +127,8 @@ async fn whole(looker: &Looker, address: SocketAddr) -> Result<AuditLog, ClientE
     Ok(whole)
 }
 
-async fn page(looker: &Looker, address: SocketAddr, after: u64) -> Result<Vec<AuditLine>, ClientError> {
-    match looker.ask(address, Look::Audit { after, limit: PAGE_LINES }).await? {
+async fn page(observer: &Observer, address: SocketAddr, after: u64) -> Result<Vec<AuditLine>, ClientError> {
+    match observer.ask(address, Look::Audit { after, limit: PAGE_LINES }).await? {
         Seen::Audit(lines) => Ok(lines),
         // Another answer to this question cannot be; to take it for an empty one does no harm.
         _ => Ok(Vec::new()),

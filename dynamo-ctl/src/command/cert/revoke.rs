@@ -56,7 +56,7 @@ impl Verb for CertRevoke {
         let (_, profile) = app.profile()?;
         let members = Members::find(app).await?;
         let addresses: Vec<_> = members.members().map(|node| node.address).collect();
-        let shown = members.looker().whoami_of_all(&addresses).await;
+        let shown = members.observer().whoami_of_all(&addresses).await;
         let certificate = self.certificate(&members, &shown)?;
         refuse_own(&certificate, profile.admin.as_ref().map(|pair| pair.cert.clone()))?;
         let shown_by: Vec<Name> = shown

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use clap::Args;
 use dynamo_client::address::resolve;
-use dynamo_client::{ClientError, Looker};
+use dynamo_client::{ClientError, Observer};
 use serde::Serialize;
 use shared::id::Name;
 use shared::key::VALUE_BYTES_MAX_DEFAULT;
@@ -122,14 +122,14 @@ impl ClusterInit {
     async fn find(&self, app: &mut App) -> Result<Vec<(SocketAddr, Whoami)>, Stop> {
         let mut found = Vec::new();
         let named: Vec<&String> = self.nodes.iter().filter(|node| !node.contains(':')).collect();
-        let listed = if named.is_empty() { Vec::new() } else { of_profile(&app.looker().await?).await };
+        let listed = if named.is_empty() { Vec::new() } else { of_profile(&app.observer().await?).await };
         for node in &self.nodes {
             if named.contains(&node) {
                 found.push(by_name(node, &listed)?);
                 continue;
             }
-            let looker = app.looker_at(std::slice::from_ref(node)).await?;
-            found.push(at_address(node, &looker).await?);
+            let observer = app.observer_at(std::slice::from_ref(node)).await?;
+            found.push(at_address(node, &observer).await?);
         }
         Ok(found)
     }
@@ -148,8 +148,8 @@ fn not_known(error: ClientError) -> Problem {
 }
 
 /// The nodes that the profile lists and that answer.
-async fn of_profile(looker: &Looker) -> Vec<(SocketAddr, Whoami)> {
-    let answers = looker.whoami_of_all(looker.addresses()).await;
+async fn of_profile(observer: &Observer) -> Vec<(SocketAddr, Whoami)> {
+    let answers = observer.whoami_of_all(observer.addresses()).await;
     answers.into_iter().filter_map(|(address, answer)| answer.ok().map(|whoami| (address, whoami))).collect()
 }
 
@@ -169,10 +169,10 @@ fn by_name(name: &str, listed: &[(SocketAddr, Whoami)]) -> Result<(SocketAddr, W
 }
 
 /// The node at an address; a host may have several, of which one answers.
-async fn at_address(node: &str, looker: &Looker) -> Result<(SocketAddr, Whoami), Stop> {
+async fn at_address(node: &str, observer: &Observer) -> Result<(SocketAddr, Whoami), Stop> {
     let addresses = resolve(&[node.to_owned()]).await?;
     let mut failed = None;
-    for (address, answer) in looker.whoami_of_all(&addresses).await {
+    for (address, answer) in observer.whoami_of_all(&addresses).await {
         match answer {
             Ok(whoami) => return Ok((address, whoami)),
             Err(error) => failed = failed.or(Some(error)),

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use clap::Args;
-use dynamo_client::{ConflictStream, KnownConflict, Looker, census};
+use dynamo_client::{ConflictStream, KnownConflict, Observer, census};
 use shared::id::{BucketId, Name, NodeId};
 use shared::map::ClusterMap;
 use shared::wire::cluster::ClusterView;
@@ -88,7 +88,7 @@ impl Conditions {
 /// The members of the cluster, ready to be asked.
 pub(super) struct Surveyor {
     pub(super) map: ClusterMap,
-    looker: Looker,
+    observer: Observer,
     nodes: Vec<NodeId>,
     addresses: Vec<SocketAddr>,
     /// How the nodes see each other, where anybody told.
@@ -100,19 +100,20 @@ impl Surveyor {
     /// Finds out who the members are.
     pub(super) async fn new(app: &mut App) -> Result<Self, Stop> {
         let page_max = if app.origin("timeout") == Origin::Default { PAGE_MAX } else { app.timeout() };
-        let looker = app.looker().await?;
-        let (map, view) = tokio::join!(looker.find_map(), looker.newest_cluster(looker.addresses()));
+        let observer = app.observer().await?;
+        let (map, view) = tokio::join!(observer.find_map(), observer.newest_cluster(observer.addresses()));
         let map = map?;
         let (nodes, addresses) = members(&map);
         let view = view.ok().map(|(view, _)| view);
-        Ok(Self { map, looker: looker.with_timeout(page_max), nodes, addresses, view, page_max })
+        Ok(Self { map, observer: observer.with_timeout(page_max), nodes, addresses, view, page_max })
     }
 
     /// Finds out who the members are now: from one of those that were, or from an address of the profile.
     pub(super) async fn refresh(&mut self) -> Result<(), Problem> {
         let mut known = self.addresses.clone();
-        known.extend(self.looker.addresses().iter().filter(|seed| !self.addresses.contains(seed)));
-        let (map, view) = tokio::join!(self.looker.map_of_any(&known), self.looker.newest_cluster(&known));
+        known.extend(self.observer.addresses().iter().filter(|seed| !self.addresses.contains(seed)));
+        let (map, view) =
+            tokio::join!(self.observer.map_of_any(&known), self.observer.newest_cluster(&known));
         self.view = view.ok().map(|(view, _)| view);
         let map = map?;
         if map.version >= self.map.version {
@@ -134,7 +135,7 @@ impl Surveyor {
         let patience = |node: &NodeId| census::patience(liveness(*node), self.page_max);
         let each: Vec<(SocketAddr, Duration)> =
             self.addresses.iter().copied().zip(self.nodes.iter().map(patience)).collect();
-        Survey { of: self, stream: self.looker.conflicts_of_each(&each, asked) }
+        Survey { of: self, stream: self.observer.conflicts_of_each(&each, asked) }
     }
 
     /// The members, in the order in which they are asked.

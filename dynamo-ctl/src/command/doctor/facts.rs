@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use dynamo_client::findings::{
-    AuthorityFacts, CertificateFacts, DiskTrend, Facts, NodeFacts, Recent, Thresholds, Told, clocks,
+    AuthorityFacts, CertificateFacts, DiskTrend, Facts, NodeFacts, Recent, SelfReport, Thresholds, clocks,
 };
-use dynamo_client::{ClientError, Looker, Profile, census};
+use dynamo_client::{ClientError, Observer, Profile, census};
 use dynamo_transport::authority::Believed;
 use dynamo_transport::{Identity, files};
 use shared::error::Failure;
@@ -38,17 +38,17 @@ pub(super) async fn gather(
     let mut nodes: Vec<NodeView> = members.with_lost().cloned().collect();
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let asked = census::each(&nodes, within);
-    let looker = members.looker();
+    let observer = members.observer();
     let newest = |resolution, count| Since { resolution, start: Start::Newest(count) };
     let (map, ring, statuses, repairs, transfers, past, lately, certificates) = tokio::join!(
         members.map(),
         members.ring(),
-        looker.status_of_each(&asked),
-        looker.repair_of_each(&asked),
-        looker.transfers_of_each(&asked),
-        looker.memory_of_each(&asked, newest(Resolution::Ten, TENS)),
-        looker.memory_of_each(&asked, newest(Resolution::Second, seconds)),
-        certificates_of(looker, &asked),
+        observer.status_of_each(&asked),
+        observer.repair_of_each(&asked),
+        observer.transfers_of_each(&asked),
+        observer.memory_of_each(&asked, newest(Resolution::Ten, TENS)),
+        observer.memory_of_each(&asked, newest(Resolution::Second, seconds)),
+        certificates_of(observer, &asked),
     );
     let (map, ring) = (map?, ring?);
     let is_refused = |error: &ClientError| error.is_their_certificate_out_of_date();
@@ -115,7 +115,7 @@ pub(super) async fn gather(
     })
 }
 
-fn facts_of(node: &NodeView, told: Result<Box<Told>, String>) -> NodeFacts {
+fn facts_of(node: &NodeView, told: Result<Box<SelfReport>, String>) -> NodeFacts {
     NodeFacts {
         node: node.node,
         name: node.name.clone(),
@@ -127,15 +127,15 @@ fn facts_of(node: &NodeView, told: Result<Box<Told>, String>) -> NodeFacts {
 }
 
 /// A node that waits with an empty store has no status; that it waits is what there is to know.
-fn waiting(error: &ClientError) -> Result<Told, String> {
+fn waiting(error: &ClientError) -> Result<SelfReport, String> {
     match error.failure() {
-        Some(Failure::Waiting { .. }) => Ok(Told::default()),
+        Some(Failure::Waiting { .. }) => Ok(SelfReport::default()),
         _ => Err(error.cause().unwrap_or_else(|| error.to_string())),
     }
 }
 
-fn told_by(status: NodeStatus) -> Told {
-    Told {
+fn told_by(status: NodeStatus) -> SelfReport {
+    SelfReport {
         program: Some(status.whoami.release()),
         state_version: status.whoami.state_version,
         uptime_ms: status.uptime_ms,
@@ -147,7 +147,7 @@ fn told_by(status: NodeStatus) -> Told {
         damaged_records: status.counters.damaged_records,
         store: status.store,
         drain: status.drain,
-        ..Told::default()
+        ..SelfReport::default()
     }
 }
 
@@ -160,11 +160,11 @@ fn recent(past: &[Sample], lately: &[Sample]) -> Recent {
 }
 
 /// Whom the certificate of each speaks for, and until when.
-async fn certificates_of(looker: &Looker, asked: &[(SocketAddr, Duration)]) -> Vec<Option<Identity>> {
+async fn certificates_of(observer: &Observer, asked: &[(SocketAddr, Duration)]) -> Vec<Option<Identity>> {
     let mut asking = JoinSet::new();
     for (place, (address, within)) in asked.iter().copied().enumerate() {
-        let looker = looker.clone().with_timeout(within);
-        asking.spawn(async move { (place, looker.identity(address).await) });
+        let observer = observer.clone().with_timeout(within);
+        asking.spawn(async move { (place, observer.identity(address).await) });
     }
     let mut told = asking.join_all().await;
     told.sort_by_key(|(place, _)| *place);

@@ -95,7 +95,7 @@ impl Verb for Health {
         nodes.sort_by(|one, other| one.name.cmp(&other.name));
         let asked = census::each(&nodes, within);
         let (map, ring, answers) =
-            tokio::join!(members.map(), members.ring(), members.looker().status_of_each(&asked));
+            tokio::join!(members.map(), members.ring(), members.observer().status_of_each(&asked));
         let demand = self.demand(&map?)?;
         let question = Question {
             demand,

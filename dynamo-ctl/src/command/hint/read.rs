@@ -38,7 +38,7 @@ impl Kept {
     /// Asks these.
     pub(super) async fn of(members: &Members, nodes: Vec<NodeView>) -> Self {
         let addresses: Vec<SocketAddr> = nodes.iter().map(|node| node.address).collect();
-        let answers = members.looker().ask_all(&addresses, &Look::Hints).await;
+        let answers = members.observer().ask_all(&addresses, &Look::Hints).await;
         let mut kept = Self { told: Vec::new(), silent: Vec::new() };
         for (node, (_, answer)) in nodes.into_iter().zip(answers) {
             match answer {

@@ -91,7 +91,7 @@ impl Verb for Latency {
         let to_ms = now_ms();
         let from_ms = to_ms.saturating_sub(u64::try_from(self.since.as_millis()).unwrap_or(u64::MAX));
         let since = Since { resolution, start: Start::Time(from_ms) };
-        let told = members.looker().memory_of_each(&census::each(&nodes, within), since).await;
+        let told = members.observer().memory_of_each(&census::each(&nodes, within), since).await;
         let (mut silent, mut remembered) = (Vec::new(), Vec::new());
         for (node, told) in nodes.into_iter().zip(told) {
             match told {

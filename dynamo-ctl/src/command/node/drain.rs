@@ -57,7 +57,7 @@ impl Verb for NodeDrain {
             );
         }
         warn_of_others(app, &members, &node, self.undo);
-        let status = members.looker().status(node.address).await;
+        let status = members.observer().status(node.address).await;
         let mut status = status.map_err(|error| not_done_by(&node.name, error))?;
         if !self.dry_run {
             let change = Admin::Drain { drain: !self.undo };
@@ -88,7 +88,7 @@ impl NodeDrain {
         let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
         let mut last = first;
         loop {
-            if let Ok(status) = members.looker().status(node.address).await {
+            if let Ok(status) = members.observer().status(node.address).await {
                 last = status;
             }
             if last.drain.is_some_and(|drain| drain.is_drained()) || !poller.again().await {

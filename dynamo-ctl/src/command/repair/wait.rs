@@ -151,7 +151,7 @@ impl Watch {
             .filter(|watched| !watched.is_over())
             .map(|watched| (watched.node.node, watched.node.address))
             .unzip();
-        let answers = members.looker().repair_of_all(&addresses).await;
+        let answers = members.observer().repair_of_all(&addresses).await;
         for (id, (_, answer)) in ids.into_iter().zip(answers) {
             let Some(watched) = self.nodes.iter_mut().find(|watched| watched.node.node == id) else {
                 continue;

@@ -30,7 +30,7 @@ pub(super) async fn run(
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let observers: Vec<NodeView> =
         if from.as_str() == ALL { nodes.clone() } else { vec![members.member(from)?.clone()] };
-    let answers = members.looker().status_of_each(&census::each(&observers, within)).await;
+    let answers = members.observer().status_of_each(&census::each(&observers, within)).await;
     let told: Vec<Observation> = observers
         .iter()
         .zip(answers)

@@ -42,7 +42,7 @@ pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
     }
     // From here a member may have another address than among its like.
     let asked: Vec<SocketAddr> = gone.iter().flat_map(|(_, found)| found).copied().collect();
-    let answers = members.looker().clone().with_timeout(PATIENCE).whoami_of_all(&asked).await;
+    let answers = members.observer().clone().with_timeout(PATIENCE).whoami_of_all(&asked).await;
     let is_member = |node| members.members().any(|member| member.node == node);
     for (address, _) in
         answers.iter().filter(|(_, answer)| answer.as_ref().is_ok_and(|it| is_member(it.node)))

@@ -14,7 +14,7 @@ pub(super) type Running = (NodeView, Result<Program, String>);
 pub(super) async fn releases(app: &App, members: &Members) -> Vec<Running> {
     let mut nodes: Vec<NodeView> = members.members().cloned().collect();
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
-    let answers = members.looker().whoami_of_each(&census::each(&nodes, app.timeout())).await;
+    let answers = members.observer().whoami_of_each(&census::each(&nodes, app.timeout())).await;
     let running = nodes.into_iter().zip(answers).map(|(node, (_, answer))| {
         let silent = |error: ClientError| error.cause().unwrap_or_else(|| error.to_string());
         (node, answer.map(|whoami| whoami.release()).map_err(silent))

@@ -31,8 +31,8 @@ use pace::Pace;
 /// How often this room looks while there is something to do, in milliseconds.
 const LOOK_MS: u64 = 100;
 
-/// How many old copies are verified at once: each is a comparison at every one of its owners.
-const VERIFYING_MAX: usize = 32;
+/// How many old copies are verified at once: each is a comparison at every one of its owners, and with too many none ends in time.
+const VERIFYING_MAX: usize = 8;
 
 /// Everything on the move here.
 #[derive(Debug, Default)]

@@ -7,7 +7,7 @@ use shared::id::NodeId;
 use shared::wire::look::Liveness;
 use shared::wire::repair::{RepairStatus, Round, TaskKind};
 
-use super::facts::{Facts, NodeFacts, Told};
+use super::facts::{Facts, NodeFacts, SelfReport};
 use super::{Code, Finding, Severity, count, few, time};
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -126,7 +126,7 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
     }
 }
 
-fn damage(node: &NodeFacts, told: &Told, findings: &mut Vec<Finding>) {
+fn damage(node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
     if told.damaged_records == 0 {
         return;
     }
@@ -148,7 +148,7 @@ fn damage(node: &NodeFacts, told: &Told, findings: &mut Vec<Finding>) {
     );
 }
 
-fn comparisons(facts: &Facts, node: &NodeFacts, told: &Told, findings: &mut Vec<Finding>) {
+fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
     let Some(repair) = &told.repair else { return };
     let overdue_ms = repair.interval_ms.saturating_mul(facts.thresholds.comparison_intervals_permille) / 1000;
     let is_up = |peer: NodeId| facts.nodes.iter().any(|known| known.node == peer && known.told.is_ok());
@@ -178,7 +178,7 @@ fn comparisons(facts: &Facts, node: &NodeFacts, told: &Told, findings: &mut Vec<
 }
 
 /// For how long a node could have been compared with another, and was not.
-fn uncompared_ms(facts: &Facts, told: &Told, repair: &RepairStatus, round: &Round) -> u64 {
+fn uncompared_ms(facts: &Facts, told: &SelfReport, repair: &RepairStatus, round: &Round) -> u64 {
     let since = |moment_ms: u64| facts.now_ms.saturating_sub(moment_ms);
     let scheduled = match round.ended_ms_ago {
         Some(ended_ms_ago) => ended_ms_ago,

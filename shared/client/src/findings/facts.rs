@@ -69,12 +69,16 @@ pub struct NodeFacts {
     /// The share that its weight gives it, in thousandths of a replica.
     pub ideal_millireplicas: u64,
     /// What it says of itself; or why it says nothing.
-    pub told: Result<Box<Told>, String>,
+    pub told: Result<Box<SelfReport>, String>,
 }
+
+/// The name of [`SelfReport`] in release 0.1.
+#[deprecated(note = "it is called `SelfReport`")]
+pub type Told = SelfReport;
 
 /// What a node says of itself.
 #[derive(Debug, Clone, Default)]
-pub struct Told {
+pub struct SelfReport {
     /// The release that it runs; `None`: it did not say.
     pub program: Option<Program>,
     /// The version of the declared state that it has; `None`: it waits with an empty store.
@@ -200,7 +204,7 @@ impl Facts {
     }
 
     /// Nodes that answer, with what they say.
-    pub fn told(&self) -> impl Iterator<Item = (&NodeFacts, &Told)> {
+    pub fn told(&self) -> impl Iterator<Item = (&NodeFacts, &SelfReport)> {
         self.nodes.iter().filter_map(|node| node.told.as_deref().ok().map(|told| (node, told)))
     }
 
@@ -268,8 +272,9 @@ impl Facts {
 
     /// Who sees a node so.
     pub fn witnesses(&self, node: NodeId, liveness: Liveness) -> impl Iterator<Item = &NodeFacts> {
-        let sees =
-            move |told: &Told| told.peers.iter().any(|peer| peer.node == node && peer.liveness == liveness);
+        let sees = move |told: &SelfReport| {
+            told.peers.iter().any(|peer| peer.node == node && peer.liveness == liveness)
+        };
         self.told().filter(move |(_, told)| sees(told)).map(|(witness, _)| witness)
     }
 }

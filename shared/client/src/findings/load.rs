@@ -7,7 +7,7 @@ use shared::token::{Partitions, Token};
 use shared::wire::cluster::Status;
 use shared::wire::telemetry::{HotKey, RANGES, Sample};
 
-use super::facts::{Facts, NodeFacts, Told};
+use super::facts::{Facts, NodeFacts, SelfReport};
 use super::{Code, Finding, Severity, Thresholds, few, ms, size, time};
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -20,7 +20,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     slow(facts, findings);
 }
 
-fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &Told, findings: &mut Vec<Finding>) {
+fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
     let (used, free) = (told.store.disk_used_bytes, told.store.disk_free_bytes);
     if used == 0 {
         return;
@@ -75,7 +75,7 @@ fn skew(facts: &Facts, findings: &mut Vec<Finding>) {
     if facts.operation.as_ref().is_some_and(|operation| !operation.state.is_over()) {
         return;
     }
-    let holders: Vec<(&NodeFacts, &Told)> = facts
+    let holders: Vec<(&NodeFacts, &SelfReport)> = facts
         .told()
         .filter(|(node, _)| node.status == Status::Active && node.ideal_millireplicas > 0)
         .collect();
@@ -84,7 +84,7 @@ fn skew(facts: &Facts, findings: &mut Vec<Finding>) {
     if all < facts.thresholds.skew_least_bytes || ideal == 0 {
         return;
     }
-    let permille = |(node, told): &(&NodeFacts, &Told)| {
+    let permille = |(node, told): &(&NodeFacts, &SelfReport)| {
         let share = u128::from(all) * u128::from(node.ideal_millireplicas) / u128::from(ideal);
         let of_share = u128::from(told.store.stored_bytes) * 1000 / share.max(1);
         u64::try_from(of_share).unwrap_or(u64::MAX)
@@ -155,8 +155,9 @@ fn hot_range(facts: &Facts, findings: &mut Vec<Finding>) {
 }
 
 fn hot_key(facts: &Facts, findings: &mut Vec<Finding>) {
-    let sum =
-        |told: &Told| (told.recent.sum.gets.count() + told.recent.sum.puts.count(), told.recent.sum.seconds);
+    let sum = |told: &SelfReport| {
+        (told.recent.sum.gets.count() + told.recent.sum.puts.count(), told.recent.sum.seconds)
+    };
     let per_kilosecond: u64 = facts
         .told()
         .map(|(_, told)| sum(told))

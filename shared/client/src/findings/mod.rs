@@ -34,7 +34,9 @@ pub mod units;
 mod work;
 
 pub use codes::Code;
-pub use facts::{AuthorityFacts, CertificateFacts, DiskTrend, Facts, NodeFacts, Recent, Told};
+#[expect(deprecated, reason = "programs of release 0.1 find it here")]
+pub use facts::Told;
+pub use facts::{AuthorityFacts, CertificateFacts, DiskTrend, Facts, NodeFacts, Recent, SelfReport};
 pub use thresholds::{Adjustment, Adjustments, Thresholds};
 
 /// How bad something is; the worst first.

@@ -5,7 +5,7 @@ use shared::wire::cluster::{Revoked, Status};
 use shared::wire::look::Liveness;
 
 use super::certificates::renewal;
-use super::facts::{Facts, NodeFacts, Told};
+use super::facts::{Facts, NodeFacts, SelfReport};
 use super::{Code, Finding, Severity, count, date, few, time};
 use crate::near::free_name;
 
@@ -205,7 +205,7 @@ fn shut_out(node: &NodeFacts, renewal: String, revoked: &Revoked, down: &[&Name]
     if down.is_empty() { finding } else { finding.shown_by(format!("down for {}", few(down))) }
 }
 
-fn told_by(facts: &Facts, node: &NodeFacts, told: &Told, findings: &mut Vec<Finding>) {
+fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
     let name = &node.name;
     let show = || format!("node show {name}");
     match told.state_version {
@@ -284,7 +284,7 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &Told, findings: &mut Vec<Find
 }
 
 /// Whom a node hears, in words.
-fn hears(facts: &Facts, told: &Told) -> String {
+fn hears(facts: &Facts, told: &SelfReport) -> String {
     let up = told.peers.iter().filter(|peer| peer.liveness == Liveness::Up);
     let names: Vec<String> = up.map(|peer| facts.name_of(peer.node)).collect();
     if names.is_empty() { "it hears nobody".to_owned() } else { format!("it hears {}", few(&names)) }
@@ -357,7 +357,7 @@ mod tests {
     #[test]
     fn who_is_alone_is_named_and_not_whom_it_does_not_hear() {
         let mut facts = facts();
-        let hears_nobody = |told: &mut Told| {
+        let hears_nobody = |told: &mut SelfReport| {
             told.peers.iter_mut().for_each(|peer| peer.liveness = Liveness::Down);
         };
         hears_nobody(told(&mut facts, 3));

@@ -9,7 +9,7 @@ use shared::wire::look::{Liveness, PeerStatus, StoreStatus};
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::plan::Author;
 
-use super::facts::{Facts, NodeFacts, Told};
+use super::facts::{Facts, NodeFacts, SelfReport};
 use super::{Finding, Severity, Thresholds};
 
 /// 2026-11-22T12:00:00Z.
@@ -31,7 +31,7 @@ fn peer(number: u64) -> PeerStatus {
 }
 
 fn node(number: u64) -> NodeFacts {
-    let told = Told {
+    let told = SelfReport {
         program: Some(Program::this()),
         state_version: Some(7),
         uptime_ms: 3_600_000,
@@ -45,7 +45,7 @@ fn node(number: u64) -> NodeFacts {
             disk_free_bytes: 9 << 30,
             ..StoreStatus::default()
         },
-        ..Told::default()
+        ..SelfReport::default()
     };
     NodeFacts {
         node: NodeId(number),
@@ -104,7 +104,7 @@ pub(super) fn operation() -> Operation {
 }
 
 /// What the node of that number says, counted from one.
-pub(super) fn told(facts: &mut Facts, number: usize) -> &mut Told {
+pub(super) fn told(facts: &mut Facts, number: usize) -> &mut SelfReport {
     facts.nodes[number - 1].told.as_mut().unwrap()
 }
 

@@ -59,14 +59,14 @@ impl Quarantine {
             Some(name) => vec![members.member(name)?.clone()],
             None => members.members().cloned().collect(),
         };
-        let looker = members.looker().clone().with_timeout(app.global.timeout.unwrap_or(PATIENCE));
+        let observer = members.observer().clone().with_timeout(app.global.timeout.unwrap_or(PATIENCE));
         let mut reading = JoinSet::new();
         for node in nodes.iter().cloned() {
-            let looker = looker.clone();
+            let observer = observer.clone();
             reading.spawn(async move {
                 let (mut records, mut pages) = (Vec::new(), Pages::new(None));
                 while let Some(after) = pages.cursor() {
-                    match looker.quarantine(node.address, after, PAGE).await {
+                    match observer.quarantine(node.address, after, PAGE).await {
                         Err(error) => {
                             let problem = not_done_by(&node.name, error);
                             return (node, records, Some(problem));

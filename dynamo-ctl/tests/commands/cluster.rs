@@ -1,9 +1,5 @@
 //! The state of a cluster, from its certificates and its first day to the day when nothing answers any more.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod book;
-
 use std::fs;
 use std::net::UdpSocket;
 use std::process::{Child, Stdio};
@@ -85,14 +81,14 @@ fn who_may_not_is_told_so() {
             cluster.addresses()[0]
         )
     };
-    let text = of("looker", "operator", "operator") + &of("pretender", "client", "operator");
+    let text = of("observer", "operator", "operator") + &of("pretender", "client", "operator");
     let text = text + &of("shop", "client", "client");
     fs::write(lab.path().join("profiles.toml"), text).unwrap();
     let as_whom = |name| ["--config", "profiles.toml", "--profile", name];
     let get = &["get", "cart"][..];
-    let looker = expect(&lab, 13, &[get, &as_whom("looker")].concat());
-    assert!(looker.stderr.contains("no certificate for reading and writing data"), "{}", looker.stderr);
-    expect(&lab, 0, &[&["status", "--timeout", "20s"][..], &as_whom("looker")].concat());
+    let observer = expect(&lab, 13, &[get, &as_whom("observer")].concat());
+    assert!(observer.stderr.contains("no certificate for reading and writing data"), "{}", observer.stderr);
+    expect(&lab, 0, &[&["status", "--timeout", "20s"][..], &as_whom("observer")].concat());
     let pretender = expect(&lab, 13, &[get, &as_whom("pretender")].concat());
     assert!(pretender.stderr.contains("the certificate's role is operator"), "{}", pretender.stderr);
     // Nodes would not tell it how they are; it is not to be taken for their being down.

@@ -2,20 +2,20 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-mod stage;
+use crate::stage;
 
 use std::time::Duration;
 
+use crate::stage::{
+    DAY_S, authority, bare, credentials, echo, eventually, forged, long, loopback, node, node_with, now,
+    subject, tool,
+};
 use dynamo_transport::{
     Authority, By, Clock, Credentials, Distrust, Endpoint, LinkError, Role, Settings, Window,
 };
 use quinn::ConnectionError;
 use shared::id::ClusterId;
 use shared::wire::{Plane, Protocol};
-use stage::{
-    DAY_S, authority, bare, credentials, echo, eventually, forged, long, loopback, node, node_with, now,
-    subject, tool,
-};
 
 const PLANES: [Plane; 4] = Plane::ALL;
 

@@ -1,7 +1,5 @@
 //! Files that people have saved: whatever the editor, the shell or the spreadsheet made of them, the tool reads the same.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::fs;
 
 use dynamo_testkit::{Lab, Output};

@@ -1,9 +1,5 @@
 //! Repairs on real daemons: begun, followed, read back; and what a store brought back that nobody else has any more.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod book;
-
 use std::fs;
 use std::path::Path;
 use std::process::Command;

@@ -1,7 +1,5 @@
 //! The systemd unit of `dynamo-first-cluster(7)`: with it a machine comes back from a power cut, and nobody has to be there.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};

@@ -1,16 +1,12 @@
 //! `dynamo-first-cluster(7)`, followed word for word: every command that the page shows is typed, in its order, on the machine
 //! that its prompt names.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod site;
-
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
+use crate::site::Site;
 use dynamo_ctl::packaging::FIRST_CLUSTER;
 use dynamo_testkit::transcript::steps;
-use site::Site;
 
 #[test]
 fn the_page_leads_to_a_cluster_of_four_machines() {

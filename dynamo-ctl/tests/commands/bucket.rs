@@ -1,7 +1,5 @@
 //! Buckets on real daemons: created, changed, used and deleted; and what a request did, told step by step.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
 

@@ -1,7 +1,5 @@
 //! Data from elsewhere: tables, lists and archives as people have them, and what other stores write, by the lines of the manual.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 

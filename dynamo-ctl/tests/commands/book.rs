@@ -3,8 +3,6 @@
 //! What is in the book and is not seen any more, or has another type, fails; what is new is written down with `UPDATE=1`. A
 //! field that is null, or in a list that is empty, is known by what it is elsewhere. Deliberately absent: what the values are.
 
-#![allow(dead_code, reason = "each test that is built with it uses a part of it")]
-
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -2,15 +2,15 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-mod stage;
+use crate::stage;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use crate::stage::{DAY_S, authority, forged, long, now, subject};
 use dynamo_transport::{Authority, Clock, Credentials, CredentialsError, Role, Window};
 use shared::id::{ClusterId, NodeId};
-use stage::{DAY_S, authority, forged, long, now, subject};
 use tempfile::TempDir;
 
 struct Files {

@@ -1,6 +1,5 @@
 //! A small stage: a cluster's authority, endpoints with certificates of any role, and callers that keep to no rules.
 
-#![allow(dead_code, reason = "each test file uses its part of the stage")]
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
 use std::net::SocketAddr;

@@ -2,13 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-mod stage;
+use crate::stage;
 
 use std::collections::BTreeSet;
 
+use crate::stage::{authority, echo, eventually, node, tool};
 use dynamo_transport::{LinkError, Role};
 use shared::wire::Plane;
-use stage::{authority, echo, eventually, node, tool};
 
 #[tokio::test]
 async fn whoever_shows_a_revoked_certificate_is_refused_in_words_and_cut_off_at_once() {

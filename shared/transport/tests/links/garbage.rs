@@ -2,12 +2,12 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-mod stage;
+use crate::stage;
 
+use crate::stage::{assert_answers, authority, bare, echo, long, node, subject, tool};
 use dynamo_transport::Role;
 use quinn::ConnectionError;
 use shared::wire::{Plane, Protocol};
-use stage::{assert_answers, authority, bare, echo, long, node, subject, tool};
 
 #[tokio::test]
 async fn garbage_on_the_port_disturbs_nobody() {

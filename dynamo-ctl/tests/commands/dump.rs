@@ -1,8 +1,6 @@
 //! Export and import, as an operator does them, against a real cluster: nothing is lost, nothing is doubled, and whatever was
 //! interrupted is gone on with.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;

@@ -2,16 +2,16 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-mod stage;
+use crate::stage;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use crate::stage::{authority, credentials, echo, node, node_with, pair, soon, tool};
 use bytes::Bytes;
 use dynamo_transport::{Endpoint, Incoming, LinkError, Responder, Role, Settings};
 use shared::wire::frame::PAYLOAD_BYTES_MAX;
 use shared::wire::{Plane, Protocol};
-use stage::{authority, credentials, echo, node, node_with, pair, soon, tool};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

@@ -1,7 +1,5 @@
 //! The ring changes under an operator's hand: staged, planned, committed and watched, against real daemons.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Command, Stdio};

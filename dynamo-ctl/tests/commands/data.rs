@@ -1,7 +1,5 @@
 //! Data in and out of pipes, as people and scripts do it, against a real cluster.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::collections::BTreeSet;
 use std::fs;
 

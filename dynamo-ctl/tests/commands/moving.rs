@@ -1,7 +1,5 @@
 //! Machines that get other addresses, and machines that are copied: a node is who its certificate says, wherever it is, and only once.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;

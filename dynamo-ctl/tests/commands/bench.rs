@@ -1,7 +1,5 @@
 //! `bench` against a real cluster: what it counts, what it leaves behind, and what its gates end with.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::fs;
 
 use dynamo_testkit::Lab;

@@ -1,7 +1,5 @@
 //! Conflicts on real daemons: the paper's shopping cart, and everything that finds, shows and resolves siblings.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader};

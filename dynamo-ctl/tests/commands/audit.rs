@@ -1,7 +1,5 @@
 //! The audit as an operator reads it: what was changed by whom, and whether anybody touched it afterwards.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::fs;
 
 use dynamo_testkit::{Lab, Output};

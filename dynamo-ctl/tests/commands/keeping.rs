@@ -1,8 +1,6 @@
 //! Keeping a real cluster well: hints are listed, given up or sent home, a node is drained and restarted, settings are changed,
 //! and a certificate is revoked.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use dynamo_testkit::{Lab, Output, await_until, patience::PATIENCE};
 use serde_json::Value;
 

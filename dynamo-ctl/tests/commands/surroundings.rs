@@ -1,7 +1,5 @@
 //! What surrounds the tool: variables that are empty or wrong, and a standard output that takes nothing.
 
-#![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
-
 use dynamo_testkit::{Lab, Output};
 
 fn shell(lab: &Lab, line: &str, variables: &[(&str, &str)]) -> Output {

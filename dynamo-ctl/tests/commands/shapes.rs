@@ -3,10 +3,6 @@
 //!
 //! `shapes.json` is the book of what there was.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod book;
-
 use std::fs;
 
 use dynamo_ctl::cli;

@@ -2,20 +2,20 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-mod stage;
+use crate::stage;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
-use bytes::Bytes;
-use dynamo_transport::{Authority, Clock, Credentials, Endpoint, LinkError, Pool, Role, Settings};
-use shared::wire::Plane;
-use stage::{
+use crate::stage::{
     assert_answers, authority, credentials, echo, eventually, long, loopback, node, node_with, now, soon,
     subject, tool,
 };
+use bytes::Bytes;
+use dynamo_transport::{Authority, Clock, Credentials, Endpoint, LinkError, Pool, Role, Settings};
+use shared::wire::Plane;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

@@ -1,15 +1,11 @@
 //! `dynamo-authority(7)`, followed word for word on the cluster of `dynamo-first-cluster(7)`, which is written and read after every
 //! command; and what is said of authorities that end.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod site;
-
+use crate::site::Site;
 use dynamo_ctl::packaging::{AUTHORITY, FIRST_CLUSTER};
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
-use site::Site;
 
 /// Writes to every replica, and reads from every one.
 fn use_all(site: &Site, step: &Step, number: usize) {

@@ -1,0 +1,28 @@
+//! The commands, typed against real clusters. One program, so that it is linked once and its tests wait side by side.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
+
+mod audit;
+mod authority;
+mod bench;
+mod book;
+mod bucket;
+mod certificates;
+mod cluster;
+mod conflict;
+mod data;
+mod dump;
+mod elsewhere;
+mod examples;
+mod first_cluster;
+mod keeping;
+mod moving;
+mod packaging;
+mod repair;
+mod ring;
+mod saved;
+mod script;
+mod shapes;
+mod site;
+mod surroundings;
+mod unit;
