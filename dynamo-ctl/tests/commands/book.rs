@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
@@ -68,8 +69,16 @@ pub(crate) struct Book {
     seen: BTreeMap<String, Shape>,
 }
 
+/// Held while the file is read or written.
+static FILE: Mutex<()> = Mutex::new(());
+
 impl Book {
     pub(crate) fn open() -> Self {
+        let _only = FILE.lock().unwrap_or_else(PoisonError::into_inner);
+        Self::read()
+    }
+
+    fn read() -> Self {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("shapes.json");
         let text = fs::read_to_string(&path).unwrap_or_else(|_| "{}".to_owned());
         Self { path, written: serde_json::from_str(&text).unwrap(), seen: BTreeMap::new() }
@@ -113,7 +122,9 @@ impl Book {
         let missed: Vec<&String> =
             self.written.keys().filter(|name| is_mine(name) && !self.seen.contains_key(*name)).collect();
         assert!(missed.is_empty(), "they are in the book, and nobody looked at them: {missed:?}");
-        let mut all = self.written.clone();
+        // Another test may have written its part meanwhile.
+        let _only = FILE.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = Self::read().written;
         let mut news = Vec::new();
         for (name, seen) in self.seen {
             let written = all.entry(name.clone()).or_default();

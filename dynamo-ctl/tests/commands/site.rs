@@ -5,6 +5,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::transcript::Step;
@@ -19,6 +20,9 @@ pub(crate) struct Site {
     /// The first three numbers of addresses that nobody else on this machine uses.
     network: String,
 }
+
+/// How many sites this program has made: each has a network of its own.
+static SITES: AtomicU32 = AtomicU32::new(0);
 
 impl Site {
     /// Machines with nothing on them.
@@ -37,7 +41,8 @@ impl Site {
             fs::write(bin.join(program), format!("#!/bin/sh\n{line}\n")).unwrap();
             fs::set_permissions(bin.join(program), fs::Permissions::from_mode(0o755)).unwrap();
         }
-        let [.., high, low] = std::process::id().to_be_bytes();
+        let number = std::process::id().wrapping_mul(8).wrapping_add(SITES.fetch_add(1, Relaxed));
+        let [.., high, low] = number.to_be_bytes();
         Self { lab, network: format!("127.{}.{low}", 64 + high % 128) }
     }
 

@@ -9,7 +9,7 @@ fn the_floor_and_this_store_do_everything_that_they_are_asked() {
     let lab = Lab::new();
     let programs = lab.bin("dynamo-node");
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
-    bench.args(["--system", "floor,dynamo", "--rounds", "1", "--duration", "200ms", "--in-flight", "2"]);
+    bench.args(["--system", "floor,dynamo", "--rounds", "1", "--duration", "800ms", "--in-flight", "2"]);
     bench.arg("--programs").arg(programs.parent().unwrap()).arg("--dir").arg(lab.path());
     let ran = bench.output().unwrap();
     let (told, complaints) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));

@@ -402,7 +402,8 @@ fn what_is_left(world: &mut World) -> VecDeque<Deed> {
     if is_paused {
         return [Deed::Pause(false)].into();
     }
-    if limits.bytes_per_second != 0 {
+    let takes_too_long = state.partitions.count() / limits.partitions_at_once.max(1) > 16;
+    if limits.bytes_per_second != 0 || takes_too_long {
         return [Deed::Limit(0, 64)].into();
     }
     let (lost, healthy, waiting) = (lost(world), healthy(world), waiting(world));

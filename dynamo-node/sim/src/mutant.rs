@@ -322,8 +322,10 @@ pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
 
 /// Changes what a node hears, as the mutant would.
 pub(crate) fn hearing(mutant: Option<Mutant>, envelope: &mut Envelope) {
-    if let (Some(Mutant::BootsForgotten), Body::Digest(digest)) = (mutant, &mut envelope.body) {
-        digest.your_boot = Boot(0);
+    match (mutant, &mut envelope.body) {
+        (Some(Mutant::BootsForgotten), Body::Digest(digest)) => digest.your_boot = Boot(0),
+        (Some(Mutant::BootsForgotten), Body::HintsHeld { your_start, .. }) => *your_start = None,
+        _ => {}
     }
 }
 

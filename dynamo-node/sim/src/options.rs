@@ -63,6 +63,8 @@ impl Options {
         if seed % 101 == 13 {
             // More than fit into one message of a comparison, or move at once.
             options.setup.partitions = if options.government.is_some() { 128 } else { 1_024 };
+            // Rounds of comparisons in small messages, every second, would be more than a slow node can do.
+            options.setup.config.compare_window = 16;
         }
         let quorum = options.setup.quorum;
         if quorum.w() == 1 {

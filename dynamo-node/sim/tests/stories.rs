@@ -305,3 +305,14 @@ fn a_restored_node_learns_of_its_later_starts_though_it_needs_no_comparison() {
     t.pass(1_000);
     assert!(t.node(1).status().whoami.boot > later);
 }
+
+/// Found by a seed: a former joiner passed on an old address, and the member was dialled there for good, though it was heard all the while.
+#[test]
+fn a_member_s_own_word_outweighs_hearsay_of_where_it_is() {
+    let mut t = Cluster::made_of(Setup { learns_addresses: true, ..Setup::of(3) });
+    let last = t.world.members()[2];
+    let (other, node) = ((last + 1) % 3, t.world.machine(last).me.node);
+    t.world.introduce(other, node, ([127, 0, 0, 1], 9).into());
+    t.pass(10_000);
+    assert_eq!(t.world.member_that_is_wrong(None), None);
+}

@@ -53,6 +53,7 @@ impl CaughtUp {
         // The others may say only now that the store is a copy, when part of it is set aside already.
         self.lost.retain(|partition| self.answered.contains(partition));
         self.hintless.clear();
+        self.asked = None;
     }
 
     /// What was here of a partition is set aside: nothing that this node answers for it counts until it is refilled. False if it

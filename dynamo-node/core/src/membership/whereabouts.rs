@@ -87,9 +87,10 @@ impl Whereabouts {
         let Some(member) = state.members.get(&from) else { return };
         self.follow(cx, (from, &member.name), address);
         let known = self.told.get(&from);
-        if known.is_some_and(|&(known, _)| known > boot) || (known.is_none() && member.address == address) {
+        if known.is_some_and(|&(known, _)| known > boot) {
             return;
         }
+        // Also where it is declared: hearsay may have led elsewhere.
         cx.effects.push(Effect::Introduce(from, address));
         if member.address == address {
             self.told.remove(&from);

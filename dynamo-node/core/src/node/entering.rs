@@ -7,7 +7,7 @@ use super::{
 };
 use crate::durable::{Farewell, Kept};
 use crate::effect::Effect;
-use crate::membership::Unheard;
+use crate::membership::{Unheard, Whereabouts};
 use crate::message::{Body, Founding as FoundingSaid};
 use crate::pending::{AfterSync, Origin, Pending};
 use crate::state::Status;
@@ -141,6 +141,7 @@ impl Node {
                 self.members.caught_up = CaughtUp::default();
                 self.members.unheard = Unheard::default();
                 self.members.liveness = LivenessTable::default();
+                self.members.whereabouts = Whereabouts::default();
                 self.agenda = Agenda::default();
                 self.conductor = Conductor::default();
                 self.hints = Hints::default();

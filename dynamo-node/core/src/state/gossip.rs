@@ -142,7 +142,10 @@ impl Gossip {
         if let Some((declared, _)) = known.declared {
             let Members { whereabouts, liveness, .. } = members;
             whereabouts.hear(cx, &declared.state, (from, liveness.boot_of(from)), theirs.sender.address);
-            whereabouts.hear_of(cx, &declared.state, &theirs.moved, |node| liveness.is_up(node));
+            // Who lacks a version may have missed where they went next.
+            if theirs.state.is_some_and(|base| base.edition.version >= declared.state.version) {
+                whereabouts.hear_of(cx, &declared.state, &theirs.moved, |node| liveness.is_up(node));
+            }
         }
         let asks_back = answer_digest(cx, from, theirs, known);
         if asks_back && is_time(&mut self.asked_back, from, cx.now.monotonic) {

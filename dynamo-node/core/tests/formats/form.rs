@@ -95,7 +95,8 @@ impl Forms {
             let parts: Vec<&str> = text.split(name.as_str()).collect();
             let mut renamed = parts.first().copied().unwrap_or_default().to_owned();
             for rest in parts.iter().skip(1) {
-                let begins = !renamed.ends_with(|before: char| before.is_ascii_alphanumeric());
+                let begins = !renamed.ends_with(|before: char| before.is_ascii_alphanumeric())
+                    || renamed.ends_with("Result/2");
                 let of =
                     if begins && is_whole(rest) { format!("{bare}/{left}{place}") } else { name.clone() };
                 renamed += &of;

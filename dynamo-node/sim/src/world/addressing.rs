@@ -55,7 +55,7 @@ impl World {
     }
 
     /// The core says where a node is.
-    pub(super) fn introduce(&mut self, position: usize, node: NodeId, address: SocketAddr) {
+    pub fn introduce(&mut self, position: usize, node: NodeId, address: SocketAddr) {
         if self.mutant != Some(Mutant::IgnoresNewAddresses) {
             self.note_address(position, node, Some(address));
         }
