@@ -17,12 +17,14 @@ const SEEDS_MAX: u64 = 250;
 
 /// Mutants that few seeds catch, with one that does: the search begins there.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::RestoresUnnoticed, 122),
-    (Mutant::IgnoresAccepted, 114),
-    (Mutant::ReapsOverLeftovers, 56),
-    (Mutant::AbsenceAlwaysCounts, 29),
-    (Mutant::UnknownSaidToBeRefused, 26),
-    (Mutant::IgnoresBallots, 11),
+    (Mutant::IgnoresAccepted, 73),
+    (Mutant::IgnoresBallots, 51),
+    (Mutant::RestoresUnnoticed, 13),
+    (Mutant::AbsenceAlwaysCounts, 8),
+    (Mutant::ForgetsHintsOfLeavers, 8),
+    (Mutant::UnknownSaidToBeRefused, 7),
+    (Mutant::MinterOutlivesForgetting, 7),
+    (Mutant::ReapsOnATimer, 6),
 ];
 
 /// How many mutants are judged at once.

@@ -316,3 +316,21 @@ fn a_member_s_own_word_outweighs_hearsay_of_where_it_is() {
     t.pass(10_000);
     assert_eq!(t.world.member_that_is_wrong(None), None);
 }
+
+#[test]
+fn a_replica_whose_disk_is_far_behind_refuses_at_once_and_gets_the_writes_later() {
+    let mut setup = Setup::of(3);
+    setup.config.operations_max = 20;
+    setup.config.repair_interval_ms = 3_600_000;
+    let mut t = Cluster::made_of(setup);
+    t.world.machine_mut(2).disk.record_us = 20_000_000;
+    for number in 0..30 {
+        t.node(1).put(&format!("key-{number}"), "milk");
+        t.pass(100);
+    }
+    assert_eq!(t.node(3).holds("key-29"), [""; 0], "it takes no more into its memory");
+    t.world.machine_mut(2).disk.record_us = 0;
+    t.pass(20_000);
+    t.settle();
+    assert_eq!(t.differences(), None);
+}
