@@ -4,7 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::store::Ticket;
+/// Names one operation of the store until its completions have come. Never reused within a start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Ticket(pub u64);
 
 /// One operation of one coordinator, named so that an answer to an earlier life of that node is not counted (rule P2).
 ///

@@ -261,11 +261,12 @@ fn a_removed_node_learns_of_it_though_everybody_it_knew_has_left() {
 /// Found by a seed: all old copies asked to be verified at once, no comparison was answered in time, and all were begun again for ever.
 #[test]
 fn slow_nodes_give_up_many_old_copies_without_drowning_each_other() {
-    let mut setup = Setup { partitions: 256, handle_us: 3_000, ..Setup::of(4) };
+    let mut setup = Setup { partitions: 512, spares: 1, handle_us: 3_000, ..Setup::of(4) };
     setup.config.retry_after_ms = 250;
     let mut t = Cluster::made_of(setup);
-    let operation = t.change(1, vec![Change::Weight { node: name(1), weight: 4 }]).unwrap();
-    t.pass(2_000);
+    t.limit(1, 512);
+    let operation = t.change(1, vec![join(5)]).unwrap();
+    t.pass(500);
     t.admin(1, Admin::Cancel { operation }).unwrap();
     assert!(t.ends(operation));
 }

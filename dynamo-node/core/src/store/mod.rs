@@ -37,11 +37,8 @@ pub use view::{Damaged, HintBody, Hinted, StoreView, Stored};
 use shared::token::{PartitionId, Token};
 
 use crate::durable::Kept;
+pub use crate::ids::Ticket;
 use crate::row::Row;
-
-/// Names one operation of the store until its completions have come. Never reused within a start.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Ticket(pub u64);
 
 /// Anything that the core may ask of the store.
 #[derive(Debug, Clone, PartialEq)]
