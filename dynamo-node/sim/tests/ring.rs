@@ -270,3 +270,27 @@ fn slow_nodes_give_up_many_old_copies_without_drowning_each_other() {
     t.admin(1, Admin::Cancel { operation }).unwrap();
     assert!(t.ends(operation));
 }
+
+/// A joiner that was cut off acknowledged a delete in the place of its owners. The join was taken back without it, the delete went
+/// with it, and the value was read again (seed 86007487).
+#[test]
+fn joiners_that_are_cut_off_acknowledge_nothing_in_the_place_of_its_owners() {
+    let mut t = Cluster::made_of(Setup { partitions: 64, spares: 2, ..Setup::of(4) });
+    let keys: Vec<String> = (0..200).map(|number| format!("key-{number}")).collect();
+    t.limit(1, 1);
+    let joins = t.change(1, vec![join(5), join(6)]).unwrap();
+    let owns = |t: &Cluster, joiner| keys.iter().any(|key| t.owners(key).contains(&joiner));
+    while !owns(&t, 5) || !owns(&t, 6) {
+        t.pass(100);
+    }
+    t.pass(1_000);
+    t.split(&[5, 6]);
+    t.pass(5_000);
+    assert_eq!(t.operation(joins), OperationState::Running);
+    let foreign: Vec<_> = keys.iter().filter(|key| t.owners(key).iter().all(|&owner| owner < 5)).collect();
+    assert!(foreign.len() > 20);
+    for key in foreign {
+        let written = t.node(5).write(key, Some("milk"), Wish::default());
+        assert!(matches!(written, Err(Failure::QuorumNotMet { .. })), "{key}: {written:?}");
+    }
+}

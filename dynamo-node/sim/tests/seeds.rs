@@ -53,3 +53,10 @@ fn who_is_slow_to_keep_a_state_is_not_told_of_it_in_an_avalanche() {
     let report = run_seed(206);
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// Two of three decided a version and both lost their disks before the third heard of it. All three agree on another one.
+#[test]
+fn a_version_that_no_disk_has_any_more_is_decided_anew() {
+    let report = run_seed(86_007_141);
+    assert!(report.violations.is_empty(), "{report}");
+}

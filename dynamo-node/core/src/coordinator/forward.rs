@@ -224,7 +224,7 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
                 return Ok(Some(reachable(&list.readers)));
             }
             // No owner answers: the first fallback mints, and that may be this node (rule P8). If it cannot, the next one does.
-            let can_mint = |node: &NodeId| view.members.is_up(*node) && !state.is_leaving(*node);
+            let can_mint = |node: &NodeId| view.members.is_up(*node) && state.may_mint_for_others(*node);
             let fallbacks: Vec<NodeId> =
                 list.fallbacks(&state.ring).filter(can_mint).take(FALLBACKS_TRIED_MAX).collect();
             let is_first = fallbacks.first().is_none_or(|&node| node == me);

@@ -25,7 +25,7 @@ use crate::pending::{HandoffStep, Pending};
 use crate::record::{Record, Write};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::state::{ClusterState, Status};
+use crate::state::ClusterState;
 use crate::store::{Effected, Found, HintBody, OpKind, Outcome, Query, StoreFailure};
 use crate::tally::Verdict;
 use crate::time::{Instant, Timestamp};
@@ -65,9 +65,7 @@ pub(super) struct Put {
 /// How many have to confirm a write at least, whatever its client asks for: where somebody is concerned who has only begun to join,
 /// as many as acknowledged writes have at least. A joiner may be dismissed while it is away, and what it alone had would go with it.
 fn least_beside_joiners(state: &ClusterState, list: &PreferenceList, me: NodeId) -> u8 {
-    let joins =
-        |node: &NodeId| state.members.get(node).is_some_and(|member| member.status == Status::Joining);
-    let is_concerned = joins(&me) || list.holders.iter().any(joins);
+    let is_concerned = state.is_joining(me) || list.holders.iter().any(|&node| state.is_joining(node));
     if is_concerned { state.write_quorum_least() } else { 0 }
 }
 

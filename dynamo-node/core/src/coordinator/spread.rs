@@ -261,8 +261,8 @@ fn take_a_place(
     targets: &mut [Target],
 ) -> Result<(), Failure> {
     let refused = Failure::QuorumNotMet { needed: manner.w, reached: 0, uncompared: 0 };
-    // A new owner coordinates only once it is complete, an old one no more, and who leaves keeps nothing for others.
-    let keeps_nothing = view.state().is_leaving(manner.me) || !has_heard(view, list);
+    // A new owner coordinates only once it is complete, and an old one no more.
+    let keeps_nothing = !view.state().may_mint_for_others(manner.me) || !has_heard(view, list);
     let is_barred = list.holders.contains(&manner.me) || keeps_nothing;
     if manner.strict || is_barred || list.readers.iter().any(|&owner| view.members.is_up(owner)) {
         return Err(refused);

@@ -10,7 +10,6 @@ use crate::effect::Effect;
 use crate::membership::{Unheard, Whereabouts};
 use crate::message::{Body, Founding as FoundingSaid};
 use crate::pending::{AfterSync, Origin, Pending};
-use crate::state::Status;
 
 impl Node {
     /// Starts with what was kept.
@@ -25,8 +24,7 @@ impl Node {
         let lacks_data = kept.lacks_data || lost_now;
         let state = &kept.declared.state;
         self.members.caught_up.begin(state, self.me.node, lacks_data);
-        let is_joining = state.members.get(&self.me.node).is_some_and(|me| me.status == Status::Joining);
-        if lacks_data || is_joining {
+        if lacks_data || state.is_joining(self.me.node) {
             self.members.unheard.begin(state);
         }
         if self.has_left {

@@ -234,6 +234,16 @@ impl ClusterState {
         self.members.get(&node).is_none_or(leaves)
     }
 
+    /// Whether a node's joining can still be taken back. It may then be dismissed while it is away.
+    pub(crate) fn is_joining(&self, node: NodeId) -> bool {
+        self.members.get(&node).is_some_and(|member| member.status == Status::Joining)
+    }
+
+    /// Whether a node may make a write of which no owner hears. Only who is sure to be waited for may: nobody else may have it.
+    pub(crate) fn may_mint_for_others(&self, node: NodeId) -> bool {
+        !self.is_leaving(node) && !self.is_joining(node)
+    }
+
     /// The hash of this version, 128 bits.
     pub fn hash(&self) -> u128 {
         self.form().1

@@ -139,6 +139,7 @@ impl World {
         machine.lacks_data = false;
         self.write_down_anew(position);
         self.forgets();
+        self.forget_versions_without_trace();
     }
 
     /// Something that was shown may be gone.

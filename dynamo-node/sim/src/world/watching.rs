@@ -131,6 +131,17 @@ impl World {
         }
     }
 
+    /// A version that no disk has any more, in force or as a vote, cannot be told from one that was never decided: its number is free.
+    pub(super) fn forget_versions_without_trace(&mut self) {
+        let kept = self.machines.iter().filter_map(|machine| machine.disk.kept.as_ref());
+        let known = kept.map(|kept| {
+            let accepted = kept.vote.as_ref().and_then(|vote| vote.accepted.as_ref());
+            accepted.map_or(0, |(_, state)| state.version).max(kept.declared.state.version)
+        });
+        let newest = known.max().unwrap_or(0);
+        self.register.versions.retain(|edition, _| edition.version <= newest);
+    }
+
     fn comes_into_force(&mut self, declared: &Arc<Declared>, hash: u128) {
         self.calm_since_us = self.now_us;
         let state = &declared.state;
@@ -150,7 +161,8 @@ impl World {
             self.ends(state, ended);
         }
         let rank = |state: &ClusterState| (state.ancestors.len(), state.version);
-        if rank(state) > rank(self.in_force()) || self.register.newest.is_none() {
+        let is_decided_anew = state.edition() == self.in_force().edition();
+        if rank(state) > rank(self.in_force()) || is_decided_anew || self.register.newest.is_none() {
             self.register.newest = Some(Arc::clone(declared));
         }
     }
