@@ -380,3 +380,16 @@ fn a_signal_while_it_starts_is_an_orderly_end() {
     assert_eq!(ended.unwrap().code(), Some(0));
     assert!(!node.join("pid").exists());
 }
+
+#[test]
+fn an_added_member_that_was_wiped_is_not_said_to_wait() {
+    let lab = Lab::new();
+    let cluster = lab.dev(&["--partitions", "16"]);
+    let four = Added::start(&lab, &[]);
+    assert!(await_until(PATIENCE, || lab.ctl(&["node", "join", "node-4"]).code == 0));
+    lab.ctl(&["plan", "commit", "--yes"]).expect_code(0);
+    four.stop();
+    fs::remove_dir_all(cluster.node(4).join("data")).unwrap();
+    let said = Added::start(&lab, &[]).stop();
+    assert!(said.contains("node-4 is a member"), "{said}");
+}

@@ -60,6 +60,13 @@ fn data_comes_in_from_wherever_it_is() {
         assert_eq!(expect(&lab, 0, &["get", &format!("{store}:2")]).text(), "a, \"b\"");
     }
 
+    // Nobody can tell whether a blank behind each comma is meant to be stored.
+    let padded = shell(&lab, r"printf 'key, value\np, milk\n' > padded.csv; dynamo-ctl import padded.csv");
+    assert!(padded.code != 0 && padded.stderr.contains("blanks around `value`"), "{padded:?}");
+    assert_ne!(lab.ctl(&["get", "p"]).code, 0);
+    shell(&lab, r"printf 'key,value\np, milk\n' > padded.csv; dynamo-ctl import padded.csv").expect_code(0);
+    assert_eq!(expect(&lab, 0, &["get", "p"]).text(), " milk");
+
     // A spreadsheet's file, compressed, is read in the same way, and goes on where it was left.
     fs::write(lab.path().join("carts.csv"), "Carts;\r\n;\r\nKey;Value;Note\r\nx;7;\r\ny;8;old\r\n").unwrap();
     let zipped = shell(

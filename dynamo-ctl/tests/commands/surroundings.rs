@@ -60,3 +60,9 @@ fn colour_is_decided_by_what_variables_say() {
         assert!(plain.code == 0 && !plain.text().contains('\u{1b}'), "{name}={value}: {plain:?}");
     }
 }
+
+#[test]
+fn an_ipv6_address_without_brackets_is_answered_with_how_it_is_written() {
+    let told = shell(&Lab::new(), "dynamo-ctl profile add six --address ::1:7400", &[]);
+    assert!(told.code == 2 && told.stderr.contains("[::1]:7400"), "{told:?}");
+}

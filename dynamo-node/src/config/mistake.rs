@@ -119,6 +119,12 @@ impl<'a> Document<'a> {
             };
             return self.error(None, format!("the key `{missing}` is missing"), instead);
         }
+        let message = match message {
+            "invalid socket address syntax" => {
+                "takes an IP address (IPv6 in brackets) and a port, no host name"
+            }
+            other => other,
+        };
         let key = error.span().and_then(|span| self.key_at(&span));
         let (wrong, instead) = match key {
             Some(key) => (format!("{key}: {message}"), format!("write for example {}", example(&key))),
@@ -259,7 +265,7 @@ mod tests {
     fn a_bad_value_is_named_with_its_line_and_a_good_one() {
         let (line, wrong, instead) = mistake(&format!("listen = \"localhost\"\n{GOOD}"));
         assert_eq!(line, Some(1));
-        assert!(wrong.starts_with("listen: "), "{wrong}");
+        assert!(wrong.starts_with("listen: ") && wrong.ends_with("no host name"), "{wrong}");
         assert_eq!(instead, "write for example `listen = \"127.0.0.1:7000\"`");
         let (line, _, instead) = mistake(&format!("{GOOD}[core]\n\ngossip_interval_ms = \"soon\"\n"));
         assert_eq!(line, Some(8));

@@ -28,6 +28,8 @@ pub(super) struct Joining {
     address: SocketAddr,
     profile: Profile,
     program: PathBuf,
+    /// Whether the others count it as a member. One that was wiped does not know that when it starts.
+    is_counted: bool,
     /// Keeps others from running the same node.
     _keeper: PidFile,
 }
@@ -75,7 +77,9 @@ impl Joining {
         if !kept::is_free(address) {
             return Err(DevError::NodePortTaken { address, node: node.name() });
         }
-        Ok(Self { layout, node, address, profile, program, _keeper: keeper })
+        let status = standing.get(&name_of(&node)?);
+        let is_counted = matches!(status, Some(Status::Joining | Status::Active | Status::Leaving));
+        Ok(Self { layout, node, address, profile, program, is_counted, _keeper: keeper })
     }
 
     /// Until the node ends, which is an error.
@@ -102,7 +106,7 @@ impl Joining {
 
     async fn up(&self) -> Result<bool, DevError> {
         bring_up::all_listen(std::slice::from_ref(&self.node)).await?;
-        bring_up::is_member(&self.profile, self.address).await
+        Ok(bring_up::is_member(&self.profile, self.address).await? || self.is_counted)
     }
 
     fn ended(&self, Ended { how, .. }: Ended) -> DevError {

@@ -190,7 +190,7 @@ impl ClientError {
             Self::BadAddress { address, .. } if is_written_well(address) => {
                 "is the name right, and does a name server answer? the addresses of members serve as well: host:port, with numbers"
             }
-            Self::BadAddress { .. } => "addresses are written host:port",
+            Self::BadAddress { .. } => "addresses are written host:port, IPv6 in brackets: [::1]:7400",
             Self::NoNodeReachable { .. } => {
                 "is a node running there? `dynamo-ctl profile show` tells which addresses are tried"
             }

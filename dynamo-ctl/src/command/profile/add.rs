@@ -126,7 +126,9 @@ impl ProfileAdd {
 
 fn address(text: &str) -> Result<String, String> {
     let is_good = is_written_well(text);
-    is_good.then(|| text.to_owned()).ok_or_else(|| "addresses are written host:port".to_owned())
+    is_good
+        .then(|| text.to_owned())
+        .ok_or_else(|| "addresses are written host:port, IPv6 in brackets: [::1]:7400".to_owned())
 }
 
 fn absolute(path: &Path) -> Result<PathBuf, Problem> {

@@ -82,10 +82,28 @@ impl Layout {
             }
         }
         match (fitting.len(), wrong) {
-            (1, _) => fitting.pop().ok_or_else(String::new),
+            (1, _) => fitting.pop().ok_or_else(String::new)?.unless_padded(start),
             (0, Some((_, error))) => Err(error),
             (0, None) => Err("it is neither JSON nor a table with several columns".to_owned()),
             _ => Err("its columns may be separated in several ways: --format csv or --format tsv, and a line with the names `key` and `value` at the top, make it certain".to_owned()),
+        }
+    }
+
+    /// In `key, value` above `a, milk` the blank may be for the eye, or the beginning of the value.
+    fn unless_padded(self, start: &[u8]) -> Result<Self, String> {
+        let Some(header) = self.header else { return Ok(self) };
+        let rows = reader(start, self.separator).into_byte_records().map_while(Result::ok);
+        let rows: Vec<_> = rows.skip(header).filter(|row| row.len() > 1).take(2).collect();
+        let is_used = |place: usize| place == self.key || self.value.is_none_or(|value| value == place);
+        let is_padded = |place: usize| {
+            let cells = rows.iter().filter_map(|row| row.get(place));
+            cells.filter(|cell| cell.starts_with(b" ") || cell.ends_with(b" ")).count() == 2
+        };
+        match self.names.iter().enumerate().find(|&(place, _)| is_used(place) && is_padded(place)) {
+            Some((_, name)) => Err(format!(
+                "there are blanks around `{name}` and around what stands below it: take them out, or only those around the name if the others are to be stored"
+            )),
+            None => Ok(self),
         }
     }
 

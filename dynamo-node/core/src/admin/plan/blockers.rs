@@ -96,7 +96,7 @@ fn unreachable(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId
     }
     let seen = match ground.liveness(node) {
         Liveness::Up => return None,
-        Liveness::Suspect => "has missed answers",
+        Liveness::Suspect => "has not answered yet, or not lately",
         Liveness::Down => "is down",
     };
     let name = name_of(ground, draft, node)?;

@@ -41,7 +41,7 @@ fn a_member_that_nobody_has_heard_yet_is_not_taken_for_present() {
         plan.blockers.iter().all(|blocker| blocker.node != Some(called(5))),
         "who waits was heard of lately"
     );
-    assert!(!plan.blockers.is_empty());
+    assert!(plan.blockers[0].reason.contains("has not answered yet"), "{:?}", plan.blockers);
 }
 
 #[test]
