@@ -21,7 +21,7 @@ use crate::record::Recorder;
 /// The version of the JSON objects; it grows when a field changes its meaning, not when one is added.
 const SCHEMA: u32 = 1;
 
-/// How often nodes are looked at again before the first look is written, while none has measured anything, and after which rest.
+/// How often nodes are looked at again before the first look is written, while one has measured nothing, and after which rest.
 const YOUNG_LOOKS: usize = 3;
 const YOUNG_REST: Duration = Duration::from_millis(600);
 
@@ -98,10 +98,14 @@ impl Batch {
         self.app.world.sources.values().any(|source| source.heard_ms.is_some())
     }
 
-    /// Whether somebody answers, and nobody has measured anything yet, which is so where nodes have only just started. Where nobody
-    /// answers there is nothing to wait for.
+    /// Whether a member answers and has measured nothing yet, which is so where it has only just started. Where nobody answers there
+    /// is nothing to wait for.
     fn is_young(&self) -> bool {
-        self.looked == 0 && self.app.world.map.is_some() && !self.is_heard()
+        let Some(map) = self.app.world.map.as_ref().filter(|_| self.looked == 0) else { return false };
+        let mut answering = self.app.world.sources.values().filter(|source| source.trouble.is_none());
+        let is_member = |node| map.members.contains_key(&node);
+        !self.is_heard()
+            || answering.any(|source| source.heard_ms.is_none() && source.node.is_some_and(is_member))
     }
 
     fn is_over(&self) -> bool {
