@@ -60,3 +60,11 @@ fn a_version_that_no_disk_has_any_more_is_decided_anew() {
     let report = run_seed(86_007_141);
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// A wiped owner was compared with both old owners. Then the partition was handed over to a new one, which had a write that nobody
+/// was told of.
+#[test]
+fn a_comparison_with_the_old_owners_counts_after_a_handover() {
+    let report = run_seed(87_001_031);
+    assert!(report.violations.is_empty(), "{report}");
+}

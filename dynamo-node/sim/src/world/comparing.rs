@@ -10,6 +10,7 @@ use std::sync::Arc;
 use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::version::VectorClock;
+use shared::id::NodeId;
 use shared::token::PartitionId;
 
 use super::World;
@@ -63,11 +64,16 @@ impl World {
             needed = (needed + 1).min(state.quorum.n() - 1);
         }
         let wrong = state.answered_by(machine.me.node).find(|&partition| {
-            let caught_up = |(other, snapshot): &&(usize, Snapshot)| {
-                let is_owner = state.placed(partition).readers().contains(&self.machine(*other).me.node);
-                is_owner && self.holds_all_of(position, partition, snapshot)
+            let is_enough = |owners: &[NodeId]| {
+                let caught_up = |(other, snapshot): &&(usize, Snapshot)| {
+                    owners.contains(&self.machine(*other).me.node)
+                        && self.holds_all_of(position, partition, snapshot)
+                };
+                owners.contains(&machine.me.node)
+                    && machine.held_by_others.iter().filter(caught_up).count() >= usize::from(needed)
             };
-            machine.held_by_others.iter().filter(caught_up).count() < usize::from(needed)
+            // It may have been compared before the partition was handed over. Until that is done, writes need W of the old owners too.
+            !is_enough(state.placed(partition).readers()) && !is_enough(state.ring.owners(partition))
         });
         if let Some(partition) = wrong.filter(|_| !self.was_damaged && self.cut_rows.is_empty()) {
             let what = format!(
