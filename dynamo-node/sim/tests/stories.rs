@@ -334,3 +334,22 @@ fn a_replica_whose_disk_is_far_behind_refuses_at_once_and_gets_the_writes_later(
     t.settle();
     assert_eq!(t.differences(), None);
 }
+
+/// Found by a seed: with W=N a wiped owner was refilled by one other, which was an old copy and did not know it.
+#[test]
+fn a_wiped_owner_does_not_trust_a_single_other() {
+    let mut t = Cluster::made_of(Setup { quorum: Quorum::new(3, 2, 3).unwrap(), ..Setup::of(3) });
+    t.node(1).put("cart", "milk");
+    t.node(2).back_up();
+    t.node(1).put("cart", "eggs");
+    t.node(1).stop();
+    t.node(2).restore();
+    t.node(3).wipe();
+    t.node(2).start();
+    t.node(3).start();
+    t.pass(20_000);
+    assert!(t.node(3).read("cart", &Wish::default()).is_err(), "only the first has the eggs");
+    t.node(1).start();
+    t.settle();
+    assert!(t.node(3).get("cart").contains(&"eggs".to_owned()));
+}

@@ -118,7 +118,7 @@ fn a_join_is_taken_back_when_its_joiner_is_dead_and_nobody_notices() {
     shoppers.await_more(200);
 
     stage.cluster.restart(four);
-    stage.await_node(four, "it waits again", |node| node.status == Status::Waiting);
+    stage.await_waiting(four);
     stage.speed_up();
     stage.carry_out(&["join", &Stage::name(four)]);
     shoppers.happens("it has joined after all");

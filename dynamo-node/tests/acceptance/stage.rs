@@ -124,6 +124,12 @@ impl Stage {
         self.runtime.block_on(newest).ok().map(|(view, _)| view)
     }
 
+    /// The cluster as one node has it, if that answers.
+    pub(crate) fn view_of(&self, n: usize) -> Option<ClusterView> {
+        let asked = self.observer.newest_cluster(&self.cluster.addresses()[n - 1..n]);
+        self.runtime.block_on(asked).ok().map(|(view, _)| view)
+    }
+
     /// Which nodes answer for each partition, as any node has it.
     pub(crate) fn ring(&self) -> RingView {
         self.runtime.block_on(self.observer.ring_of_any(self.cluster.addresses())).unwrap()

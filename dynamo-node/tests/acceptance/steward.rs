@@ -37,8 +37,18 @@ impl Stage {
     /// Starts one more node, and waits until the others know that it waits.
     pub(crate) fn add(&mut self, zone: Option<&str>) -> usize {
         let n = self.cluster.add(zone);
-        self.await_node(n, "it is seen waiting", |node| node.status == Status::Waiting);
+        self.await_waiting(n);
         n
+    }
+
+    /// Waits until every member that answers knows that a node waits: the tool may ask any of them.
+    pub(crate) fn await_waiting(&self, n: usize) {
+        self.await_node(n, "it is seen waiting", |node| node.status == Status::Waiting);
+        let waits = |node: &NodeView| node.name.as_str() == Self::name(n) && node.status == Status::Waiting;
+        for member in self.members() {
+            let knows = || self.view_of(member).is_none_or(|view| view.nodes.iter().any(waits));
+            assert!(await_until(LONG, knows), "node-{member} does not hear of node-{n}");
+        }
     }
 
     /// Runs `dynamo-ctl`, which must succeed.

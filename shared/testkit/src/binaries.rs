@@ -6,7 +6,7 @@
 //! them is taken as it is, which costs a few hundred `stat`s and no lock. Only one that is missing or older is built,
 //! once a process, by the cargo that runs the test, and as one of the whole workspace: the features of dependencies are
 //! then those of the tests, and half the tree is not built a second time. A change of a manifest alone is not noticed;
-//! `cargo test --workspace` has built everything by then.
+//! `cargo test --workspace` has built everything by then. `DYNAMO_PROGRAMS_ARE_BUILT=1` says so, and spares the look.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -26,7 +26,7 @@ pub(crate) fn path(name: &str) -> PathBuf {
     let program = folder.join(name);
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     if !known.contains(name) {
-        if !is_fresh(&program) {
+        if env::var_os("DYNAMO_PROGRAMS_ARE_BUILT").is_none() && !is_fresh(&program) {
             build(name, &folder);
         }
         assert!(program.is_file(), "cargo built {name}, but {} is not there", program.display());
@@ -91,7 +91,14 @@ fn build(name: &str, folder: &Path) {
         Some(other) => other,
     };
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let built = Command::new(cargo)
+    let mut cargo = Command::new(cargo);
+    // Build scripts watch what cargo has set for this test, and would take it for a change.
+    for (name, _) in env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|start| name.to_string_lossy().starts_with(start)) {
+            cargo.env_remove(name);
+        }
+    }
+    let built = cargo
         .args(["build", "--quiet", "--workspace", "--bin", name, "--profile", profile])
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .stdin(Stdio::null())

@@ -221,10 +221,11 @@ impl CaughtUp {
     ///
     /// An acknowledged write is held by W owners. A node that lost nothing may be none of them: of its N-1 fellows at
     /// least W then hold it, and any N-W of them include one. A node that lost data may have been one of them: W-1
-    /// fellows hold it, and it takes one more.
+    /// fellows hold it, and it takes one more. It never trusts a single one: that may be an old copy, and not know it.
     fn needed(&self, state: &ClusterState, partition: PartitionId, owners: usize) -> usize {
         let others_without_it = owners.saturating_sub(usize::from(state.write_quorum_least()));
         let is_lost = self.lost_data || self.lost.contains(&partition);
-        (others_without_it + usize::from(is_lost)).min(owners.saturating_sub(1))
+        let needed = if is_lost { (others_without_it + 1).max(2) } else { others_without_it };
+        needed.min(owners.saturating_sub(1))
     }
 }

@@ -150,6 +150,9 @@ impl Node {
                 self.transfers = Transfers::default();
                 self.pending.retain(|pending| matches!(pending, Pending::Keep(_)));
                 cx!(self, now, effects).publish(Notice::Dismissed);
+                // All members learn at once that it waits: an administrator may ask any of them to let it in.
+                self.gossip.hurry();
+                self.gossip_round(now, effects);
             }
         }
     }

@@ -138,8 +138,18 @@ impl Gossip {
         known: Known<'_>,
         members: &mut Members,
     ) {
+        let now = cx.now.monotonic;
+        let waits = |members: &Members| members.waiting.iter(now).any(|(node, ..)| node == from);
+        let waited = waits(members);
         note_newcomers(cx, from, theirs, known, members);
         if let Some((declared, _)) = known.declared {
+            if !waited && waits(members) {
+                // Who sees it waiting here may ask any other member to let it in.
+                let me = cx.me.node;
+                for &member in declared.state.members.keys().filter(|&&member| member != me) {
+                    send_digest(cx, member, known, members, false);
+                }
+            }
             let Members { whereabouts, liveness, .. } = members;
             whereabouts.hear(cx, &declared.state, (from, liveness.boot_of(from)), theirs.sender.address);
             // Who lacks a version may have missed where they went next.
