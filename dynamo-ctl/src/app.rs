@@ -97,6 +97,15 @@ impl App {
         self.origins.iter().find(|(known, _)| *known == name).map_or(Origin::Default, |(_, origin)| *origin)
     }
 
+    /// The options that have another command reach the same cluster, each after a space.
+    pub fn cluster_options(&self) -> String {
+        let config = self.global.config.as_ref().filter(|_| self.origin("config") == Origin::Flag);
+        let profile = self.global.profile.as_ref().filter(|_| self.origin("profile") == Origin::Flag);
+        let config =
+            config.map(|file| format!(" --config {}", dynamo_client::shell::quoted(&file.to_string_lossy())));
+        config.into_iter().chain(profile.map(|name| format!(" --profile {name}"))).collect()
+    }
+
     /// How long anything that crosses the network may take.
     pub fn timeout(&self) -> Duration {
         self.global.timeout.unwrap_or(TIMEOUT)

@@ -292,6 +292,7 @@ impl Fake {
         self.view.version += 1;
         let version = self.view.version;
         Ok(match change {
+            Admin::IssueToken(_) | Admin::RevokeToken(_) => panic!("tokens are tested on real clusters"),
             Admin::Stage { changes } => {
                 let author = Author { name: "alice".into(), serial: "5e".into() };
                 let first = self.view.version * 10;

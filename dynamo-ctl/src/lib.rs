@@ -6,6 +6,7 @@
 //! | [`cli`], [`global`] | builds the parser from the list of commands; the options of every command |
 //! | [`app`] | the context of a command: settings, profile, connections |
 //! | [`members`], [`lookup`] | asks the cluster through any member; finds a node by name or id |
+//! | `survey` | gathers the facts for findings |
 //! | [`output`], [`form`] | prints tables, JSON and CSV; row types that several commands share |
 //! | `change`, [`consent`] | checks the output options before a change; asks for confirmation |
 //! | `watch`, `poll`, `pages` | `--watch` and `--until`; waits for a condition; walks a paged list |
@@ -40,6 +41,7 @@ mod poll;
 pub mod problem;
 pub mod progress;
 pub mod stdio;
+mod survey;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -126,6 +128,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
             let problem = change.as_ref().map_or(*problem.clone(), |change| change.annotate(*problem));
             // What was written before belongs before it.
             let _ = app.output.flush();
+            let problem = survey::with_way_out(&app, problem);
             app.output.problem(&problem);
             problem.exit.code().into()
         }

@@ -123,6 +123,7 @@ fn observed() -> Result<Observed, Failure> {
         comparisons: Vec::new(),
         lacking: Vec::new(),
         background_percent: None,
+        vitals: None,
     };
     Ok(Observed {
         status,

@@ -74,6 +74,9 @@ pub struct Config {
     /// Numbers and checks of health for whoever runs on the same machine.
     #[serde(default)]
     pub http: Http,
+    /// The file that this was read from. It is no setting.
+    #[serde(skip)]
+    pub file: Option<PathBuf>,
 }
 
 /// Numbers for Prometheus and checks of health, over plain HTTP.
@@ -128,7 +131,7 @@ impl Config {
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         let text = files::read_text(path)
             .map_err(|source| ConfigError::Unreadable { path: path.to_owned(), source })?;
-        Self::parse(&text, path)
+        Ok(Self { file: Some(path.to_owned()), ..Self::parse(&text, path)? })
     }
 
     /// Checks the text of a file; `path` is where it stands, for messages and for relative paths in it.

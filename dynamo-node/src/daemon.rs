@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use dynamo_client::findings::viewpoint::summary;
 use dynamo_core::durable::Me;
 use dynamo_core::effect::Effects;
 use dynamo_core::node::Node;
@@ -30,6 +31,7 @@ use crate::store::{OpenError, Opened, Store, files};
 use crate::telemetry::{Archive, Archiver, Asker, Recorder};
 use crate::trouble::{Exit, Trouble};
 use crate::twin;
+use crate::vitals::{Monitor, machine};
 
 /// For so long answers that are on their way are let out before the connections are closed.
 const LINGER: Duration = Duration::from_millis(100);
@@ -54,6 +56,16 @@ pub enum StartError {
     /// The address cannot be used.
     #[error(transparent)]
     Address(#[from] LinkError),
+    /// The address is taken by this very node.
+    #[error("{source}: {name} runs already, as process {pid}")]
+    Running {
+        /// Its name.
+        name: Name,
+        /// The process that holds its data directory.
+        pid: u32,
+        /// Which address.
+        source: LinkError,
+    },
     /// The data directory cannot be used.
     #[error(transparent)]
     Store(#[from] OpenError),
@@ -113,6 +125,10 @@ impl From<StartError> for Trouble {
             StartError::Address(LinkError::AddressInUse { .. }) => {
                 (Exit::Address, "stop the other process, or give this node another `listen`")
             }
+            StartError::Running { .. } => (
+                Exit::Address,
+                "if it does not answer, wake it with `kill -CONT`; if it hangs, end it with `kill -9` and start it again",
+            ),
             StartError::Address(_) => {
                 (Exit::Address, "give this node a `listen` that is an address of this machine")
             }
@@ -166,7 +182,14 @@ impl Daemon {
     pub async fn start(config: Config) -> Result<Self, StartError> {
         let (credentials, node) = credentials(&config.tls)?;
         let identity = credentials.identity().clone();
-        let endpoint = Endpoint::bind(config.listen, &credentials, Settings::default())?;
+        let endpoint = Endpoint::bind(config.listen, &credentials, Settings::default()).map_err(|error| {
+            match (&error, crate::store::holder(&config.data_dir)) {
+                (LinkError::AddressInUse { .. }, Some(pid)) => {
+                    StartError::Running { name: identity.name.clone(), pid, source: error }
+                }
+                _ => error.into(),
+            }
+        })?;
         let (doors, inbox) = inbox::doors();
         let opened = open(&config, &identity, node, doors.clone()).await?;
         let address = config.advertise.unwrap_or(endpoint.local_addr());
@@ -237,6 +260,8 @@ impl Daemon {
         let tls = self.tls.clone();
         let (credentials, _) = blocking(move || credentials(&tls)).await??;
         self.endpoint.reload(&credentials)?;
+        // A runtime that is gone tells nobody.
+        let _ = self.reception.doors.done.send(Happened::Renewed(summary(credentials.identity())));
         self.shown.send_replace(credentials.identity().clone());
         Ok(())
     }
@@ -330,6 +355,8 @@ fn assemble(
     let peers = Peers::new(me.node, own, endpoint.clone(), reception.doors.done.clone(), &config.seeds);
     let archiver = Archiver::start(Archive::new(me.node, durable.boot));
     let archiver = archiver.map_err(|error| StartError::Interrupted(error.to_string()))?;
+    let monitor =
+        Monitor::new(machine::describe(config, endpoint.identity()), durable.recovery, durable.boot);
     let node = Node::new(clocks.now(), me, config.core.clone(), durable, seed, &mut effects);
     // Before anybody asks: what is written down of a request tells the version that it found.
     reception.state_version.store(node.declared().map_or(0, |declared| declared.state.version), Relaxed);
@@ -350,6 +377,8 @@ fn assemble(
         auditor: reception.auditor.clone(),
         audited: HashMap::new(),
         stop_by: None,
+        described: monitor.machine.clone(),
+        monitor: Box::new(monitor),
     })
 }
 

@@ -13,6 +13,7 @@ use shared::wire::admin::Admin;
 use shared::wire::client::Request;
 use shared::wire::look::Look;
 use shared::wire::plan::Author;
+use shared::wire::vitals::CertificateSummary;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 
 use crate::audit::Asked;
@@ -44,6 +45,8 @@ pub(crate) enum Happened {
     Said(Envelope),
     /// Somebody asks.
     Asked(Ask, Responder),
+    /// The node shows another certificate from now on.
+    Renewed(CertificateSummary),
     /// No more is to be taken on: what is under way is finished, then the runtime ends.
     Stop,
 }

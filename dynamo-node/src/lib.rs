@@ -16,6 +16,7 @@
 //! | [`store`] | the disk: operations in, completions out |
 //! | [`pid_file`] | which process has something, for as long as it lives |
 //! | [`telemetry`] | log lines, and what is measured |
+//! | `vitals` | its machine, its recent past, and the last word of members that fell silent |
 //! | [`lines`] | lines on their way to standard error, for which nobody waits |
 //! | [`shutdown`] | signals, and the order in which things end |
 //! | [`trouble`] | exit codes, and three lines for a person |
@@ -43,6 +44,7 @@ pub mod store;
 pub mod telemetry;
 pub mod trouble;
 mod twin;
+mod vitals;
 
 mod daemon;
 

@@ -56,7 +56,9 @@ fn run(args: &RunArgs) -> Result<(), Trouble> {
     let pid_file = config.pid_file.clone();
     let ended = runtime.block_on(async {
         let mut signals = Signals::listen()?;
-        let Some(started) = signals.unless_stopped(Daemon::start(config)).await else { return Ok(()) };
+        let Some(started) = signals.unless_stopped(Box::pin(Daemon::start(config))).await else {
+            return Ok(());
+        };
         let daemon = started?;
         // Only now, so that whoever waits for the file finds a node that listens.
         let _pid_file = pid_file.as_deref().map(PidFile::claim).transpose()?;

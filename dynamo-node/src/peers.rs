@@ -138,6 +138,18 @@ impl Peers {
         self.dropped += u64::from(!taken);
     }
 
+    /// The nodes to which a link stands.
+    pub(crate) fn linked_nodes(&self) -> Vec<NodeId> {
+        self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node).collect()
+    }
+
+    /// Sends what nobody misses if it does not go: an older release does not take it.
+    pub(crate) fn offer(&self, envelope: &Envelope) {
+        if let Some(Link::Up(connection)) = self.table.get(&envelope.to).map(|peer| &peer.link) {
+            tell(connection, envelope);
+        }
+    }
+
     /// How many envelopes were not sent.
     pub(crate) fn dropped(&self) -> u64 {
         self.dropped

@@ -14,6 +14,7 @@ use dynamo_core::effect::{Effect, Effects, Notice, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::membership::load::Load;
+use dynamo_core::message::{Body, Envelope};
 use dynamo_core::node::Node;
 use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time;
@@ -23,6 +24,7 @@ use shared::wire::admin::AdminResult;
 use shared::wire::look::{Look, LookResult, NodeStatus, Seen};
 use shared::wire::operation::Transfer;
 use shared::wire::telemetry::StoredRange;
+use shared::wire::vitals::{LastWords, Machine};
 
 use crate::audit::{Asked, Auditor};
 use crate::clocks::Clocks;
@@ -31,6 +33,7 @@ use crate::peers::Peers;
 use crate::server::{self, Reception, answer};
 use crate::store::{Completion, RangeSize, Store};
 use crate::telemetry::{Archiver, Observed, Recorder};
+use crate::vitals::Monitor;
 
 /// How long requests that are under way may go on when the node is told to stop.
 const FINISH_WITHIN: Duration = Duration::from_secs(5);
@@ -40,9 +43,10 @@ const FINISH_WITHIN: Duration = Duration::from_secs(5);
 const LOAD_EVERY_MS: u64 = 5_000;
 
 /// Under these the runtime itself asks, once a second, for what telemetry tells of; callers' numbers begin above the
-/// first, and end below the second.
+/// first, and end below the others.
 const OWN_STATUS: CallId = CallId(0);
 const OWN_TRANSFERS: CallId = CallId(u64::MAX);
+const OWN_CONFLICTS: CallId = CallId(u64::MAX - 1);
 
 /// How the runtime ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,6 +78,9 @@ pub(crate) struct Runtime {
     pub(crate) auditor: Auditor,
     /// Calls of administrators under way, as they stand in the audit.
     pub(crate) audited: HashMap<CallId, Asked>,
+    pub(crate) monitor: Box<Monitor>,
+    /// What the others were last told of this machine.
+    pub(crate) described: Machine,
     /// Until when what is under way may be finished; `None`: nobody has said stop.
     pub(crate) stop_by: Option<tokio::time::Instant>,
 }
@@ -82,6 +89,12 @@ impl Runtime {
     /// Until it is told to stop, or the store fails. Hands back the store, to be closed.
     pub(crate) async fn run(mut self) -> (Ended, Store) {
         let ended = self.serve().await;
+        if let Ended::Poisoned(reason) = &ended {
+            self.monitor.machine.last_words = Some(LastWords::Failed(reason.clone()));
+            self.describe();
+        }
+        // The links end with the runtime, and its last words are still on them.
+        tokio::time::sleep(Duration::from_millis(50)).await;
         (ended, self.store)
     }
 
@@ -144,7 +157,12 @@ impl Runtime {
     /// Tells the core what happened.
     fn take(&mut self, batch: &mut Vec<Happened>) -> Option<Ended> {
         let now = self.clocks.now();
+        self.monitor.awake(now);
+        self.note_loss(now);
         if let Some(second) = self.recorder.roll(now) {
+            if let Some(asked) = self.monitor.crowding.next(self.store.status().conflicts) {
+                self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
+            }
             self.archiver.add(second);
             // The status comes last: it completes the second's sample.
             self.node.handle(now, Input::Look(OWN_TRANSFERS, Look::Transfers), &mut self.effects);
@@ -170,6 +188,13 @@ impl Runtime {
                 }
                 Happened::Said(envelope) => {
                     self.peers.heard(envelope.from, envelope.boot);
+                    self.monitor.heard(now, envelope.from, envelope.boot);
+                    if let Body::Machine(machine) = envelope.body {
+                        if let Some(news) = self.monitor.described(envelope.from, *machine) {
+                            self.auditor.note(format!("{} {news}", self.name_of(envelope.from)));
+                        }
+                        continue;
+                    }
                     Input::Peer(envelope)
                 }
                 Happened::Asked(Ask::Look(Look::Telemetry(since)), responder) => {
@@ -182,6 +207,7 @@ impl Runtime {
                         continue;
                     }
                     tracing::info!(peer = %self.name_of(node), "linked");
+                    self.describe_to(node);
                     Input::Linked(node)
                 }
                 Happened::Unlinked(node) => {
@@ -198,7 +224,14 @@ impl Runtime {
                     self.peers.found(node, address);
                     continue;
                 }
+                Happened::Renewed(certificate) => {
+                    self.monitor.machine.certificate = certificate;
+                    self.describe();
+                    continue;
+                }
                 Happened::Stop => {
+                    self.monitor.machine.last_words = Some(LastWords::Stopped);
+                    self.describe();
                     self.stop_by = Some(tokio::time::Instant::now() + FINISH_WITHIN);
                     continue;
                 }
@@ -206,6 +239,28 @@ impl Runtime {
             self.node.handle(now, input, &mut self.effects);
         }
         None
+    }
+
+    /// A refill may be over within a second, so this is looked at more often.
+    fn note_loss(&mut self, now: time::Now) {
+        self.monitor.lacks_data(now, self.node.lacks_data(), self.node.boot());
+        if self.monitor.machine.loss != self.described.loss {
+            self.describe();
+        }
+    }
+
+    /// Tells the others of this machine, if anything is new.
+    fn describe(&mut self) {
+        if self.described != self.monitor.machine {
+            self.described = self.monitor.machine.clone();
+            self.peers.linked_nodes().into_iter().for_each(|node| self.describe_to(node));
+        }
+    }
+
+    fn describe_to(&self, to: NodeId) {
+        let (from, boot) = (self.node.me().node, self.node.boot());
+        let body = Body::Machine(Box::new(self.described.clone()));
+        self.peers.offer(&Envelope { from, boot, to, edition: None, is_draining: false, body });
     }
 
     fn call(&mut self, ask: Ask, responder: Responder) -> Input {
@@ -274,6 +329,10 @@ impl Runtime {
             (OWN_STATUS, _) => self.observe(None),
             (OWN_TRANSFERS, Reply::Look(Ok(Seen::Transfers(transfers)))) => self.transfers = transfers,
             (OWN_TRANSFERS, _) => self.transfers.clear(),
+            (OWN_CONFLICTS, Reply::Look(Ok(Seen::Conflicts(page)))) => {
+                self.monitor.crowding.read(self.node.declared().map(|declared| (*page, &declared.state)));
+            }
+            (OWN_CONFLICTS, _) => self.monitor.crowding.read(None),
             (call, reply) => self.reply_to_caller(call, reply),
         }
     }
@@ -301,7 +360,10 @@ impl Runtime {
             Ok(Seen::Whoami(whoami)) => {
                 whoami.serial = Some(self.endpoint.serial());
             }
-            Ok(Seen::Status(status)) => self.fill_in(status),
+            Ok(Seen::Status(status)) => {
+                self.fill_in(status);
+                status.vitals = Some(Box::new(self.monitor.vitals(self.clocks.now(), status)));
+            }
             Ok(Seen::Hints(view)) => {
                 let bytes = self.store.hint_bytes_by_owner();
                 for kept in &mut view.kept {
@@ -336,6 +398,8 @@ impl Runtime {
     fn observe(&mut self, status: Option<NodeStatus>) {
         let observed = status.map(|mut status| {
             self.fill_in(&mut status);
+            self.monitor.observe(self.clocks.now(), &status, self.store.syncs());
+            self.describe();
             Observed {
                 ring_version: self.node.declared().map_or(0, |declared| declared.state.ring_version),
                 status,
@@ -386,6 +450,7 @@ impl Runtime {
     fn adopt(&mut self) {
         let Some(declared) = self.node.declared() else { return };
         self.reception.state_version.store(declared.state.version, Relaxed);
+        self.monitor.adopted(self.clocks.now(), |node| declared.state.members.contains_key(&node));
         self.endpoint.revoke(declared.state.revoked.keys().cloned().collect());
         if declared.state.revoked.contains_key(&self.endpoint.serial()) {
             tracing::error!(

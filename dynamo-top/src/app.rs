@@ -4,14 +4,16 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::findings::Thresholds;
+use dynamo_client::findings::{Thresholds, Viewpoint};
 use jiff::tz::TimeZone;
 
 use crate::baseline::Baseline;
 use crate::clock::Clock;
 use crate::cost::Cost;
+use crate::demo::Demo;
 use crate::feed::{Heard, Wanted};
 use crate::freshness::DOWN_AFTER_MS;
+use crate::judge::Judge;
 use crate::scale::Scale;
 use crate::ui::Ui;
 use crate::widget::Skin;
@@ -30,12 +32,14 @@ pub struct Settings {
     pub objective_us: u64,
     /// From where on something is worth saying, as for `dynamo-ctl doctor`.
     pub thresholds: Thresholds,
+    /// What this machine knows, for findings.
+    pub viewpoint: Viewpoint,
     /// Where times are told.
     pub zone: TimeZone,
     /// Whether a recording is played.
     pub is_replay: bool,
-    /// Whether it is the one that is built in.
-    pub is_demo: bool,
+    /// Which, if it is one that is built in.
+    pub demo: Option<Demo>,
 }
 
 /// Something that happened.
@@ -62,6 +66,8 @@ pub struct App {
     pub settings: Settings,
     /// Everything that was heard.
     pub world: World,
+    /// What is amiss.
+    pub judge: Judge,
     /// Which moment is shown.
     pub clock: Clock,
     /// What it is compared with.
@@ -80,6 +86,7 @@ impl App {
     /// Nothing is known but whom to ask.
     pub fn new(settings: Settings, addresses: &[SocketAddr], skin: Skin) -> Self {
         Self {
+            judge: Judge::new(settings.thresholds.clone(), settings.viewpoint.clone()),
             settings,
             world: World::new(addresses),
             clock: Clock::default(),
@@ -95,6 +102,7 @@ impl App {
     pub fn update(&mut self, event: Event) {
         match event {
             Event::Heard(heard) => {
+                self.judge.hear(&heard);
                 self.world.hear(heard.at_ms, heard.from, heard.answer);
                 // What is declared is often told before the first samples are.
                 if self.world.newest_ms > 0 {
@@ -113,6 +121,7 @@ impl App {
     /// Forgets everything that was heard, as a recording begins again; what was chosen stays.
     pub fn begin_again(&mut self, addresses: &[SocketAddr]) {
         self.world = World::new(addresses);
+        self.judge = Judge::new(self.settings.thresholds.clone(), self.settings.viewpoint.clone());
         self.clock.begin_again();
         self.baseline = None;
     }

@@ -284,7 +284,7 @@ fn json(model: &Model, pane: Pane) -> io::Result<String> {
         Pane::Moves => &["moves"],
         Pane::Upkeep => &["upkeep"],
         Pane::Events => &["events"],
-        Pane::Findings => &["findings"],
+        Pane::Findings => &["findings", "is_judged"],
     };
     if let Value::Object(object) = &mut value {
         object.retain(|name, _| {

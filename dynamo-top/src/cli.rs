@@ -17,7 +17,6 @@ use crate::theme::{Depth, Scheme};
 /// from the nodes: 15 minutes in steps of a second, 6 hours in steps of ten. Without a terminal it prints text, as with --batch.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "dynamo-top", version)]
-#[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub struct Cli {
     /// The profile to use [default: the current one]
     #[arg(short, long, value_name = "NAME", env = "DYNAMO_PROFILE")]
@@ -31,9 +30,9 @@ pub struct Cli {
     #[arg(short, long, value_name = "SECS", default_value = "1", value_parser = interval)]
     pub delay: Duration,
 
-    /// The latency objective, in milliseconds
-    #[arg(long, value_name = "MS", default_value = "20", value_parser = milliseconds)]
-    pub objective: Duration,
+    /// The latency objective, in milliseconds. If given, it is also the threshold of the finding `objective` [default: 20]
+    #[arg(long, value_name = "MS", value_parser = milliseconds)]
+    pub objective: Option<Duration>,
 
     /// The pane to begin with; with --batch: the pane that is written
     #[arg(long, value_name = "PANE", default_value = "overview", value_parser = pane)]
@@ -47,10 +46,10 @@ pub struct Cli {
     #[arg(long, value_name = "FILE", group = "played", conflicts_with_all = ["profile", "config"])]
     pub replay: Option<PathBuf>,
 
-    /// Play a recording of a small cluster that is built in, over and over: a node joins, another dies and comes back, a key is
-    /// hot. Times are shown in UTC
-    #[arg(long, group = "played", conflicts_with_all = ["profile", "config", "record"])]
-    pub demo: bool,
+    /// Play a built-in recording over and over: a tour, or one of ten incidents to practise on. Times are shown in UTC
+    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "tour")]
+    #[arg(group = "played", conflicts_with_all = ["profile", "config", "record"])]
+    pub demo: Option<crate::demo::Demo>,
 
     /// With --replay or --demo: how many times as fast as it was recorded [default: 1; with --batch as fast as it can be read]
     #[arg(long, value_name = "TIMES", requires = "played", value_parser = speed)]

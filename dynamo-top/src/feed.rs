@@ -7,11 +7,13 @@
 pub mod schedule;
 pub mod wall;
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::{ClientError, Observer, Profile, Settings};
+use shared::error::Failure;
 use shared::wire::Plane;
 use shared::wire::look::{Look, Seen};
 use tokio::task::JoinSet;
@@ -77,9 +79,13 @@ impl Feed {
         due.into_iter().for_each(|(address, topic, look)| self.spawn(address, topic, look));
     }
 
-    /// Who still owes their newest samples.
+    /// Who still owes their newest samples or their status.
     pub fn owing(&self) -> Vec<SocketAddr> {
-        self.schedule.owing(Topic::Seconds)
+        let owing: BTreeSet<_> = [Topic::Seconds, Topic::Status]
+            .into_iter()
+            .flat_map(|topic| self.schedule.owing(topic))
+            .collect();
+        owing.into_iter().collect()
     }
 
     /// Whether somebody owes a piece of what happened before.
@@ -119,6 +125,17 @@ impl Feed {
 
     fn spawn(&mut self, address: SocketAddr, topic: Topic, look: Look) {
         let observer = self.observer.clone();
-        self.asked.spawn(async move { (address, topic, observer.ask(address, look).await) });
+        self.asked.spawn(async move {
+            let answer = match observer.ask(address, look).await {
+                // That it waits is all the status that it has.
+                Err(error)
+                    if topic == Topic::Status && matches!(error.failure(), Some(Failure::Waiting { .. })) =>
+                {
+                    observer.ask(address, Look::Whoami).await
+                }
+                answer => answer,
+            };
+            (address, topic, answer)
+        });
     }
 }

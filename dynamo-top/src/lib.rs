@@ -15,6 +15,7 @@
 //! | [`answers`] | what each replica answered to each coordinator |
 //! | [`past`] | what the cluster said of itself before |
 //! | [`event_log`] | what happened |
+//! | [`judge`] | the findings of `dynamo-ctl doctor`, from the same answers |
 //! | [`world`] | all of that, and how an answer changes it; pure |
 //! | [`clock`] | which moment all panes show; pure |
 //! | [`baseline`] | how things stood in a window of time, to compare with |
@@ -57,6 +58,7 @@ pub mod freshness;
 pub mod glyphs;
 pub mod history;
 pub mod input;
+pub mod judge;
 pub mod keymap;
 pub mod model;
 pub mod mouse;

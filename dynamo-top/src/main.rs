@@ -5,14 +5,15 @@ use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
-use dynamo_client::findings::Thresholds;
+use dynamo_client::acquaintances::Acquaintances;
+use dynamo_client::findings::{Thresholds, Viewpoint};
 use dynamo_client::shell::quoted;
 use dynamo_client::{ClientError, Profiles};
 use dynamo_handouts::{Candidate, Wanted, environment, script};
 use dynamo_top::app::{App, Settings};
 use dynamo_top::batch::{Batch, Order};
 use dynamo_top::cli::Cli;
-use dynamo_top::demo;
+use dynamo_top::demo::Demo;
 use dynamo_top::feed::Feed;
 use dynamo_top::glyphs::Glyphs;
 use dynamo_top::input::{Input, Player};
@@ -25,6 +26,7 @@ use dynamo_top::terminal::is_drawable;
 use dynamo_top::theme::{Depth, Theme};
 use dynamo_top::widget::Skin;
 use jiff::tz::TimeZone;
+use shared::wire::Plane;
 
 const FAILED: u8 = 1;
 const USAGE: u8 = 2;
@@ -127,6 +129,7 @@ struct Origin {
     name: String,
     ctl: String,
     thresholds: Thresholds,
+    viewpoint: Viewpoint,
     addresses: Vec<String>,
 }
 
@@ -137,7 +140,9 @@ async fn run(cli: &Cli) -> Result<(), Fatal> {
     let keymap = if is_drawn { keymap(cli)? } else { Keymap::default() };
     let mut app = App::new(settings(cli, &origin), &origin.input.addresses(), skin(cli));
     app.ui.pane = cli.pane;
-    let header = Header::new(origin.name.clone(), origin.input.now_ms(), origin.input.addresses());
+    let mut header = Header::new(origin.name.clone(), origin.input.now_ms(), origin.input.addresses());
+    header.host.clone_from(&origin.viewpoint.host);
+    header.authority = origin.viewpoint.authority_dir.as_ref().map(|dir| dir.display().to_string());
     let recorder = cli.record.as_deref().map(|path| Recorder::create(path, &header)).transpose()?;
     if is_drawn {
         let show = Show { input: origin.input, app, keymap, recorder, has_mouse: !cli.no_mouse };
@@ -148,7 +153,7 @@ async fn run(cli: &Cli) -> Result<(), Fatal> {
     let mut batch = Batch::new(origin.input, app, order, recorder);
     let has_answered = batch.run(&mut io::stdout()).await?;
     told(&batch.app.notices)?;
-    if has_answered || cli.replay.is_some() || cli.demo {
+    if has_answered || cli.replay.is_some() || cli.demo.is_some() {
         return Ok(());
     }
     let tried =
@@ -161,18 +166,20 @@ async fn run(cli: &Cli) -> Result<(), Fatal> {
 async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     let recording = match &cli.replay {
         Some(path) => Some(Replay::open(path)?),
-        None if cli.demo => Some(demo::open()?),
-        None => None,
+        None => cli.demo.map(Demo::open).transpose()?,
     };
     if let Some(replay) = recording {
-        let name = replay.header().profile.clone();
+        let (name, viewpoint) = (replay.header().profile.clone(), replay.header().viewpoint());
         let input = Input::Replay(Box::new(Player::new(replay, cli.speed.unwrap_or(1.0))));
         let (ctl, thresholds) = ("dynamo-ctl".to_owned(), Thresholds::default());
-        return Ok(Origin { input, ctl, thresholds, name, addresses: Vec::new() });
+        return Ok(Origin { input, ctl, thresholds, viewpoint, name, addresses: Vec::new() });
     }
     let profiles = Profiles::load(cli.config.as_deref()).map_err(ClientError::from)?;
     let (name, profile) = profiles.choose(cli.profile.as_ref()).map_err(ClientError::from)?;
     let feed = Feed::open(&profile).await?;
+    let last_seen =
+        Acquaintances::of(profile.credentials(Plane::Look).map_err(ClientError::from)?.identity().cluster)
+            .last_seen();
     // What is copied is to work as it stands, in any folder.
     let file = cli.config.as_deref().map(|path| std::path::absolute(path).unwrap_or(path.to_owned()));
     let file = file.map(|path| format!(" --config {}", quoted(&path.to_string_lossy()))).unwrap_or_default();
@@ -181,21 +188,27 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
         input: Input::Live(Box::new(feed)),
         ctl: format!("dynamo-ctl{file}{chosen}"),
         thresholds: Thresholds::default().with(profiles.thresholds()),
+        viewpoint: Viewpoint { last_seen, ..Viewpoint::read(&name, &profile, 0) },
         name: name.to_string(),
         addresses: profile.addresses.clone(),
     })
 }
 
 fn settings(cli: &Cli, origin: &Origin) -> Settings {
+    let zone = if cli.utc || cli.demo.is_some() { TimeZone::UTC } else { TimeZone::system() };
+    let began = jiff::Timestamp::from_millisecond(origin.input.now_ms().cast_signed()).unwrap_or_default();
+    let objective_us = cli.objective.and_then(|objective| u64::try_from(objective.as_micros()).ok());
+    let objective_ms = objective_us.map_or(origin.thresholds.objective_ms, |us| us.div_ceil(1000));
     Settings {
         profile: origin.name.clone(),
         ctl: origin.ctl.clone(),
-        thresholds: origin.thresholds.clone(),
+        thresholds: Thresholds { objective_ms, ..origin.thresholds.clone() },
+        viewpoint: Viewpoint { utc_offset_s: zone.to_offset(began).seconds(), ..origin.viewpoint.clone() },
         delay: cli.delay,
-        objective_us: u64::try_from(cli.objective.as_micros()).unwrap_or(u64::MAX),
-        is_replay: cli.replay.is_some() || cli.demo,
-        is_demo: cli.demo,
-        zone: if cli.utc || cli.demo { TimeZone::UTC } else { TimeZone::system() },
+        objective_us: objective_us.unwrap_or(20_000),
+        is_replay: cli.replay.is_some() || cli.demo.is_some(),
+        demo: cli.demo,
+        zone,
     }
 }
 

@@ -17,7 +17,6 @@
 
 pub mod axis;
 pub mod events;
-pub mod finding;
 pub mod findings;
 pub mod head;
 pub mod latency;
@@ -37,7 +36,7 @@ use crate::pane::Pane;
 
 pub use axis::Axis;
 pub use events::EventRow;
-pub use finding::{Finding, Severity};
+pub use findings::{Finding, Severity};
 pub use head::Headline;
 pub use latency::Latency;
 pub use matrix::Matrix;
@@ -56,6 +55,8 @@ pub struct Model {
     pub axis: Axis,
     /// What somebody should know, the worst first.
     pub findings: Vec<Finding>,
+    /// Whether all members were looked at for them. If not, an empty list says nothing.
+    pub is_judged: bool,
     /// The ring.
     pub ring: Ring,
     /// The nodes.
@@ -87,9 +88,11 @@ impl Model {
 
     fn made(scene: &Scene<'_>) -> Self {
         let nodes = Nodes::of(scene);
-        let mut model = Self {
+        let (findings, is_judged) = findings::of(scene);
+        Self {
             head: Headline::of(scene, &nodes),
-            findings: Vec::new(),
+            findings,
+            is_judged,
             ring: Ring::of(scene),
             nodes,
             reads: Latency::of(scene, OpKind::Reads),
@@ -99,9 +102,7 @@ impl Model {
             upkeep: Upkeep::of(scene),
             events: events::of(scene),
             axis: scene.axis.clone(),
-        };
-        model.findings = findings::of(scene, &model);
-        model
+        }
     }
 
     /// This moment, as a baseline to compare later ones with.

@@ -111,11 +111,11 @@ impl Show {
     /// The demo begins again when its end was shown for a while, unless somebody is looking at a moment of it.
     fn repeat(&mut self) {
         let Input::Replay(player) = &mut self.input else { return };
-        if !self.app.settings.is_demo || self.app.clock.mode() == Mode::Frozen {
+        if self.app.clock.mode() == Mode::Frozen {
             return;
         }
         if player.over_for().is_some_and(|over| over >= demo::REST)
-            && let Ok(replay) = demo::open()
+            && let Some(Ok(replay)) = self.app.settings.demo.map(demo::Demo::open)
         {
             player.play(replay);
             self.app.begin_again(&self.input.addresses());

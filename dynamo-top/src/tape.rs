@@ -13,6 +13,7 @@
 //! | `wire` | the protocol and version in which `seen` is encoded |
 //! | `profile` | what whoever recorded called the cluster |
 //! | `addresses` | whom whoever recorded began with |
+//! | `host`, `authority` | the machine that recorded, and the folder of the authority there; may be missing |
 //! | `began_ms`, `at_ms` | milliseconds since 1970, by the clock of who recorded; never smaller than in the line before |
 //! | `from` | the address of the node that answered, or did not |
 //! | `seen` | its answer on the look plane ([`Seen`]), encoded as it travels, in base64 |
@@ -25,6 +26,7 @@ use std::net::SocketAddr;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use dynamo_client::findings::Viewpoint;
 use serde::{Deserialize, Serialize};
 use shared::wire::look::Seen;
 use shared::wire::protocol::{Protocol, decode_from};
@@ -64,6 +66,12 @@ pub struct Header {
     pub began_ms: u64,
     /// Whom it began with; others were learnt of later.
     pub addresses: Vec<SocketAddr>,
+    /// The machine that recorded.
+    #[serde(default)]
+    pub host: String,
+    /// The folder of the authority there.
+    #[serde(default)]
+    pub authority: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -80,7 +88,25 @@ struct Line<'a> {
 impl Header {
     /// Of a recording that begins now.
     pub fn new(profile: String, began_ms: u64, addresses: Vec<SocketAddr>) -> Self {
-        Self { format: FORMAT.to_owned(), version: VERSION, wire: wire_name(), profile, began_ms, addresses }
+        Self {
+            format: FORMAT.to_owned(),
+            version: VERSION,
+            wire: wire_name(),
+            profile,
+            began_ms,
+            addresses,
+            host: String::new(),
+            authority: None,
+        }
+    }
+
+    /// From where it was recorded, as far as the commands of findings depend on that.
+    pub fn viewpoint(&self) -> Viewpoint {
+        Viewpoint {
+            host: self.host.clone(),
+            authority_dir: self.authority.as_ref().map(Into::into),
+            ..Viewpoint::default()
+        }
     }
 
     /// As a line, without its end.

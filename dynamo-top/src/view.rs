@@ -114,8 +114,8 @@ pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
         Pane::Upkeep => "repair status".to_owned(),
         Pane::Events => "audit list".to_owned(),
         Pane::Findings => {
-            let found = findings::shown(model, ui).nth(ui.line).filter(|finding| !finding.command.is_empty());
-            return found.map_or_else(|| format!("{ctl} doctor"), |finding| finding.command.clone());
+            let found = findings::shown(model, ui).nth(ui.line);
+            return found.map_or_else(|| format!("{ctl} doctor"), |finding| finding.line.clone());
         }
     };
     format!("{ctl} {command}")

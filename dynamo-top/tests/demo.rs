@@ -8,7 +8,7 @@ mod stage;
 use std::fs;
 
 use dynamo_top::app::{App, Event};
-use dynamo_top::demo;
+use dynamo_top::demo::Demo;
 use dynamo_top::event_log::EntryKind;
 use dynamo_top::freshness::Freshness;
 use dynamo_top::model::Model;
@@ -26,9 +26,14 @@ struct Play {
 
 impl Play {
     fn new() -> Self {
-        let replay = demo::open().unwrap();
+        Self::of(Demo::Tour)
+    }
+
+    fn of(demo: Demo) -> Self {
+        let replay = demo.open().unwrap();
         let mut app = stage::empty();
-        (app.settings.is_replay, app.settings.is_demo) = (true, true);
+        app.settings.viewpoint = replay.header().viewpoint();
+        (app.settings.is_replay, app.settings.demo) = (true, Some(demo));
         app.begin_again(&replay.header().addresses);
         let now_ms = replay.next_ms().unwrap();
         Self { replay, app, now_ms }
@@ -102,7 +107,7 @@ fn a_node_joins_a_key_is_hot_a_node_dies_and_comes_back() {
 
 #[test]
 fn it_is_small_and_names_no_place_of_the_machine_that_recorded_it() {
-    let mut replay = demo::open().unwrap();
+    let mut replay = Demo::Tour.open().unwrap();
     let mut heard = Vec::new();
     while let Some(one) = replay.take_until(u64::MAX) {
         heard.push(format!("{one:?}"));
@@ -128,5 +133,53 @@ fn the_readme_opens_with_a_screen_of_the_demo() {
         fs::write(path, format!("{before}```text\n{}\n```\n{after}", screen.trim_end())).unwrap();
     } else {
         assert_eq!(picture, screen.trim_end(), "UPDATE=1 draws the picture again");
+    }
+}
+
+/// For each drill: what the first line says, one after the other, and the codes of all causes that are true at some moment.
+const DRILLS: [(Demo, &[&str], &str); 10] = [
+    (
+        Demo::Killed,
+        &["node-4 has not answered", "node-4 is down", "was restarted at"],
+        "down restarts uncompared",
+    ),
+    (Demo::Frozen, &["node-3 has not answered", "node-3 stood still from"], "down late"),
+    (Demo::Cut, &["node-3 does not hear node-1"], "cut-off"),
+    (Demo::FullDisk, &["MiB are free, it wants 1.0GiB", "node-2 refused writes from"], "refuses"),
+    (Demo::HotKey, &["`hot:cart:0` in default has 85%"], "hot-key"),
+    (Demo::SlowDisk, &["the disk of node-1 is slow", "the disk of node-1 was slow"], "slow-replica"),
+    (Demo::Certificate, &["node-4 expires in", "node-4 has expired"], "certificate-ends restarts uncompared"),
+    (
+        Demo::StuckTransfer,
+        &["node-5 is down", "is running", "node-2 is down"],
+        "not-admitted staged operation down late",
+    ),
+    (Demo::Siblings, &["has 32 siblings of 64", "has 64 siblings of 64"], "sibling-limit"),
+    (
+        Demo::OldCopy,
+        &["stopped on purpose", "with an old copy", "with an empty store"],
+        "down restarts uncompared refill",
+    ),
+];
+
+#[test]
+fn in_every_drill_the_cause_is_first_with_its_whole_command_and_nothing_else_is_blamed() {
+    for (demo, firsts, true_codes) in DRILLS {
+        let (mut play, mut firsts, mut is_over) = (Play::of(demo), firsts.iter().peekable(), false);
+        play.until(|app, model| {
+            for cause in model.findings.iter().filter(|finding| !finding.symptom) {
+                assert!(true_codes.split(' ').any(|code| code == cause.code), "{demo:?}: {cause:?}");
+            }
+            if let Some(first) = model.findings.first()
+                && firsts.next_if(|words| first.text.contains(**words)).is_some()
+                && first.severity != dynamo_top::model::Severity::Note
+            {
+                let pasted = screen_of(app, 80, 24).replace("\\\n", "");
+                assert!(first.steps.iter().all(|step| pasted.contains(step)), "{demo:?}: {pasted}");
+            }
+            is_over = model.findings.iter().all(|finding| finding.until_ms.is_some());
+            false
+        });
+        assert_eq!((firsts.next(), is_over), (None, true), "{demo:?}");
     }
 }

@@ -154,21 +154,21 @@ fn a_node_ages_from_live_over_stale_to_down_and_is_found() {
     let worst = &model.findings[0];
     assert_eq!((worst.severity, worst.code), (Severity::Critical, "down"));
     assert_eq!(worst.command, "dynamo-ctl node show node-3");
-    assert!(worst.text.contains("hinted"), "{}", worst.text);
+    assert!(worst.details.iter().any(|line| line.contains("hints for it")), "{worst:?}");
     assert!(model.findings.iter().any(|finding| finding.code == "short-quorum"), "{:?}", model.findings);
     assert!(
-        model.findings.iter().any(|finding| finding.code == "hot-range" && finding.text.contains("cart:42"))
+        model.findings.iter().any(|finding| finding.code == "hot-key" && finding.text.contains("cart:42"))
     );
 }
 
 #[test]
-fn a_lost_quorum_is_said_before_the_nodes_that_it_was_lost_with() {
+fn a_lost_quorum_is_said_under_the_nodes_that_it_was_lost_with() {
     let app = until(SECOND_DEATH_S + 12);
     let codes: Vec<&str> = model(&app).findings.iter().map(|finding| finding.code).collect();
-    assert_eq!(codes[..4], ["no-quorum", "failures", "down", "down"]);
+    assert_eq!(codes[..4], ["down", "no-quorum", "failures", "down"]);
     let screen = screen_of(&app, 80, 24);
     assert!(
-        screen.contains(" ! 64 of 64 partitions have no quorum; 11 requests a second fail; "),
+        screen.contains("   ! 64 partitions of 64 have no quorum: reads and writes fail there"),
         "{screen}"
     );
 }
@@ -185,7 +185,7 @@ fn who_does_not_answer_here_but_others_is_not_missed_in_a_quorum() {
         }
     }
     let codes: Vec<&str> = model(&app).findings.iter().map(|finding| finding.code).collect();
-    assert_eq!(codes, ["unreachable", "hot-range"]);
+    assert_eq!(codes, ["unreachable", "hot-key", "hot-range"]);
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn where_all_clocks_seem_wrong_it_is_this_machine_s() {
     let model = model(&app);
     let of_clocks = model.findings.iter().filter(|finding| finding.code.ends_with("clock"));
     let texts: Vec<&str> = of_clocks.map(|finding| finding.text.as_str()).collect();
-    assert_eq!(texts, ["this machine's clock is 40s ahead"]);
+    assert_eq!(texts, ["this machine's clock is about 39s ahead"]);
 }
 
 #[test]
@@ -357,7 +357,7 @@ fn who_answers_here_and_not_to_the_other_members_is_down() {
     without_hearing_node_3(&mut app, &[1]);
     let by_one = model(&app);
     assert_eq!((by_one.head.up, by_one.findings[0].severity), (3, Severity::Warning));
-    assert_eq!(by_one.findings[0].text, "node-3 answers here, and some others do not hear it");
+    assert_eq!(by_one.findings[0].text, "node-1 does not hear node-3; the other direction works");
 }
 
 #[test]
@@ -522,7 +522,7 @@ fn an_outage_has_the_ring_that_was_known_then_and_is_a_gap_to_its_end() {
 }
 
 #[test]
-fn a_node_that_starts_over_and_over_is_found() {
+fn a_node_that_starts_over_and_over_has_an_event_each_time() {
     let mut app = empty();
     for second in 0..24 {
         for mut heard in stage::heard(second) {
@@ -540,20 +540,16 @@ fn a_node_that_starts_over_and_over_is_found() {
     let model = model(&app);
     let started = |event: &&EventRow| event.kind == "start" && event.node.as_deref() == Some("node-2");
     assert_eq!(model.events.iter().filter(started).count(), 4);
-    let found = model.findings.iter().find(|finding| finding.code == "restarts").unwrap();
-    assert_eq!(found.text, "node-2 has started 4 times in 10 minutes");
-    assert_eq!(found.command, "dynamo-ctl audit list --node node-2");
 }
 
 #[test]
-fn nothing_below_the_findings_moves_when_they_come_and_go() {
+fn the_banner_grows_until_every_cause_has_its_command() {
     for (width, height) in [(80, 24), (120, 40), (200, 60)] {
-        let line =
-            |app: &App| screen_of(app, width, height).lines().position(|line| line.contains("RING LOAD"));
-        assert_eq!(line(&until(30)), line(&one_died()));
+        let screen = screen_of(&until(SECOND_DEATH_S + 12), width, height);
+        for command in ["node show node-2", "node show node-3", "ring owners cart:42 --bucket default"] {
+            assert!(screen.contains(&format!("$ dynamo-ctl {command}\n")), "{screen}");
+        }
     }
-    let screen = screen_of(&until(SECOND_DEATH_S + 12), 120, 40);
-    assert!(screen.contains("node-2 down") && screen.contains("node-3 down"), "{screen}");
 }
 
 #[test]
@@ -565,7 +561,7 @@ fn what_happened_is_told_with_the_node_however_narrow() {
 }
 
 #[test]
-fn slow_writes_are_told_in_seconds() {
+fn slow_writes_miss_the_objective() {
     let mut app = one_died();
     for heard in stage::heard(60) {
         let Heard { at_ms, from, answer: Ok(Seen::Telemetry(mut page)) } = heard else { continue };
@@ -575,5 +571,5 @@ fn slow_writes_are_told_in_seconds() {
         app.update(Event::Heard(Heard { at_ms, from, answer: Ok(Seen::Telemetry(page)) }));
     }
     let texts: Vec<String> = model(&app).findings.into_iter().map(|finding| finding.text).collect();
-    assert!(texts.contains(&"writes p99 2.2s, objective 20 ms".to_owned()), "{texts:?}");
+    assert!(texts.contains(&"writes p99 2100.0ms, objective 1000ms".to_owned()), "{texts:?}");
 }

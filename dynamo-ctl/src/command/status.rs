@@ -1,17 +1,13 @@
 //! `status`: which nodes are up, what they hold, and what is amiss.
 
-mod certificates;
-mod clocks;
 mod from;
 mod profile;
-mod together;
 mod waiting;
 
-use std::collections::BTreeSet;
-use std::time::Duration;
-
 use clap::Args;
-use dynamo_client::{Answers, ClientError, census};
+use dynamo_client::ClientError;
+use dynamo_client::findings::{Code, Finding};
+use dynamo_client::health::PartitionHealth;
 use serde::Serialize;
 use shared::id::Name;
 use shared::map::ClusterMap;
@@ -20,20 +16,16 @@ use shared::wire::look::NodeStatus;
 
 use crate::app::App;
 use crate::command::health::CUT_OFF;
-use crate::command::status::together::Together;
 use crate::command::status::waiting::waiting;
 use crate::exit::Exit;
 use crate::form::operation::OperationForm;
-use crate::form::repair::{ReapingForm, held_up};
-use crate::lookup;
+use crate::form::repair::ReapingForm;
 use crate::members::Members;
 use crate::output::{Cell, Column, Document, Item, cell, or_dash};
 use crate::problem::Stop;
-use crate::units::{bytes_for_people, count, duration_for_people, percent};
+use crate::survey::{PATIENCE, Survey, outline};
+use crate::units::{bytes_for_people, duration_for_people, percent};
 use crate::verb::{Effect, Verb};
-
-/// How long one node may take to answer before it counts as down, unless --timeout says otherwise.
-const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Show which nodes are up, how much they hold, and any problems.
 ///
@@ -85,22 +77,8 @@ impl Verb for Status {
         if let Some(from) = &self.from {
             return from::run(app, &members, from, within).await;
         }
-        let nodes: Vec<NodeView> = members.with_lost().cloned().collect();
-        let asked = census::each(&nodes, within);
-        let (map, ring, answers, clocks, ending, outdated) = tokio::join!(
-            members.map(),
-            members.ring(),
-            members.observer().status_of_each(&asked),
-            clocks::wrong(members.observer(), &nodes, &asked),
-            certificates::ending(app, members.observer(), &nodes),
-            profile::outdated(app, &members)
-        );
-        let map = map?;
-        // Whoever does not tell the ring has said so by then.
-        let mut together = Together::of(&map, ring.ok().as_ref(), &nodes, &answers);
-        together.wait_for_the_late(&members, map.version).await;
-        let mut document = document(&map, &nodes, answers, &members.view, &together);
-        let more: Vec<String> = clocks.into_iter().chain(ending).chain(outdated).collect();
+        let (survey, more) = tokio::join!(Survey::take(app, &members), profile::outdated(app, &members));
+        let mut document = document(&survey?, &members.view);
         document.lines.extend(more.iter().map(|line| format!("! {line}")));
         document.head.notices.extend(more);
         app.output.document(&document)?;
@@ -213,33 +191,52 @@ impl NodeReport {
     }
 }
 
-fn document(
-    map: &ClusterMap,
-    nodes: &[NodeView],
-    answers: Answers<NodeStatus>,
-    view: &ClusterView,
-    together: &Together,
-) -> Document<StatusHead, StatusRow> {
-    let twins = twins(nodes, &answers);
-    let answers = nodes.iter().zip(answers);
-    let mut items: Vec<StatusRow> =
-        answers.map(|(node, (_, answer))| line(map, node, answer, together)).collect();
-    items.sort_by(|one, other| one.name.cmp(&other.name));
-    let mut findings = findings(map, &items, together);
-    findings.extend(twins);
-    let unserved = together.unserved;
-    let health = match unserved {
-        0 if findings.is_empty() => HEALTHY,
-        0 => DEGRADED,
-        _ => UNAVAILABLE,
+/// Whether a finding means that a member does not do its part.
+fn degrades(finding: &Finding) -> bool {
+    use Code::{
+        AllDown, CutOff, Down, EmptyMember, NoQuorum, OldState, Refill, Refuses, ShortQuorum, Twin,
+        Uncompared, Unreachable,
     };
-    if unserved > 0 {
-        let all = map.partitions.count();
-        findings.insert(
-            0,
-            format!("reads or writes fail in {unserved} of {all} partitions; `dynamo-ctl health` tells more"),
-        );
-    }
+    let codes = [
+        AllDown,
+        CutOff,
+        Down,
+        EmptyMember,
+        NoQuorum,
+        OldState,
+        Refill,
+        Refuses,
+        ShortQuorum,
+        Twin,
+        Uncompared,
+        Unreachable,
+    ];
+    !finding.is_past() && codes.contains(&finding.code)
+}
+
+fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusRow> {
+    let map = &survey.map;
+    let items = survey
+        .nodes
+        .iter()
+        .zip(&survey.statuses)
+        .map(|(node, (_, answer))| line(survey, node, answer))
+        .collect();
+    let words = |is_wanted: bool| -> Vec<String> {
+        survey
+            .findings
+            .iter()
+            .filter(|finding| degrades(finding) == is_wanted)
+            .map(|finding| finding.what.clone())
+            .collect()
+    };
+    let (findings, notices) = (words(true), words(false));
+    let health =
+        match survey.facts.partitions(survey.facts.demand()).iter().any(PartitionHealth::is_unavailable) {
+            true => UNAVAILABLE,
+            false if findings.is_empty() => HEALTHY,
+            false => DEGRADED,
+        };
     let mut lines = vec![format!(
         "cluster {} ({})  {}  Q={}  ring version {}  {health}",
         map.name,
@@ -248,15 +245,10 @@ fn document(
         map.partitions.count(),
         view.ring_version
     )];
-    let notices = notices(&items, view);
-    lines.extend(findings.iter().chain(&notices).map(|line| format!("! {line}")));
+    lines.extend(outline(&survey.findings));
     let under_way = view.operations.iter().find(|operation| !operation.state.is_over());
     let operation = under_way.map(|operation| OperationForm::new(operation, view));
     let staged: Vec<String> = view.staged.iter().map(|staged| staged.change.to_string()).collect();
-    lines.extend(operation.iter().map(OperationForm::line));
-    if !staged.is_empty() {
-        lines.push(format!("staged: {}", staged.join(", ")));
-    }
     let head = StatusHead {
         cluster: map.name.to_string(),
         id: map.cluster.to_string(),
@@ -275,20 +267,6 @@ fn document(
     Document { kind: "status", head, lines, items }
 }
 
-/// Members as which two machines speak: the others hear them by turns.
-fn twins(nodes: &[NodeView], answers: &Answers<NodeStatus>) -> Vec<String> {
-    let peers =
-        || answers.iter().filter_map(|(_, answer)| answer.as_ref().ok()).flat_map(|status| &status.peers);
-    let twins = nodes.iter().filter_map(|node| {
-        let heard = peers().find_map(|peer| peer.machines.filter(|_| peer.node == node.node));
-        let ([one, other], name) = (heard?, &node.name);
-        Some(format!(
-            "two machines run as {name}, at {one} and at {other}; `dynamo-ctl explain twin` tells what to do"
-        ))
-    });
-    twins.collect()
-}
-
 /// Where a member stands, as declared.
 fn letter(status: Standing) -> char {
     match status {
@@ -299,21 +277,19 @@ fn letter(status: Standing) -> char {
     }
 }
 
-fn line(
-    map: &ClusterMap,
-    node: &NodeView,
-    answer: Result<NodeStatus, ClientError>,
-    together: &Together,
-) -> StatusRow {
+fn line(survey: &Survey, node: &NodeView, answer: &Result<NodeStatus, ClientError>) -> StatusRow {
+    let Survey { map, facts, .. } = survey;
     let owned = map.replicas.iter().filter(|owners| owners.contains(&node.node)).count() as u64;
     let partitions = u64::from(map.partitions.count());
-    let target_permille = match &together.targets {
-        Some(targets) => targets.get(&node.node).copied().unwrap_or(0) * 1000 / partitions,
-        None => node.ideal_millireplicas / partitions,
+    let target_permille = if facts.ring.iter().any(|partition| partition.next.is_some()) {
+        let lists = facts.ring.iter().map(|partition| partition.next.as_ref().unwrap_or(&partition.owners));
+        lists.filter(|owners| owners.contains(&node.node)).count() as u64 * 1000 / partitions
+    } else {
+        node.ideal_millireplicas / partitions
     };
-    let is_cut_off = together.cut_off.contains(&node.name);
+    let is_cut_off = facts.nodes.iter().any(|known| known.node == node.node && facts.is_shut_out(known));
     let (told, error) = match answer {
-        Ok(status) => (Some(NodeReport::new(&status, map)), is_cut_off.then(|| CUT_OFF.to_owned())),
+        Ok(status) => (Some(NodeReport::new(status, map)), is_cut_off.then(|| CUT_OFF.to_owned())),
         Err(error) => (None, Some(error.cause().unwrap_or_else(|| error.to_string()))),
     };
     let state = match &told {
@@ -333,78 +309,6 @@ fn line(
         told,
         error,
     }
-}
-
-/// What is amiss, each in one line.
-fn findings(map: &ClusterMap, lines: &[StatusRow], together: &Together) -> Vec<String> {
-    let mut findings = Vec::new();
-    for line in lines {
-        let name = &line.name;
-        let told = match (&line.told, &line.error) {
-            (Some(told), None) => told,
-            (_, error) => {
-                let why = error.as_deref().unwrap_or("it does not answer");
-                findings.push(format!("{name} is down: {why}"));
-                continue;
-            }
-        };
-        if together.missed.iter().any(|missed| missed.as_str() == name) {
-            findings.push(format!(
-                "{name} answers here, and some other members do not hear it; `dynamo-ctl status --from all` tells more"
-            ));
-        }
-        match told.state_version {
-            None => findings.push(format!("{name} is a member, but waits with an empty store")),
-            Some(version) if together.late.iter().any(|late| late.as_str() == name) => {
-                let newest = map.version;
-                findings
-                    .push(format!("{name} has version {version} of the declared state, not {newest} yet"));
-            }
-            Some(_) => {}
-        }
-        if told.partitions_uncompared > 0 {
-            let count = told.partitions_uncompared;
-            findings.push(format!("{name} has {count} partitions not compared since it started"));
-        }
-        if let Some(why) = &told.refuses_writes {
-            findings.push(format!("{name} takes no more writes: {why}"));
-        }
-    }
-    findings
-}
-
-/// What waits for somebody, each in one line: deleted keys that cannot go, records that were set aside, nodes that are drained.
-fn notices(lines: &[StatusRow], view: &ClusterView) -> Vec<String> {
-    let told = || lines.iter().filter_map(|line| Some((&line.name, line.told.as_ref()?)));
-    let mut notices = held_up(told().map(|(_, told)| &told.reaping));
-    notices.extend(told().filter(|(_, told)| told.quarantined > 0).map(|(name, told)| {
-        let records = count(told.quarantined, "record");
-        format!("{name} has set {records} aside; `dynamo-ctl repair quarantine list` shows what")
-    }));
-    notices.extend(told().filter(|(_, told)| told.draining).map(|(name, told)| {
-        let far = if told.drained { "is drained and can be stopped" } else { "is draining" };
-        format!("{name} {far}; `dynamo-ctl node drain {name} --undo` has it do its share again")
-    }));
-    let programs: BTreeSet<&str> = told().map(|(_, told)| told.program.as_str()).collect();
-    if programs.len() > 1 {
-        let programs = programs.into_iter().collect::<Vec<_>>().join(" and ");
-        notices.push(format!("members run the releases {programs}; `dynamo-ctl upgrade show` tells who"));
-    }
-    let is_staged = |node: &NodeView| view.staged.iter().any(|staged| lookup::is_about(&staged.change, node));
-    let waiting = view.nodes.iter().filter(|node| node.status == Standing::Waiting && !is_staged(node));
-    notices.extend(waiting.map(|node| {
-        let (name, typed) = (&node.name, lookup::to_type(&view.nodes, node));
-        match lookup::owner_of_name(&view.nodes, node).map(|other| other.status) {
-            None => format!("{name} waits to be admitted; `dynamo-ctl node join {typed}` stages that"),
-            Some(Standing::Left) => format!(
-                "{name} waits under the name of a former member, which is not used again; `dynamo-ctl node show {typed}` tells what helps"
-            ),
-            Some(_) => format!(
-                "another node waits under the name of the member {name}; `dynamo-ctl node show {typed}` tells how it takes its place"
-            ),
-        }
-    }));
-    notices
 }
 
 impl StatusRow {

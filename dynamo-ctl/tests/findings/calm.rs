@@ -10,11 +10,12 @@ use dynamo_client::findings::Code;
 
 use crate::stage::{LONG, Stage};
 
-/// Only the last second counts, so that what is over is over.
+/// What is over is told for a second only.
 const NOW: &str = "recent=1s";
 
 /// What is found here.
 pub(crate) const PROVOKES: &[Code] = &[
+    Code::Objective,
     Code::AuthorityChange,
     Code::AuthorityEnds,
     Code::CertificateEnds,
@@ -59,7 +60,10 @@ fn nothing(stage: &Stage) {
     ];
     stage.patient(&line).expect_code(0);
     let told = stage.expect(0, "doctor --except late,slow-replica");
-    assert!(told.text().starts_with("nothing is amiss: 3 members asked"), "{told:?}");
+    assert!(
+        told.text().starts_with("nothing ") && told.text().contains("is amiss: 3 members asked"),
+        "{told:?}"
+    );
 }
 
 fn overlap(stage: &mut Stage) {
@@ -82,10 +86,19 @@ fn siblings(stage: &mut Stage) {
     stage.gone(Code::ManySiblings, None, &[]);
     stage.expect(5, "put shared three --bucket tight");
     let limit = stage.find(Code::SiblingLimit, None, &[]);
-    assert_eq!((limit.severity.as_str(), limit.what.contains(" refused: ")), ("critical", true), "{limit:?}");
+    assert_eq!(
+        (limit.severity.as_str(), limit.what.contains("`shared` in tight has 2 siblings")),
+        ("critical", true),
+        "{limit:?}"
+    );
     let listed = stage.expect(0, &limit.command);
     assert!(listed.text().contains("shared"), "{listed:?}");
-    stage.expect(0, "conflict resolve shared --bucket tight --newest");
+    stage.expect(10, "doctor --only sibling-limit --mend --yes");
+    stage.expect(0, "doctor --only sibling-limit --mend --confirm sibling-limit");
+    assert!(
+        fs::read_to_string(stage.lab.path().join("siblings.json")).unwrap().contains("\"one\""),
+        "what lost is saved"
+    );
     stage.expect(0, "put shared three --bucket tight --update");
     stage.gone(Code::ManySiblings, None, &["conflicts-least=1"]);
     stage.gone(Code::SiblingLimit, None, &[NOW]);
@@ -102,6 +115,7 @@ fn load(stage: &mut Stage) {
     let range = stage.find_by(Code::HotRange, None, &rates, |stage| _ = stage.expect(0, hot));
     assert!(range.shows("operations a second") && range.shows("its first owners: "), "{range:?}");
     stage.expect(0, &range.command);
+    stage.find_by(Code::Objective, None, &["objective=0"], |stage| _ = stage.expect(0, hot));
     stage.gone(Code::HotKey, None, &[NOW, "hot-rate=1/s"]);
     stage.gone(Code::HotRange, None, &[NOW, "hot-rate=1/s"]);
 }
@@ -123,15 +137,10 @@ fn frozen(stage: &mut Stage) {
         );
         stage.cluster.thaw(3);
     };
-    let slow = ["slow-answers-least=20", "slow=2x"];
-    let found = stage.find_by(Code::SlowReplica, Some("node-3"), &slow, pulse);
-    assert!(found.what.contains("slower than the others") && found.shows("99 of 100 within"), "{found:?}");
-    stage.expect(0, &found.command);
     let late = ["late=100ms"];
     let found = stage.find_by(Code::Late, Some("node-3"), &late, pulse);
-    assert!(found.shows("ms late"), "{found:?}");
+    assert!(found.shows("ms late") || found.what.contains("stood still"), "{found:?}");
     stage.expect(0, &found.command);
-    stage.gone(Code::SlowReplica, Some("node-3"), &[NOW]);
     stage.gone(Code::Late, Some("node-3"), &[NOW]);
     stage.await_healthy();
 }
@@ -172,7 +181,7 @@ fn certificates(stage: &mut Stage) {
     stage.gone(Code::CertificateEnds, None, &[]);
 }
 
-/// A node of a machine whose clock is a minute ahead.
+/// A node of a machine whose clock is a minute ahead, and whose disk is slow.
 fn clock(stage: &mut Stage) {
     let (source, library) =
         (concat!(env!("CARGO_MANIFEST_DIR"), "/tests/findings/clock.c"), stage.lab.path().join("clock.so"));
@@ -181,10 +190,16 @@ fn clock(stage: &mut Stage) {
     assert!(compiled.unwrap().success(), "whatever links the nodes compiles a page of C");
     stage.cluster.kill9(3);
     let library = library.display().to_string();
-    stage.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("CLOCK_AHEAD_S", "60")]);
+    stage.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("CLOCK_AHEAD_S", "60"), ("SYNC_MS", "200")]);
+    let slow = stage.find_by(Code::SlowReplica, Some("node-3"), &[], |stage| {
+        _ = stage.run("put slow again --update --w 3")
+    });
+    assert!(slow.what.starts_with("the disk of node-3 is slow since "), "{slow:?}");
     let found = stage.find(Code::Clock, Some("node-3"), &[]);
     assert!(found.what.contains("ahead of the others") && found.severity == "warning", "{found:?}");
     stage.expect(10, &found.command);
+    let own = stage.lab.shell(&format!("LD_PRELOAD={library} CLOCK_AHEAD_S=3600 dynamo-ctl doctor --only own-clock --threshold clock-difference=5m"));
+    assert!(own.text().contains("this machine's clock is about "), "{own:?}");
     stage.cluster.kill9(3);
     believe_only_the_old_authority(stage);
     stage.cluster.restart(3);
@@ -226,7 +241,10 @@ fn refused(stage: &mut Stage) {
         replaced.what.contains("issued the certificate of node-1, node-2, the admin of the profile dev"),
         "{replaced:?}"
     );
-    assert_eq!(replaced.command, "cert renew node-1/node-1.pem --dir successor");
+    assert_eq!(
+        replaced.command,
+        format!("cert renew {}/node.pem --dir successor", stage.cluster.node(1).display())
+    );
     let ends = stage.find(Code::AuthorityEnds, None, &[]);
     assert_eq!(
         (ends.severity.as_str(), ends.what.as_str()),

@@ -12,6 +12,9 @@ const COMPARES_OFTEN: &str = "[core]\nrepair_interval_ms = 1000\n";
 
 /// What is found here.
 pub(crate) const PROVOKES: &[Code] = &[
+    Code::Staged,
+    Code::Operation,
+    Code::Refill,
     Code::ComparisonOverdue,
     Code::CutOff,
     Code::Down,
@@ -35,6 +38,8 @@ fn findings_while_the_ring_changes_and_a_member_is_shut_out() {
     skew(&mut stage);
     shut_out(&mut stage);
     empty(&mut stage);
+    let refill = stage.find(Code::Refill, Some("node-4"), &[]);
+    assert!(refill.what.contains("came back with an empty store"), "{refill:?}");
     stage.end(PROVOKES);
 }
 
@@ -43,6 +48,7 @@ fn waits(stage: &mut Stage) {
     let found = stage.find(Code::NotAdmitted, Some("node-4"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node join node-4"));
     stage.expect(0, &found.command);
+    stage.find(Code::Staged, None, &[]);
     stage.expect(0, "transfer pause");
     stage.expect(0, "plan commit --yes --insist");
     stage.gone(Code::NotAdmitted, None, &[]);
@@ -53,8 +59,9 @@ fn stalls(stage: &mut Stage) {
     let paused = stage.find(Code::Paused, None, &[]);
     assert!(paused.severity == "warning" && paused.shows("handed over"), "{paused:?}");
     stage.expect(0, "transfer limit --bytes-per-second 1KiB");
-    stage.expect(0, &paused.command);
-    stage.gone(Code::Paused, None, &[]);
+    assert!(stage.expect(10, "doctor --only paused --mend").stderr.contains("--yes would agree"));
+    assert!(stage.expect(0, "doctor --only paused --mend --yes").stderr.contains("it is mended"));
+    stage.find(Code::Operation, None, &[]);
     let is_filling = [
         "transfer",
         "list",
@@ -73,8 +80,8 @@ fn stalls(stage: &mut Stage) {
     let listed = stage.run(&transfer.command);
     assert!(listed.text().contains("node-4"), "{listed:?}");
     let stalled = stage.find(Code::Stalled, None, &[]);
-    let shown = stage.run(&stalled.command);
-    assert!(shown.text().contains("stalled: "), "{}", shown.text());
+    let is_shown = || stage.run(&stalled.command).text().contains("stalled: ");
+    assert!(await_until(PATIENCE, is_shown));
     stage.cluster.restart(3);
     stage.gone(Code::StalledTransfer, None, &[]);
     stage.gone(Code::Stalled, None, &[]);
@@ -112,7 +119,10 @@ fn shut_out(stage: &mut Stage) {
         cut_off.severity == "critical" && cut_off.shows(&format!("{serial} was revoked on ")),
         "{cut_off:?}"
     );
-    assert_eq!(cut_off.command, "cert renew node-4/node-4.pem --dir authority");
+    assert_eq!(
+        cut_off.command,
+        format!("cert renew {} --dir {}", certificate.display(), stage.authority().display())
+    );
     stage.gone(Code::CutOff, Some("node-1"), &[]);
     let overdue = stage.find(Code::ComparisonOverdue, None, &[]);
     assert!(overdue.what.contains("node-4") && overdue.shows("it should be every 1s"), "{overdue:?}");

@@ -1,5 +1,5 @@
 /* A machine whose clock is set wrong: whoever is started with this beforehand (LD_PRELOAD) reads a wall clock that is ahead by
-   CLOCK_AHEAD_S seconds. The monotonic clock is as it is. */
+   CLOCK_AHEAD_S seconds. The monotonic clock is as it is. With SYNC_MS, each sync of its disk takes so much longer. */
 #define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -13,4 +13,12 @@ int clock_gettime(clockid_t which, struct timespec *time) {
         time->tv_sec += atol(ahead);
     }
     return failed;
+}
+
+int fdatasync(int file) {
+    const char *delay = getenv("SYNC_MS");
+    if (delay) {
+        usleep(atoi(delay) * 1000);
+    }
+    return (int)syscall(SYS_fdatasync, file);
 }

@@ -22,7 +22,17 @@ use std::collections::BTreeSet;
 use dynamo_client::findings::Code;
 
 /// What is not provoked here, with the reason.
-const NOT_PROVOKED: [(Code, &str); 3] = [
+const NOT_PROVOKED: [(Code, &str); 7] = [
+    (Code::OwnClock, "it befalls the tool, not the cluster: `calm` looks for it in its own way"),
+    (
+        Code::Failures,
+        "it takes failures in five seconds in a row, which a busy machine cannot promise: the screens of `dynamo-top` have it",
+    ),
+    (
+        Code::AllDown,
+        "for `doctor` it is an error, which `quorums` has; the screens of `dynamo-top` have the finding",
+    ),
+    (Code::Notice, "only `dynamo-top` has it"),
     (Code::Upgrade, "it takes the programs of an earlier release: `releases.rs` has them"),
     (Code::Stranger, "it takes a cluster that nothing else befalls: `moving.rs` has one"),
     (Code::Twin, "so does this one"),

@@ -15,6 +15,7 @@ const WRITE_AGAIN: &str =
 
 /// What is found here.
 pub(crate) const PROVOKES: &[Code] = &[
+    Code::Restarts,
     Code::Down,
     Code::Drained,
     Code::Hints,
@@ -32,6 +33,8 @@ fn findings_while_nodes_die_and_come_back() {
     one_is_down(&mut stage);
     one_is_alone(&mut stage);
     no_room(&mut stage);
+    crashes(&mut stage);
+    all_are_down(&mut stage);
     stage.end(PROVOKES);
 }
 
@@ -47,7 +50,7 @@ fn one_is_down(stage: &mut Stage) {
     stage.expect(0, "bucket set whole --create --r 3 --w 3 --strict");
     stage.expect(0, "bench --prefix key: --keys 24 --count 1 --warm-up 0s");
     stage.cluster.kill9(3);
-    let down = stage.find(Code::Down, Some("node-3"), &[]);
+    let down = stage.find_as("critical", Code::Down, Some("node-3"), &[]);
     assert!(down.what.starts_with("node-3 is down"), "{down:?}");
     stage.run(&down.command);
     let short = stage.find(Code::ShortQuorum, None, &[]);
@@ -58,7 +61,22 @@ fn one_is_down(stage: &mut Stage) {
         lost.severity == "critical" && lost.what.contains("for the bucket whole (N=3 R=3 W=3, strict)"),
         "{lost:?}"
     );
-    stage.expect(11, "doctor");
+    let told = stage.json(11, "doctor");
+    assert_eq!(
+        (&told["items"][0]["code"], &told["items"][1]["symptom"]),
+        (&"down".into(), &true.into()),
+        "{told}"
+    );
+    let config = stage.cluster.node(3).join("node.toml");
+    assert!(
+        told["items"][0]["steps"][0]["line"].as_str().unwrap().ends_with(config.to_str().unwrap()),
+        "{told}"
+    );
+    for tool in ["status", "health"] {
+        let findings = &stage.json(10, tool)["findings"];
+        assert!(findings[0].as_str().unwrap().starts_with("node-3 is down"), "{tool}: {findings}");
+        assert_eq!(findings[1], told["items"][1]["what"], "{tool}");
+    }
     stage.expect(11, &lost.command);
     stage.expect(10, "doctor --node node-3");
 
@@ -85,7 +103,7 @@ fn one_is_alone(stage: &mut Stage) {
     stage.expect(11, &lost.command);
     stage.cluster.kill9(1);
     stage.cluster.restart(1);
-    let alone = stage.find(Code::Uncompared, Some("node-1"), &["compared-within=1s"]);
+    let alone = stage.find_as("warning", Code::Uncompared, Some("node-1"), &["compared-within=1s"]);
     assert_eq!((alone.severity.as_str(), alone.command.as_str()), ("warning", "repair start --node node-1"));
     stage.cluster.restart(2);
     stage.cluster.restart(3);
@@ -105,10 +123,29 @@ fn no_room(stage: &mut Stage) {
     stage.cluster.kill9(3);
     stage.cluster.restart(3);
     let found = stage.find(Code::Refuses, Some("node-3"), &[]);
-    assert!(found.severity == "critical" && found.shows("free"), "{found:?}");
+    assert!(found.severity == "critical" && found.what.contains("are free"), "{found:?}");
     stage.run(&found.command);
     fs::write(&file, roomy).unwrap();
     stage.cluster.kill9(3);
     stage.cluster.restart(3);
     stage.gone(Code::Refuses, None, &[]);
+}
+
+fn crashes(stage: &mut Stage) {
+    for _ in 0..3 {
+        stage.await_healthy();
+        stage.cluster.kill9(2);
+        stage.cluster.restart(2);
+    }
+    let found = stage.find_as("warning", Code::Restarts, Some("node-2"), &[]);
+    assert!(found.what.ends_with("without being told to"), "{found:?}");
+}
+
+fn all_are_down(stage: &mut Stage) {
+    stage.await_healthy();
+    (1..=3).for_each(|n| stage.cluster.kill9(n));
+    let told = stage.expect(12, "doctor").stderr;
+    for words in ["start them in any order", "node-2 at 127.0.0.1:", "last seen at", "node-3/node.toml"] {
+        assert!(told.contains(words), "{told}");
+    }
 }

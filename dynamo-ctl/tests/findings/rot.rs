@@ -43,7 +43,7 @@ fn held_up(stage: &mut Stage, copied: &Path) {
     stage.cluster.kill9(1);
     replace(&stage.cluster.node(1).join("data"), copied);
     stage.expect(0, "delete deleted");
-    let found = stage.find(Code::Reaping, Some("node-1"), &["reaping-age=1s"]);
+    let found = stage.find_as("warning", Code::Reaping, Some("node-1"), &["reaping-age=1s"]);
     assert!(found.what.contains("cannot be reaped") && found.shows("node-1 does not answer"), "{found:?}");
     stage.run(&found.command);
     stage.cluster.restart(1);

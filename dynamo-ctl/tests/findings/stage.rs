@@ -105,6 +105,22 @@ impl Stage {
         self.note(code, node, &told)
     }
 
+    /// The same for one that is a note at first, or a warning.
+    pub(crate) fn find_as(
+        &mut self,
+        severity: &str,
+        code: Code,
+        node: Option<&str>,
+        thresholds: &[&str],
+    ) -> Found {
+        let told = self.doctor(
+            code,
+            &format!("any(.items[]; {} and .severity == \"{severity}\")", about(node)),
+            thresholds,
+        );
+        self.note(code, node, &told)
+    }
+
     /// Brings about a finding by doing something again and again.
     pub(crate) fn find_by(
         &mut self,
@@ -119,7 +135,11 @@ impl Stage {
             let line =
                 [&["doctor", "--only", code.as_str(), "-o", "json"], &adjusted(thresholds)[..]].concat();
             told = serde_json::from_slice(&self.ctl(&line).stdout).unwrap_or_default();
-            told["items"].as_array().into_iter().flatten().any(|one| is_about(one, node))
+            told["items"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .any(|one| is_about(one, node) && (code == Code::Late || one["until_ms"].is_null()))
         });
         assert!(is_found, "{code}: {:?}", self.ctl(&["doctor"]));
         self.note(code, node, &told)
@@ -139,7 +159,7 @@ impl Stage {
 
     /// Waits until a finding is gone.
     pub(crate) fn gone(&self, code: Code, node: Option<&str>, thresholds: &[&str]) {
-        self.doctor(code, &format!("all(.items[]; {} | not)", about(node)), thresholds);
+        self.doctor(code, &format!("all(.items[]; .until_ms or ({} | not))", about(node)), thresholds);
     }
 
     fn doctor(&self, code: Code, condition: &str, thresholds: &[&str]) -> Value {

@@ -13,7 +13,8 @@ use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::client::{Request, Response};
 use shared::wire::cluster::Program;
-use shared::wire::protocol::{InfoSince, Protocol};
+use shared::wire::protocol::{InfoSince, MessageSince, Protocol};
+use shared::wire::vitals::Machine;
 
 use crate::ids::OpId;
 use crate::membership::load::Load;
@@ -150,6 +151,8 @@ pub enum Body {
     Transfer(Transfer),
     /// Part of the reaping of what was deleted.
     Reap(Reap),
+    /// The sender's machine, for the day when it cannot answer. Daemons send and keep it; the core passes over it.
+    Machine(#[serde(with = "MessageSince::<2>")] Box<Machine>),
 }
 
 /// A record on its way to a replica.

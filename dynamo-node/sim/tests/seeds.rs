@@ -68,3 +68,11 @@ fn a_comparison_with_the_old_owners_counts_after_a_handover() {
     let report = run_seed(87_001_031);
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// A report of a joiner's earlier admission arrived late and named its old memory. Its vote did not count, just when another voter
+/// was lost.
+#[test]
+fn a_late_report_does_not_take_a_joiner_s_vote_away() {
+    let report = run_seed(91_007_043);
+    assert!(report.violations.is_empty(), "{report}");
+}

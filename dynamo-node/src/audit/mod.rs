@@ -179,6 +179,11 @@ impl Auditor {
         });
     }
 
+    /// Writes down something that happened; never waits.
+    pub(crate) fn note(&self, words: String) {
+        self.write(events::note(words), drop);
+    }
+
     /// Notes a refusal; never waits. Equal ones are folded.
     pub(crate) fn refused(&self, refusal: Refusal) {
         if self.backlog.waiting.fetch_add(1, Relaxed) >= REFUSALS_WAITING_MAX {

@@ -74,6 +74,8 @@ pub(super) fn words(admin: &Admin) -> String {
             format!("revoke the certificates {}", listed(certificates.iter().map(certificate)))
         }
         Admin::FinishUpgrade(protocol) => format!("finish the upgrade to protocol {protocol}"),
+        Admin::IssueToken((_, grant)) => format!("issue the access token {}", grant.name),
+        Admin::RevokeToken(name) => format!("revoke the access token {name}"),
         Admin::Drain { drain: true } => "have this node leave its work to others".to_owned(),
         Admin::Drain { drain: false } => "have this node do its share again".to_owned(),
     }
@@ -155,6 +157,10 @@ pub(super) fn json(admin: &Admin) -> Value {
             json!({ "revoke": { "certificates": certificates.iter().map(certificate).collect::<Vec<_>>() } })
         }
         Admin::FinishUpgrade(protocol) => json!({ "finish_upgrade": { "protocol": protocol } }),
+        Admin::IssueToken((_, grant)) => {
+            json!({ "issue_token": { "name": grant.name, "buckets": grant.buckets, "read_only": grant.is_read_only } })
+        }
+        Admin::RevokeToken(name) => json!({ "revoke_token": { "name": name } }),
         Admin::Drain { drain } => json!({ "drain": { "drain": drain } }),
     }
 }

@@ -16,6 +16,7 @@ pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     let into_wanted = |look: Look| match look {
         Look::Status if role == Role::Client => Err(not_for_clients("status")),
         Look::Telemetry(_) if role == Role::Client => Err(not_for_clients("telemetry")),
+        Look::Tokens(()) if role == Role::Client => Err(not_for_clients("the list of tokens")),
         Look::Audit { after, limit } => may_audit(role).map(|()| Wanted::Audit { after, limit }),
         look => Ok(Wanted::Ask(Ask::Look(look))),
     };

@@ -94,7 +94,8 @@ fn refusal(turned: &TurnedAway) -> Refusal {
             Some(plane) => format!("connect to the {} plane", format!("{plane:?}").to_lowercase()),
             None => "connect".to_owned(),
         },
-        code: "not-admitted".to_owned(),
+        // A cut link leaves half a handshake. Nobody was refused, and certificates are not the place to look.
+        code: if turned.is_timeout() { "handshake-timeout" } else { "not-admitted" }.to_owned(),
         reason: turned.reason.clone(),
     }
 }

@@ -222,6 +222,11 @@ impl Store {
         self.inner.tally.hint_bytes_by_owner()
     }
 
+    /// How many small batches were synced since the start, and in how many microseconds in all.
+    pub fn syncs(&self) -> (u64, u64) {
+        (self.inner.tally.syncs.load(Relaxed), self.inner.tally.syncs_us.load(Relaxed))
+    }
+
     /// How many rows could not be read since the start.
     pub fn damaged_records(&self) -> u64 {
         self.inner.tally.damaged.load(Relaxed)

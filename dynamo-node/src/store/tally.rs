@@ -27,6 +27,10 @@ pub(super) struct Tally {
     pub(super) is_disk_full: AtomicBool,
     /// How many operations lanes have given to the writer, and it has not written.
     pub(super) unwritten: AtomicU64,
+    /// How many batches were synced since the start.
+    pub(super) syncs: AtomicU64,
+    /// How long that took in all, in microseconds.
+    pub(super) syncs_us: AtomicU64,
     hints: RwLock<BTreeMap<NodeId, Hints>>,
     hint_bytes: AtomicU64,
 }

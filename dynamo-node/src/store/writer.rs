@@ -141,7 +141,14 @@ impl Writer {
             self.inner.directory.raise_format(batch.protocol)?;
             let mode = if wants_sync { PersistMode::SyncData } else { PersistMode::Buffer };
             self.inner.note_batch(&batch.rows);
+            let began = Instant::now();
             self.inner.engine.commit(std::mem::take(&mut batch.rows), mode)?;
+            // A large batch takes long on a good disk, too.
+            if wants_sync && batch.bytes < BATCH_BYTES_MAX / 4 {
+                let took_us = u64::try_from(began.elapsed().as_micros()).unwrap_or(0);
+                self.inner.tally.syncs_us.fetch_add(took_us, Relaxed);
+                self.inner.tally.syncs.fetch_add(1, Relaxed);
+            }
             self.unsynced_since =
                 if wants_sync { None } else { self.unsynced_since.or(Some(Instant::now())) };
         } else if wants_sync {

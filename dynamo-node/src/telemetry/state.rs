@@ -172,6 +172,7 @@ pub(super) mod tests {
             comparisons: Vec::new(),
             lacking: Vec::new(),
             background_percent: None,
+            vitals: None,
         };
         Observed {
             status,

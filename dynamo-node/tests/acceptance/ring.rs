@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use shared::wire::cluster::{ClusterView, Status};
+use shared::wire::cluster::ClusterView;
 use shared::wire::look::Liveness;
 
 use crate::history::History;

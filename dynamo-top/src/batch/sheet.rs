@@ -8,7 +8,7 @@ use crate::model::nodes::NodeRow;
 use crate::model::{Finding, Model};
 use crate::pane::Pane;
 use crate::text;
-use crate::view::head::sign;
+use crate::view::findings::sign;
 
 /// What stands in a cell.
 #[derive(Debug, Clone, PartialEq)]
@@ -62,9 +62,8 @@ pub fn headline(model: &Model) -> String {
 
 /// One line of what is wrong.
 pub fn finding(finding: &Finding) -> String {
-    let command =
-        if finding.command.is_empty() { String::new() } else { format!("   $ {}", finding.command) };
-    format!("{} {}{command}\n", sign(finding.severity), finding.text)
+    let steps: String = finding.steps.iter().flat_map(|step| ["   ", step]).collect();
+    format!("{}{} {}{steps}\n", if finding.symptom { "  " } else { "" }, sign(finding.severity), finding.text)
 }
 
 fn words(text: impl Into<String>) -> Value {

@@ -2,13 +2,13 @@
 //!
 //! | topic | how often |
 //! |---|---|
-//! | the newest seconds | at every tick |
+//! | the newest seconds, status | at every tick |
 //! | seconds before the start, oldest first | page after page, two nodes at a time |
 //! | tens | the same, then every ten seconds |
-//! | status, repair | every ten seconds |
+//! | repair | every three seconds |
 //! | keys with siblings | a page every ten seconds, where there are any |
 //! | audit | every five seconds |
-//! | the declared state, the cluster, the ring | of one node each; the state and the ring only when there is a newer one, or while partitions move; the cluster every two seconds |
+//! | the declared state, the cluster, the ring | of one node each; the state and the ring only when there is a newer one, or while partitions move; the cluster every second |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -155,11 +155,12 @@ impl Schedule {
 
     fn due_of(&mut self, now_ms: u64, address: SocketAddr, due: &mut Vec<Question>) {
         self.owe(address, Topic::Seconds, due);
+        self.owe(address, Topic::Status, due);
         // Who has not said anything yet is not asked for more.
         if !self.seconds.contains_key(&address) {
             return;
         }
-        for (topic, every_ms) in [(Topic::Status, 10_000), (Topic::Repair, 10_000), (Topic::Audit, 5_000)] {
+        for (topic, every_ms) in [(Topic::Repair, 3_000), (Topic::Audit, 5_000)] {
             if self.is_due(now_ms, address, topic, every_ms) {
                 self.owe(address, topic, due);
             }
@@ -172,7 +173,7 @@ impl Schedule {
     /// What any node can answer is asked of one that is up; nobody being known to be, of everybody.
     fn due_of_anybody(&mut self, now_ms: u64, wanted: &Wanted, due: &mut Vec<Question>) {
         let topics =
-            [(Topic::Map, wanted.map, 900), (Topic::Cluster, true, 2_000), (Topic::Ring, wanted.ring, 2_000)];
+            [(Topic::Map, wanted.map, 900), (Topic::Cluster, true, 900), (Topic::Ring, wanted.ring, 2_000)];
         for (topic, is_wanted, every_ms) in topics {
             let next_ms = self.shared_due_ms.get(&topic).copied().unwrap_or(0);
             if !is_wanted || now_ms < next_ms {

@@ -76,7 +76,7 @@ impl Headline {
             cluster: map.map(|map| map.name.to_string()),
             mode: scene.app.clock.mode(),
             is_replay: scene.app.settings.is_replay,
-            is_demo: scene.app.settings.is_demo,
+            is_demo: scene.app.settings.demo.is_some(),
             freshness: nodes.rows.iter().filter_map(|row| row.freshness).min().unwrap_or(Freshness::Down),
             age_ms: scene.moment.ages_ms.values().copied().min(),
             at_ms: scene.at_ms,

@@ -146,9 +146,7 @@ impl OperationRow {
     /// At a moment, milliseconds since 1970.
     fn of(operation: &Operation, at_ms: u64) -> Self {
         let ran_ms = at_ms.saturating_sub(operation.started_ms);
-        // What is handed over still has its old copies; what is joint is on its way.
-        let done = u64::from(operation.settled) * 4 + u64::from(operation.handed_over) * 3;
-        let done_share = share(done + u64::from(operation.joint), u64::from(operation.partitions) * 4);
+        let done_share = share(operation.done_permille().unwrap_or(0), 1000);
         let is_over = operation.state.is_over();
         #[expect(
             clippy::cast_possible_truncation,
@@ -156,8 +154,8 @@ impl OperationRow {
             clippy::cast_precision_loss,
             reason = "an estimate in milliseconds"
         )]
-        let left_ms =
-            (!is_over && done_share > 0.0).then(|| (ran_ms as f64 * (1.0 - done_share) / done_share) as u64);
+        let left_ms = (!is_over && operation.stalled.is_none() && done_share > 0.0)
+            .then(|| (ran_ms as f64 * (1.0 - done_share) / done_share) as u64);
         Self {
             id: operation.id.to_string(),
             what: changes(operation),

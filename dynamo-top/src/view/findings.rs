@@ -1,57 +1,170 @@
-//! Findings: what is wrong, one below the other, with the command that mends each.
+//! Draws findings: as the banner above every pane, and as a pane of their own. Long lines are wrapped, so no command is cut off.
 
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, below};
-use super::head::{role, sign};
-use crate::model::{Finding, Model};
+use crate::model::{Finding, Model, Severity};
 use crate::mouse::Target;
 use crate::pane::Pane;
 use crate::theme::Role;
 use crate::ui::Ui;
-use crate::widget::paint::{put, tint};
+use crate::widget::paint::{fit, tint, width};
+
+type Line = (String, Role);
 
 /// What passes the filter.
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a Finding> {
     model.findings.iter().filter(|finding| ui.passes_any([finding.text.as_str(), finding.code]))
 }
 
-/// The pane alone.
+/// Draws the banner, and hands back the area below it. Warnings take room from the charts; notes only use what is reserved.
+pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+    let reserved = match area.height {
+        0..=2 => return area,
+        3..=28 => 1,
+        29..=48 => 2,
+        _ => 3,
+    };
+    let room = usize::from(area.height) * 2 / 3;
+    let (mut lines, mut left_out) = (Vec::new(), 0);
+    for group in canvas.model.findings.chunk_by(|_, next| next.symptom) {
+        let Some(cause) = group.first() else { continue };
+        let (mut more, limit) = if group.iter().all(|finding| finding.severity == Severity::Note) {
+            let (text, steps) = (format!(" - {}", cause.text), cause.steps.join("  "));
+            let is_whole = width(&text).saturating_add(width(&steps)) < area.width.saturating_sub(3);
+            (vec![(if is_whole { format!("{text}   {steps}") } else { text }, Role::Text)], reserved)
+        } else {
+            let texts = group.iter().flat_map(|finding| headline(finding, area.width));
+            (texts.chain(steps(cause, area.width)).collect(), room - 1)
+        };
+        if lines.is_empty() && more.len() > limit {
+            // Half a command is worse than none.
+            more = headline(cause, area.width).into_iter().take(limit).collect();
+            left_out += group.len();
+        } else if left_out > 0 || lines.len() + more.len() > limit {
+            left_out += group.len();
+            continue;
+        }
+        lines.append(&mut more);
+    }
+    if lines.is_empty() {
+        lines.push((calm(canvas.model).to_owned(), Role::Dim));
+    } else if left_out > 0 {
+        lines.push((format!("   {left_out} more in :findings"), Role::Dim));
+    }
+    let height = fit(lines.len().max(reserved));
+    canvas.hits.add(Rect { height, ..area }, Target::Pane(Pane::Findings));
+    draw_lines(canvas, area, &lines);
+    below(area, height)
+}
+
+/// The pane alone. The chosen finding shows its evidence.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let (found, passing) = (canvas.model.findings.len(), shown(canvas.model, canvas.ui).count());
     let of_all = if passing < found { format!(" of {found}") } else { String::new() };
     let says = format!("{passing}{of_all}; y copies the command");
     let mut left = canvas.title(area, Pane::Findings, "FINDINGS", &says, "");
-    if canvas.model.findings.is_empty() {
-        canvas.line(left, " nothing is wrong as far as can be seen", Role::Good);
-        return;
-    }
     if passing == 0 {
-        canvas.line(left, " nothing passes the filter", Role::Dim);
+        canvas.line(
+            left,
+            if found == 0 { calm(canvas.model) } else { " nothing passes the filter" },
+            Role::Dim,
+        );
         return;
     }
-    // Two lines each; the chosen one is always among those shown.
-    let room = usize::from(left.height / 2).max(1);
-    let first = (canvas.ui.line + 1).saturating_sub(room);
-    for (place, finding) in shown(canvas.model, canvas.ui).enumerate().skip(first).take(room) {
-        let (line, command) = (left, below(left, 1));
-        canvas.hits.add(Rect { height: 2.min(left.height), ..left }, Target::Line(place));
-        let text = format!(" {} {}", sign(finding.severity), finding.text);
-        canvas.line(line, &text, role(finding.severity));
-        if !finding.command.is_empty() {
-            put(
-                canvas.buf,
-                command,
-                (3, 0),
-                &format!("$ {}", finding.command),
-                canvas.skin.style(Role::Accent),
-            );
+    let chosen = canvas.ui.line;
+    let paragraph = |(place, finding): (usize, &Finding)| -> Vec<Line> {
+        let details = finding
+            .details
+            .iter()
+            .filter(|_| place == chosen)
+            .flat_map(|line| wrapped("     ", line, area.width, Role::Dim));
+        headline(finding, area.width).into_iter().chain(steps(finding, area.width)).chain(details).collect()
+    };
+    let paragraphs: Vec<Vec<Line>> = shown(canvas.model, canvas.ui).enumerate().map(paragraph).collect();
+    let height_from =
+        |first: usize| paragraphs.iter().take(chosen + 1).skip(first).map(Vec::len).sum::<usize>();
+    let first = (0..chosen).find(|first| height_from(*first) <= usize::from(left.height)).unwrap_or(chosen);
+    for (place, lines) in paragraphs.iter().enumerate().skip(first) {
+        let height = fit(lines.len()).min(left.height);
+        canvas.hits.add(Rect { height, ..left }, Target::Line(place));
+        draw_lines(canvas, left, lines);
+        if place == chosen {
+            (0..left.width).for_each(|x| tint(canvas.buf, left, (x, 0), canvas.skin.style(Role::Selected)));
         }
-        if place == canvas.ui.line {
-            for x in 0..line.width {
-                tint(canvas.buf, line, (x, 0), canvas.skin.style(Role::Selected));
-            }
+        left = below(left, height);
+    }
+}
+
+fn calm(model: &Model) -> &'static str {
+    if model.is_judged {
+        " nothing is wrong as far as can be seen"
+    } else {
+        " not judged: answers of this moment are missing"
+    }
+}
+
+fn draw_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) {
+    for (row, (text, role)) in (0..area.height).zip(lines) {
+        canvas.line(below(area, row), text, *role);
+    }
+}
+
+fn headline(finding: &Finding, columns: u16) -> Vec<Line> {
+    let lead = format!("{}{} ", if finding.symptom { "   " } else { " " }, sign(finding.severity));
+    wrapped(&lead, &finding.text, columns, role(finding.severity))
+}
+
+/// A command that is too long goes on after a backslash, so that it can be pasted as it stands.
+fn steps(finding: &Finding, columns: u16) -> impl Iterator<Item = Line> {
+    finding.steps.iter().flat_map(move |step| {
+        let pieces = pieces(&format!("   {step}"), columns.saturating_sub(1));
+        let count = pieces.len();
+        pieces
+            .into_iter()
+            .zip(1..)
+            .map(move |(piece, number)| (if number < count { piece + "\\" } else { piece }, Role::Accent))
+    })
+}
+
+fn wrapped(lead: &str, text: &str, columns: u16, role: Role) -> Vec<Line> {
+    let leads = std::iter::once(lead.to_owned()).chain(std::iter::repeat(" ".repeat(lead.len())));
+    leads
+        .zip(pieces(text, columns.saturating_sub(width(lead))))
+        .map(|(lead, piece)| (lead + &piece, role))
+        .collect()
+}
+
+/// Cuts text into pieces of at most so many columns, after a space where there is one. No character is lost.
+fn pieces(text: &str, columns: u16) -> Vec<String> {
+    let (mut pieces, mut piece) = (Vec::new(), String::new());
+    for letter in text.chars() {
+        if !piece.is_empty() && width(&piece).saturating_add(width(letter.encode_utf8(&mut [0; 4]))) > columns
+        {
+            let rest =
+                piece.split_off(piece.rfind(' ').filter(|at| *at > 4).map_or(piece.len(), |at| at + 1));
+            pieces.push(std::mem::replace(&mut piece, rest));
         }
-        left = below(left, 2);
+        piece.push(letter);
+    }
+    pieces.push(piece);
+    pieces
+}
+
+/// A sign for how bad something is, so that it is told without colour.
+pub fn sign(severity: Severity) -> char {
+    match severity {
+        Severity::Critical => '!',
+        Severity::Warning => '*',
+        Severity::Note => '-',
+    }
+}
+
+/// How something so bad looks.
+pub fn role(severity: Severity) -> Role {
+    match severity {
+        Severity::Critical => Role::Bad,
+        Severity::Warning => Role::Warn,
+        Severity::Note => Role::Text,
     }
 }

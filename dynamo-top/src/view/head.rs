@@ -2,11 +2,9 @@
 
 use ratatui::layout::Rect;
 
-use super::canvas::{below, split};
+use super::canvas::split;
 use crate::clock::Mode;
 use crate::freshness::Freshness;
-use crate::model::{Finding, Severity};
-use crate::mouse::Target;
 use crate::pane::Pane;
 use crate::text;
 use crate::theme::Role;
@@ -16,9 +14,6 @@ use crate::widget::paint::{put, shortened, width};
 /// So much of a filter is shown, so that it does not push out what it filters.
 const FILTER_WIDTH_MAX: u16 = 16;
 
-/// So many columns of a finding tell what it is about.
-const READABLE: u16 = 24;
-
 /// A piece of the first line: what stays longest has the smallest number.
 type Piece = (u8, String, Role);
 
@@ -26,17 +21,8 @@ type Piece = (u8, String, Role);
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     let (first, rest) = split(area, 1);
     draw_first(canvas, first);
-    // As many lines as there may be: what lies below them stays where it is when findings come and go.
-    let room = match area.height {
-        0..=3 => 0,
-        4..=29 => 1,
-        30..=49 => 2,
-        _ => 3,
-    };
-    // With a pane of its own they need no lines.
-    let (lines, rest) = split(rest, if canvas.ui.pane == Pane::Findings { 0 } else { room });
-    draw_findings(canvas, lines);
-    rest
+    // With a pane of their own they need no lines.
+    if canvas.ui.pane == Pane::Findings { rest } else { super::findings::draw_banner(canvas, rest) }
 }
 
 fn draw_first(canvas: &mut Canvas<'_>, area: Rect) {
@@ -123,94 +109,4 @@ fn standing(canvas: &Canvas<'_>) -> Vec<Piece> {
         pieces.push((1, format!("{} down", head.down), Role::Bad));
     }
     pieces
-}
-
-/// A line each, with its command; the last line has those that are left, after each other.
-fn draw_findings(canvas: &mut Canvas<'_>, area: Rect) {
-    if area.is_empty() {
-        return;
-    }
-    canvas.hits.add(area, Target::Pane(Pane::Findings));
-    let findings = &canvas.model.findings;
-    if findings.is_empty() && canvas.model.head.age_ms.is_some() {
-        canvas.line(area, " nothing is wrong as far as can be seen", Role::Dim);
-    }
-    let lines = usize::from(area.height);
-    let alone = if findings.len() > lines { lines - 1 } else { lines };
-    let mut left = area;
-    for finding in findings.iter().take(alone) {
-        draw_finding(canvas, left, finding);
-        left = below(left, 1);
-    }
-    let others: Vec<&str> = findings.iter().skip(alone).map(|finding| finding.text.as_str()).collect();
-    if let Some(worst) = findings.get(alone).map(|finding| finding.severity) {
-        let begin = format!(" {} ", sign(worst));
-        let others = joined(&others, left.width.saturating_sub(width(&begin)), canvas.skin.glyphs.cut());
-        canvas.line(left, &(begin + &others), role(worst));
-    }
-}
-
-/// Texts after each other, as many as there is room for, and how many more there are.
-fn joined(texts: &[&str], room: u16, cut: char) -> String {
-    let begin = |shown: usize| texts.iter().take(shown).copied().collect::<Vec<_>>().join("; ");
-    let end = |shown: usize| match texts.len().saturating_sub(shown) {
-        0 => String::new(),
-        more => format!("; {more} more"),
-    };
-    let left = |shown: usize| room.saturating_sub(width(&end(shown)));
-    // The last of them may be cut if enough of it is left.
-    let fits = |shown: &usize| {
-        width(&begin(*shown)) <= left(*shown) || width(&begin(shown - 1)) + READABLE <= left(*shown)
-    };
-    match (1..=texts.len()).rev().find(fits) {
-        Some(shown) => shortened(&begin(shown), left(shown), cut) + &end(shown),
-        None => shortened(&begin(1), room, cut),
-    }
-}
-
-/// A finding on one line, its command at the right end where there is room.
-pub fn draw_finding(canvas: &mut Canvas<'_>, area: Rect, finding: &Finding) {
-    let line = format!(" {} {}", sign(finding.severity), finding.text);
-    let command = format!("$ {}", finding.command);
-    let (room, needed) = (area.width, width(&command) + 2);
-    let fits = !finding.command.is_empty() && width(&line).saturating_add(needed) < room;
-    let text = shortened(&line, room, canvas.skin.glyphs.cut());
-    put(canvas.buf, area, (0, 0), &text, canvas.skin.style(role(finding.severity)));
-    if fits {
-        put(canvas.buf, area, (room - needed + 1, 0), &command, canvas.skin.style(Role::Accent));
-    }
-}
-
-/// A sign for how bad something is, so that it is told without colour.
-pub fn sign(severity: Severity) -> char {
-    match severity {
-        Severity::Critical => '!',
-        Severity::Warning => '*',
-        Severity::Note => '-',
-    }
-}
-
-/// How something so bad looks.
-pub fn role(severity: Severity) -> Role {
-    match severity {
-        Severity::Critical => Role::Bad,
-        Severity::Warning => Role::Warn,
-        Severity::Note => Role::Text,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::joined;
-
-    #[test]
-    fn what_has_no_room_is_counted() {
-        let texts =
-            ["node-3 down 15s", "64 of 64 partitions are one owner from losing their quorum", "p99 74 ms"];
-        let told = |room| joined(&texts, room, '~');
-        assert_eq!(told(100), texts.join("; "));
-        assert_eq!(told(60), "node-3 down 15s; 64 of 64 partitions are one owner ~; 1 more");
-        assert_eq!(told(40), "node-3 down 15s; 2 more");
-        assert_eq!(told(12), "node-3 down~");
-    }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::findings::Thresholds;
+use dynamo_client::findings::{Thresholds, Viewpoint};
 use dynamo_top::app::{App, Event, Settings};
 use dynamo_top::feed::Heard;
 use dynamo_top::glyphs::Glyphs;
@@ -59,7 +59,8 @@ pub(crate) fn empty() -> App {
         thresholds: Thresholds::default(),
         zone: TimeZone::UTC,
         is_replay: false,
-        is_demo: false,
+        demo: None,
+        viewpoint: Viewpoint::default(),
     };
     App::new(settings, &[address(1), address(2), address(3)], PLAIN)
 }

@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 
 use dynamo_transport::files;
 use etcetera::BaseStrategy;
-use shared::id::ClusterId;
+use serde::{Deserialize, Serialize};
+use shared::id::{ClusterId, Name};
 
 /// So many are asked beside those of the profile: one of them is enough.
 const ASKED_MAX: usize = 8;
@@ -24,6 +25,26 @@ pub struct Acquaintances {
     /// `None`: this user has no place for it.
     path: Option<PathBuf>,
     known: Vec<SocketAddr>,
+}
+
+/// A member as `status`, `health` or `doctor` last saw it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LastSeen {
+    /// Its name.
+    pub name: Name,
+    /// Its address.
+    pub address: SocketAddr,
+    /// When it last answered, in milliseconds since 1970.
+    pub at_ms: Option<u64>,
+    /// Its machine.
+    pub host: Option<String>,
+    /// The line that starts it there.
+    pub start: Option<String>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Sightings {
+    members: Vec<LastSeen>,
 }
 
 impl Acquaintances {
@@ -56,19 +77,34 @@ impl Acquaintances {
             return;
         }
         self.known = members;
-        if let Some(Err(error)) = self.path.as_deref().map(|path| self.write(path)) {
+        let lines: Vec<String> = self.known.iter().map(SocketAddr::to_string).collect();
+        if let Some(Err(error)) = self.path.as_deref().map(|path| write(path, &(lines.join("\n") + "\n"))) {
             tracing::debug!(%error, "the members that were met are not remembered");
         }
     }
 
-    fn write(&self, path: &Path) -> io::Result<()> {
-        fs::create_dir_all(path.parent().unwrap_or(path))?;
-        // Several tools may write at the same time; the last one wins.
-        let beside = path.with_extension(std::process::id().to_string());
-        let lines: Vec<String> = self.known.iter().map(SocketAddr::to_string).collect();
-        fs::write(&beside, lines.join("\n") + "\n")?;
-        fs::rename(&beside, path)
+    /// The members as they were last seen.
+    pub fn last_seen(&self) -> Vec<LastSeen> {
+        let text = self.path.as_ref().and_then(|path| files::read_text(&path.with_extension("toml")).ok());
+        text.and_then(|text| toml::from_str::<Sightings>(&text).ok()).unwrap_or_default().members
     }
+
+    /// Remembers how the members were seen.
+    pub fn see(&self, members: Vec<LastSeen>) {
+        if let (Some(path), Ok(text)) = (&self.path, toml::to_string(&Sightings { members }))
+            && let Err(error) = write(&path.with_extension("toml"), &text)
+        {
+            tracing::debug!(%error, "the members that were seen are not remembered");
+        }
+    }
+}
+
+fn write(path: &Path, text: &str) -> io::Result<()> {
+    fs::create_dir_all(path.parent().unwrap_or(path))?;
+    // Several tools may write at the same time; the last one wins.
+    let beside = path.with_extension(std::process::id().to_string());
+    fs::write(&beside, text)?;
+    fs::rename(&beside, path)
 }
 
 #[cfg(test)]

@@ -238,6 +238,7 @@ mod tests {
             comparisons: Vec::new(),
             lacking: Vec::new(),
             background_percent: None,
+            vitals: None,
             store: StoreStatus::default(),
             counters: Counters::default(),
             drain: None,

@@ -6,6 +6,15 @@ pub fn quoted(word: &str) -> String {
     if is_plain(word) { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }
 
+/// Text with its control characters escaped, so that a terminal shows them and does not obey them.
+pub fn printable(text: &str) -> String {
+    text.chars()
+        .map(
+            |letter| if letter.is_control() { letter.escape_debug().to_string() } else { letter.to_string() },
+        )
+        .collect()
+}
+
 /// Whether every shell takes a word as it stands, and every program as something else than an option.
 pub fn is_plain(word: &str) -> bool {
     let is_sign = |letter: char| letter.is_ascii_alphanumeric() || "/._-+:@%,=".contains(letter);

@@ -11,6 +11,7 @@ use crate::level::Durability;
 use crate::map::{ClusterSettings, ConflictPolicy};
 use crate::quorum::Quorum;
 use crate::token::Partitions;
+use crate::wire::access::{Grant, SecretHash};
 use crate::wire::plan::Change;
 use crate::wire::protocol::{MessageSince, Protocol};
 use crate::wire::repair::Scope;
@@ -107,6 +108,10 @@ pub enum Admin {
     },
     /// An upgrade is over: from now on every member has to speak this protocol, and nobody goes back to an older release.
     FinishUpgrade(#[serde(with = "MessageSince::<2>")] Protocol),
+    /// Lets in whoever knows the secret of this hash.
+    IssueToken(#[serde(with = "MessageSince::<2>")] (SecretHash, Grant)),
+    /// Ends the access token of this name.
+    RevokeToken(#[serde(with = "MessageSince::<2>")] Name),
 }
 
 /// A certificate that is to be believed no more.

@@ -9,15 +9,17 @@ use crate::id::{Boot, BucketId, ClusterId, Name, NodeId};
 use crate::key::Key;
 use crate::map::ClusterMap;
 use crate::token::PartitionId;
+use crate::wire::access::AccessToken;
 use crate::wire::audit::AuditLine;
 use crate::wire::cluster::{ClusterView, Program, RingView};
 use crate::wire::conflict::{ConflictsAsked, ConflictsPage};
 use crate::wire::hint::HintsView;
 use crate::wire::operation::Transfer;
 use crate::wire::plan::{Change, Objective, Plan, Proposal};
-use crate::wire::protocol::{InfoSince, Protocol};
+use crate::wire::protocol::{InfoSince, MessageSince, Protocol};
 use crate::wire::repair::{Comparison, QuarantinePage, Reaping, RepairStatus};
 use crate::wire::telemetry::{Page, Since};
+use crate::wire::vitals::Vitals;
 
 /// What an onlooker may ask.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,6 +70,8 @@ pub enum Look {
     },
     /// What this node keeps for absent owners.
     Hints,
+    /// The access tokens that are in force.
+    Tokens(#[serde(with = "MessageSince::<2>")] ()),
 }
 
 /// What it is told.
@@ -101,6 +105,8 @@ pub enum Seen {
     Quarantine(Box<QuarantinePage>),
     /// To [`Look::Hints`].
     Hints(Box<HintsView>),
+    /// To [`Look::Tokens`].
+    Tokens(#[serde(with = "MessageSince::<2>")] Vec<AccessToken>),
 }
 
 /// The answer to a [`Look`].
@@ -182,6 +188,9 @@ pub struct NodeStatus {
     /// older release.
     #[serde(default, with = "InfoSince::<2>")]
     pub background_percent: Option<u8>,
+    /// Its machine and its recent past. `None`: it is of an older release.
+    #[serde(default, with = "InfoSince::<2>")]
+    pub vitals: Option<Box<Vitals>>,
 }
 
 /// How far a node is that leaves its work to others.

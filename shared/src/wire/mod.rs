@@ -3,6 +3,7 @@
 //! Each plane has an ALPN of its own, so that a certificate of the wrong role fails in the handshake and a plane's
 //! messages can get a new version alone. What nodes say to each other on [`Plane::Peer`] is `dynamo-core`'s.
 
+pub mod access;
 pub mod admin;
 pub mod audit;
 pub mod client;
@@ -17,6 +18,7 @@ pub mod protocol;
 pub mod repair;
 pub mod telemetry;
 pub mod trace;
+pub mod vitals;
 
 use std::cell::Cell;
 

@@ -60,6 +60,13 @@ pub struct Operation {
     pub stalled: Option<String>,
 }
 
+impl Operation {
+    /// The share of its partitions that new owners answer for, in thousandths; `None` if none is to move.
+    pub fn done_permille(&self) -> Option<u64> {
+        ((u64::from(self.handed_over) + u64::from(self.settled)) * 1000).checked_div(self.partitions.into())
+    }
+}
+
 /// What one node does for an operation with one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfer {

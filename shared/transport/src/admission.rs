@@ -55,7 +55,7 @@ impl Door {
         let turned = match tokio::time::timeout(limit, self.admit_unbounded(incoming)).await {
             Ok(Ok(link)) => return Some(link),
             Ok(Err(turned)) => turned,
-            Err(_) => Turned::new(Refusal::Other, "the handshake was not finished in time"),
+            Err(_) => Turned::new(Refusal::Other, TurnedAway::TIMEOUT),
         };
         let Turned { refusal, words: reason, plane, identity } = turned;
         let identity = identity.map(|identity| *identity);

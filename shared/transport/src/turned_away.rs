@@ -18,3 +18,12 @@ pub struct TurnedAway {
     /// Why, in the words that it was told.
     pub reason: String,
 }
+
+impl TurnedAway {
+    pub(crate) const TIMEOUT: &str = "the handshake was not finished in time";
+
+    /// Whether the caller only fell silent before it was known.
+    pub fn is_timeout(&self) -> bool {
+        self.reason == Self::TIMEOUT || self.reason.ends_with(&quinn::ConnectionError::TimedOut.to_string())
+    }
+}

@@ -1,30 +1,32 @@
 //! `doctor`: lists problems, the worst first, each with its evidence and the command that fixes it.
 
-mod facts;
+mod mend;
 mod report;
 mod thresholds;
 
 use std::time::Duration;
 
 use clap::Args;
-use dynamo_client::findings::{Adjustment, Code, Finding, Severity, findings};
+use dynamo_client::findings::{Adjustment, Code, Finding, Severity, Thresholds};
 use shared::id::Name;
 
 use self::thresholds::Overrides;
 use crate::app::App;
 use crate::exit::Exit;
 use crate::members::Members;
+use crate::poll::Poller;
 use crate::problem::{Problem, Stop};
+use crate::survey::{PATIENCE, Survey};
 use crate::verb::{Effect, Verb};
 
-/// How long one node may take for an answer, unless --timeout says otherwise.
-const PATIENCE: Duration = Duration::from_secs(2);
-
-/// Find problems, and name the command that fixes each.
+/// Find problems, and name the commands that fix each.
 ///
-/// This asks every member for its status, its measurements of the last minutes, and its disk usage over the last hour. The
-/// worst findings come first: critical (requests fail, or data has too few copies), warning (trouble is coming), note (worth
-/// knowing). Each has a stable code for `explain CODE`, and `-o json` lists its evidence separately.
+/// This asks every member. The worst cause comes first, with its symptoms under it: critical (requests fail, or data has too few
+/// copies), warning (trouble is coming), note (worth knowing, or over). `status`, `health` and dynamo-top show the same findings
+/// in the same order. Each has a stable code for `explain CODE`. A prompt with a host name marks a command for that machine.
+///
+/// --mend takes one cause after the other: it says what it will do and what that risks, asks, and waits until the finding is
+/// gone. Commands for a node's machine are only shown.
 ///
 /// The exit status counts only the findings shown. It is 0 for none or only notes, 10 for anything worse, and 11 if requests
 /// fail because partitions lack the quorum of the cluster or of a bucket.
@@ -51,6 +53,8 @@ pub(super) struct Doctor {
     /// List the thresholds without contacting the cluster.
     #[arg(long)]
     thresholds: bool,
+    #[command(flatten)]
+    mending: mend::Mending,
 }
 
 /// The least severe that is told.
@@ -80,6 +84,7 @@ impl Verb for Doctor {
         "dynamo-ctl doctor",
         "dynamo-ctl doctor --severity warning --node node-3",
         "dynamo-ctl doctor --except no-overlap,hot-key --threshold hints-age=30m",
+        "dynamo-ctl doctor --mend --yes --only paused,hints",
         "dynamo-ctl doctor --thresholds -o wide",
         "dynamo-ctl doctor --jq '.items[] | select(.code == \"disk\") | .what'",
         "dynamo-ctl doctor --until '.critical == 0' --timeout 10m",
@@ -91,24 +96,53 @@ impl Verb for Doctor {
             app.output.document(&wanted.document())?;
             return Ok(Exit::Ok);
         }
-        let within = app.global.timeout.unwrap_or(PATIENCE);
-        let members = Members::find_within(app, within).await?;
-        let nodes = self.node.iter().map(|typed| Ok(members.member(typed)?.name.clone()));
-        let nodes: Vec<Name> = nodes.collect::<Result<_, Problem>>()?;
-        let facts = facts::gather(app, &members, wanted.thresholds(), within).await?;
-        let all = findings(&facts);
-        let found = all.len();
-        let told: Vec<Finding> = all.into_iter().filter(|finding| self.is_wanted(finding, &nodes)).collect();
-        let exit = exit(&told);
-        let silent = facts.nodes.iter().filter(|node| node.told.is_err());
+        let thresholds = wanted.thresholds();
+        let (mut survey, mut told) = self.examine(app, &thresholds).await?;
+        let mut tried = Vec::new();
+        while let Some(finding) = mend::next(&told, &tried).filter(|_| self.mending.mend).cloned() {
+            if self.mending.carry_out(app, &finding).await? {
+                let poller = Poller::new(Duration::from_millis(500), Some(self.mending.wait));
+                let is_gone = loop {
+                    (survey, told) = self.examine(app, &thresholds).await?;
+                    let is_gone = !told.iter().any(|other| mend::is_same(&finding, other));
+                    if is_gone || !poller.again().await {
+                        break is_gone;
+                    }
+                };
+                app.output.note(if is_gone { "it is mended" } else { "it is still there" });
+            }
+            tried.push(finding);
+        }
+        let silent = survey.facts.nodes.iter().filter(|node| node.told.is_err());
         let silent: Vec<String> = silent.map(|node| node.name.to_string()).collect();
-        let left_out = found - told.len();
-        report::print(&mut app.output, &report::document(told, &silent, facts.nodes.len(), left_out))?;
-        Ok(exit)
+        let ctl = format!("dynamo-ctl{}", app.cluster_options());
+        let document =
+            report::document(&told, &ctl, &silent, survey.nodes.len(), survey.findings.len() - told.len());
+        report::print(&mut app.output, &document)?;
+        Ok(exit(&told))
     }
 }
 
 impl Doctor {
+    /// Looks at the cluster. Returns all of it, and the findings that were asked for.
+    async fn examine(&self, app: &mut App, thresholds: &Thresholds) -> Result<(Survey, Vec<Finding>), Stop> {
+        let members = Members::find_within(app, app.global.timeout.unwrap_or(PATIENCE)).await?;
+        let nodes = self.node.iter().map(|typed| Ok(members.member(typed)?.name.clone()));
+        let nodes: Vec<Name> = nodes.collect::<Result<_, Problem>>()?;
+        let survey = Survey::with(app, &members, thresholds).await?;
+        let (mut told, mut is_cause_told) = (Vec::new(), false);
+        for finding in &survey.findings {
+            let is_wanted = self.is_wanted(finding, &nodes);
+            if !finding.is_symptom {
+                is_cause_told = is_wanted;
+            }
+            if is_wanted {
+                told.push(Finding { is_symptom: finding.is_symptom && is_cause_told, ..finding.clone() });
+            }
+        }
+        Ok((survey, told))
+    }
+
     fn is_wanted(&self, finding: &Finding, nodes: &[Name]) -> bool {
         let is_of_node = || nodes.iter().any(|name| finding.node.as_deref() == Some(name.as_str()));
         self.severity.covers(finding.severity)
@@ -134,15 +168,7 @@ mod tests {
     use crate::cli;
 
     fn finding(severity: Severity, code: Code, node: Option<&str>) -> Finding {
-        Finding {
-            severity,
-            code,
-            node: node.map(str::to_owned),
-            what: String::new(),
-            evidence: Vec::new(),
-            advice: "",
-            command: "health".into(),
-        }
+        Finding { node: node.map(str::to_owned), ..Finding::new(severity, code, "", "health") }
     }
 
     fn doctor(line: &[&str]) -> Result<Doctor, String> {

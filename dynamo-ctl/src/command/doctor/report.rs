@@ -2,15 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::findings::{Finding, Severity};
+use dynamo_client::findings::{Finding, Severity, Step};
 use serde::Serialize;
 
 use crate::output::{Column, Document, Format, Item, Output, Shape, cell, or_dash};
 use crate::problem::Stop;
 use crate::units::count;
-
-/// What opens every command.
-const PROGRAM: &str = "dynamo-ctl";
 
 /// How it looks on the whole.
 #[derive(Debug, Serialize)]
@@ -35,25 +32,46 @@ pub(super) struct FindingRow {
     /// Null: the command says it all.
     advice: Option<&'static str>,
     command: String,
+    /// What to type, in order: the steps that mend it, else `command`.
+    steps: Vec<StepRow>,
+    /// Whether it follows from the nearest item before it that is no symptom.
+    symptom: bool,
+    /// Null: not known.
+    since_ms: Option<u64>,
+    /// Null: it is not over.
+    until_ms: Option<u64>,
 }
 
-impl From<Finding> for FindingRow {
-    fn from(finding: Finding) -> Self {
+#[derive(Debug, Serialize)]
+struct StepRow {
+    /// Null: this machine.
+    host: Option<String>,
+    line: String,
+}
+
+impl FindingRow {
+    fn new(finding: &Finding, ctl: &str) -> Self {
+        let step = |step: &Step| StepRow { host: step.host().map(str::to_owned), line: step.line(ctl) };
         Self {
             severity: finding.severity,
             code: finding.code.as_str(),
-            node: finding.node,
-            what: finding.what,
-            evidence: finding.evidence,
+            node: finding.node.clone(),
+            what: finding.what.clone(),
+            evidence: finding.evidence.clone(),
             advice: (!finding.advice.is_empty()).then_some(finding.advice),
-            command: format!("{PROGRAM} {}", finding.command),
+            command: format!("{ctl} {}", finding.command),
+            steps: finding.commands().iter().map(step).collect(),
+            symptom: finding.is_symptom,
+            since_ms: finding.since_ms,
+            until_ms: finding.until_ms,
         }
     }
 }
 
 /// All of it. `left_out`: whether there may be more that was not asked for.
 pub(super) fn document(
-    findings: Vec<Finding>,
+    findings: &[Finding],
+    ctl: &str,
     silent: &[String],
     members: usize,
     left_out: usize,
@@ -68,10 +86,10 @@ pub(super) fn document(
         members,
         silent: silent.to_vec(),
     };
-    let items: Vec<FindingRow> = findings.into_iter().map(FindingRow::from).collect();
+    let items: Vec<FindingRow> = findings.iter().map(|finding| FindingRow::new(finding, ctl)).collect();
     let asked = count(members as u64, "member");
     let others = if left_out == 0 { String::new() } else { format!("; {left_out} left out") };
-    let lines = vec![if items.is_empty() {
+    let lines = vec![if findings.iter().all(Finding::is_past) {
         let nothing =
             if left_out == 0 { "nothing is amiss" } else { "nothing of what was asked for is amiss" };
         format!("{nothing}: {asked} asked{others}")
@@ -93,19 +111,47 @@ pub(super) fn print(output: &mut Output, document: &Document<FindingsHead, Findi
         return Ok(output.document(document)?);
     }
     output.judged_by(document)?;
-    let mut lines = document.lines.clone();
-    lines.extend(document.items.iter().flat_map(paragraph));
+    // The cause is the first line, and the summary the last.
+    let mut lines: Vec<String> =
+        document.items.chunk_by(|_, next| next.symptom).flat_map(paragraph).collect();
+    lines.extend(document.lines.iter().cloned());
     Ok(output.document(&Document::plain("findings", (), lines))?)
 }
 
-fn paragraph(form: &FindingRow) -> Vec<String> {
-    let mut lines =
-        vec![String::new(), format!("{:<8}  {}  [{}]", word(form.severity), form.what, form.code)];
-    let indented = |text: &str| format!("{:<8}  {text}", "");
-    lines.extend(form.evidence.iter().map(|evidence| indented(evidence)));
-    lines.extend(form.advice.map(indented));
-    lines.push(indented(&format!("$ {}", form.command)));
-    lines
+/// A cause with its symptoms.
+fn paragraph(rows: &[FindingRow]) -> Vec<String> {
+    let Some((cause, symptoms)) = rows.split_first() else { return Vec::new() };
+    let is_past = cause.until_ms.is_some();
+    let mut details = if is_past { Vec::new() } else { cause.evidence.clone() };
+    for symptom in symptoms {
+        details.push(format!("- {}  [{}]", symptom.what, symptom.code));
+        details.extend(
+            symptom
+                .advice
+                .filter(|_| symptom.severity == Severity::Critical)
+                .map(|advice| format!("  {advice}")),
+        );
+    }
+    if !is_past {
+        details.extend(cause.advice.map(str::to_owned));
+        details.extend(
+            cause
+                .steps
+                .iter()
+                .map(|step| format!("{}$ {}", step.host.as_deref().unwrap_or_default(), step.line)),
+        );
+    }
+    let first = format!(
+        "{:<8}  {}  [{}]",
+        if is_past { "over" } else { word(cause.severity) },
+        cause.what,
+        cause.code
+    );
+    [first]
+        .into_iter()
+        .chain(details.iter().map(|line| format!("{:<8}  {line}", "")))
+        .chain([String::new()])
+        .collect()
 }
 
 fn word(severity: Severity) -> &'static str {
@@ -150,13 +196,10 @@ mod tests {
 
     fn finding(severity: Severity, code: Code) -> Finding {
         Finding {
-            severity,
-            code,
             node: Some("node-3".into()),
-            what: "node-3 is down for 3m12s".into(),
             evidence: vec!["no answer".into(), "down for node-1".into()],
             advice: "start it again",
-            command: "node show node-3".into(),
+            ..Finding::new(severity, code, "node-3 is down for 3m12s", "node show node-3")
         }
     }
 
@@ -165,7 +208,7 @@ mod tests {
         let written = |format| {
             let (mut output, out, _) = captured(Some(format), false);
             let all = vec![finding(Severity::Critical, Code::Down), finding(Severity::Note, Code::Drained)];
-            print(&mut output, &document(all, &["node-3".to_owned()], 3, 0)).unwrap();
+            print(&mut output, &document(&all, "dynamo-ctl", &["node-3".to_owned()], 3, 0)).unwrap();
             out.text()
         };
         insta::assert_snapshot!(written(Format::Table));

@@ -19,6 +19,12 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Is the disk full that standard output goes to?",
     ),
     entry(
+        "mend-failed",
+        "A command that `doctor --mend` ran has failed.",
+        "The steps before it stay done.",
+        "Its own error stands above. `dynamo-ctl doctor` shows what is left.",
+    ),
+    entry(
         "runtime",
         "This machine gives no sockets or timers.",
         UNCHANGED,

@@ -2,34 +2,29 @@
 
 mod report;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::collections::BTreeSet;
 
 use clap::Args;
-use dynamo_client::health::{Demand, PartitionHealth, Presence, is_cut_off, partitions};
-use dynamo_client::{Answers, ClientError, census};
+use dynamo_client::health::{Demand, PartitionHealth, Presence, partitions};
 use shared::id::{Name, NodeId};
 use shared::map::ClusterMap;
 use shared::token::PartitionId;
 use shared::wire::cluster::{NodeView, RingView};
-use shared::wire::look::{Liveness, NodeStatus};
 
 use crate::app::App;
 use crate::command::place::unknown_bucket;
 use crate::exit::Exit;
 use crate::members::Members;
 use crate::problem::{Problem, Stop};
+use crate::survey::{PATIENCE, Survey, outline};
 use crate::verb::{Effect, Verb};
-
-/// How long one node may take to answer before it counts as down, unless --timeout says otherwise.
-const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Count the partitions that have a quorum for reads and writes.
 ///
-/// This asks every member, and counts one that does not answer as down. A read needs R of a partition's owners. A write
+/// This shows the findings of `doctor` first. A member counts as down when the others do not hear it. A read needs R of a partition's owners. A write
 /// needs W, and fallbacks count unless the bucket is strict.
 ///
-/// Exits 0 if every partition has all its owners, 10 if some are missing but every partition is served, 11 if reads or
+/// Exits 0 if every partition has all its owners, 10 if some are missing or take no writes but every partition is served, 11 if reads or
 /// writes fail in any.
 ///
 /// --if-lost assumes that these nodes are gone too, and shows which partitions would still be served and which would have no
@@ -91,20 +86,17 @@ impl Verb for Health {
         let members = Members::find_within(app, within).await?;
         let lost: Vec<NodeId> =
             self.if_lost.iter().map(|name| Ok(members.member(name)?.node)).collect::<Result<_, Problem>>()?;
-        let mut nodes: Vec<NodeView> = members.with_lost().cloned().collect();
-        nodes.sort_by(|one, other| one.name.cmp(&other.name));
-        let asked = census::each(&nodes, within);
-        let (map, ring, answers) =
-            tokio::join!(members.map(), members.ring(), members.observer().status_of_each(&asked));
-        let demand = self.demand(&map?)?;
+        let survey = Survey::take(app, &members).await?;
         let question = Question {
-            demand,
+            demand: self.demand(&survey.map)?,
             bucket: self.bucket.clone(),
-            nodes: facts(nodes, &answers, &lost),
-            ring: ring?,
+            nodes: facts(&survey, &lost),
+            ring: RingView { ring_version: members.view.ring_version, partitions: survey.facts.ring },
             is_supposed: !lost.is_empty(),
         };
-        let document = report::document(&question, &question.partitions());
+        let mut document = report::document(&question, &question.partitions());
+        document.lines.splice(..0, outline(&survey.findings));
+        document.head.findings = survey.findings.into_iter().map(|finding| finding.what).collect();
         app.output.document(&document)?;
         Ok(document.head.exit())
     }
@@ -127,52 +119,30 @@ impl Health {
 /// Why a node is down that answers all the same.
 pub(super) const CUT_OFF: &str = "it answers here, and the other members do not hear it";
 
-/// In how many partitions reads or writes fail, as the cluster's settings have it and by what these nodes answer.
-pub(super) fn unserved(
-    map: &ClusterMap,
-    ring: &RingView,
-    nodes: &[NodeView],
-    answers: &Answers<NodeStatus>,
-) -> usize {
-    let demand = Demand { r: map.quorum.r(), w: map.quorum.w(), strict: map.strict };
-    let health = judged(ring, &facts(nodes.to_vec(), answers, &[]), demand);
-    health.iter().filter(|partition| partition.is_unavailable()).count()
-}
-
-/// How these see others, by whom they see.
-pub(super) fn views<'a>(told: impl Iterator<Item = &'a NodeStatus>) -> BTreeMap<NodeId, Vec<Liveness>> {
-    let mut views: BTreeMap<NodeId, Vec<Liveness>> = BTreeMap::new();
-    for peer in told.flat_map(|status| &status.peers) {
-        views.entry(peer.node).or_default().push(peer.liveness);
-    }
-    views
-}
-
-/// What is known of nodes by their answers, which stand in the same order.
-fn facts(nodes: Vec<NodeView>, answers: &Answers<NodeStatus>, lost: &[NodeId]) -> Vec<NodeFacts> {
-    let seen = views(answers.iter().filter_map(|(_, answer)| answer.as_ref().ok()));
-    let one = |(view, (_, answer)): (NodeView, &(_, Result<NodeStatus, ClientError>))| {
-        let is_lost = lost.contains(&view.node);
-        match answer {
-            Ok(_) if is_cut_off(seen.get(&view.node).into_iter().flatten().copied()) => {
-                NodeFacts::down(view, is_lost, Some(CUT_OFF.to_owned()))
-            }
-            Ok(status) => NodeFacts {
-                presence: if is_lost { Presence::Down } else { presence(status) },
-                is_lost,
-                uncompared: uncompared(status),
-                lacking: status.lacking.iter().copied().collect(),
-                refuses_writes: status.store.refuses_writes.clone().filter(|_| !is_lost),
-                error: None,
-                view,
-            },
-            Err(error) => {
-                let error = error.cause().unwrap_or_else(|| error.to_string());
-                NodeFacts::down(view, is_lost, Some(error))
-            }
+/// The members as the judge has them, and those that are supposed to be lost as down.
+fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
+    let members = survey.nodes.iter().zip(&survey.facts.nodes).map(|(view, known)| {
+        let (is_lost, presence) = (lost.contains(&view.node), survey.facts.presence(view.node));
+        let error = known
+            .told
+            .as_ref()
+            .err()
+            .cloned()
+            .or_else(|| survey.facts.is_shut_out(known).then(|| CUT_OFF.to_owned()));
+        let mut node = NodeFacts::down(view.clone(), is_lost, error);
+        if !is_lost {
+            node.presence = presence;
         }
-    };
-    nodes.into_iter().zip(answers).map(one).collect()
+        if let (Ok(told), None) = (&known.told, &node.error) {
+            let lacking = u32::try_from(told.lacking.len()).unwrap_or(u32::MAX);
+            node.uncompared =
+                told.partitions_owned.saturating_sub(told.partitions_compared).saturating_sub(lacking);
+            node.lacking = told.lacking.iter().copied().collect();
+            node.refuses_writes = told.store.refuses_writes.clone().filter(|_| !is_lost);
+        }
+        node
+    });
+    members.collect()
 }
 
 fn judged(ring: &RingView, nodes: &[NodeFacts], demand: Demand) -> Vec<PartitionHealth> {
@@ -200,18 +170,5 @@ impl NodeFacts {
     fn down(view: NodeView, is_lost: bool, error: Option<String>) -> Self {
         let lacking = BTreeSet::new();
         Self { view, presence: Presence::Down, is_lost, uncompared: 0, lacking, refuses_writes: None, error }
-    }
-}
-
-fn uncompared(status: &NodeStatus) -> u32 {
-    let lacking = u32::try_from(status.lacking.len()).unwrap_or(u32::MAX);
-    status.partitions_owned.saturating_sub(status.partitions_compared).saturating_sub(lacking)
-}
-
-fn presence(status: &NodeStatus) -> Presence {
-    match (&status.whoami.state_version, &status.store.refuses_writes) {
-        (None, _) => Presence::Down,
-        (Some(_), Some(_)) => Presence::Full,
-        (Some(_), None) => Presence::Up,
     }
 }

@@ -55,6 +55,8 @@ pub(super) struct HealthHead {
     /// Nodes that answer and take no writes, and why.
     refusing_writes: BTreeMap<String, String>,
     zones: Vec<Zone>,
+    /// What `doctor` finds, in its order.
+    pub(super) findings: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -126,7 +128,9 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
     };
     HealthHead {
         health: match (unavailable, whole) {
-            (0, whole) if whole == all.len() => "healthy",
+            (0, whole) if whole == all.len() && all.iter().all(|partition| partition.full.is_empty()) => {
+                "healthy"
+            }
             (0, _) => "degraded",
             _ => "unavailable",
         },
@@ -162,6 +166,7 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
             .filter_map(|node| Some((node.view.name.to_string(), node.refuses_writes.clone()?)))
             .collect(),
         zones: zones(question, all),
+        findings: Vec::new(),
     }
 }
 
@@ -251,20 +256,6 @@ fn lines(head: &HealthHead) -> Vec<String> {
             format!("! no copy of {partitions} would be left among those who answer")
         });
     }
-    lines.extend(
-        head.nodes_down.iter().map(|down| format!("! {} ({}) is down: {}", down.node, down.zone, down.error)),
-    );
-    lines.extend(head.refusing_writes.iter().map(|(node, why)| format!("! {node} takes no writes: {why}")));
-    lines.extend(head.uncompared.iter().map(|(node, partitions)| {
-        format!(
-            "! the \"not found\" of {node} does not count yet in {}",
-            count((*partitions).into(), "partition")
-        )
-    }));
-    lines.extend(head.refilling.iter().map(|(node, partitions)| {
-        let partitions = count((*partitions).into(), "partition");
-        format!("! nothing that {node} answers counts yet in {partitions}: it lost its data, and is refilled")
-    }));
     if head.zones.len() > 1 {
         let zone = |zone: &Zone| {
             let partitions = count(zone.partitions_live as u64, "partition");

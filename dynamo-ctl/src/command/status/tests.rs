@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use dynamo_client::Answers;
 use dynamo_client::Attempts;
+use dynamo_client::findings::{Evidence, Thresholds, Viewpoint, findings};
 use shared::id::{Boot, ClusterId, NodeId};
 use shared::level::Durability;
 use shared::map::Member;
@@ -70,6 +72,7 @@ pub(super) fn status(number: u64, uncompared: u32) -> NodeStatus {
         comparisons: Vec::new(),
         lacking: Vec::new(),
         background_percent: None,
+        vitals: None,
     }
 }
 
@@ -98,8 +101,28 @@ fn ring() -> RingView {
 }
 
 fn result(answers: Answers<NodeStatus>) -> Document<StatusHead, StatusRow> {
-    let together = Together::of(&map(), Some(&ring()), &view().nodes, &answers);
-    document(&map(), &view().nodes, answers, &view(), &together)
+    result_of(answers, &view(), ring())
+}
+
+fn result_of(
+    statuses: Answers<NodeStatus>,
+    view: &ClusterView,
+    ring: RingView,
+) -> Document<StatusHead, StatusRow> {
+    const NOW_MS: u64 = 1_795_348_800_000;
+    let (mut evidence, nodes) = (Evidence::default(), self::view().nodes);
+    let view = ClusterView { version: map().version, ..view.clone() };
+    for seen in [Seen::Map(map().into()), Seen::Cluster(view.clone().into()), Seen::Ring(ring.into())] {
+        evidence.hear(NOW_MS, nodes[0].address, &seen);
+    }
+    for (node, (_, status)) in nodes.iter().zip(&statuses) {
+        match status {
+            Ok(status) => evidence.hear(NOW_MS, node.address, &Seen::Status(status.clone().into())),
+            Err(error) => evidence.miss(NOW_MS, node.address, &error.to_string()),
+        }
+    }
+    let facts = evidence.facts(NOW_MS, &Thresholds::default(), &Viewpoint::default()).unwrap();
+    document(&Survey { map: map(), nodes, statuses, findings: findings(&facts), facts }, &view)
 }
 
 fn printed(answers: Answers<NodeStatus>, format: Format) -> String {
@@ -125,9 +148,10 @@ fn what_is_amiss_is_said_and_stands_in_the_line() {
     let json: serde_json::Value = serde_json::from_str(&printed(amiss, Format::Json)).unwrap();
     assert_eq!(json["health"], "degraded");
     let wanted = [
-        "n2 has 5 partitions not compared since it started",
-        "n3 is down: no node can be reached",
+        "n3 has not answered",
+        "6 partitions of 8 have an owner less",
         "n4 has version 2 of the declared state, not 3 yet",
+        "n2 has 5 partitions not compared since it started, 1m1s ago",
     ];
     assert_eq!(json["findings"], serde_json::json!(wanted));
     assert_eq!(json["items"][2]["code"], "DN");
@@ -140,8 +164,8 @@ fn a_cluster_without_a_quorum_is_not_only_degraded() {
     let down = || Err(ClientError::NoNodeReachable { attempts: Attempts::default() });
     let result = result(answers(vec![Ok(status(1, 0)), Ok(status(2, 0)), down(), down()]));
     assert_eq!((result.head.health, result.head.exit().code()), ("unavailable", 11));
-    let first = "reads or writes fail in 4 of 8 partitions; `dynamo-ctl health` tells more";
-    assert_eq!(result.head.findings[0], first);
+    let first = ["n3 has not answered", "4 partitions of 8 have no quorum: reads fail there, writes go on"];
+    assert_eq!(result.head.findings[..2], first);
 }
 
 /// What everybody answers where these do not hear each other, both ways.
@@ -169,8 +193,12 @@ fn divided(unheard: &[(u64, u64)]) -> Answers<NodeStatus> {
 fn a_node_that_answers_here_and_not_to_the_other_members_is_down() {
     let alone = result(divided(&[(1, 2), (3, 2), (4, 2)]));
     assert_eq!((alone.head.health, alone.head.exit().code()), ("degraded", 10));
-    let why = "n2 is down: it answers here, and the other members do not hear it";
-    assert_eq!(alone.head.findings, [why], "what it says of the others is not believed");
+    let why = "n2 answers here, and the others do not hear it";
+    assert_eq!(
+        alone.head.findings,
+        [why, "6 partitions of 8 have an owner less"],
+        "what it says of the others is not believed"
+    );
     let codes: Vec<&str> = alone.items.iter().map(|line| line.code.as_str()).collect();
     assert_eq!(codes, ["UN", "DN", "UN", "UN"]);
 }
@@ -185,8 +213,7 @@ fn while_the_ring_changes_targets_are_what_it_changes_to() {
     let partitions = partitions.map(|partition| PartitionView { next: next(&partition), ..partition });
     let ring = RingView { partitions: partitions.collect(), ..ring() };
     let told = || answers((1..=4).map(|number| Ok(status(number, 0))).collect());
-    let together = Together::of(&map(), Some(&ring), &view().nodes, &told());
-    let changing = document(&map(), &view().nodes, told(), &view(), &together);
+    let changing = result_of(told(), &view(), ring);
     let targets: Vec<u64> = changing.items.iter().map(|line| line.target_permille).collect();
     assert_eq!(targets, [1000, 1000, 1000, 0]);
     assert!(result(told()).items.iter().all(|line| line.target_permille == 750), "by weight");
@@ -195,19 +222,21 @@ fn while_the_ring_changes_targets_are_what_it_changes_to() {
 #[test]
 fn halves_that_do_not_hear_each_other_are_not_healthy() {
     let halves = result(divided(&[(1, 3), (1, 4), (2, 3), (2, 4)]));
-    assert_eq!((halves.head.health, halves.head.findings.len()), ("degraded", 4));
-    assert!(halves.head.findings[0].starts_with("n1 answers here, and some other members do not hear it; "));
+    assert_eq!((halves.head.health, halves.head.findings.len()), ("degraded", 1));
+    assert!(halves.head.findings[0].starts_with("the cluster is split: 4 pairs"));
     assert_eq!(halves.items[0].code, "UN");
 }
 
 #[test]
 fn a_node_that_is_to_replace_another_need_not_join() {
     let waiting = || sample::view().nodes.into_iter().find(|node| node.status == Standing::Waiting).unwrap();
-    let mut view = ClusterView { nodes: vec![waiting()], ..view() };
-    assert!(notices(&[], &view)[0].contains("node join node-4"));
+    let mut view = view();
+    view.nodes.push(NodeView { node: NodeId(9), ..waiting() });
+    let notices = |view: &ClusterView| result_of(divided(&[]), view, ring()).head.notices;
+    assert_eq!(notices(&view), ["node-4 waits to be admitted"]);
     let change = Change::Replace { node: "node-3".parse().unwrap(), by: "node-4".parse().unwrap() };
     view.staged = vec![Staged { change, ..sample::view().staged[0].clone() }];
-    assert_eq!(notices(&[], &view), Vec::<String>::new());
+    assert_eq!(notices(&view), ["staged: replace node-3 by node-4"]);
 }
 
 #[test]
@@ -216,14 +245,16 @@ fn what_waits_for_somebody_is_said_and_is_no_reason_to_call_the_cluster_degraded
     one.reaping = sample::repair().reaping;
     one.reaping.held_up[0].reason = "n3 does not answer".into();
     one.store.quarantined = 2;
-    let waiting = || answers((2..=4).map(|number| Ok(status(number, 0))).chain([Ok(one.clone())]).collect());
+    let waiting = || {
+        answers([Ok(one.clone())].into_iter().chain((2..=4).map(|number| Ok(status(number, 0)))).collect())
+    };
     let json: serde_json::Value = serde_json::from_str(&printed(waiting(), Format::Json)).unwrap();
     assert_eq!(json["health"], "healthy");
-    assert_eq!(json["notices"][0], "deleted keys wait to be reaped, the oldest for 1h0m: n3 does not answer");
-    assert!(json["notices"][1].as_str().unwrap().contains(" has set 2 records aside; "), "{json}");
+    assert_eq!(json["notices"][1], "7 deleted keys cannot be reaped, the oldest for 1h0m");
+    assert!(json["notices"][0].as_str().unwrap().contains("2 records set aside"), "{json}");
     let told = json["items"].as_array().unwrap().iter().find(|node| node["quarantined"] == 2).unwrap();
     assert_eq!(told["reaping"]["waiting"], 7);
-    assert!(printed(waiting(), Format::Table).contains("\n! deleted keys wait to be reaped, "));
+    assert!(printed(waiting(), Format::Table).contains("\n! 2 records set aside, "));
 }
 
 /// Both nodes of a stage answer, at first with the version before the newest; whether they catch up is said.
@@ -249,22 +280,10 @@ fn tell(stage: &FakeCluster, catch_up: bool) {
 }
 
 #[tokio::test]
-async fn who_lacks_a_version_that_is_only_just_there_is_asked_again() {
-    let stage = FakeCluster::new();
-    let late = |ran: &crate::fake::Ran| ran.out.matches(" of the declared state, not ").count();
-    tell(&stage, true);
-    let under_way = stage.run("status").await;
-    assert_eq!((under_way.code, late(&under_way)), (10, 0), "node-3 is down: {under_way:?}");
-    tell(&stage, false);
-    let stuck = stage.run("status").await;
-    assert_eq!(late(&stuck), 2, "{stuck:?}");
-}
-
-#[tokio::test]
 async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
     let stage = FakeCluster::new();
     tell(&stage, true);
-    assert!(!stage.run("status").await.out.contains("the profile stage"));
+    assert!(!stage.run("status").await.out.contains("the profile stage leads"));
     let old = stage.with(|fake| {
         let old = fake.view.nodes[0].address;
         fake.view.nodes[0].node = NodeId(9);

@@ -278,6 +278,8 @@ impl Agenda {
             (Done::Set { .. }, Admin::Revoke { certificates }) => {
                 certificates::are_revoked(state, certificates)
             }
+            (Done::Set { .. }, Admin::IssueToken((hash, _))) => state.access_tokens.contains_key(hash),
+            (Done::Set { .. }, Admin::RevokeToken(name)) => !super::access::exists(state, name),
             (Done::Set { .. }, Admin::FinishUpgrade(to)) => state.protocol >= *to,
             (Done::BucketDeleted { .. }, Admin::DeleteBucket { bucket }) => {
                 state.retired.contains_key(bucket)

@@ -12,8 +12,8 @@ use shared::wire::cluster::Phase;
 
 use crate::context::Context;
 use crate::message::{Body, Progress, Transfer};
-use crate::state::ClusterState;
 use crate::state::transition::{Facts, Remainder};
+use crate::state::{ClusterState, Status};
 use crate::time::Instant;
 use crate::view::View;
 
@@ -40,8 +40,17 @@ impl Conductor {
     }
 
     /// A node has said how far it is.
-    pub(crate) fn hear(&mut self, view: View<'_>, from: NodeId, progress: Progress) {
-        self.reports.insert(from, (view.version_of(from), progress));
+    pub(crate) fn hear(&mut self, view: View<'_>, from: NodeId, mut progress: Progress) {
+        let version = view.version_of(from);
+        // A late report may be of an earlier admission. To name its memory would take the node's vote away.
+        if version < view.state().version && view.state().memories.contains_key(&from) {
+            let is_newest = self
+                .reports
+                .get(&from)
+                .is_some_and(|(known, last)| *known <= version && last.memory.is_some());
+            progress.memory = progress.memory.filter(|_| is_newest);
+        }
+        self.reports.insert(from, (version, progress));
     }
 
     /// What stands still and why, as far as this node was told.
@@ -143,7 +152,20 @@ fn taking_part(state: &ClusterState) -> BTreeSet<NodeId> {
 fn away(view: View<'_>) -> Option<String> {
     let state = view.state();
     let transition = state.transition.as_ref()?;
-    let down = taking_part(state).into_iter().find(|&node| !view.members.is_not_down(node))?;
+    // A member that stays may drop its old copies later.
+    let joint = transition.moves.iter().filter(|(_, moving)| moving.phase == Phase::Joint);
+    let filling = joint.flat_map(|(&partition, moving)| {
+        let owners = state.placed(partition).readers();
+        let new = moving.next.iter().filter(move |node| !owners.contains(node));
+        let missing = owners.iter().filter(|&&node| !view.members.is_not_down(node));
+        // A write is on W owners: with fewer than W missing, the others have all of them.
+        let are_needed = missing.clone().count() >= usize::from(state.write_quorum_least());
+        let is_kept =
+            |node: &&NodeId| state.members.get(node).is_some_and(|member| member.status != Status::Lost);
+        new.chain(missing.filter(move |_| are_needed).filter(is_kept)).copied()
+    });
+    let leaving = transition.dropping.keys().copied().filter(|&node| state.is_leaving(node));
+    let down = filling.chain(leaving).find(|&node| !view.members.is_not_down(node))?;
     let name = state.name_of(down);
     let is_joiner = !transition.origin.contains_key(&down);
     Some(if is_joiner {

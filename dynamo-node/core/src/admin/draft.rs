@@ -72,6 +72,8 @@ pub(crate) fn draft(
         &Admin::DeleteBucket { bucket } => buckets::delete(&mut next, bucket)?,
         &Admin::SetCluster { before, version, after } => cluster::set(&mut next, before, version, after)?,
         Admin::Revoke { certificates } => certificates::revoke(&mut next, author, cx.now.wall, certificates)?,
+        Admin::IssueToken(token) => super::access::issue(&mut next, author, cx.now.wall, token)?,
+        Admin::RevokeToken(name) => super::access::revoke(&mut next, name)?,
         &Admin::FinishUpgrade(to) => upgrade::finish(cx, view, &mut next, to)?,
         Admin::Repair(_)
         | Admin::Verify(_)

@@ -4,6 +4,7 @@
 //! `cluster` those of settings, `certificates` those that are revoked, `upgrade` the protocol that all have to speak), `agenda` has it
 //! decided, and `conductor` takes the steps that follow. What is decided is the state's (`state/transition`).
 
+mod access;
 pub(crate) mod agenda;
 mod buckets;
 mod certificates;

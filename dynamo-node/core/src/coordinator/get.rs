@@ -363,7 +363,8 @@ impl Get {
         }
         self.tally.discount(from);
         if is_readable {
-            self.uncompared += 1;
+            // A fallback's "not found" never counts, compared or not.
+            self.uncompared += u8::from(standing != Standing::Fallback);
             cx.counters.uncompared_answers += 1;
         }
     }

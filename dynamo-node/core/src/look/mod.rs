@@ -68,6 +68,7 @@ fn show(cx: &Context<'_>, view: View<'_>, rooms: &Rooms<'_>, look: &Look) -> Res
     Ok(match look {
         Look::Map => Seen::Map(Box::new(state.to_map())),
         Look::Cluster => Seen::Cluster(Box::new(cluster::show(cx, view, rooms.conductor))),
+        Look::Tokens(()) => Seen::Tokens(state.access_tokens.values().cloned().collect()),
         Look::Ring => Seen::Ring(Box::new(cluster::ring(state))),
         Look::Plan { changes } => {
             let surroundings = surroundings();
@@ -150,6 +151,7 @@ pub(crate) fn status(
         comparisons: rest.comparisons,
         lacking: view.members.caught_up.lacking().collect(),
         background_percent: Some(cx.admission.percent()),
+        vitals: None,
     };
     cx.reply(call, Reply::Look(Ok(Seen::Status(Box::new(status)))));
 }

@@ -102,7 +102,7 @@ impl CaughtUp {
 
     /// Whether the store lacks data that it once acknowledged, and was not refilled yet.
     pub(crate) fn lacks_data(&self) -> bool {
-        self.lacking().next().is_some()
+        (self.lost_data || !self.lost.is_empty()) && self.lacking().next().is_some()
     }
 
     /// Partitions in which it does.

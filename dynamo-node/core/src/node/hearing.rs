@@ -34,7 +34,7 @@ impl Node {
         }
         match body {
             Body::Ping => cx!(self, now, effects).send(from, Body::Pong),
-            Body::Pong => {}
+            Body::Pong | Body::Machine(_) => {}
             Body::Founding(said) => self.hear_founding(now, from, said, effects),
             Body::Digest(digest) => self.hear_digest(now, from, &digest, effects),
             Body::Delta(delta) => self.hear_delta(now, delta, effects),

@@ -229,6 +229,11 @@ impl Node {
         self.boot
     }
 
+    /// Whether it has lost data, and is not refilled yet (rule P7).
+    pub fn lacks_data(&self) -> bool {
+        self.members.caught_up.lacks_data()
+    }
+
     /// When the node next wants to be told the time: always later than it was told last.
     pub fn deadline(&self) -> Option<Instant> {
         let wanted = self.wanted_deadline().map(|(wanted, _)| wanted);

@@ -21,10 +21,11 @@ use shared::level::Durability;
 use shared::map::{Bucket, ClusterMap, SIBLINGS_MAX};
 use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
+use shared::wire::access::{AccessToken, SecretHash};
 use shared::wire::cluster::{Phase, Revoked, RingChange, TransferLimits};
 use shared::wire::operation::Operation;
 use shared::wire::plan::Staged;
-use shared::wire::protocol::{Protocol, Required, encode_oldest};
+use shared::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
 
 use crate::ring::Ring;
 use crate::ring::phase::Placed;
@@ -136,6 +137,9 @@ pub struct ClusterState {
     /// The protocol that every member has to speak: no version of this document says what takes a newer one.
     #[serde(with = "Required")]
     pub protocol: Protocol,
+    /// Who is let in over HTTP and the Redis protocol without a certificate.
+    #[serde(with = "DemandSince::<2>")]
+    pub access_tokens: BTreeMap<SecretHash, AccessToken>,
 }
 
 /// How many ended operations the document keeps: enough to look back at a busy week, and few bytes.
@@ -208,6 +212,7 @@ impl From<First> for ClusterState {
             siblings_max: SIBLINGS_MAX,
             buckets: first.buckets,
             revoked: BTreeMap::new(),
+            access_tokens: BTreeMap::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),
             staged_ever: 0,

@@ -62,7 +62,7 @@ fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Finding {
         let whose: Vec<&String> = behind.iter().map(|certificate| &certificate.whose).collect();
         let what =
             format!("the authority is being replaced: the old one issued the certificate of {}", few(&whose));
-        let command = format!("cert renew {} --dir successor", quoted(&first.file.to_string_lossy()));
+        let command = super::certificates::renewal_by(facts, first, "successor");
         Finding::new(Severity::Note, Code::AuthorityChange, what, command)
             .advise("have the new authority issue all of them anew, and bring them to where they are used")
     } else if unseen.is_empty() {

@@ -1,7 +1,7 @@
 //! Certificates that run out.
 
-use super::facts::{CertificateFacts, Facts};
-use super::{Code, Finding, Severity, date, time};
+use super::facts::{CertificateFacts, Facts, NodeFacts};
+use super::{Code, Finding, Risk, Severity, Step, date, remedy, time};
 use crate::shell::quoted;
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -14,7 +14,10 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
         let left_ms = certificate.until_ms.map(|until_ms| until_ms.saturating_sub(facts.now_ms));
         let (severity, when) = match left_ms {
             None => (Severity::Critical, "has expired, or is not valid yet".to_owned()),
-            Some(0) => (Severity::Critical, "has expired".to_owned()),
+            Some(0) => (
+                Severity::Critical,
+                format!("has expired, at {}", facts.clock_time(certificate.until_ms.unwrap_or(0))),
+            ),
             Some(left) if left < thresholds.certificate_urgent_ms => {
                 (Severity::Critical, format!("expires in {}", time(left)))
             }
@@ -33,17 +36,70 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
             || "it is not accepted here".to_owned(),
             |until_ms| format!("valid until {}", date(until_ms)),
         );
-        let mut finding = Finding::new(severity, Code::CertificateEnds, what, renewal(certificate))
+        let finding = Finding::new(severity, Code::CertificateEnds, what, renewal(facts, certificate))
+            .since(certificate.is_expired(facts.now_ms).then(|| certificate.until_ms.unwrap_or(facts.now_ms)))
             .shown_by(shown)
-            .advise(advice);
-        finding.node = certificate.node.as_ref().map(ToString::to_string);
+            .advise(advice)
+            .mends(Risk::Reversible("none: the old certificate and key are kept beside the new ones"));
+        let mut finding = match owner(facts, certificate) {
+            Some(node) => installed(facts, node, certificate, finding.of(&node.name)),
+            None => finding,
+        };
+        if facts.viewpoint.authority_dir.is_none() {
+            finding.risk = None;
+        }
         findings.push(finding);
     }
 }
 
+fn owner<'a>(facts: &'a Facts, certificate: &CertificateFacts) -> Option<&'a NodeFacts> {
+    facts.nodes.iter().find(|node| certificate.node.as_ref() == Some(&node.name))
+}
+
+/// Adds the steps that bring the new files to the node, and have it use them.
+fn installed(
+    facts: &Facts,
+    node: &NodeFacts,
+    certificate: &CertificateFacts,
+    mut finding: Finding,
+) -> Finding {
+    let Some(machine) = &node.background.machine else { return finding };
+    let is_elsewhere = certificate.file.as_os_str().is_empty();
+    let made = if is_elsewhere { format!("{0}/{0}.pem", node.name).into() } else { certificate.file.clone() };
+    let here = &facts.viewpoint.host;
+    for (from, to) in
+        [(made.clone(), &machine.certificate_file), (made.with_extension("key"), &machine.key_file)]
+    {
+        let from = from.to_string_lossy();
+        let (program, to) = if machine.host == *here {
+            ("cp", to.clone())
+        } else {
+            ("scp", format!("{}:{to}", machine.host))
+        };
+        if from != to {
+            finding.steps.push(Step::at(
+                &facts.viewpoint,
+                here,
+                &format!("{program} {} {}", quoted(&from), quoted(&to)),
+            ));
+        }
+    }
+    finding.at_machine(facts, node, |machine| remedy::reload(machine, node.told.is_ok()))
+}
+
 /// The command that renews it.
-pub(super) fn renewal(certificate: &CertificateFacts) -> String {
-    format!("cert renew {} --dir authority", quoted(&certificate.file.to_string_lossy()))
+pub(super) fn renewal(facts: &Facts, certificate: &CertificateFacts) -> String {
+    renewal_by(facts, certificate, &facts.viewpoint.authority_word())
+}
+
+/// The same with the authority in that folder. A certificate that does not lie here is issued anew for the same node.
+pub(super) fn renewal_by(facts: &Facts, certificate: &CertificateFacts, dir: &str) -> String {
+    match owner(facts, certificate).filter(|_| certificate.file.as_os_str().is_empty()) {
+        Some(NodeFacts { name, node, .. }) => {
+            format!("cert issue --dir {dir} --role node --name {name} --node-id {node} --out {name}")
+        }
+        None => format!("cert renew {} --dir {dir}", quoted(&certificate.file.to_string_lossy())),
+    }
 }
 
 #[cfg(test)]
@@ -79,7 +135,7 @@ mod tests {
         facts.certificates = vec![until(2)];
         assert_eq!(only(&facts, "certificate-ends").severity, Severity::Critical);
         facts.certificates = vec![CertificateFacts { until_ms: Some(5), ..until(0) }];
-        assert!(only(&facts, "certificate-ends").what.ends_with("has expired"));
+        assert!(only(&facts, "certificate-ends").what.ends_with("has expired, at 1970-01-01 00:00:00"));
         facts.certificates = vec![CertificateFacts { until_ms: None, ..until(0) }];
         let refused = only(&facts, "certificate-ends");
         assert_eq!(refused.severity, Severity::Critical);

@@ -50,6 +50,19 @@ pub fn wrong(ahead: &[(Name, i64)], difference_ms: u64) -> Vec<WrongClock> {
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     let ahead = facts.told().filter_map(|(node, told)| Some((node.name.clone(), told.recent.ahead_ms?)));
     let ahead: Vec<(Name, i64)> = ahead.collect();
+    let limit_ms = facts.thresholds.clock_difference_ms;
+    if let [(_, ahead_ms), _, ..] = ahead.as_slice()
+        && ahead.iter().all(|(_, other_ms)| {
+            other_ms.unsigned_abs() > limit_ms && other_ms.abs_diff(*ahead_ms) <= limit_ms
+        })
+    {
+        let way = if *ahead_ms < 0 { "ahead" } else { "behind" };
+        let what = format!("this machine's clock is about {} {way}", time(ahead_ms.unsigned_abs()));
+        findings.push(
+            Finding::new(Severity::Note, Code::OwnClock, what, "doctor --only own-clock")
+                .shown_by("the clocks of all members agree"),
+        );
+    }
     findings.extend(wrong(&ahead, facts.thresholds.clock_difference_ms).into_iter().map(|clock| {
         let WrongClock { node, ahead_ms, middle_ms } = &clock;
         Finding::new(Severity::Warning, Code::Clock, clock.what(), "doctor --only clock")

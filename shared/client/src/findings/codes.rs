@@ -59,6 +59,18 @@ codes! {
         "A member answers neither here nor to the others.",
         "`dynamo-ctl node show NODE` tells what is known of it; its log and its machine tell why.",
         "Start it again; if its disk is lost, `dynamo-ctl node replace` or `node remove`.";
+    AllDown "all-down":
+        "No member answers here: all are down, or this machine is cut off from them.",
+        "`dynamo-ctl profile show` has the addresses that are tried.",
+        "Start the nodes in any order. What was acknowledged is on their disks.";
+    Restarts "restarts":
+        "A node was restarted lately, or ends again and again without being told to.",
+        "Its log, and the kernel's if it ran out of memory; `dynamo-ctl audit list --node NODE` has its starts.",
+        "One restart needs nothing. Otherwise mend what the log names.";
+    Refill "refill":
+        "A node came back with an empty, older or damaged store, and gets its data from the other owners.",
+        "`dynamo-ctl repair status` shows the comparisons; the audits of the others keep when it happened.",
+        "It mends itself. Keep the other owners running until then.";
     Unreachable "unreachable":
         "A member does not answer here, though others see it.",
         "`dynamo-ctl status --from all` shows who sees whom.",
@@ -84,17 +96,21 @@ codes! {
         "`dynamo-ctl node show NODE` tells how much is free, and the evidence how much is wanted.",
         "Make room on the disk; the node takes writes again by itself.";
     Uncompared "uncompared":
-        "A node has not compared all partitions with the others long after it started: its \"not found\" does not count there.",
+        "A node has not compared all partitions with the others since it started: its \"not found\" does not count there.",
         "`dynamo-ctl repair status` tells whom it has been compared with, and when.",
         "`dynamo-ctl repair start --node NODE`; where owners are down it waits for them.";
     Late "late":
-        "A node gets too little of a processor to keep time.",
+        "A node gets too little of a processor to keep time, or stood still for a while.",
         "What else runs on its machine? Was it frozen, or moved?",
         "Give it a processor, or less to do: `dynamo-ctl node weight`.";
     Clock "clock":
         "The clock of a node differs from those of the others.",
         "The clock of its machine, and whether anything keeps it.",
         "Set it right and keep it so by NTP: expiry and last-writer-wins go by it.";
+    OwnClock "own-clock":
+        "The clock of this machine differs from those of all members.",
+        "The clock of this machine, and whether anything keeps it.",
+        "Set it right and keep it so by NTP.";
     Drained "drained":
         "A node was told to leave its work to others, and does so until it is told otherwise or started again.",
         "`dynamo-ctl node show NODE` tells what it still does.",
@@ -107,6 +123,14 @@ codes! {
         "A node waits under the name of a member, or of one that left, and is another one by its certificate: mostly a machine that was set up anew.",
         "`dynamo-ctl node list --all` shows both, with their ids.",
         "`dynamo-ctl cert issue --node-id` makes it the member that it is called; under another name it can join, and `node replace` that member.";
+    Staged "staged":
+        "Changes of the ring are staged, and not committed.",
+        "`dynamo-ctl plan show` tells what they would do.",
+        "`dynamo-ctl plan commit` carries them out, `plan clear` drops them.";
+    Operation "operation":
+        "A change of the ring is under way.",
+        "`dynamo-ctl op wait ID` follows it.",
+        "It needs nothing.";
     Paused "paused":
         "Transfers are paused, and an operation waits for them.",
         "`dynamo-ctl op show ID` tells how far it is.",
@@ -132,7 +156,7 @@ codes! {
         "`dynamo-ctl conflict stats` counts them by bucket, cause and age.",
         "Have clients write with the context that they read; `dynamo-ctl conflict resolve` makes one value of many.";
     SiblingLimit "sibling-limit":
-        "Writes were refused because their keys have as many siblings as they may.",
+        "A key has nearly as many siblings as it may. At the limit, writes that replace none of them are refused.",
         "`dynamo-ctl conflict list` finds the keys.",
         "`dynamo-ctl conflict resolve` makes one value of each; have clients write with the context that they read.";
     TruncatedClocks "truncated-clocks":
@@ -173,9 +197,21 @@ codes! {
         "The evidence names it; `dynamo-ctl ring owners KEY` tells whose work it is.",
         "No ring spreads one key: spread it in the application, or ask for it less often.";
     SlowReplica "slow-replica":
-        "A node answers much slower than the others.",
+        "A node answers much slower than the others, or its disk takes long to sync.",
         "`dynamo-ctl latency --by replica`; its disk and its processor.",
         "Mend its machine, or give it less to do: `dynamo-ctl node weight`.";
+    Failures "failures":
+        "Nodes keep turning requests away. A client then asks another node, so its request may still succeed.",
+        "`dynamo-ctl latency` counts them; the errors of the applications name the reason.",
+        "Mend the finding that it stands under. Alone, it is mostly overload, or a client that asks for what is not allowed.";
+    Objective "objective":
+        "More than one request in a hundred takes longer than the objective.",
+        "`dynamo-ctl latency --by replica` tells whose answers are late.",
+        "Mend the slow machine, or add a node.";
+    Notice "notice":
+        "Something failed in `dynamo-top` itself, such as writing its recording.",
+        "The finding has the file and the reason.",
+        "Mend that and start it again; the cluster is not affected.";
     CertificateEnds "certificate-ends":
         "A certificate has expired or will soon.",
         "`dynamo-ctl cert inspect FILE` tells whose it is and until when.",

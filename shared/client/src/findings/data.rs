@@ -4,14 +4,22 @@
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
+use shared::wire::conflict::Cause;
 use shared::wire::look::Liveness;
 use shared::wire::repair::{RepairStatus, Round, TaskKind};
 
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Code, Finding, Severity, count, few, time};
+use super::{Code, Finding, Risk, Severity, Step, count, few, time, typed};
+
+pub(super) const COMPARING: Risk =
+    Risk::Reversible("it reads the disks of the owners, and makes way for requests");
+
+/// A key is told of when it has half as many siblings as it may, and at least so many.
+const CROWDED_LEAST: u32 = 8;
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     hints(facts, findings);
+    crowded(facts, findings);
     siblings(facts, findings);
     for (node, told) in facts.told() {
         damage(node, told, findings);
@@ -60,13 +68,59 @@ fn hints(facts: &Facts, findings: &mut Vec<Finding>) {
                 "they go by themselves when it is back; if it never comes back: node replace or node remove",
             )
         };
-        findings.push(
-            Finding::new(Severity::Warning, Code::Hints, what, command)
-                .of(&name)
-                .shown_by(by.join(", "))
-                .advise(advice),
-        );
+        let finding = Finding::new(Severity::Warning, Code::Hints, what, command)
+            .of(&name)
+            .since(facts.now_ms.checked_sub(age_ms))
+            .shown_by(by.join(", "))
+            .advise(advice);
+        findings.push(if is_up {
+            finding.mends(Risk::Reversible("none: a hint is kept until its owner has it"))
+        } else {
+            finding
+        });
     }
+}
+
+/// The key that is nearest to its limit of siblings.
+fn crowded(facts: &Facts, findings: &mut Vec<Finding>) {
+    let keys = facts.told().flat_map(|(_, told)| &told.vitals).flat_map(|vitals| &vitals.crowded);
+    let keys = keys.filter_map(|conflict| {
+        let bucket = facts.bucket(conflict.bucket)?;
+        let limit = bucket.siblings_max.unwrap_or(facts.siblings_max).max(1);
+        (conflict.note.siblings >= (limit / 2).max(CROWDED_LEAST).min(limit)).then_some((
+            conflict,
+            &bucket.name,
+            limit,
+        ))
+    });
+    let fullest = keys.max_by_key(|(conflict, _, limit)| {
+        (u64::from(conflict.note.siblings) * 1000 / u64::from(*limit), conflict.key.as_bytes())
+    });
+    let Some((conflict, bucket, limit)) = fullest else { return };
+    let (key, siblings) = (String::from_utf8_lossy(conflict.key.as_bytes()), conflict.note.siblings);
+    let (severity, effect) = if siblings >= limit {
+        (Severity::Critical, ": writes without a context are refused")
+    } else {
+        (Severity::Warning, "")
+    };
+    let what = format!("`{key}` in {bucket} has {siblings} siblings of {limit} at most{effect}");
+    let mut finding = Finding::new(severity, Code::SiblingLimit, what, format!("conflict list --all-buckets --siblings-min {siblings}"))
+        .since(Some(conflict.note.since_ms))
+        .shown_by(match conflict.note.cause {
+            Cause::NoContext => "a client writes it without a context",
+            _ => "clients write it at the same time, and nobody merges",
+        })
+        .advise("have clients write with the context that they read; this saves all values and keeps the newest, --with would merge them");
+    if let Some(key) = typed(conflict.key.as_bytes()) {
+        finding.steps = vec![
+            Step::Ctl(format!("get {key} --bucket {bucket} --all -o json >> siblings.json")),
+            Step::Ctl(format!("conflict resolve {key} --bucket {bucket} --newest")),
+        ];
+        finding.risk = Some(Risk::Irreversible(
+            "all values of the key but the newest leave the store; siblings.json keeps those of now",
+        ));
+    }
+    findings.push(finding);
 }
 
 fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -76,7 +130,11 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
     let holders = facts.told().filter(|(_, told)| told.store.conflicts > 0);
     let by: Vec<String> =
         holders.map(|(node, told)| format!("{} at {}", told.store.conflicts, node.name)).collect();
-    let refused: u64 = told().map(|told| told.recent.sum.counters.sibling_refusals).sum();
+    // A node with very many conflicts finds the key late, and an older release never.
+    let is_unnamed = !findings.iter().any(|finding| finding.code == Code::SiblingLimit);
+    let refusing =
+        told().filter(|told| is_unnamed && (told.vitals.is_none() || told.store.conflicts > 1_000));
+    let refused: u64 = refusing.map(|told| told.recent.sum.counters.sibling_refusals).sum();
     let cut: u64 = told().map(|told| told.recent.sum.counters.truncated_entries).sum();
     let limits = facts.buckets.iter().map(|bucket| bucket.siblings_max.unwrap_or(facts.siblings_max));
     let least = limits.min().unwrap_or(facts.siblings_max);
@@ -173,7 +231,8 @@ fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mu
             format!("repair start --node {name} --wait"),
         )
         .of(name)
-        .shown_by(format!("it should be every {}", time(repair.interval_ms))),
+        .shown_by(format!("it should be every {}", time(repair.interval_ms)))
+        .mends(COMPARING),
     );
 }
 
@@ -221,9 +280,7 @@ fn quarantine(facts: &Facts, findings: &mut Vec<Finding>) {
 
 fn reaping(facts: &Facts, findings: &mut Vec<Finding>) {
     let mut known: BTreeMap<(Option<NodeId>, &str), (u64, u64)> = BTreeMap::new();
-    for (_, told) in
-        facts.told().filter(|(_, told)| told.reaping.waiting_ms > facts.thresholds.reaping_age_ms)
-    {
+    for (_, told) in facts.told().filter(|(_, told)| !told.reaping.held_up.is_empty()) {
         for held in &told.reaping.held_up {
             let (rows, waiting_ms) = known.entry((held.node, held.reason.as_str())).or_default();
             *rows += told.reaping.waiting;
@@ -236,7 +293,9 @@ fn reaping(facts: &Facts, findings: &mut Vec<Finding>) {
             who.as_ref().map_or_else(|| "repair status".to_owned(), |who| format!("node show {who}"));
         let what =
             format!("{} cannot be reaped, the oldest for {}", count(rows, "deleted key"), time(waiting_ms));
-        let mut finding = Finding::new(Severity::Warning, Code::Reaping, what, command).shown_by(reason);
+        let severity =
+            if waiting_ms > facts.thresholds.reaping_age_ms { Severity::Warning } else { Severity::Note };
+        let mut finding = Finding::new(severity, Code::Reaping, what, command).shown_by(reason);
         finding.node = who;
         findings.push(finding);
     }
@@ -311,7 +370,7 @@ mod tests {
         let mut facts = facts();
         let held_up = vec![HeldUp { node: Some(NodeId(3)), reason: "node-3 does not answer".into() }];
         told(&mut facts, 1).reaping = Reaping { waiting: 7, waiting_ms: 60_000, held_up };
-        assert!(none(&facts, "reaping"));
+        assert_eq!(gist(&facts, "reaping").0, Severity::Note);
         told(&mut facts, 1).reaping.waiting_ms = 7_200_000;
         let reaping = only(&facts, "reaping");
         assert_eq!(reaping.what, "7 deleted keys cannot be reaped, the oldest for 2h0m");

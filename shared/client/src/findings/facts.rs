@@ -1,8 +1,10 @@
 //! Facts: what is known of a cluster at one moment, by whichever way it was learned.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use shared::id::{Name, NodeId};
+use shared::id::{BucketId, Name, NodeId};
 use shared::map::Bucket;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;
@@ -10,11 +12,13 @@ use shared::wire::Protocol;
 use shared::wire::cluster::{PartitionView, Program, Revoked, Status};
 use shared::wire::look::{DrainStatus, Liveness, PeerStatus, StoreStatus};
 use shared::wire::operation::{Operation, Transfer};
+use shared::wire::plan::Change;
 use shared::wire::repair::{Reaping, RepairStatus};
 use shared::wire::telemetry::Sample;
+use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, Machine, Vitals};
 
-use super::Thresholds;
-use crate::health::{Demand, Presence, is_cut_off};
+use super::{Thresholds, Viewpoint};
+use crate::health::{Demand, PartitionHealth, Presence, is_cut_off, partitions};
 
 /// What is known of a cluster.
 #[derive(Debug, Clone)]
@@ -53,6 +57,12 @@ pub struct Facts {
     pub authorities: Vec<AuthorityFacts>,
     /// The protocol that every member has to speak.
     pub protocol: Protocol,
+    /// The ids of `buckets`, in their order.
+    pub bucket_ids: Vec<BucketId>,
+    /// Changes that wait to be committed.
+    pub staged: Vec<Change>,
+    /// From where it is looked at.
+    pub viewpoint: Viewpoint,
 }
 
 /// A member.
@@ -70,6 +80,21 @@ pub struct NodeFacts {
     pub ideal_millireplicas: u64,
     /// What it says of itself; or why it says nothing.
     pub told: Result<Box<SelfReport>, String>,
+    /// What is known of it even when it says nothing.
+    pub background: Background,
+}
+
+/// What others, and its own earlier answers, tell of a member.
+#[derive(Debug, Clone, Default)]
+pub struct Background {
+    /// Where it is declared to be.
+    pub address: Option<SocketAddr>,
+    /// What it last said of its machine.
+    pub machine: Option<Machine>,
+    /// When it was last heard, if it does not answer.
+    pub heard_ms: Option<u64>,
+    /// Whether it is certain that others hear it while it does not answer here.
+    pub is_heard_by_others: bool,
 }
 
 /// The name of [`SelfReport`] in release 0.1.
@@ -107,17 +132,46 @@ pub struct SelfReport {
     pub transfers: Vec<Transfer>,
     /// What it measured lately.
     pub recent: Recent,
+    /// Its machine and its recent past, on the observer's clock; `None`: it is of an older release.
+    pub vitals: Option<Vitals>,
+}
+
+impl SelfReport {
+    pub(super) fn episodes(&self) -> impl DoubleEndedIterator<Item = &Episode> {
+        self.vitals.iter().flat_map(|vitals| &vitals.episodes)
+    }
+
+    /// When an episode of this kind began that still lasts.
+    pub(super) fn began_ms(&self, kind: EpisodeKind) -> Option<u64> {
+        self.episodes()
+            .find(|episode| episode.kind == kind && episode.until_ms.is_none())
+            .map(|episode| episode.from_ms)
+    }
+
+    /// Whether such an episode ended so lately that its measurements still show it.
+    pub(super) fn has_just_had(&self, kind: EpisodeKind, now_ms: u64) -> bool {
+        let shown_ms = (u64::from(super::evidence::PRESENT_SECONDS) + 3) * 1000;
+        let ends =
+            self.episodes().filter(|episode| episode.kind == kind).filter_map(|episode| episode.until_ms);
+        ends.max().is_some_and(|until_ms| now_ms.saturating_sub(until_ms) < shown_ms)
+    }
+
+    pub(super) fn absentee(&self, node: NodeId) -> Option<&Absentee> {
+        self.vitals.as_ref()?.absentees.iter().find(|absentee| absentee.node == node)
+    }
 }
 
 /// What a node measured lately.
 #[derive(Debug, Clone, Default)]
 pub struct Recent {
-    /// The last minutes, added up; [`Sample::seconds`] says how long they were in all.
+    /// The last seconds, added up; [`Sample::seconds`] says how long they were in all.
     pub sum: Sample,
     /// How its disk filled over a longer time.
     pub disk: Option<DiskTrend>,
     /// How far its wall clock is ahead of that of whoever looks, in milliseconds; right within about two seconds.
     pub ahead_ms: Option<i64>,
+    /// For how many seconds in a row, up to the newest, it has turned requests away.
+    pub failing_seconds: usize,
 }
 
 /// How a disk filled.
@@ -139,29 +193,36 @@ const DISK_PARTS: i64 = 4;
 impl DiskTrend {
     /// How a disk filled from the first to the last of some samples; `None`: they are of one moment.
     pub fn of(past: &[Sample]) -> Option<Self> {
-        let known = past.iter().filter_map(|sample| Some((sample.wall_ms, &sample.state.as_ref()?.store)));
-        let known: Vec<(u64, &StoreStatus)> = known.collect();
-        let (&(from_ms, before), &(to_ms, after)) = known.first().zip(known.last())?;
-        let over_ms = to_ms.checked_sub(from_ms).filter(|over_ms| *over_ms > 0)?;
+        Self::between(&past.iter().filter_map(Self::reading).collect::<Vec<_>>())
+    }
+
+    pub(super) fn reading(sample: &Sample) -> Option<DiskReading> {
+        let store = &sample.state.as_ref()?.store;
+        Some(DiskReading {
+            at_ms: sample.wall_ms,
+            free_bytes: store.disk_free_bytes,
+            used_bytes: store.disk_used_bytes,
+        })
+    }
+
+    pub(super) fn between(readings: &[DiskReading]) -> Option<Self> {
+        let (before, after) = readings.first().zip(readings.last())?;
+        let over_ms = after.at_ms.checked_sub(before.at_ms).filter(|over_ms| *over_ms > 0)?;
         let less = |before: u64, after: u64| before.cast_signed().saturating_sub(after.cast_signed());
         let free_at = |part: i64| {
-            let at_ms = from_ms + over_ms / DISK_PARTS.unsigned_abs() * part.unsigned_abs();
-            known
-                .iter()
-                .find(|(wall_ms, _)| *wall_ms >= at_ms)
-                .map_or(after, |(_, store)| *store)
-                .disk_free_bytes
+            let at_ms = before.at_ms + over_ms / DISK_PARTS.unsigned_abs() * part.unsigned_abs();
+            readings.iter().min_by_key(|reading| reading.at_ms.abs_diff(at_ms)).unwrap_or(after).free_bytes
         };
         let lost_in = |part| match part + 1 {
-            DISK_PARTS => less(free_at(part), after.disk_free_bytes),
+            DISK_PARTS => less(free_at(part), after.free_bytes),
             next => less(free_at(part), free_at(next)),
         };
         let calmest = (0..DISK_PARTS).map(lost_in).min()?;
         Some(Self {
             over_ms,
-            lost_bytes: less(before.disk_free_bytes, after.disk_free_bytes),
+            lost_bytes: less(before.free_bytes, after.free_bytes),
             steady_bytes: calmest.saturating_mul(DISK_PARTS),
-            own_bytes: less(after.disk_used_bytes, before.disk_used_bytes),
+            own_bytes: less(after.used_bytes, before.used_bytes),
         })
     }
 }
@@ -173,7 +234,7 @@ pub struct CertificateFacts {
     pub whose: String,
     /// The node, if it is one's.
     pub node: Option<Name>,
-    /// Where it lies on the machine of whoever looks; of a node's the one that it was given out from.
+    /// Where it lies on the machine of whoever looks; empty if it does not.
     pub file: PathBuf,
     /// Until when it is valid, in milliseconds since 1970; `None`: it was refused here, as one that has expired or is not valid yet.
     pub until_ms: Option<u64>,
@@ -203,6 +264,19 @@ impl Facts {
         known.map_or_else(|| node.to_string(), |known| known.name.to_string())
     }
 
+    pub(super) fn bucket(&self, id: BucketId) -> Option<&Bucket> {
+        self.buckets.get(self.bucket_ids.iter().position(|known| *known == id)?)
+    }
+
+    pub(super) fn clock_time(&self, at_ms: u64) -> String {
+        self.viewpoint.clock_time(at_ms, self.now_ms)
+    }
+
+    /// ` since 18:13:43`, or nothing.
+    pub(super) fn since(&self, at_ms: Option<u64>) -> String {
+        at_ms.map_or_else(String::new, |at_ms| format!(" since {}", self.clock_time(at_ms)))
+    }
+
     /// Nodes that answer, with what they say.
     pub fn told(&self) -> impl Iterator<Item = (&NodeFacts, &SelfReport)> {
         self.nodes.iter().filter_map(|node| node.told.as_deref().ok().map(|told| (node, told)))
@@ -216,13 +290,18 @@ impl Facts {
             Some(_) if is_cut_off(self.views_of(node)) => Presence::Down,
             Some(told) if told.store.refuses_writes.is_some() => Presence::Full,
             Some(_) => Presence::Up,
+            // Whom the others hear serves them, whether it answers here or not.
+            None if known.is_some() && self.views_of(node).max() == Some(Liveness::Up) => Presence::Up,
             None => Presence::Down,
         }
     }
 
     /// How the other nodes that answer see it. One that was shut out hears nobody, which says nothing of them.
     fn views_of(&self, node: NodeId) -> impl Iterator<Item = Liveness> {
-        let witnesses = self.told().filter(|(witness, _)| self.revocation_of(&witness.name).is_none());
+        let is_any_revoked = self.certificates.iter().any(|certificate| certificate.revoked.is_some());
+        let witnesses = self
+            .told()
+            .filter(move |(witness, _)| !is_any_revoked || self.revocation_of(&witness.name).is_none());
         let peers = witnesses.flat_map(|(_, told)| &told.peers);
         peers.filter(move |peer| peer.node == node).map(|peer| peer.liveness)
     }
@@ -263,6 +342,17 @@ impl Facts {
         let strict = bucket.strict.unwrap_or(self.strict);
         let demand = Demand { r: quorum.r(), w: quorum.w(), strict };
         (demand != self.demand()).then_some(demand)
+    }
+
+    /// How every partition stands when this is asked of it.
+    pub fn partitions(&self, demand: Demand) -> Vec<PartitionHealth> {
+        let members: Vec<NodeId> = self.nodes.iter().map(|node| node.node).collect();
+        let presences: BTreeMap<NodeId, Presence> =
+            members.iter().map(|&node| (node, self.presence(node))).collect();
+        let presence = |node| presences.get(&node).copied().unwrap_or(Presence::Down);
+        let lacking: BTreeSet<(NodeId, PartitionId)> = self.lacking().collect();
+        let lacks = |node, partition| lacking.contains(&(node, partition));
+        partitions(&self.ring, &members, presence, lacks, demand)
     }
 
     /// Who sees a node so, by name.

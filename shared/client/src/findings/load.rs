@@ -5,19 +5,24 @@ use std::collections::BTreeMap;
 use shared::id::NodeId;
 use shared::token::{Partitions, Token};
 use shared::wire::cluster::Status;
-use shared::wire::telemetry::{HotKey, RANGES, Sample};
+use shared::wire::telemetry::{Histogram, HotKey, RANGES, Sample, range_of};
+use shared::wire::vitals::{EpisodeKind, Machine};
 
+use super::evidence::PRESENT_SECONDS;
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Code, Finding, Severity, Thresholds, few, ms, size, time};
+use super::{Code, Finding, Severity, Thresholds, few, ms, size, time, typed};
+use crate::shell::quoted;
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     for (node, told) in facts.told() {
         disk(&facts.thresholds, node, told, findings);
+        findings.extend(slow_disk(facts, node, told));
     }
     skew(facts, findings);
     hot_range(facts, findings);
     hot_key(facts, findings);
     slow(facts, findings);
+    service(facts, findings);
 }
 
 fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
@@ -169,31 +174,86 @@ fn hot_key(facts: &Facts, findings: &mut Vec<Finding>) {
             keys.entry(hot.token).or_insert((0, hot)).0 += hot.per_kilosecond;
         }
     }
-    let Some((rate, hot)) = keys.into_values().max_by_key(|(rate, _)| *rate) else { return };
+    let Some(&(average, hot)) = keys.values().max_by_key(|(rate, _)| *rate) else { return };
+    // The rate of a key is an average that lags by many seconds. The count of its range is exact, and bounds it.
+    let range = range_of(hot.token);
+    let in_range = |told: &SelfReport| {
+        let counted = told.recent.sum.ranges.iter().find(|counted| counted.range == range)?;
+        ((counted.gets + counted.puts) * 1000).checked_div(told.recent.sum.seconds.into())
+    };
+    let neighbours =
+        keys.values().filter(|(_, other)| other.token != hot.token && range_of(other.token) == range);
+    let of_range: u64 = facts.told().filter_map(|(_, told)| in_range(told)).sum();
+    let rate = of_range.saturating_sub(neighbours.map(|(rate, _)| rate).sum()).min(average.saturating_mul(3));
     let thresholds = &facts.thresholds;
     if rate < thresholds.hot_rate.saturating_mul(1000)
         || rate.saturating_mul(1000) < per_kilosecond.saturating_mul(thresholds.hot_key_permille)
     {
         return;
     }
-    let bucket = hot.bucket;
-    let key = String::from_utf8_lossy(&hot.key).escape_debug().to_string();
+    let Some(bucket) = facts.bucket(hot.bucket).map(|bucket| &bucket.name) else { return };
+    let key = String::from_utf8_lossy(&hot.key);
     let percent = (rate * 100).checked_div(per_kilosecond).unwrap_or(100).min(100);
+    let what = format!("`{key}` in {bucket} has {percent}% of all operations, {} a second", rate / 1000);
+    let whole = typed(&hot.key).filter(|_| hot.key.len() == hot.key_bytes as usize);
+    let command =
+        whole.map_or_else(|| "ring show".to_owned(), |key| format!("ring owners {key} --bucket {bucket}"));
     findings.push(
-        Finding::new(
-            Severity::Warning,
-            Code::HotKey,
-            format!("one key has {percent}% of all operations"),
-            "latency",
-        )
-        .shown_by(format!("`{key}` in bucket {bucket}: about {} operations a second", rate / 1000))
-        .advise("no ring spreads one key: spread it in the application, or read it less often"),
+        Finding::new(Severity::Warning, Code::HotKey, what, command)
+            .shown_by(format!("`{key}` in bucket {bucket}, in the last {PRESENT_SECONDS}s"))
+            .advise("no ring spreads one key: spread it in the application, or read it less often"),
     );
+}
+
+/// Requests that nodes turn away, and requests that take longer than the objective.
+fn service(facts: &Facts, findings: &mut Vec<Finding>) {
+    let failing = facts.told().filter(|(_, told)| told.recent.failing_seconds >= PRESENT_SECONDS as usize);
+    // Refused writes have a finding of their own, and stay in the counts for a moment.
+    let failing = failing.filter(|(_, told)| {
+        told.began_ms(EpisodeKind::RefusedWrites).is_none()
+            && !told.has_just_had(EpisodeKind::RefusedWrites, facts.now_ms)
+    });
+    let names: Vec<_> = failing
+        .filter(|(_, told)| told.recent.sum.counters.sibling_refusals == 0)
+        .map(|(node, _)| &node.name)
+        .collect();
+    if !names.is_empty() {
+        let what = format!("requests are turned away by {}; clients then try other nodes", few(&names));
+        let finding = Finding::new(Severity::Warning, Code::Failures, what, "latency");
+        findings.push(finding.shown_by(format!("in each of the last {PRESENT_SECONDS} seconds")));
+    }
+    let objective_ms = facts.thresholds.objective_ms;
+    let (mut reads, mut writes) = (Histogram::default(), Histogram::default());
+    for (_, told) in facts.told() {
+        reads.absorb(&told.recent.sum.gets.latencies);
+        writes.absorb(&told.recent.sum.puts.latencies);
+    }
+    for (kind, all) in [("writes", writes), ("reads", reads)] {
+        let p99_us = all.quantile_us(990_000).filter(|_| all.count() >= 100).unwrap_or(0);
+        if u64::from(p99_us) > objective_ms.saturating_mul(1000) {
+            let what = format!("{kind} p99 {}, objective {objective_ms}ms", ms(p99_us));
+            let finding = Finding::new(Severity::Warning, Code::Objective, what, "latency");
+            findings.push(finding.shown_by(format!("of {} in the last {PRESENT_SECONDS}s", all.count())));
+        }
+    }
+}
+
+fn slow_disk(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+    let since_ms = Some(told.began_ms(EpisodeKind::SlowDisk)?);
+    let sync_us = |told: &SelfReport| u32::try_from(told.vitals.as_ref()?.sync_us).ok().filter(|us| *us > 0);
+    let (name, own_us) = (&node.name, sync_us(told)?);
+    let what = format!("the disk of {name} is slow{}: a sync takes {}", facts.since(since_ms), ms(own_us));
+    let finding = Finding::new(Severity::Warning, Code::SlowReplica, what, "latency --by replica")
+        .shown_by(format!("the fastest member takes {}", ms(facts.told().filter_map(|(_, told)| sync_us(told)).min()?)))
+        .advise("clients do not feel it while the other owners are up and fast; look at the device, and at what else writes to it");
+    let look =
+        |machine: &Machine| Some(format!("findmnt -T {}; cat /proc/pressure/io", quoted(&machine.data_dir)));
+    Some(finding.of(name).since(since_ms).at_machine(facts, node, look))
 }
 
 /// How one node's answers compare with those of all others.
 fn slow(facts: &Facts, findings: &mut Vec<Finding>) {
-    let mut answers: BTreeMap<NodeId, [shared::wire::telemetry::Histogram; 2]> = BTreeMap::new();
+    let mut answers: BTreeMap<NodeId, [Histogram; 2]> = BTreeMap::new();
     for (_, told) in facts.told() {
         for peer in &told.recent.sum.peers {
             let [gets, puts] = answers.entry(peer.node).or_default();
@@ -203,20 +263,29 @@ fn slow(facts: &Facts, findings: &mut Vec<Finding>) {
     }
     let thresholds = &facts.thresholds;
     for (place, what) in [(0, "gets"), (1, "puts")] {
-        let p99: Vec<(NodeId, u32)> = answers
+        let medians: Vec<(NodeId, u32)> = answers
             .iter()
             .filter_map(|(node, answers)| answers.get(place).map(|answers| (*node, answers)))
             .filter(|(_, answers)| answers.count() >= thresholds.slow_answers_least)
-            .filter_map(|(node, answers)| Some((node, answers.quantile_us(990_000)?)))
+            .filter_map(|(node, answers)| Some((node, answers.quantile_us(500_000)?)))
             .collect();
-        let Some(&(slowest, us)) = p99.iter().max_by_key(|(_, us)| *us) else { continue };
+        let Some(&(slowest, us)) = medians.iter().max_by_key(|(_, us)| *us) else { continue };
         let mut others: Vec<u32> =
-            p99.iter().filter(|(node, _)| *node != slowest).map(|(_, us)| *us).collect();
+            medians.iter().filter(|(node, _)| *node != slowest).map(|(_, us)| *us).collect();
         others.sort_unstable();
         let Some(&middle) = others.get(others.len() / 2) else { continue };
         let is_far_from_the_middle =
             u64::from(us).saturating_mul(1000) >= u64::from(middle).saturating_mul(thresholds.slow_permille);
         if u64::from(us) < thresholds.slow_least_ms.saturating_mul(1000) || !is_far_from_the_middle {
+            continue;
+        }
+        let is_explained = |told: &SelfReport| {
+            told.began_ms(EpisodeKind::SlowDisk).is_some()
+                || [EpisodeKind::SlowDisk, EpisodeKind::Standstill]
+                    .iter()
+                    .any(|kind| told.has_just_had(*kind, facts.now_ms))
+        };
+        if facts.told().find(|(node, _)| node.node == slowest).is_none_or(|(_, told)| is_explained(told)) {
             continue;
         }
         let name = facts.name_of(slowest);
@@ -228,7 +297,7 @@ fn slow(facts: &Facts, findings: &mut Vec<Finding>) {
                 "latency --by replica",
             )
             .of(&name)
-            .shown_by(format!("99 of 100 within {}, the others within {}", ms(us), ms(middle)))
+            .shown_by(format!("half of them within {}, the others within {}", ms(us), ms(middle)))
             .advise("look at its disk and processor; node weight gives it less to do"),
         );
     }
@@ -335,7 +404,7 @@ mod tests {
         assert_eq!(hot.evidence[0], "range 5: 200 operations a second");
         told(&mut facts, 1).recent.sum.hottest = vec![HotKey {
             bucket: BucketId(1),
-            token: Token(5),
+            token: Token(5 << 120),
             key: Bytes::from_static(b"cart:42"),
             key_bytes: 7,
             per_kilosecond: 160_000,
@@ -343,7 +412,7 @@ mod tests {
             bytes_per_second: 0,
         }];
         let key = only(&facts, "hot-key");
-        assert_eq!(key.what, "one key has 50% of all operations");
+        assert_eq!(key.what, "`cart:42` in default has 62% of all operations, 200 a second");
         assert!(key.evidence[0].contains("`cart:42`"), "{key:?}");
     }
 
@@ -364,7 +433,7 @@ mod tests {
         assert_eq!(command, "latency --by replica");
         assert_eq!(
             only(&facts, "slow-replica").evidence,
-            ["99 of 100 within 40.0ms, the others within 2.0ms"]
+            ["half of them within 40.0ms, the others within 2.0ms"]
         );
     }
 }

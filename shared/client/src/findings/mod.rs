@@ -1,10 +1,14 @@
-//! Findings: what is amiss in a cluster, the worst first, each with what shows it and the command that mends it. Pure: facts
-//! in, findings out, so that whoever has the facts, by whichever way, says the same.
+//! The one judge behind `status`, `health`, `doctor` and `dynamo-top`. Answers go into [`Evidence`], which makes [`Facts`] of them;
+//! [`findings`] is a pure function of those.
 //!
-//! | room | noun |
+//! | module | purpose |
 //! |---|---|
+//! | [`evidence`], [`viewpoint`] | who answered what and when; what the observer's machine knows |
 //! | [`facts`] | what is known of a cluster |
-//! | `nodes` | who is down, behind, empty or full |
+//! | `causes`, `remedy` | which finding explains which; the commands that mend them |
+//! | [`absence`], `links` | who does not answer; who does not hear whom |
+//! | `nodes` | who is behind, empty or full |
+//! | `past` | what is over |
 //! | [`clocks`] | whose clock is wrong |
 //! | `quorums` | partitions without enough owners, settings that promise less than they seem to |
 //! | `data` | hints, siblings, damage, what was set aside, what was not compared, what cannot be reaped |
@@ -17,27 +21,40 @@
 //! | [`thresholds`] | from where on something is worth saying |
 //! | [`units`] | how thresholds are typed and shown |
 
+pub mod absence;
 pub mod authorities;
+mod causes;
 mod certificates;
 pub mod clocks;
 pub mod codes;
 mod data;
+pub mod evidence;
 pub mod facts;
+mod links;
 mod load;
 mod nodes;
+mod past;
 mod quorums;
 mod releases;
+mod remedy;
 #[cfg(test)]
 mod sample;
 pub mod thresholds;
 pub mod units;
+pub mod viewpoint;
 mod work;
 
+use shared::wire::vitals::Machine;
+
+use crate::shell::{printable, quoted};
 pub use codes::Code;
+pub use evidence::Evidence;
 #[expect(deprecated, reason = "programs of release 0.1 find it here")]
 pub use facts::Told;
 pub use facts::{AuthorityFacts, CertificateFacts, DiskTrend, Facts, NodeFacts, Recent, SelfReport};
+pub use remedy::{Risk, Step};
 pub use thresholds::{Adjustment, Adjustments, Thresholds};
+pub use viewpoint::Viewpoint;
 
 /// How bad something is; the worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
@@ -68,19 +85,69 @@ pub struct Finding {
     pub advice: &'static str,
     /// The `dynamo-ctl` command that mends it, or that shows what has to be known first; without the program's name.
     pub command: String,
+    /// What mends it, in order. Empty: nothing can be typed that does, and `command` shows more.
+    pub steps: Vec<Step>,
+    /// What the steps risk. `None`: no tool runs them.
+    pub risk: Option<Risk>,
+    /// Whether it follows from the nearest finding before it that is no symptom.
+    pub is_symptom: bool,
+    /// When it began, where that is known, in milliseconds since 1970.
+    pub since_ms: Option<u64>,
+    /// When it ended; `None` while it lasts.
+    pub until_ms: Option<u64>,
 }
 
 impl Finding {
-    fn new(severity: Severity, code: Code, what: impl Into<String>, command: impl Into<String>) -> Self {
+    /// A finding without details.
+    pub fn new(severity: Severity, code: Code, what: impl Into<String>, command: impl Into<String>) -> Self {
         Self {
             severity,
             code,
             node: None,
-            what: what.into(),
+            what: printable(&what.into()),
             evidence: Vec::new(),
             advice: "",
-            command: command.into(),
+            command: printable(&command.into()),
+            steps: Vec::new(),
+            risk: None,
+            is_symptom: false,
+            since_ms: None,
+            until_ms: None,
         }
+    }
+
+    /// Whether it is over.
+    pub fn is_past(&self) -> bool {
+        self.until_ms.is_some()
+    }
+
+    /// The commands to show: the steps that mend it, else the one that tells more.
+    pub fn commands(&self) -> Vec<Step> {
+        if self.steps.is_empty() { vec![Step::Ctl(self.command.clone())] } else { self.steps.clone() }
+    }
+
+    fn since(self, since_ms: Option<u64>) -> Self {
+        Self { since_ms, ..self }
+    }
+
+    /// Its command mends it.
+    fn mends(mut self, risk: Risk) -> Self {
+        self.steps.push(Step::Ctl(self.command.clone()));
+        Self { risk: Some(risk), ..self }
+    }
+
+    /// Adds a line to type at a node's machine, if that is known.
+    fn at_machine(
+        mut self,
+        facts: &Facts,
+        node: &NodeFacts,
+        line: impl FnOnce(&Machine) -> Option<String>,
+    ) -> Self {
+        let machine = node.background.machine.as_ref();
+        self.steps.extend(
+            machine.and_then(|machine| Some(Step::at(&facts.viewpoint, &machine.host, &line(machine)?))),
+        );
+        self
     }
 
     fn of(mut self, node: &impl ToString) -> Self {
@@ -89,7 +156,7 @@ impl Finding {
     }
 
     fn shown_by(mut self, evidence: impl Into<String>) -> Self {
-        self.evidence.push(evidence.into());
+        self.evidence.push(printable(&evidence.into()));
         self
     }
 
@@ -99,12 +166,14 @@ impl Finding {
     }
 }
 
-/// Everything that is amiss, the worst first; within a severity in the order of the rooms above, and by node.
+/// Everything that is amiss, the worst cause first, each followed by its symptoms. What is over comes last.
 pub fn findings(facts: &Facts) -> Vec<Finding> {
     let mut findings = Vec::new();
     for look in [
-        quorums::look,
+        absence::look,
+        links::look,
         nodes::look,
+        quorums::look,
         clocks::look,
         work::look,
         data::look,
@@ -112,11 +181,17 @@ pub fn findings(facts: &Facts) -> Vec<Finding> {
         certificates::look,
         authorities::look,
         releases::look,
+        past::look,
     ] {
         look(facts, &mut findings);
     }
-    findings.sort_by_key(|finding| finding.severity);
-    findings
+    causes::ordered(findings)
+}
+
+/// A key as an argument of a command; `None` if it cannot be typed.
+fn typed(key: &[u8]) -> Option<String> {
+    let text = str::from_utf8(key).ok()?;
+    (!text.starts_with('-') && !text.contains(char::is_control)).then(|| quoted(text))
 }
 
 /// So many of them: `1 partition`, `2 partitions`.
@@ -187,9 +262,13 @@ mod tests {
         let mut facts = sample::facts();
         facts.waiting.push("node-9".parse().unwrap());
         for node in [1, 2] {
-            facts.nodes[node].told = Err("no answer".into());
+            sample::dies(&mut facts, node + 1);
         }
-        let severities: Vec<Severity> = findings(&facts).iter().map(|finding| finding.severity).collect();
+        let severities: Vec<Severity> = findings(&facts)
+            .iter()
+            .filter(|finding| !finding.is_symptom)
+            .map(|finding| finding.severity)
+            .collect();
         assert!(severities.is_sorted(), "{severities:?}");
         assert_eq!(
             (severities.first(), severities.last()),

@@ -1,29 +1,38 @@
-//! Who is down, behind, empty or full; and who waits to be let in.
+//! Who is behind, empty or full; and who waits to be let in.
 
 use shared::id::Name;
-use shared::wire::cluster::{Revoked, Status};
+use shared::wire::cluster::Status;
 use shared::wire::look::Liveness;
+use shared::wire::vitals::{EpisodeKind, Loss};
 
-use super::certificates::renewal;
+use super::data::COMPARING;
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Code, Finding, Severity, count, date, few, time};
+use super::{Code, Finding, Severity, count, few, size, time};
 use crate::near::free_name;
+use crate::shell::quoted;
+
+/// A member that starts with an empty store has found the others within this time.
+const FOUND_MS: u64 = 10_000;
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     for node in &facts.nodes {
         findings.extend(twin(facts, node));
         match &node.told {
             _ if node.status == Status::Lost => findings.push(given_up(facts, node)),
-            Err(why) => findings.push(silent(facts, node, why)),
+            Err(_) => {}
             Ok(told) => {
-                cut_off(facts, node, findings);
                 told_by(facts, node, told, findings);
+                findings.extend(
+                    [refusal(facts, node, told), refill(node, told), late(facts, node, told)]
+                        .into_iter()
+                        .flatten(),
+                );
             }
         }
     }
     for name in &facts.waiting {
         if let Some(member) = facts.nodes.iter().find(|node| node.name == *name) {
-            findings.push(stranger(member));
+            findings.push(stranger(facts, member));
             continue;
         }
         if facts.former.contains(name) {
@@ -67,13 +76,13 @@ fn twin(facts: &Facts, node: &NodeFacts) -> Option<Finding> {
 }
 
 /// A machine was set up anew under its old name, and is another node by its certificate.
-fn stranger(member: &NodeFacts) -> Finding {
+fn stranger(facts: &Facts, member: &NodeFacts) -> Finding {
     let (name, id) = (&member.name, member.node);
     Finding::new(
         Severity::Warning,
         Code::Stranger,
         format!("a node with a new certificate waits under the name of the member {name}"),
-        format!("cert issue --dir authority --role node --name {name} --node-id {id} --out {name}"),
+        format!("cert issue --dir {} --role node --name {name} --node-id {id} --out {name}", facts.viewpoint.authority_word()),
     )
     .of(name)
     .shown_by(format!("the member {name} is the node {id}, and nobody else can join under its name"))
@@ -89,7 +98,10 @@ fn namesake(facts: &Facts, name: &Name) -> Finding {
         Severity::Note,
         Code::Stranger,
         format!("{name} waits under the name of a former member"),
-        format!("cert issue --dir authority --role node --name {free} --out {free}"),
+        format!(
+            "cert issue --dir {} --role node --name {free} --out {free}",
+            facts.viewpoint.authority_word()
+        ),
     )
     .of(name)
     .shown_by("neither the name nor the id of a member that left is used again")
@@ -113,102 +125,17 @@ fn given_up(facts: &Facts, node: &NodeFacts) -> Finding {
     .shown_by(format!("it still stands in the lists of {}", count(node.replicas.into(), "partition")))
 }
 
-fn silent(facts: &Facts, node: &NodeFacts, why: &str) -> Finding {
-    let name = &node.name;
-    let expired = facts.certificate_of(name).filter(|certificate| certificate.is_expired(facts.now_ms));
-    let found = silence(facts, node, why);
-    match expired {
-        Some(certificate) => Finding { command: renewal(certificate), ..found }.advise(
-            "its certificate has expired: renew it, copy it and its key to the node, and send SIGHUP or start it again",
-        ),
-        None => found,
-    }
-}
-
-fn silence(facts: &Facts, node: &NodeFacts, why: &str) -> Finding {
-    let name = &node.name;
-    let up = facts.seen_by(node.node, Liveness::Up);
-    let show = format!("node show {name}");
-    if !up.is_empty() {
-        return Finding::new(
-            Severity::Warning,
-            Code::Unreachable,
-            format!("{name} does not answer here, though others see it"),
-            "status --from all",
-        )
-        .of(name)
-        .shown_by(why)
-        .shown_by(format!("up for {}", few(&up)))
-        .advise("look at the way from here to it: its address, and what lies between");
-    }
-    let since = facts
-        .told()
-        .flat_map(|(_, told)| &told.peers)
-        .filter(|peer| peer.node == node.node && peer.liveness != Liveness::Up)
-        .map(|peer| peer.since_ms)
-        .max();
-    let for_so_long = since.map_or_else(String::new, |ms| format!(" for {}", time(ms)));
-    let down = facts.seen_by(node.node, Liveness::Down);
-    let severity = if down.is_empty() { Severity::Warning } else { Severity::Critical };
-    let mut finding = Finding::new(severity, Code::Down, format!("{name} is down{for_so_long}"), show)
-        .of(name)
-        .shown_by(why)
-        .advise("start it again; if it refuses, its log says why; if its disk is lost: node replace, or node remove");
-    if !down.is_empty() {
-        finding = finding.shown_by(format!("down for {}", few(&down)));
-    }
-    finding
-}
-
-/// It answers here, and others that do, too, have given it up.
-fn cut_off(facts: &Facts, node: &NodeFacts, findings: &mut Vec<Finding>) {
-    let (name, up) = (&node.name, facts.seen_by(node.node, Liveness::Up));
-    let mut down = facts.seen_by(node.node, Liveness::Down);
-    if let Some((certificate, revoked)) =
-        facts.certificate_of(name).and_then(|certificate| Some((certificate, certificate.revoked.as_ref()?)))
-    {
-        findings.push(shut_out(node, renewal(certificate), revoked, &down));
-        return;
-    }
-    // Whom nobody hears hears nobody: that is said once, of the one who is alone.
-    if !facts.is_shut_out(node) {
-        let heard = facts.witnesses(node.node, Liveness::Down).filter(|witness| !facts.is_shut_out(witness));
-        down = heard.map(|witness| &witness.name).collect();
-    }
-    if down.is_empty() {
-        return;
-    }
-    let (severity, whom) = if up.is_empty() {
-        (Severity::Critical, "the others do")
-    } else {
-        (Severity::Warning, "some others do")
-    };
-    let what = format!("{name} answers here, and {whom} not hear it");
-    let mut finding = Finding::new(severity, Code::CutOff, what, "status --from all")
-        .of(name)
-        .shown_by(format!("down for {}", few(&down)))
-        .advise("look at the way between them: addresses, what lies between, and whether its certificate is believed");
-    if !up.is_empty() {
-        finding = finding.shown_by(format!("up for {}", few(&up)));
-    }
-    findings.push(finding);
-}
-
-/// The others speak to it no more, because of its certificate.
-fn shut_out(node: &NodeFacts, renewal: String, revoked: &Revoked, down: &[&Name]) -> Finding {
-    let name = &node.name;
-    let what = format!("{name} is shut out by the others: its certificate was revoked");
-    let by = format!("{} was revoked on {} by {}", revoked.serial, date(revoked.at_ms), revoked.by);
-    let finding = Finding::new(Severity::Critical, Code::CutOff, what, renewal).of(name).shown_by(by).advise(
-        "if it is to stay a member: renew its certificate, copy it and its key to the node, and send SIGHUP",
-    );
-    if down.is_empty() { finding } else { finding.shown_by(format!("down for {}", few(down))) }
-}
-
 fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
     let name = &node.name;
-    let show = || format!("node show {name}");
     match told.state_version {
+        None if told.uptime_ms < FOUND_MS => {
+            let what = format!("{name} {}, and looks for the others", Loss::Empty.words());
+            findings.push(
+                Finding::new(Severity::Warning, Code::Refill, what, "repair status")
+                    .of(name)
+                    .shown_by("they refill it by themselves"),
+            );
+        }
         None => findings.push(
             Finding::new(
                 Severity::Critical,
@@ -237,16 +164,12 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
         ),
         Some(_) => {}
     }
-    if let Some(why) = &told.store.refuses_writes {
-        findings.push(
-            Finding::new(Severity::Critical, Code::Refuses, format!("{name} takes no more writes"), show())
-                .of(name)
-                .shown_by(why)
-                .advise("make room on its disk; it takes writes again by itself"),
-        );
-    }
     if let Some(drain) = &told.drain {
-        let what = format!("{name} leaves its work to others since {}", time(drain.since_ms));
+        let what = format!(
+            "{name} {}, for {} now",
+            if drain.is_drained() { "is drained and can be stopped" } else { "is draining" },
+            time(drain.since_ms)
+        );
         let left = format!(
             "it still coordinates {}, and keeps {} for members that answer",
             count(drain.coordinating, "request"),
@@ -260,27 +183,82 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
         );
     }
     let uncompared = told.partitions_owned.saturating_sub(told.partitions_compared);
-    if uncompared > 0 && told.uptime_ms > facts.thresholds.compared_within_ms {
+    if uncompared as usize > told.lacking.len() {
         let what = format!(
-            "{name} has {} not compared with the others, {} after it started",
+            "{name} has {} not compared since it started, {} ago",
             count(uncompared.into(), "partition"),
             time(told.uptime_ms)
         );
-        findings.push(
-            Finding::new(Severity::Warning, Code::Uncompared, what, format!("repair start --node {name}"))
+        let finding =
+            Finding::new(Severity::Note, Code::Uncompared, what, format!("repair start --node {name}"))
                 .of(name)
-                .shown_by("its \"not found\" does not count there"),
-        );
+                .shown_by("its \"not found\" does not count there");
+        let is_overdue = told.uptime_ms > facts.thresholds.compared_within_ms;
+        findings.push(if is_overdue {
+            Finding { severity: Severity::Warning, ..finding }.mends(COMPARING)
+        } else {
+            finding
+        });
     }
-    let late_us = told.recent.sum.late_us;
-    if late_us > facts.thresholds.late_ms.saturating_mul(1000) {
-        let what = format!("{name} gets too little of a processor");
-        findings.push(
-            Finding::new(Severity::Warning, Code::Late, what, format!("latency --node {name}"))
-                .of(name)
-                .shown_by(format!("it noticed the end of a second {} ms late", late_us / 1000)),
+}
+
+fn refusal(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+    let (name, why) = (&node.name, told.store.refuses_writes.as_ref()?);
+    let since_ms = told.began_ms(EpisodeKind::RefusedWrites);
+    let what = format!("{name} takes no more writes{}", facts.since(since_ms));
+    let finding = |what| {
+        Finding::new(Severity::Critical, Code::Refuses, what, format!("node show {name}"))
+            .of(name)
+            .since(since_ms)
+    };
+    let free = told.store.disk_free_bytes;
+    let Some(machine) = node.background.machine.as_ref().filter(|machine| free < machine.disk_free_bytes_min)
+    else {
+        return Some(
+            finding(what).shown_by(why).advise("it takes writes again by itself when there is room"),
         );
-    }
+    };
+    let largest = format!("du -axh \"$(stat -c %m {})\" | sort -h | tail", quoted(&machine.data_dir));
+    let finding =
+        finding(format!("{what}: {} are free, it wants {}", size(free), size(machine.disk_free_bytes_min)))
+            .shown_by(format!("the store in {} takes {}", machine.data_dir, size(told.store.disk_used_bytes)))
+            .advise(
+                "make room on its disk, but remove no file of the store; it takes writes again by itself",
+            );
+    Some(finding.at_machine(facts, node, |_| Some(largest)))
+}
+
+fn refill(node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+    let (name, lacking) = (&node.name, told.lacking.len() as u64);
+    let loss = node.background.machine.as_ref().and_then(|machine| machine.loss);
+    let owned = u64::from(told.partitions_owned).max(lacking);
+    let percent = ((owned - lacking) * 100).checked_div(owned).filter(|_| lacking > 0)?;
+    let what =
+        format!("{name} {}, and is being refilled: {percent}%", loss.map_or("lacks data", Loss::words));
+    let finding = Finding::new(Severity::Warning, Code::Refill, what, "repair status")
+        .shown_by(format!("its answers do not count yet in {}", count(lacking, "partition")))
+        .advise("the other owners refill it; keep them running until then");
+    Some(finding.of(name).since(loss.and_then(|loss| told.began_ms(EpisodeKind::Refill(loss)))))
+}
+
+fn late(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+    let (name, late_ms) = (&node.name, told.recent.sum.late_us / 1000);
+    let standstills = told.episodes().filter(|episode| episode.kind == EpisodeKind::Standstill);
+    let is_often =
+        standstills.filter(|episode| facts.now_ms.saturating_sub(episode.from_ms) < 30_000).count() > 2;
+    // A single standstill is over by the time that it can be told.
+    let is_over = !is_often && told.has_just_had(EpisodeKind::Standstill, facts.now_ms);
+    (late_ms > facts.thresholds.late_ms && !is_over).then(|| {
+        Finding::new(
+            Severity::Warning,
+            Code::Late,
+            format!("{name} gets too little of a processor"),
+            format!("latency --node {name}"),
+        )
+        .of(name)
+        .shown_by(format!("it noticed the end of a second {late_ms} ms late"))
+        .at_machine(facts, node, |_| Some("top -b -n 1 | head -n 15".to_owned()))
+    })
 }
 
 /// Whom a node hears, in words.
@@ -292,6 +270,7 @@ fn hears(facts: &Facts, told: &SelfReport) -> String {
 
 #[cfg(test)]
 mod tests {
+    use shared::wire::cluster::Revoked;
     use shared::wire::look::DrainStatus;
 
     use super::super::facts::CertificateFacts;
@@ -303,6 +282,12 @@ mod tests {
     fn a_node_that_nobody_sees_is_down_and_one_that_others_see_is_unreachable_here() {
         let mut facts = facts();
         facts.nodes[2].told = Err("no answer within 2 s".into());
+        assert_eq!(
+            only(&facts, "down").what,
+            "node-3 has not answered",
+            "the others may not have noticed yet"
+        );
+        facts.nodes[2].background.is_heard_by_others = true;
         let reached = only(&facts, "unreachable");
         assert_eq!((reached.severity, reached.command.as_str()), (Severity::Warning, "status --from all"));
         for number in [1, 2, 4] {
@@ -313,8 +298,13 @@ mod tests {
                 }
             }
         }
+        facts.nodes[2].background.is_heard_by_others = false;
+        facts.nodes[2].background.heard_ms = Some(NOON_MS - 61_000);
         let down = only(&facts, "down");
-        assert_eq!((down.severity, down.what.as_str()), (Severity::Critical, "node-3 is down for 1m1s"));
+        assert_eq!(
+            (down.severity, down.what.as_str()),
+            (Severity::Critical, "node-3 is down for 1m1s, since 11:58:59")
+        );
         assert_eq!(down.command, "node show node-3");
         assert_eq!(down.evidence, ["no answer within 2 s", "down for node-1, node-2, node-4"]);
     }
@@ -329,7 +319,10 @@ mod tests {
         };
         gives_up(&mut facts, 1);
         let some = only(&facts, "cut-off");
-        assert_eq!((some.severity, some.evidence.len()), (Severity::Warning, 2));
+        assert_eq!(
+            (some.severity, &*some.what),
+            (Severity::Warning, "node-1 does not hear node-3; the other direction works")
+        );
         for number in [2, 4] {
             gives_up(&mut facts, number);
         }
@@ -397,7 +390,6 @@ mod tests {
 
         facts.certificates = vec![CertificateFacts { until_ms: None, revoked: None, ..certificate }];
         facts.nodes[2].told = Err("its certificate has expired".into());
-        assert_eq!(only(&facts, "unreachable").command, renewal);
         for number in [1, 2, 4] {
             told(&mut facts, number).peers.iter_mut().for_each(|peer| peer.liveness = Liveness::Down);
         }
@@ -440,11 +432,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_compared_is_only_said_when_it_takes_long() {
+    fn what_is_not_compared_is_a_warning_when_it_takes_long() {
         let mut facts = facts();
         told(&mut facts, 2).partitions_compared = 4;
         told(&mut facts, 2).uptime_ms = 10_000;
-        assert!(none(&facts, "uncompared"));
+        assert_eq!(gist(&facts, "uncompared").0, Severity::Note);
         told(&mut facts, 2).uptime_ms = 600_000;
         assert_eq!(gist(&facts, "uncompared").2, "repair start --node node-2");
     }

@@ -9,10 +9,10 @@ use shared::token::PartitionId;
 
 use super::facts::Facts;
 use super::{Code, Finding, Severity, count, few};
-use crate::health::{Demand, PartitionHealth, Presence, Service, partitions};
+use crate::health::{Demand, PartitionHealth, Service};
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
-    let all = Asked { whose: None, demand: facts.demand(), partitions: judged(facts, facts.demand()) };
+    let all = Asked { whose: None, demand: facts.demand(), partitions: facts.partitions(facts.demand()) };
     let buckets: Vec<Asked<'_>> =
         facts.buckets.iter().filter_map(|bucket| of_bucket(facts, bucket)).collect();
     let lost: Vec<&Asked<'_>> =
@@ -53,20 +53,21 @@ impl Asked<'_> {
     }
 }
 
-fn judged(facts: &Facts, demand: Demand) -> Vec<PartitionHealth> {
-    let members: Vec<NodeId> = facts.nodes.iter().map(|node| node.node).collect();
-    let presences: BTreeMap<NodeId, Presence> =
-        members.iter().map(|&node| (node, facts.presence(node))).collect();
-    let presence = |node| presences.get(&node).copied().unwrap_or(Presence::Down);
-    let lacking: BTreeSet<(NodeId, PartitionId)> = facts.lacking().collect();
-    let lacks = |node, partition| lacking.contains(&(node, partition));
-    partitions(&facts.ring, &members, presence, lacks, demand)
+/// How many partitions lack only this node for their quorum.
+pub(super) fn regained(facts: &Facts) -> BTreeMap<NodeId, u64> {
+    let (demand, mut regained) = (facts.demand(), BTreeMap::new());
+    for partition in facts.partitions(demand).iter().filter(|partition| partition.is_unavailable()) {
+        if partition.live() + 1 >= usize::from(demand.r.max(demand.w)) {
+            partition.missing.iter().for_each(|&node| *regained.entry(node).or_default() += 1);
+        }
+    }
+    regained
 }
 
 /// A bucket that asks for something else than the cluster does.
 fn of_bucket<'a>(facts: &Facts, bucket: &'a Bucket) -> Option<Asked<'a>> {
     let demand = facts.demand_of(bucket)?;
-    Some(Asked { whose: Some(bucket), demand, partitions: judged(facts, demand) })
+    Some(Asked { whose: Some(bucket), demand, partitions: facts.partitions(demand) })
 }
 
 fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Finding {
@@ -77,13 +78,18 @@ fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Finding {
         format!("{what}: {}", if these.is_empty() { "none".to_owned() } else { few_numbers(&these) })
     };
     let many = format!("{} of {}", count(lost.len() as u64, "partition"), asked.partitions.len());
+    let fails = |service: fn(&PartitionHealth) -> Service| {
+        lost.iter().any(|partition| service(partition) == Service::Refused)
+    };
+    let effect = match (fails(|partition| partition.reads), fails(|partition| partition.writes)) {
+        (true, false) => "reads fail there, writes go on",
+        (false, true) => "writes fail there, reads go on",
+        _ => "reads and writes fail there",
+    };
     let (what, command) = match asked.whose {
-        None => (format!("{many} have no quorum: requests for their keys fail"), "health".to_owned()),
+        None => (format!("{many} have no quorum: {effect}"), "health".to_owned()),
         Some(Bucket { name, .. }) => (
-            format!(
-                "{many} have no quorum for the bucket {name} ({}): requests for its keys fail",
-                asked.numbers(facts)
-            ),
+            format!("{many} have no quorum for the bucket {name} ({}): {effect}", asked.numbers(facts)),
             format!("health --bucket {name}"),
         ),
     };
@@ -107,7 +113,9 @@ fn remedy(lost: &[&PartitionHealth]) -> &'static str {
             "make room on the disks of those that take no writes, and bring the missing nodes back; those that are lost for good: \
              node replace"
         }
-        (false, _) => "bring the missing nodes back; those that are lost for good: node replace",
+        (false, _) => {
+            "bring the missing nodes back; until then `get --r 1` reads what there is; those that are lost for good: node replace"
+        }
     }
 }
 
@@ -143,8 +151,7 @@ fn missing(facts: &Facts, partitions: &[&PartitionHealth]) -> String {
     };
     let missing = of(|partition| &partition.missing).into_iter().map(|node| facts.name_of(node));
     let lacking = of(|partition| &partition.lacking).into_iter();
-    let lacking =
-        lacking.map(|node| format!("{} (lost its data, and is not refilled yet)", facts.name_of(node)));
+    let lacking = lacking.map(|node| format!("{} (being refilled)", facts.name_of(node)));
     let full = of(|partition| &partition.full).into_iter();
     let full = full.map(|node| format!("{} (takes no writes)", facts.name_of(node)));
     let names: Vec<String> = missing.chain(lacking).chain(full).collect();
@@ -181,19 +188,19 @@ fn overlap(facts: &Facts, findings: &mut Vec<Finding>) {
 mod tests {
     use shared::wire::look::Liveness;
 
-    use super::super::sample::{facts, gist, none, only, told};
+    use super::super::sample::{dies, facts, gist, none, only, told};
     use super::*;
 
     #[test]
     fn partitions_without_a_quorum_are_critical_and_short_ones_a_warning() {
         let mut facts = facts();
-        facts.nodes[2].told = Err("no answer".into());
+        dies(&mut facts, 3);
         assert_eq!(gist(&facts, "short-quorum"), (Severity::Warning, None, "health".into()));
         let short = only(&facts, "short-quorum");
         assert_eq!(short.what, "6 partitions of 8 have an owner less");
         assert!(short.evidence.contains(&"missing: node-3".to_owned()), "{short:?}");
         assert!(none(&facts, "no-quorum"));
-        facts.nodes[3].told = Err("no answer".into());
+        dies(&mut facts, 4);
         let lost = only(&facts, "no-quorum");
         assert_eq!((lost.severity, lost.evidence.len()), (Severity::Critical, 3));
         assert!(lost.evidence[0].starts_with("reads fail in: "), "{lost:?}");
@@ -204,8 +211,8 @@ mod tests {
         let mut facts = facts();
         told(&mut facts, 3).lacking = (0..8).map(PartitionId).collect();
         let short = only(&facts, "short-quorum");
-        assert_eq!(short.evidence[1], "missing: node-3 (lost its data, and is not refilled yet)");
-        facts.nodes[3].told = Err("no answer".into());
+        assert_eq!(short.evidence[1], "missing: node-3 (being refilled)");
+        dies(&mut facts, 4);
         let lost = only(&facts, "no-quorum");
         assert_eq!(lost.evidence[1], "writes fail in: none", "{lost:?}");
         told(&mut facts, 3).lacking.clear();
@@ -226,7 +233,7 @@ mod tests {
         let lost = only(&facts, "no-quorum");
         assert!(lost.advice.starts_with("make room") && !lost.advice.contains("replace"), "{lost:?}");
         assert!(lost.evidence[2].starts_with("missing: node-1 (takes no writes), node-2 "), "{lost:?}");
-        facts.nodes[3].told = Err("no answer".into());
+        dies(&mut facts, 4);
         let both = only(&facts, "no-quorum").advice;
         assert!(both.starts_with("make room") && both.ends_with("node replace"), "{both}");
     }
@@ -238,11 +245,11 @@ mod tests {
         (whole.r, whole.w, whole.strict) = (Some(3), Some(1), Some(true));
         facts.buckets.push(whole);
         assert!(none(&facts, "no-quorum"));
-        facts.nodes[2].told = Err("no answer".into());
+        dies(&mut facts, 3);
         let lost = only(&facts, "no-quorum");
         assert_eq!(
             lost.what,
-            "6 partitions of 8 have no quorum for the bucket whole (N=3 R=3 W=1, strict): requests for its keys fail"
+            "6 partitions of 8 have no quorum for the bucket whole (N=3 R=3 W=1, strict): reads fail there, writes go on"
         );
         assert_eq!(lost.command, "health --bucket whole");
         assert_eq!(lost.evidence[1], "writes fail in: none");

@@ -1,6 +1,6 @@
 //! A healthy cluster for tests: four members, three replicas, eight partitions.
 
-use shared::id::{Name, NodeId, OperationId, PlanId};
+use shared::id::{BucketId, Name, NodeId, OperationId, PlanId};
 use shared::map::Bucket;
 use shared::quorum::Quorum;
 use shared::wire::Protocol;
@@ -9,8 +9,8 @@ use shared::wire::look::{Liveness, PeerStatus, StoreStatus};
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::plan::Author;
 
-use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Finding, Severity, Thresholds};
+use super::facts::{Background, Facts, NodeFacts, SelfReport};
+use super::{Finding, Severity, Thresholds, Viewpoint};
 
 /// 2026-11-22T12:00:00Z.
 pub(super) const NOON_MS: u64 = 1_795_348_800_000;
@@ -54,6 +54,7 @@ fn node(number: u64) -> NodeFacts {
         replicas: 6,
         ideal_millireplicas: 6000,
         told: Ok(Box::new(told)),
+        background: Background::default(),
     }
 }
 
@@ -80,6 +81,9 @@ pub(super) fn facts() -> Facts {
         certificates: Vec::new(),
         authorities: Vec::new(),
         protocol: Protocol::NEWEST,
+        bucket_ids: vec![BucketId(1)],
+        staged: Vec::new(),
+        viewpoint: Viewpoint { authority_dir: Some("authority".into()), ..Viewpoint::default() },
     }
 }
 
@@ -106,6 +110,13 @@ pub(super) fn operation() -> Operation {
 /// What the node of that number says, counted from one.
 pub(super) fn told(facts: &mut Facts, number: usize) -> &mut SelfReport {
     facts.nodes[number - 1].told.as_mut().unwrap()
+}
+
+/// The node of that number answers nobody any more.
+pub(super) fn dies(facts: &mut Facts, number: usize) {
+    facts.nodes[number - 1].told = Err("no answer".into());
+    let peers = facts.nodes.iter_mut().flat_map(|node| &mut node.told).flat_map(|told| &mut told.peers);
+    peers.filter(|peer| peer.node.0 == number as u64).for_each(|peer| peer.liveness = Liveness::Down);
 }
 
 /// The only finding of that code.

@@ -62,7 +62,7 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 
 thresholds! {
     recent_ms "recent" Time 5 * MINUTE_MS,
-        "How far back counts as now, for rates, latencies, refusals and cuts: long enough for one bad second not to matter.";
+        "For how long what is over is still told; nodes remember it for an hour.";
     compared_within_ms "compared-within" Time 5 * MINUTE_MS,
         "uncompared: so long after its start a node should have compared all its partitions; a start takes seconds.";
     clock_difference_ms "clock-difference" Time 5 * SECOND_MS,
@@ -100,11 +100,13 @@ thresholds! {
     hot_key_permille "hot-key" Share 200,
         "hot-key: one key with so much of all operations.";
     slow_permille "slow" Times 4_000,
-        "slow-replica: its 99th percentile against the middle of the others'.";
+        "slow-replica: its median against the middle of the others'.";
     slow_least_ms "slow-least" Time 5,
         "slow-replica: faster than this is never slow.";
-    slow_answers_least "slow-answers-least" Count 200,
-        "slow-replica: from fewer answers than this nothing can be said of a 99th percentile.";
+    slow_answers_least "slow-answers-least" Count 50,
+        "slow-replica: from fewer answers than this nothing can be said.";
+    objective_ms "objective" Time SECOND_MS,
+        "objective: the 99th percentile of reads or writes; set it to what your applications need.";
     certificate_ends_ms "certificate-ends" Time 30 * DAY_MS,
         "certificate-ends: so long before its end a certificate is said to run out.";
     certificate_urgent_ms "certificate-urgent" Time 3 * DAY_MS,

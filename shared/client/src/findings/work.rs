@@ -1,14 +1,26 @@
 //! Operations and transfers that do not move on, and repairs that do not.
 
-use shared::wire::operation::{Operation, TransferStage};
+use shared::wire::operation::{Operation, OperationState, TransferStage};
 use shared::wire::repair::TaskKind;
 
 use super::facts::Facts;
-use super::{Code, Finding, Severity, count, few};
+use super::{Code, Finding, Risk, Severity, count, few};
+
+/// An operation that has taken a step within this time moves on, whoever is missing.
+const STEP_MS: u64 = 3_000;
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     operation(facts, findings);
-    transfers(facts, findings);
+    if !is_moving(facts) {
+        transfers(facts, findings);
+    }
+    if !facts.staged.is_empty() {
+        let what = format!("staged: {}", few(&facts.staged));
+        findings.push(
+            Finding::new(Severity::Note, Code::Staged, what, "plan show")
+                .shown_by("nothing moves before `plan commit`"),
+        );
+    }
     repairs(facts, findings);
 }
 
@@ -19,9 +31,11 @@ fn operation(facts: &Facts, findings: &mut Vec<Finding>) {
     if facts.is_paused {
         let what = format!("transfers are paused, and operation {} waits for them", operation.id);
         findings.push(
-            Finding::new(Severity::Warning, Code::Paused, what, "transfer resume").shown_by(done(operation)),
+            Finding::new(Severity::Warning, Code::Paused, what, "transfer resume")
+                .shown_by(done(operation))
+                .mends(Risk::Reversible("data moves again, until `transfer pause`")),
         );
-    } else if let Some(why) = &operation.stalled {
+    } else if let Some(why) = operation.stalled.as_ref().filter(|_| !is_moving(facts)) {
         findings.push(
             Finding::new(
                 Severity::Warning,
@@ -30,9 +44,34 @@ fn operation(facts: &Facts, findings: &mut Vec<Finding>) {
                 format!("op show {}", operation.id),
             )
             .shown_by(why)
+            .since(stepped_ms(facts))
             .shown_by(done(operation)),
         );
+    } else {
+        let (id, permille) = (operation.id, operation.done_permille().unwrap_or(0));
+        let state =
+            if operation.state == OperationState::Cancelling { "is being taken back" } else { "is running" };
+        let what = format!(
+            "operation {id} {state}: {}, {}.{}%",
+            few(&operation.changes),
+            permille / 10,
+            permille % 10
+        );
+        let finding = Finding::new(Severity::Note, Code::Operation, what, format!("op wait {id}"));
+        findings.push(finding.since(Some(operation.started_ms)).shown_by(done(operation)));
     }
+}
+
+/// Every step of an operation is a version of the declared state.
+fn stepped_ms(facts: &Facts) -> Option<u64> {
+    facts.told().filter_map(|(_, told)| Some(told.vitals.as_ref()?.adopted_ms)).max()
+}
+
+fn is_moving(facts: &Facts) -> bool {
+    // A node that was missing is given the same time to get going again.
+    let returns = facts.told().flat_map(|(_, told)| told.episodes()).filter_map(|episode| episode.until_ms);
+    returns.chain(stepped_ms(facts)).any(|at_ms| facts.now_ms.saturating_sub(at_ms) < STEP_MS)
+        || facts.told().any(|(_, told)| told.recent.sum.counters.transferred_records > 0)
 }
 
 /// How far it is.

@@ -1,0 +1,92 @@
+//! `doctor --mend`: carries out the steps of a finding, with consent.
+
+use std::time::Duration;
+
+use clap::Args;
+use dynamo_client::findings::{Code, Finding, Risk, Step};
+use tokio::process::Command;
+
+use crate::app::App;
+use crate::consent::agreed;
+use crate::exit::Exit;
+use crate::problem::{Problem, Stop};
+use crate::units;
+
+// The options of mending.
+#[derive(Debug, Args)]
+pub(super) struct Mending {
+    /// Carry out what is recommended, asking before each finding.
+    #[arg(long, conflicts_with = "thresholds")]
+    pub(super) mend: bool,
+    /// With --mend: agree to everything that can be taken back.
+    #[arg(short, long, requires = "mend")]
+    yes: bool,
+    /// With --mend: agree to mending these findings, even if that cannot be taken back.
+    #[arg(long, value_name = "CODE,...", value_delimiter = ',', requires = "mend")]
+    confirm: Vec<Code>,
+    /// With --mend: how long to wait for each finding to go.
+    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = units::duration, requires = "mend")]
+    pub(super) wait: Duration,
+}
+
+/// The worst cause that has steps and was not tried yet.
+pub(super) fn next<'a>(findings: &'a [Finding], tried: &[Finding]) -> Option<&'a Finding> {
+    let mut mendable = findings.iter().filter(|finding| !finding.is_symptom && !finding.steps.is_empty());
+    mendable.find(|finding| !tried.iter().any(|earlier| is_same(earlier, finding)))
+}
+
+/// Whether a later finding is the same trouble, still there. Without a node, its steps tell which key or file it is about.
+pub(super) fn is_same(earlier: &Finding, later: &Finding) -> bool {
+    !later.is_past()
+        && (earlier.code, &earlier.node) == (later.code, &later.node)
+        && (earlier.node.is_some() || earlier.steps == later.steps)
+}
+
+impl Mending {
+    /// Runs or shows the steps. `false`: there was no consent, so there is nothing to wait for.
+    pub(super) async fn carry_out(&self, app: &mut App, finding: &Finding) -> Result<bool, Stop> {
+        let options = app.cluster_options();
+        let ctl = format!("dynamo-ctl{options}");
+        let (own, by_hand): (Vec<&Step>, Vec<_>) =
+            finding.steps.iter().partition(|step| finding.risk.is_some() && matches!(step, Step::Ctl(_)));
+        app.output.note(&format!("{} [{}]", finding.what, finding.code));
+        if let Some(risk) = finding.risk {
+            app.may_change()?;
+            own.iter().for_each(|step| app.output.note(&format!("  will run: {}", step.line(&ctl))));
+            let (is_given, words, flag) = match risk {
+                Risk::Reversible(words) => (self.yes, words, "--yes".to_owned()),
+                Risk::Irreversible(words) => (false, words, format!("--confirm {}", finding.code)),
+            };
+            app.output.note(&format!("  risk: {words}"));
+            if agreed(&mut app.output, is_given || self.confirm.contains(&finding.code), "mend it?")
+                .await
+                .is_err()
+            {
+                app.output.note(&format!("  left as it is; {flag} would agree"));
+                return Ok(false);
+            }
+        }
+        for step in own {
+            run(&step.line(&format!("\"$0\"{options}"))).await.map_err(|why| {
+                Problem::new(Exit::Other, "mend-failed", format!("`{}` failed", step.line(&ctl)))
+                    .because(format!("{why}; the steps after it were not run"))
+                    .after_a_change()
+            })?;
+        }
+        if !by_hand.is_empty() {
+            app.output.note(format!("  this needs you: {}", finding.advice).trim_end());
+            by_hand.iter().for_each(|step| app.output.note(&format!("  {}", step.prompted(&ctl))));
+        }
+        app.output.note("waiting until it is gone; Ctrl-C only stops waiting");
+        Ok(true)
+    }
+}
+
+/// Runs a line as it was shown, with this program for `$0`. Standard output stays free for the report.
+async fn run(line: &str) -> Result<(), String> {
+    let program = std::env::current_exe().map_err(|error| error.to_string())?;
+    let ended =
+        Command::new("/bin/sh").args(["-c", line]).arg(program).stdout(std::io::stderr()).status().await;
+    let ended = ended.map_err(|error| error.to_string())?;
+    if ended.success() { Ok(()) } else { Err(ended.to_string()) }
+}

@@ -1,0 +1,180 @@
+//! Asks every member once, for the judge behind `status`, `health` and `doctor`.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use dynamo_client::findings::evidence::{NOTICED_MS, PRESENT_SECONDS};
+use dynamo_client::findings::viewpoint::summary;
+use dynamo_client::findings::{Evidence, Facts, Finding, Severity, Thresholds, Viewpoint, absence, findings};
+use dynamo_client::shell::quoted;
+use dynamo_client::{Answers, ClientError, Observer, census};
+use shared::error::Failure;
+use shared::map::ClusterMap;
+use shared::wire::Plane;
+use shared::wire::cluster::NodeView;
+use shared::wire::look::{Liveness, Look, NodeStatus, Seen};
+use shared::wire::telemetry::{Resolution, Since, Start};
+use shared::wire::vitals::CertificateSummary;
+use tokio::task::JoinSet;
+
+use crate::app::{App, acquaintances};
+use crate::members::{Members, strange};
+use crate::problem::{Problem, Stop};
+use crate::units::now_ms;
+
+/// How long one node may take for an answer, unless --timeout says otherwise.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(2);
+
+/// An hour of samples of ten seconds, from which the disk of an older release is judged.
+const TENS: u32 = 360;
+
+/// A cluster at one moment.
+pub(crate) struct Survey {
+    pub(crate) map: ClusterMap,
+    /// The members by name, and their statuses in the same order.
+    pub(crate) nodes: Vec<NodeView>,
+    pub(crate) statuses: Answers<NodeStatus>,
+    pub(crate) facts: Facts,
+    pub(crate) findings: Vec<Finding>,
+}
+
+impl Survey {
+    /// With the thresholds of the file of profiles.
+    pub(crate) async fn take(app: &App, members: &Members) -> Result<Self, Stop> {
+        Self::with(app, members, &Thresholds::default().with(app.profiles()?.thresholds())).await
+    }
+
+    pub(crate) async fn with(app: &App, members: &Members, thresholds: &Thresholds) -> Result<Self, Stop> {
+        let (began_ms, within) = (now_ms(), app.global.timeout.unwrap_or(PATIENCE));
+        let mut nodes: Vec<NodeView> = members.with_lost().cloned().collect();
+        nodes.sort_by(|one, other| one.name.cmp(&other.name));
+        let (observer, asked) = (members.observer(), census::each(&nodes, within));
+        let (map, ring, mut statuses) =
+            tokio::join!(members.map(), members.ring(), observer.status_of_each(&asked));
+        let (map, mut evidence) = (map?, Evidence::default());
+        let declared = [Seen::Map(Box::new(map.clone())), Seen::Cluster(Box::new(members.view.clone()))];
+        let anybody = members.order().first().copied().ok_or_else(strange)?;
+        for seen in declared.into_iter().chain(ring.map(|ring| Seen::Ring(Box::new(ring)))) {
+            evidence.hear(began_ms, anybody, &seen);
+        }
+        if nodes
+            .iter()
+            .zip(&statuses)
+            .any(|(node, (_, status))| is_silent(status) && is_seen_up(node, &statuses))
+        {
+            // Only time tells a dead node from a cut way.
+            let left = Duration::from_millis((began_ms + NOTICED_MS).saturating_sub(now_ms()));
+            tokio::time::sleep(left.min(within)).await;
+        }
+        ask_again(observer, began_ms, &mut statuses, &mut evidence).await;
+        let facts = evidence.facts(now_ms(), thresholds, &viewpoint(app)?).ok_or_else(strange)?;
+        acquaintances(map.cluster).see(absence::last_seen(&facts));
+        Ok(Self { findings: findings(&facts), map, nodes, statuses, facts })
+    }
+}
+
+fn is_silent(status: &Result<NodeStatus, ClientError>) -> bool {
+    status.as_ref().is_err_and(|error| !matches!(error.failure(), Some(Failure::Waiting { .. })))
+}
+
+fn is_seen_up(node: &NodeView, statuses: &Answers<NodeStatus>) -> bool {
+    let mut peers = statuses.iter().flat_map(|(_, status)| status).flat_map(|status| &status.peers);
+    peers.any(|peer| peer.node == node.node && peer.liveness == Liveness::Up)
+}
+
+/// Asks those that have answered for everything. What they say now is newer than the silence of the others.
+async fn ask_again(
+    observer: &Observer,
+    began_ms: u64,
+    statuses: &mut Answers<NodeStatus>,
+    evidence: &mut Evidence,
+) {
+    let newest = |resolution, count| Look::Telemetry(Since { resolution, start: Start::Newest(count) });
+    let mut asked = JoinSet::new();
+    for (address, status) in statuses.iter().filter(|(_, status)| !is_silent(status)) {
+        let mut looks = vec![Look::Status, Look::Repair, newest(Resolution::Second, PRESENT_SECONDS)];
+        looks.extend(status.is_err().then_some(Look::Whoami));
+        if !status.as_ref().is_ok_and(|status| status.vitals.is_some()) {
+            looks.push(newest(Resolution::Ten, TENS));
+            if let Some(identity) = observer.identity(*address).await {
+                evidence.see_certificate(*address, summary(&identity));
+            }
+        }
+        for look in looks {
+            let (observer, address) = (observer.clone(), *address);
+            asked.spawn(async move { (address, look.clone(), observer.ask(address, look).await, now_ms()) });
+        }
+    }
+    let mut known: Vec<SocketAddr> = Vec::new();
+    for (address, look, answer, at_ms) in asked.join_all().await {
+        answer.iter().for_each(|seen| evidence.hear(at_ms, address, seen));
+        let Some((_, status)) = statuses.iter_mut().find(|(of, _)| *of == address) else { continue };
+        match (look, answer) {
+            (_, Ok(Seen::Status(new))) => *status = Ok(*new),
+            (_, Ok(Seen::Whoami(whoami))) if whoami.state_version.is_none() => known.push(address),
+            (Look::Status, Err(error)) => *status = Err(error),
+            _ => {}
+        }
+    }
+    for (address, status) in statuses.iter().filter(|(address, _)| !known.contains(address)) {
+        let Err(error) = status else { continue };
+        let why = error.cause().unwrap_or_else(|| error.to_string());
+        [began_ms, now_ms()].into_iter().for_each(|at_ms| evidence.miss(at_ms, *address, &why));
+        if error.is_their_certificate_out_of_date() {
+            evidence.see_certificate(*address, CertificateSummary::default());
+        }
+    }
+}
+
+fn viewpoint(app: &App) -> Result<Viewpoint, Problem> {
+    let (name, profile) = app.profile()?;
+    Ok(Viewpoint::read(&name, &profile, jiff::Zoned::now().offset().seconds()))
+}
+
+/// A line for each finding, symptoms indented under their cause.
+pub(crate) fn outline(findings: &[Finding]) -> Vec<String> {
+    let line = |finding: &Finding| match finding.severity {
+        _ if finding.is_symptom => format!("    {}", finding.what),
+        Severity::Note => format!("- {}", finding.what),
+        _ => format!("! {}", finding.what),
+    };
+    let pointer = findings
+        .iter()
+        .any(|finding| !finding.is_past())
+        .then(|| "  `dynamo-ctl doctor` tells what to do".to_owned());
+    findings.iter().map(line).chain(pointer).collect()
+}
+
+/// Adds the way out to a problem that leaves nobody to ask: no node answers, or the profile's own certificate has ended.
+pub(crate) fn with_way_out(app: &App, problem: Problem) -> Problem {
+    let is_dead_end = ["no-node-reachable", "not-authorised", "credentials"].contains(&problem.code);
+    let Some(viewpoint) = is_dead_end.then(|| viewpoint(app).ok()).flatten() else { return problem };
+    if problem.code != "no-node-reachable" {
+        let ended = viewpoint.certificates.iter().filter(|certificate| certificate.is_expired(now_ms()));
+        let renew = |file: &std::path::Path| {
+            format!(
+                "$ dynamo-ctl cert renew {} --dir {}",
+                quoted(&file.to_string_lossy()),
+                viewpoint.authority_word()
+            )
+        };
+        let lines: Vec<String> = ended.map(|certificate| renew(&certificate.file)).collect();
+        if lines.is_empty() {
+            return problem;
+        }
+        return problem.try_this(format!(
+            "your certificate has ended; renewing it takes only the authority's key:\n  {}",
+            lines.join("\n  ")
+        ));
+    }
+    let credentials = app.profile().ok().and_then(|(_, profile)| profile.credentials(Plane::Look).ok());
+    let members =
+        credentials.map(|own| acquaintances(own.identity().cluster).last_seen()).unwrap_or_default();
+    if members.is_empty() {
+        return problem;
+    }
+    let finding = absence::nobody(&viewpoint, now_ms(), &members);
+    let lines: Vec<String> =
+        finding.evidence.into_iter().chain(finding.steps.iter().map(|step| step.prompted(""))).collect();
+    problem.try_this(format!("if all nodes are down, {}:\n  {}", finding.advice, lines.join("\n  ")))
+}

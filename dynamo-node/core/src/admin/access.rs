@@ -1,0 +1,55 @@
+//! Access tokens are part of the declared state, so every member lets in the same applications.
+
+use shared::error::Failure;
+use shared::id::Name;
+use shared::wire::access::{AccessToken, Grant, SecretHash};
+use shared::wire::admin::Done;
+use shared::wire::plan::Author;
+
+use crate::state::ClusterState;
+use crate::time::Timestamp;
+
+/// The state travels whole, so both are bounded.
+const TOKENS_MAX: usize = 1_000;
+const BUCKETS_MAX: usize = 64;
+
+/// Adds a token to the version to come.
+pub(super) fn issue(
+    next: &mut ClusterState,
+    author: &Author,
+    at: Timestamp,
+    (hash, grant): &(SecretHash, Grant),
+) -> Result<Done, Failure> {
+    if exists(next, &grant.name) || next.access_tokens.contains_key(hash) {
+        let reason = format!("the token {} exists already; revoke it, or choose another name", grant.name);
+        return Err(Failure::Conflict { reason });
+    }
+    if next.access_tokens.len() >= TOKENS_MAX || grant.buckets.len() > BUCKETS_MAX {
+        let reason = format!(
+            "a cluster has at most {TOKENS_MAX} tokens, each for at most {BUCKETS_MAX} buckets; nothing was changed"
+        );
+        return Err(Failure::Refused { reason });
+    }
+    if let Some(name) =
+        grant.buckets.iter().find(|name| next.buckets.values().all(|bucket| bucket.name != **name))
+    {
+        return Err(Failure::NoSuchBucket { name: name.to_string() });
+    }
+    next.access_tokens
+        .insert(*hash, AccessToken { grant: grant.clone(), issued_ms: at.0, issued_by: author.name.clone() });
+    Ok(Done::Set { version: next.version })
+}
+
+/// Takes a token out of the version to come.
+pub(super) fn revoke(next: &mut ClusterState, name: &Name) -> Result<Done, Failure> {
+    if !exists(next, name) {
+        return Err(Failure::Refused { reason: format!("there is no token {name}; nothing was changed") });
+    }
+    next.access_tokens.retain(|_, token| token.grant.name != *name);
+    Ok(Done::Set { version: next.version })
+}
+
+/// Whether a token has this name.
+pub(super) fn exists(state: &ClusterState, name: &Name) -> bool {
+    state.access_tokens.values().any(|token| token.grant.name == *name)
+}

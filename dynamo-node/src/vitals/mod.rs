@@ -1,0 +1,227 @@
+//! Keeps a node's [`Vitals`]: its recent past, and what other members last said of their machines.
+//!
+//! All of it is in memory, and by the monotonic clock. It is put on the wall clock when somebody asks.
+
+mod crowding;
+pub(crate) mod machine;
+
+use std::collections::{BTreeMap, VecDeque};
+
+use dynamo_core::durable::Recovery;
+use dynamo_core::time::Now;
+use shared::id::{Boot, NodeId};
+use shared::wire::look::{Liveness, NodeStatus};
+use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, LastWords, Loss, Machine, Vitals};
+
+use self::crowding::Crowding;
+
+const HOUR_MS: u64 = 3_600_000;
+const EPISODES_MAX: usize = 32;
+
+/// The runtime wakes at least once a second. A longer gap is a standstill.
+const STANDSTILL_MS: u64 = 1_500;
+
+/// A disk is slow when its syncs take this long on average, two seconds in a row. A spinning one takes a tenth of it.
+const SLOW_SYNC_US: u64 = 100_000;
+
+/// The time of a sync says nothing of the present after this long.
+const SYNC_KNOWN_MS: u64 = 5_000;
+
+/// The disk is read this often, and so many of the readings are told.
+const DISK_EVERY_MS: u64 = 10_000;
+const DISK_READINGS: usize = 8;
+
+/// What a node remembers for its vitals.
+#[derive(Debug)]
+pub(crate) struct Monitor {
+    pub(crate) machine: Machine,
+    pub(crate) crowding: Crowding,
+    /// How the store was found, and which start it took this one for.
+    opened: (Recovery, Boot),
+    others: BTreeMap<NodeId, Other>,
+    episodes: VecDeque<Episode>,
+    disk: VecDeque<DiskReading>,
+    syncs: Syncs,
+    awake_ms: u64,
+    adopted_ms: u64,
+}
+
+#[derive(Debug, Default)]
+struct Other {
+    boot: Boot,
+    heard_ms: u64,
+    /// The silence before its count of starts changed, until it has described itself again.
+    gap_ms: Option<(u64, u64)>,
+    machine: Option<Machine>,
+}
+
+#[derive(Debug, Default)]
+struct Syncs {
+    count: u64,
+    total_us: u64,
+    at_ms: u64,
+    mean_us: u64,
+    mean_before_us: u64,
+}
+
+fn ms(now: Now) -> u64 {
+    now.monotonic.0 / 1000
+}
+
+impl Monitor {
+    pub(crate) fn new(machine: Machine, recovery: Recovery, boot: Boot) -> Self {
+        Self {
+            machine,
+            crowding: Crowding::default(),
+            opened: (recovery, boot),
+            others: BTreeMap::new(),
+            episodes: VecDeque::new(),
+            disk: VecDeque::new(),
+            syncs: Syncs::default(),
+            awake_ms: 0,
+            adopted_ms: 0,
+        }
+    }
+
+    /// The runtime is running.
+    pub(crate) fn awake(&mut self, now: Now) {
+        let from_ms = std::mem::replace(&mut self.awake_ms, ms(now));
+        if from_ms > 0 && ms(now).saturating_sub(from_ms) >= STANDSTILL_MS {
+            self.add(EpisodeKind::Standstill, from_ms, Some(ms(now)));
+        }
+    }
+
+    /// A version of the declared state is in force, with these members.
+    pub(crate) fn adopted(&mut self, now: Now, is_member: impl Fn(NodeId) -> bool) {
+        self.adopted_ms = ms(now);
+        self.others.retain(|&node, other| is_member(node) || other.heard_ms + HOUR_MS > ms(now));
+    }
+
+    /// Another node has spoken.
+    pub(crate) fn heard(&mut self, now: Now, node: NodeId, boot: Boot) {
+        let other = self.others.entry(node).or_default();
+        let from_ms = std::mem::replace(&mut other.heard_ms, ms(now));
+        if std::mem::replace(&mut other.boot, boot) != boot && other.machine.is_some() {
+            other.gap_ms.get_or_insert((from_ms, ms(now)));
+        }
+    }
+
+    /// Another node has described its machine. Returns what is worth a line of the audit, to follow its name.
+    pub(crate) fn described(&mut self, node: NodeId, machine: Machine) -> Option<String> {
+        let (loss, pid, other) = (machine.loss, machine.pid, self.others.get_mut(&node)?);
+        let before = other.machine.replace(machine);
+        // A restored node also raises its count of starts while it runs. In a container every start has the same process id.
+        if let Some(((from_ms, until_ms), before)) = other.gap_ms.take().zip(before.as_ref())
+            && (before.pid != pid || until_ms - from_ms >= STANDSTILL_MS)
+        {
+            let was_stopped = before.last_words == Some(LastWords::Stopped);
+            self.add(EpisodeKind::Restart { node, was_stopped }, from_ms, Some(until_ms));
+        }
+        let before = before.and_then(|before| before.loss);
+        match (before, loss) {
+            (_, Some(loss)) if before != Some(loss) => {
+                Some(format!("{}, and is being refilled", loss.words()))
+            }
+            (Some(_), None) => Some("is refilled".to_owned()),
+            _ => None,
+        }
+    }
+
+    /// Whether the store lacks data now. `boot` is the start that the node takes this one for by now.
+    pub(crate) fn lacks_data(&mut self, now: Now, lacks: bool, boot: Boot) {
+        let (recovery, opened_as) = self.opened;
+        let loss = lacks.then_some(match recovery {
+            Recovery::Fresh => Loss::Empty,
+            Recovery::LostData | Recovery::Intact if boot > opened_as => Loss::OldCopy,
+            Recovery::LostData | Recovery::Intact => Loss::Incomplete,
+        });
+        if loss == self.machine.loss {
+            return;
+        }
+        self.machine.loss = loss;
+        let is_refill = |episode: &&mut Episode| {
+            matches!(episode.kind, EpisodeKind::Refill(_)) && episode.until_ms.is_none()
+        };
+        match (self.episodes.iter_mut().find(is_refill), loss) {
+            (Some(episode), Some(loss)) => episode.kind = EpisodeKind::Refill(loss),
+            (Some(episode), None) => episode.until_ms = Some(ms(now)),
+            (None, Some(loss)) => self.add(EpisodeKind::Refill(loss), ms(now), None),
+            (None, None) => {}
+        }
+    }
+
+    /// Takes the readings of a second. `count` syncs have taken `total_us` since the start.
+    pub(crate) fn observe(&mut self, now: Now, status: &NodeStatus, (count, total_us): (u64, u64)) {
+        let (at_ms, store) = (ms(now), &status.store);
+        if self.machine.loss.is_none() && status.partitions_compared == status.partitions_owned {
+            // The start explains no later loss.
+            self.opened = (Recovery::Intact, status.whoami.boot);
+        }
+        if let Some(mean_us) = (total_us - self.syncs.total_us).checked_div(count - self.syncs.count) {
+            self.syncs = Syncs { count, total_us, at_ms, mean_us, mean_before_us: self.syncs.mean_us };
+        } else if at_ms > self.syncs.at_ms + SYNC_KNOWN_MS.max(self.syncs.mean_us / 500) {
+            self.syncs.mean_us = 0;
+        }
+        self.set(
+            now,
+            EpisodeKind::SlowDisk,
+            self.syncs.mean_us.min(self.syncs.mean_before_us) >= SLOW_SYNC_US,
+        );
+        self.set(now, EpisodeKind::RefusedWrites, store.refuses_writes.is_some());
+        self.machine.is_disk_full =
+            store.refuses_writes.is_some() && store.disk_free_bytes < self.machine.disk_free_bytes_min;
+        if self.disk.back().is_none_or(|last| at_ms >= last.at_ms + DISK_EVERY_MS) {
+            self.disk.push_back(DiskReading {
+                at_ms,
+                free_bytes: store.disk_free_bytes,
+                used_bytes: store.disk_used_bytes,
+            });
+        }
+        self.disk.retain(|reading| reading.at_ms + HOUR_MS > at_ms);
+        self.episodes.retain(|episode| episode.until_ms.is_none_or(|until_ms| until_ms + HOUR_MS > at_ms));
+    }
+
+    /// The vitals that go with a status.
+    pub(crate) fn vitals(&self, now: Now, status: &NodeStatus) -> Vitals {
+        let wall = |at_ms: u64| now.wall.0.saturating_sub(ms(now).saturating_sub(at_ms));
+        let absent = status.peers.iter().filter(|peer| peer.liveness != Liveness::Up);
+        let absentees = absent.filter_map(|peer| {
+            let other = self.others.get(&peer.node)?;
+            Some(Absentee { node: peer.node, heard_ms: wall(other.heard_ms), machine: other.machine.clone() })
+        });
+        let on_wall = |episode: &Episode| Episode {
+            from_ms: wall(episode.from_ms),
+            until_ms: episode.until_ms.map(wall),
+            ..*episode
+        };
+        let disk = self.disk.iter().rev().step_by((self.disk.len() / DISK_READINGS).max(1)).rev();
+        Vitals {
+            wall_ms: now.wall.0,
+            machine: self.machine.clone(),
+            absentees: absentees.collect(),
+            episodes: self.episodes.iter().map(on_wall).collect(),
+            disk: disk.map(|reading| DiskReading { at_ms: wall(reading.at_ms), ..*reading }).collect(),
+            crowded: if status.store.conflicts == 0 { Vec::new() } else { self.crowding.crowded.clone() },
+            sync_us: self.syncs.mean_us,
+            adopted_ms: wall(self.adopted_ms),
+        }
+    }
+
+    /// Begins or ends an episode.
+    fn set(&mut self, now: Now, kind: EpisodeKind, lasts: bool) {
+        match self.episodes.iter_mut().find(|episode| episode.kind == kind && episode.until_ms.is_none()) {
+            Some(episode) if !lasts => episode.until_ms = Some(ms(now)),
+            None if lasts => self.add(kind, ms(now), None),
+            _ => {}
+        }
+    }
+
+    fn add(&mut self, kind: EpisodeKind, from_ms: u64, until_ms: Option<u64>) {
+        if self.episodes.len() >= EPISODES_MAX
+            && let Some(oldest) = self.episodes.iter().position(|episode| episode.until_ms.is_some())
+        {
+            self.episodes.remove(oldest);
+        }
+        self.episodes.push_back(Episode { kind, from_ms, until_ms });
+    }
+}

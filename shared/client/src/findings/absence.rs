@@ -1,0 +1,129 @@
+//! Members that do not answer. Nothing is blamed before the others have had the time to miss them.
+
+use std::cmp::Reverse;
+
+use shared::wire::cluster::Status;
+use shared::wire::look::Liveness;
+use shared::wire::vitals::LastWords;
+
+use super::facts::{Facts, NodeFacts};
+use super::viewpoint::Viewpoint;
+use super::{Code, Finding, Severity, Step, certificates, count, few, quorums, remedy, time};
+use crate::acquaintances::LastSeen;
+
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+    let members = facts.nodes.iter().filter(|node| node.status != Status::Lost);
+    let mut silent: Vec<_> = members.filter_map(|node| Some((node, node.told.as_ref().err()?))).collect();
+    if facts.told().next().is_none() {
+        findings.push(nobody(&facts.viewpoint, facts.now_ms, &last_seen(facts)));
+    }
+    let regained =
+        if silent.len() > 1 { quorums::regained(facts) } else { std::collections::BTreeMap::new() };
+    silent.sort_by_key(|(node, _)| Reverse(regained.get(&node.node)));
+    for (node, why) in silent {
+        let mut finding = silence(facts, node).of(&node.name);
+        finding.evidence.insert(0, why.clone());
+        let gain = |partitions: &u64| {
+            format!("its return alone gives {} a quorum again", count(*partitions, "partition"))
+        };
+        finding.evidence.extend(regained.get(&node.node).map(gain));
+        findings.push(finding);
+    }
+}
+
+/// What is worth remembering of the members for the day when none answers.
+pub fn last_seen(facts: &Facts) -> Vec<LastSeen> {
+    let members = facts.nodes.iter().filter(|node| node.status != Status::Lost);
+    let seen = members.filter_map(|node| {
+        let machine = node.background.machine.as_ref();
+        Some(LastSeen {
+            name: node.name.clone(),
+            address: node.background.address?,
+            at_ms: if node.told.is_ok() { Some(facts.now_ms) } else { node.background.heard_ms },
+            host: machine.map(|machine| machine.host.clone()),
+            start: machine.and_then(remedy::start),
+        })
+    });
+    seen.collect()
+}
+
+/// No member answers.
+pub fn nobody(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Finding {
+    let what = "no node answers: all are down, or this machine is cut off";
+    let mut finding = Finding::new(Severity::Critical, Code::AllDown, what, "profile show")
+        .advise("start them in any order; what was acknowledged is on their disks");
+    for LastSeen { name, address, at_ms, host, start } in members {
+        let seen = at_ms.map_or_else(String::new, |at_ms| {
+            format!(", last seen at {}", viewpoint.clock_time(at_ms, now_ms))
+        });
+        finding = finding.shown_by(format!("{name} at {address}{seen}"));
+        finding
+            .steps
+            .extend(host.as_ref().zip(start.as_ref()).map(|(host, start)| Step::at(viewpoint, host, start)));
+    }
+    finding
+}
+
+fn silence(facts: &Facts, node: &NodeFacts) -> Finding {
+    let (name, known) = (&node.name, &node.background);
+    let (up, down) = (facts.seen_by(node.node, Liveness::Up), facts.seen_by(node.node, Liveness::Down));
+    let expired = facts.certificate_of(name).filter(|certificate| certificate.is_expired(facts.now_ms));
+    let command = |otherwise: String| {
+        expired.map_or(otherwise, |certificate| certificates::renewal(facts, certificate))
+    };
+    if known.is_heard_by_others {
+        let what = format!("{name} does not answer here, though others see it");
+        return Finding::new(
+            Severity::Warning,
+            Code::Unreachable,
+            what,
+            command("status --from all".to_owned()),
+        )
+        .shown_by(format!("up for {}", few(&up)))
+        .advise("look at the way from here to it: its address, and what lies between");
+    }
+    let since = known.heard_ms.map_or_else(String::new, |heard_ms| {
+        format!(" for {}, since {}", time(facts.now_ms.saturating_sub(heard_ms)), facts.clock_time(heard_ms))
+    });
+    let last_words = known.machine.as_ref().and_then(|machine| machine.last_words.as_ref());
+    let what = match last_words {
+        Some(LastWords::Stopped) => format!("{name} is down{since}: it was stopped on purpose"),
+        Some(LastWords::Failed(_)) => format!("{name} is down{since}: its store failed"),
+        None if down.is_empty() || expired.is_some() => format!("{name} has not answered{since}"),
+        None => format!("{name} is down{since}"),
+    };
+    let severity = if down.is_empty() { Severity::Warning } else { Severity::Critical };
+    let mut finding =
+        Finding::new(severity, Code::Down, what, command(format!("node show {name}"))).since(known.heard_ms);
+    if !down.is_empty() {
+        finding = finding.shown_by(format!("down for {}", few(&down)));
+    }
+    let hints: u64 = facts
+        .told()
+        .flat_map(|(_, told)| &told.peers)
+        .filter(|peer| peer.node == node.node)
+        .map(|peer| peer.hints)
+        .sum();
+    if hints > 0 {
+        finding = finding.shown_by(format!("the others keep {} for it", count(hints, "hint")));
+    }
+    if let Some(LastWords::Failed(reason)) = last_words {
+        finding = finding.shown_by(format!("its last words: {reason}"));
+    }
+    if let Some(machine) = known.machine.as_ref().filter(|machine| machine.is_disk_full) {
+        finding =
+            finding.shown_by(format!("the disk of {} was full when it was last heard", machine.data_dir));
+    }
+    if expired.is_some() || !up.is_empty() {
+        return finding;
+    }
+    let advice = match last_words {
+        Some(_) => {
+            "start it again; if it refuses, its log says why; if its disk is lost: node replace, or node remove"
+        }
+        None => {
+            "its process may hang or be gone, or its machine be cut off: start it again; if its disk is lost: node replace"
+        }
+    };
+    finding.advise(advice).at_machine(facts, node, remedy::revive)
+}

@@ -1,0 +1,118 @@
+//! Puts every symptom under its cause, and the worst cause first.
+
+use std::cmp::Reverse;
+
+use super::{Code, Finding, Severity};
+
+/// Whether one finding is the reason for another.
+fn explains(cause: &Finding, symptom: &Finding) -> bool {
+    use Code::{
+        AllDown, CertificateEnds, ComparisonOverdue, CutOff, Disk, Down, EmptyMember, Failures, Hints,
+        HotKey, HotRange, Late, ManySiblings, NoQuorum, Objective, OldState, Paused, Reaping, Refill,
+        Refuses, Restarts, ShortQuorum, SiblingLimit, SlowReplica, Stalled, StalledRepair, StalledTransfer,
+        Uncompared, Unreachable,
+    };
+    let is_same_node = cause.node.is_some() && cause.node == symptom.node;
+    let is_named = || {
+        let lines = symptom.evidence.iter().chain([&symptom.what]);
+        is_same_node
+            || lines
+                .flat_map(|line| line.split([' ', ',', ';', ':']))
+                .any(|word| cause.node.as_deref() == Some(word))
+    };
+    if cause.is_past() || symptom.is_past() {
+        return is_same_node && (cause.code, symptom.code) == (Refill, Restarts) && symptom.is_past();
+    }
+    match (cause.code, symptom.code) {
+        // Only a certificate that has ended says since when.
+        (CertificateEnds, Down | Unreachable | CutOff) => is_same_node && cause.since_ms.is_some(),
+        (
+            Down | CutOff | EmptyMember | Refill | Refuses,
+            NoQuorum | ShortQuorum | Stalled | Reaping | ComparisonOverdue,
+        ) => is_named(),
+        (Down | CutOff | Refuses, Hints | OldState | EmptyMember) | (Refuses, Disk) | (Late, SlowReplica) => {
+            is_same_node
+        }
+        (Down | CutOff, Uncompared) => symptom.severity != Severity::Note,
+        (Down | CutOff | Refuses, StalledTransfer | StalledRepair | Failures | Objective)
+        | (AllDown, Down | NoQuorum)
+        | (SiblingLimit, ManySiblings | Failures)
+        | (Paused | Stalled, StalledTransfer)
+        | (SlowReplica | Late, Objective)
+        | (HotKey, HotRange) => true,
+        _ => false,
+    }
+}
+
+/// The same findings, each cause followed by its symptoms. A cause ranks by the worst that follows from it; the past comes last.
+pub(super) fn ordered(mut findings: Vec<Finding>) -> Vec<Finding> {
+    findings.sort_by_key(|finding| finding.severity);
+    let causes: Vec<Option<usize>> =
+        findings.iter().map(|symptom| findings.iter().position(|cause| explains(cause, symptom))).collect();
+    let mut groups: Vec<Vec<(usize, Finding)>> = vec![Vec::new(); findings.len()];
+    for (place, finding) in findings.into_iter().enumerate() {
+        let chain = std::iter::successors(Some(place), |place| *causes.get(*place)?).take(causes.len());
+        if let Some((depth, root)) = chain.enumerate().last()
+            && let Some(group) = groups.get_mut(root)
+        {
+            group.push((depth, Finding { is_symptom: depth > 0, ..finding }));
+        }
+    }
+    groups.iter_mut().for_each(|group| group.sort_by_key(|(depth, _)| *depth));
+    groups.sort_by_key(|group| {
+        let ended_ms = group.first().and_then(|(_, cause)| cause.until_ms);
+        (ended_ms.map(Reverse), group.iter().map(|(_, finding)| finding.severity).min())
+    });
+    groups.into_iter().flatten().map(|(_, finding)| finding).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::wire::operation::Operation;
+
+    use super::super::sample::{NOON_MS, dies, facts, name, operation, told};
+    use super::super::{CertificateFacts, Facts, findings};
+
+    fn outline(facts: &Facts) -> Vec<String> {
+        findings(facts)
+            .iter()
+            .map(|finding| format!("{}{}", if finding.is_symptom { "  " } else { "" }, finding.code))
+            .collect()
+    }
+
+    #[test]
+    fn a_dead_node_during_a_join_is_one_cause() {
+        let mut facts = facts();
+        facts.operation = Some(Operation { stalled: Some("node-3 is down; start it".into()), ..operation() });
+        dies(&mut facts, 3);
+        assert_eq!(outline(&facts), ["down", "  short-quorum", "  stalled"]);
+    }
+
+    #[test]
+    fn a_full_disk_and_an_expired_certificate_are_two_causes() {
+        let mut facts = facts();
+        told(&mut facts, 2).store.refuses_writes = Some("the disk is full".into());
+        told(&mut facts, 2).store.disk_free_bytes = 1;
+        dies(&mut facts, 4);
+        let (node, file, until_ms) = (Some(name(4)), "".into(), Some(NOON_MS - 1));
+        facts.certificates.push(CertificateFacts {
+            whose: "node-4".into(),
+            node,
+            file,
+            until_ms,
+            authority: None,
+            revoked: None,
+        });
+        assert_eq!(outline(&facts), ["refuses", "  disk", "certificate-ends", "  down", "  short-quorum"]);
+        assert!(findings(&facts)[2].command.contains("--node-id 0000000000000004"), "no file is invented");
+    }
+
+    #[test]
+    fn of_several_dead_nodes_the_one_comes_first_that_gives_back_most() {
+        let mut facts = facts();
+        facts.ring.truncate(3);
+        [1, 3, 4].into_iter().for_each(|number| dies(&mut facts, number));
+        assert_eq!(outline(&facts), ["down", "  no-quorum", "down", "down"]);
+        assert_eq!(findings(&facts)[0].node.as_deref(), Some("node-3"));
+    }
+}

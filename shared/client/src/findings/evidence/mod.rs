@@ -1,0 +1,227 @@
+//! Collects what nodes answered and when, and makes [`Facts`] of it. Pure: `dynamo-ctl` feeds it one round of answers, and
+//! `dynamo-top` a stream or a recording.
+
+mod source;
+mod weigh;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use shared::id::Name;
+use shared::map::ClusterMap;
+use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingView, Status};
+use shared::wire::look::Seen;
+use shared::wire::plan::Change;
+use shared::wire::vitals::CertificateSummary;
+
+use self::source::Source;
+pub use self::weigh::NOTICED_MS;
+use self::weigh::Reports;
+use super::facts::{Background, CertificateFacts, Facts, NodeFacts};
+use super::viewpoint::Viewpoint;
+use super::{Finding, Thresholds, absence, findings};
+
+/// Rates and latencies are those of so many seconds.
+pub const PRESENT_SECONDS: u32 = 5;
+
+/// A node that was admitted has learned of it within this time.
+const ADMITTED_MS: u64 = 5_000;
+
+/// Everything that was answered.
+#[derive(Debug, Clone, Default)]
+pub struct Evidence {
+    map: Option<ClusterMap>,
+    cluster: Option<ClusterView>,
+    ring: Option<RingView>,
+    sources: BTreeMap<SocketAddr, Source>,
+}
+
+impl Evidence {
+    /// Takes in an answer that arrived at this moment.
+    pub fn hear(&mut self, at_ms: u64, from: SocketAddr, seen: &Seen) {
+        match seen {
+            Seen::Map(map) if self.map.as_ref().is_none_or(|known| known.version <= map.version) => {
+                self.map = Some(ClusterMap::clone(map));
+            }
+            Seen::Cluster(view)
+                if self.cluster.as_ref().is_none_or(|known| known.version <= view.version) =>
+            {
+                self.cluster = Some(ClusterView::clone(view));
+            }
+            Seen::Ring(ring)
+                if self.ring.as_ref().is_none_or(|known| known.ring_version <= ring.ring_version) =>
+            {
+                self.ring = Some(RingView::clone(ring));
+            }
+            seen => self.sources.entry(from).or_default().hear(at_ms, seen),
+        }
+    }
+
+    /// Takes in that an address did not answer, and why.
+    pub fn miss(&mut self, at_ms: u64, from: SocketAddr, why: &str) {
+        self.sources.entry(from).or_default().fail(at_ms, why);
+    }
+
+    /// Takes in the certificate of a node that does not report it. An empty summary stands for one that was refused as out of date.
+    pub fn see_certificate(&mut self, from: SocketAddr, certificate: CertificateSummary) {
+        self.sources.entry(from).or_default().certificate = Some(certificate);
+    }
+
+    /// The findings at this moment. `None` while a member has neither answered nor failed to.
+    pub fn judge(&self, now_ms: u64, thresholds: &Thresholds, viewpoint: &Viewpoint) -> Option<Vec<Finding>> {
+        if self.cluster.is_some() {
+            return self.facts(now_ms, thresholds, viewpoint).as_ref().map(findings);
+        }
+        let silent = self.sources.values().map(|source| Some(source.silence.as_ref()?.why.clone()));
+        let silent = silent.collect::<Option<Vec<String>>>().filter(|silent| !silent.is_empty())?;
+        Some(vec![absence::nobody(viewpoint, now_ms, &viewpoint.last_seen).shown_by(super::few(&silent))])
+    }
+
+    /// The facts at this moment. `None` while a member has neither answered nor failed to.
+    pub fn facts(&self, now_ms: u64, thresholds: &Thresholds, viewpoint: &Viewpoint) -> Option<Facts> {
+        let (map, view) = (self.map.as_ref()?, self.cluster.as_ref()?);
+        let with_status = |status| view.nodes.iter().filter(move |node| node.status == status);
+        let mut members: Vec<&NodeView> =
+            view.nodes.iter().filter(|node| !matches!(node.status, Status::Waiting | Status::Left)).collect();
+        members.sort_by_key(|node| &node.name);
+        let operation = view.operations.iter().find(|operation| !operation.state.is_over());
+
+        let mut reports = self.reports(&members)?;
+        let state_version =
+            reports.values().filter_map(|(_, report)| report.state_version).fold(view.version, u64::max);
+        if operation.is_some_and(|operation| now_ms.abs_diff(operation.started_ms) < ADMITTED_MS) {
+            for joiner in with_status(Status::Joining) {
+                reports
+                    .entry(joiner.node)
+                    .and_modify(|(_, report)| report.state_version = Some(state_version));
+            }
+        }
+        weigh::links(&mut reports);
+        weigh::versions(&mut reports, state_version, operation.is_some());
+        let nodes = self.nodes(&members, reports);
+
+        let of_nodes = nodes.iter().filter_map(|node| self.certificate(view, viewpoint, node));
+        let mut certificates: Vec<_> = viewpoint.certificates.iter().cloned().chain(of_nodes).collect();
+        for certificate in &mut certificates {
+            // A certificate is believed no longer than its authority.
+            let issuer = viewpoint
+                .authorities
+                .iter()
+                .find(|authority| certificate.authority.as_ref() == Some(&authority.name));
+            certificate.until_ms =
+                certificate.until_ms.min(Some(issuer.map_or(u64::MAX, |issuer| issuer.until_ms)));
+        }
+        let at_rest =
+            |owners: &Vec<_>| PartitionView { owners: owners.clone(), next: None, phase: Phase::Old };
+        Some(Facts {
+            now_ms,
+            thresholds: thresholds.clone(),
+            siblings_max: map.siblings_max,
+            quorum: map.quorum,
+            strict: map.strict,
+            state_version,
+            ring: self
+                .ring
+                .as_ref()
+                .map_or_else(|| map.replicas.iter().map(at_rest).collect(), |ring| ring.partitions.clone()),
+            buckets: map.buckets.values().cloned().collect(),
+            bucket_ids: map.buckets.keys().copied().collect(),
+            nodes,
+            waiting: with_status(Status::Waiting).filter_map(|node| unstaged(view, node)).collect(),
+            former: with_status(Status::Left).map(|node| node.name.clone()).collect(),
+            staged: view.staged.iter().map(|staged| staged.change.clone()).collect(),
+            operation: operation.cloned(),
+            operation_ended_ms: view.operations.iter().filter_map(|operation| operation.ended_ms).max(),
+            is_paused: view.limits.is_paused,
+            certificates,
+            authorities: viewpoint.authorities.clone(),
+            protocol: view.protocol,
+            viewpoint: viewpoint.clone(),
+        })
+    }
+
+    fn reports(&self, members: &[&NodeView]) -> Option<Reports> {
+        let mut reports = Reports::new();
+        for member in members.iter().filter(|member| member.status != Status::Lost) {
+            let source = self.sources.get(&member.address)?;
+            if source.silence.is_none() && source.speaker? == member.node {
+                let others = members.iter().map(|other| other.node).filter(|other| *other != member.node);
+                reports.insert(member.node, source.report(others)?);
+            }
+        }
+        Some(reports)
+    }
+
+    fn nodes(&self, members: &[&NodeView], mut reports: Reports) -> Vec<NodeFacts> {
+        let nobody = Source::default();
+        let describe = |member: &&NodeView| {
+            let source = self.sources.get(&member.address).unwrap_or(&nobody);
+            let is_itself = source.speaker.is_none_or(|node| node == member.node);
+            let background = if reports.contains_key(&member.node) {
+                Background { machine: source.machine.clone(), ..Background::default() }
+            } else {
+                weigh::absence(
+                    member.node,
+                    if is_itself { source } else { &nobody },
+                    source.silence.as_ref(),
+                    &reports,
+                )
+            };
+            let why =
+                source.silence.as_ref().map_or("another node answers at its address", |silence| &silence.why);
+            NodeFacts {
+                node: member.node,
+                name: member.name.clone(),
+                status: member.status,
+                replicas: member.replicas,
+                ideal_millireplicas: member.ideal_millireplicas,
+                told: Err(why.to_owned()),
+                background: Background { address: Some(member.address), ..background },
+            }
+        };
+        let mut nodes: Vec<NodeFacts> = members.iter().map(describe).collect();
+        for node in &mut nodes {
+            if let Some((_, report)) = reports.remove(&node.node) {
+                node.told = Ok(Box::new(report));
+            }
+        }
+        nodes
+    }
+
+    /// The certificate that a node shows or showed last; else the one that it was issued, if that lies here.
+    fn certificate(
+        &self,
+        view: &ClusterView,
+        viewpoint: &Viewpoint,
+        node: &NodeFacts,
+    ) -> Option<CertificateFacts> {
+        let (machine, issued) = (node.background.machine.as_ref(), viewpoint.issued.get(&node.node));
+        let shown =
+            node.background.address.and_then(|address| self.sources.get(&address)?.certificate.as_ref());
+        let known =
+            machine.map(|machine| &machine.certificate).or(shown).or(issued.map(|(_, issued)| issued))?;
+        let here = machine
+            .filter(|machine| machine.host == viewpoint.host)
+            .map(|machine| PathBuf::from(&machine.certificate_file));
+        Some(CertificateFacts {
+            whose: node.name.to_string(),
+            node: Some(node.name.clone()),
+            file: issued.map(|(file, _)| file.clone()).or(here).unwrap_or_default(),
+            until_ms: Some(known.until_ms).filter(|until_ms| *until_ms > 0),
+            authority: Some(known.issuer.clone()).filter(|issuer| !issuer.is_empty()),
+            revoked: view.revoked.iter().find(|revoked| revoked.serial == known.serial).cloned(),
+        })
+    }
+}
+
+/// The name by which a waiting node is let in: its id, where several have one name. `None` if that is staged already.
+fn unstaged(view: &ClusterView, node: &NodeView) -> Option<Name> {
+    let id: Name = node.node.to_string().parse().ok()?;
+    let is_staged = view.staged.iter().any(|staged| {
+        matches!(&staged.change, Change::Join { node: named, .. } | Change::Replace { by: named, .. } if [&node.name, &id].contains(&named))
+    });
+    let namesakes =
+        view.nodes.iter().filter(|other| other.status == Status::Waiting && other.name == node.name);
+    (!is_staged).then(|| if namesakes.count() > 1 { id } else { node.name.clone() })
+}

@@ -1,0 +1,105 @@
+//! Lays answers of different ages side by side. An answer that is older than what it is compared with judges nothing.
+
+use std::collections::BTreeMap;
+
+use shared::id::NodeId;
+use shared::wire::look::{Liveness, PeerStatus};
+use shared::wire::vitals::EpisodeKind;
+
+use super::source::{Silence, Source};
+use crate::findings::facts::{Background, SelfReport};
+
+/// Two nodes that both run and do not hear each other for this long are cut. A node that starts or wakes is heard sooner.
+const CUT_MS: u64 = 3_000;
+
+/// Members notice within this time that another has fallen silent, and learn a new version of the state.
+pub const NOTICED_MS: u64 = 2_000;
+
+/// A tool has reached a node that came back within this time.
+const REDIALLED_MS: u64 = 5_000;
+
+/// The members that answer, each with the moment of its answer.
+pub(super) type Reports = BTreeMap<NodeId, (u64, SelfReport)>;
+
+/// Since when a node has run without a break.
+fn awake_since_ms(at_ms: u64, report: &SelfReport) -> u64 {
+    let standstills = report.episodes().filter(|episode| episode.kind == EpisodeKind::Standstill);
+    standstills.filter_map(|episode| episode.until_ms).fold(at_ms.saturating_sub(report.uptime_ms), u64::max)
+}
+
+/// When a witness last heard a peer that is not up.
+fn heard_ms(at_ms: u64, witness: &SelfReport, peer: &PeerStatus) -> u64 {
+    // Without vitals, by the default times after which a node is suspect and down.
+    let before_ms = if peer.liveness == Liveness::Down { 5_000 } else { 1_000 };
+    let estimate = at_ms.saturating_sub(peer.since_ms.saturating_add(before_ms));
+    witness.absentee(peer.node).map_or(estimate, |absentee| absentee.heard_ms)
+}
+
+/// Between members that both answer, leaves a link `Down` only where both ran while it was silent.
+pub(super) fn links(reports: &mut Reports) {
+    let running: BTreeMap<NodeId, (u64, u64)> = reports
+        .iter()
+        .map(|(&node, (at_ms, report))| (node, (awake_since_ms(*at_ms, report), *at_ms)))
+        .collect();
+    for (at_ms, witness) in reports.values_mut() {
+        let mut peers = std::mem::take(&mut witness.peers);
+        for peer in peers.iter_mut().filter(|peer| peer.liveness != Liveness::Up) {
+            let Some(&(awake_ms, answered_ms)) = running.get(&peer.node) else { continue };
+            let from_ms = heard_ms(*at_ms, witness, peer).max(awake_ms).max(awake_since_ms(*at_ms, witness));
+            let is_cut = answered_ms.min(*at_ms).saturating_sub(from_ms) >= CUT_MS;
+            peer.liveness = if is_cut { Liveness::Down } else { Liveness::Up };
+        }
+        witness.peers = peers;
+    }
+}
+
+/// Leaves a node behind the `newest` version only where it had the time to learn it.
+pub(super) fn versions(reports: &mut Reports, newest: u64, is_changing: bool) {
+    let ahead = reports.values().filter(|(_, report)| report.state_version == Some(newest));
+    let adopted_ms = ahead.filter_map(|(_, report)| Some(report.vitals.as_ref()?.adopted_ms)).min();
+    for (at_ms, report) in reports.values_mut() {
+        let had_time = match adopted_ms {
+            Some(adopted_ms) => {
+                at_ms.saturating_sub(adopted_ms.max(awake_since_ms(*at_ms, report))) >= NOTICED_MS
+            }
+            None => report.vitals.is_none() && !is_changing,
+        };
+        if !had_time {
+            report.state_version = report.state_version.and(Some(newest));
+        }
+    }
+}
+
+/// What is known of a member that does not answer.
+pub(super) fn absence(
+    node: NodeId,
+    source: &Source,
+    silence: Option<&Silence>,
+    reports: &Reports,
+) -> Background {
+    let views = || {
+        reports.values().filter_map(|(at_ms, witness)| {
+            Some((*at_ms, witness, witness.peers.iter().find(|peer| peer.node == node)?))
+        })
+    };
+    let last = reports
+        .values()
+        .filter_map(|(_, witness)| witness.absentee(node))
+        .max_by_key(|absentee| absentee.heard_ms);
+    let missed = views().filter(|(.., peer)| peer.liveness != Liveness::Up);
+    let estimate = missed.map(|(at_ms, witness, peer)| heard_ms(at_ms, witness, peer)).min();
+    let is_heard_by_others = silence.is_some_and(|silence| {
+        let is_heard = |(at_ms, _, peer): (u64, _, &PeerStatus)| {
+            peer.liveness == Liveness::Up
+                && at_ms >= silence.first_ms + NOTICED_MS
+                && at_ms.saturating_sub(peer.since_ms) + REDIALLED_MS <= silence.last_ms
+        };
+        views().any(is_heard) && last.is_none_or(|last| last.heard_ms + 2 * REDIALLED_MS < silence.last_ms)
+    });
+    Background {
+        address: None,
+        machine: last.and_then(|last| last.machine.clone()).or_else(|| source.machine.clone()),
+        heard_ms: last.map(|last| last.heard_ms).or(source.answered_ms).or(estimate),
+        is_heard_by_others,
+    }
+}

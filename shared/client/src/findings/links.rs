@@ -1,0 +1,110 @@
+//! Members that answer here and do not hear each other. One cut is one finding.
+
+use std::collections::BTreeSet;
+
+use shared::id::NodeId;
+use shared::wire::look::Liveness;
+
+use super::facts::{Facts, NodeFacts};
+use super::{Code, Finding, Severity, certificates, date, few};
+
+/// More cuts than this are told as one split.
+const PAIRS_MAX: usize = 3;
+
+/// A direction that worked so much longer than the other is not the one that was cut: it ended with the connection.
+const LATER_MS: u64 = 1_500;
+
+const ADVICE: &str =
+    "look at the firewalls and routes between them: they speak UDP, from and to their own ports";
+
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+    let (alone, others): (Vec<&NodeFacts>, Vec<_>) =
+        facts.told().map(|(node, _)| node).partition(|node| facts.is_shut_out(node));
+    // Whom nobody hears hears nobody: that is said once, of the one who is alone.
+    findings.extend(alone.iter().map(|node| shut_out(facts, node)));
+    let misses: BTreeSet<(NodeId, NodeId)> = facts
+        .told()
+        .flat_map(|(node, told)| {
+            told.peers
+                .iter()
+                .filter(|peer| peer.liveness == Liveness::Down)
+                .map(|peer| (node.node, peer.node))
+        })
+        .collect();
+    let pairs = others.iter().flat_map(|&deaf| others.iter().map(move |&unheard| (deaf, unheard)));
+    let cuts: Vec<Finding> = pairs
+        .filter(|(deaf, unheard)| misses.contains(&(deaf.node, unheard.node)))
+        .map(|(deaf, unheard)| (deaf, unheard, misses.contains(&(unheard.node, deaf.node))))
+        .filter(|&(deaf, unheard, is_mutual)| {
+            !is_mutual || (heard_ms(deaf, unheard), &deaf.name) < (heard_ms(unheard, deaf), &unheard.name)
+        })
+        .map(|(deaf, unheard, is_mutual)| cut(facts, deaf, unheard, is_mutual))
+        .collect();
+    if cuts.len() <= PAIRS_MAX {
+        return findings.extend(cuts);
+    }
+    let what = format!("the cluster is split: {} pairs of members do not hear each other", cuts.len());
+    let split = Finding::new(Severity::Critical, Code::CutOff, what, "status --from all").advise(ADVICE);
+    findings.push(
+        cuts.into_iter()
+            .take(PAIRS_MAX)
+            .fold(split, |split, cut| split.since(cut.since_ms).shown_by(cut.what)),
+    );
+}
+
+fn heard_ms(witness: &NodeFacts, of: &NodeFacts) -> Option<u64> {
+    Some(witness.told.as_ref().ok()?.absentee(of.node)?.heard_ms)
+}
+
+fn cut(facts: &Facts, deaf: &NodeFacts, unheard: &NodeFacts, is_mutual: bool) -> Finding {
+    let (from, to) = (&unheard.name, &deaf.name);
+    let since_ms = heard_ms(deaf, unheard);
+    let since = facts.since(since_ms);
+    let what = match (since_ms, heard_ms(unheard, deaf)) {
+        (Some(since_ms), Some(back_ms)) if back_ms > since_ms + LATER_MS => {
+            format!(
+                "{to} does not hear {from}{since}; the other direction worked until their connection ended"
+            )
+        }
+        (_, None) if !is_mutual => format!("{to} does not hear {from}{since}; the other direction works"),
+        _ => format!("{to} and {from} do not hear each other{since}"),
+    };
+    let finding = Finding::new(Severity::Warning, Code::CutOff, what, "status --from all")
+        .of(from)
+        .since(since_ms)
+        .advise(ADVICE);
+    let Some((source, target)) = unheard.background.address.zip(deaf.background.address) else {
+        return finding;
+    };
+    let route =
+        format!("ip route get {} ipproto udp sport {} dport {}", target.ip(), source.port(), target.port());
+    finding
+        .shown_by(format!("nothing from {source} arrives at {target}"))
+        .at_machine(facts, unheard, |_| Some(route))
+}
+
+fn shut_out(facts: &Facts, node: &NodeFacts) -> Finding {
+    let name = &node.name;
+    let down = facts.seen_by(node.node, Liveness::Down);
+    let finding = if let Some((certificate, revoked)) =
+        facts.certificate_of(name).zip(facts.revocation_of(name))
+    {
+        let what = format!("{name} is shut out by the others: its certificate was revoked");
+        // No steps: somebody revoked it for a reason.
+        Finding::new(Severity::Critical, Code::CutOff, what, certificates::renewal(facts, certificate))
+            .since(Some(revoked.at_ms))
+            .shown_by(format!("{} was revoked on {} by {}", revoked.serial, date(revoked.at_ms), revoked.by))
+            .advise("if it is to stay a member: renew its certificate, copy it and its key to the node, and send SIGHUP")
+    } else {
+        let since_ms = facts.nodes.iter().filter_map(|witness| heard_ms(witness, node)).max();
+        let what = format!("{name} answers here, and the others do not hear it{}", facts.since(since_ms));
+        Finding::new(Severity::Critical, Code::CutOff, what, "status --from all")
+            .since(since_ms)
+            .advise("look at the way between them: addresses, what lies between, and whether its certificate is believed")
+    };
+    if down.is_empty() {
+        finding.of(name)
+    } else {
+        finding.of(name).shown_by(format!("down for {}", few(&down)))
+    }
+}
