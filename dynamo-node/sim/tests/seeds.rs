@@ -76,3 +76,11 @@ fn a_late_report_does_not_take_a_joiner_s_vote_away() {
     let report = run_seed(91_007_043);
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// While an owner was down, a joiner whose join was cancelled asked the others to verify all its copies. They tried all at once, and
+/// their retries buried it for good.
+#[test]
+fn owners_do_not_bury_a_node_that_gives_up_many_copies() {
+    let report = run(Options::of_seed(92_501_267).rougher(), Trace::default());
+    assert!(report.violations.is_empty(), "{report}");
+}

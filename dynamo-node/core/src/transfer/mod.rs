@@ -343,12 +343,23 @@ impl Transfers {
             let placed = state.placed(*partition);
             placed.is_holder(me) && !placed.is_holder(*from)
         });
-        let mut wants = Vec::new();
+        let (mut busy, mut waiting) = (BTreeMap::<NodeId, usize>::new(), Vec::new());
         for (&(peer, partition), (_, tried)) in &mut self.verifications {
             let epoch = state.placed(partition).epoch;
             let want = Want { peer, partition, purpose: Purpose::Verify, epoch };
-            let may_be_tried = tried.is_none_or(|tried| now >= tried.plus_ms(5 * LOOK_MS));
-            if may_be_tried && !is_under_way(want) {
+            if tried.is_some_and(|tried| now < tried.plus_ms(5 * LOOK_MS)) || is_under_way(want) {
+                *busy.entry(peer).or_default() += 1;
+            } else {
+                waiting.push((tried, want));
+            }
+        }
+        // While another owner is down, a peer asks for all its copies at once. They take turns, or retries would bury it.
+        waiting.sort_by_key(|(tried, _)| **tried);
+        let mut wants = Vec::new();
+        for (tried, want) in waiting {
+            let busy = busy.entry(want.peer).or_default();
+            if *busy < VERIFYING_MAX {
+                *busy += 1;
                 *tried = Some(now);
                 wants.push(want);
             }
