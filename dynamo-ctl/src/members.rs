@@ -255,6 +255,7 @@ fn where_to_look(change: &Admin) -> &'static str {
         Admin::SetBucket { .. } | Admin::DeleteBucket { .. } => "`dynamo-ctl bucket list`",
         Admin::SetCluster { .. } => "`dynamo-ctl cluster show`",
         Admin::Revoke { .. } => "`dynamo-ctl cert list-revoked`",
+        Admin::IssueToken(_) | Admin::RevokeToken(_) => "`dynamo-ctl token list`",
         Admin::FinishUpgrade(_) => "`dynamo-ctl upgrade show`",
         _ => "`dynamo-ctl plan show`, `op list`",
     }

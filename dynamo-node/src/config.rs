@@ -15,6 +15,7 @@ use dynamo_transport::files;
 use serde::{Deserialize, Serialize};
 use shared::id::Name;
 
+use crate::gateway::GatewayConfig;
 use crate::store::StoreConfig;
 use crate::telemetry;
 pub use mistake::ConfigError;
@@ -60,6 +61,11 @@ pub struct Config {
     /// processors, a second one makes a put cost a fifth more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threads: Option<NonZeroU16>,
+    /// For so long a node that is told to stop goes on serving, while it sends clients to the others. At most 20 seconds.
+    ///
+    /// Default 0: it only finishes what is under way.
+    #[serde(default)]
+    pub drain_ms: u64,
     /// Whom the node is, and whom it believes.
     pub tls: Tls,
     /// How the store works.
@@ -74,6 +80,9 @@ pub struct Config {
     /// Numbers and checks of health for whoever runs on the same machine.
     #[serde(default)]
     pub http: Http,
+    /// Ports for applications.
+    #[serde(default)]
+    pub gateway: GatewayConfig,
     /// The file that this was read from. It is no setting.
     #[serde(skip)]
     pub file: Option<PathBuf>,
@@ -112,11 +121,25 @@ pub struct Log {
     ///
     /// Default `info`: a line for each change of state, none for each request.
     pub level: String,
+    /// The form of a line: `text`, or `json` for one object a line.
+    ///
+    /// Default `text`.
+    pub format: LogFormat,
+}
+
+/// The form of a line of the log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum LogFormat {
+    /// For people.
+    Text,
+    /// For collectors.
+    Json,
 }
 
 impl Default for Log {
     fn default() -> Self {
-        Self { level: "info".into() }
+        Self { level: "info".into(), format: LogFormat::Text }
     }
 }
 
@@ -163,6 +186,25 @@ impl Config {
             );
             let instead = format!("write a loopback address: listen = \"127.0.0.1:{}\"", listen.port());
             return Err(document.wrong(&["http", "listen"], &wrong, &instead));
+        }
+        for (key, is_on) in [("plain_text", self.gateway.plain_text), ("anonymous", self.gateway.anonymous)] {
+            if let Some(address) =
+                self.gateway.addresses().find(|address| is_on && !address.ip().is_loopback())
+            {
+                let wrong = format!("gateway.{key} is true, and others can reach {address}");
+                return Err(document.wrong(
+                    &["gateway", key],
+                    &wrong,
+                    "leave it out, or listen on 127.0.0.1",
+                ));
+            }
+        }
+        if self.drain_ms > 20_000 {
+            return Err(document.wrong(
+                &["drain_ms"],
+                "drain_ms leaves too little of the 30 seconds that a stop may take",
+                "write \"20s\" at most",
+            ));
         }
         self.check_zeros(document)?;
         if let Err(wrong) = telemetry::filter(&self.log.level) {
@@ -220,7 +262,8 @@ impl Config {
     fn check_zeros(&self, document: &Document<'_>) -> Result<(), ConfigError> {
         let core = mistake::numbers_of(&self.core).map(|(key, number)| ("core", key, number));
         let store = mistake::numbers_of(&self.store).map(|(key, number)| ("store", key, number));
-        for (table, key, number) in core.chain(store) {
+        let gateway = mistake::numbers_of(&self.gateway).map(|(key, number)| ("gateway", key, number));
+        for (table, key, number) in core.chain(store).chain(gateway) {
             if number == 0 && !ZERO_IS_FINE.contains(&key.as_str()) {
                 return Err(document.wrong(&[table, &key], &format!("{key} is 0"), "give it at least 1"));
             }

@@ -21,6 +21,7 @@ use crate::audit::Audit;
 use crate::certificate;
 use crate::clocks::Clocks;
 use crate::config::{Config, Tls};
+use crate::gateway::Gateway;
 use crate::http::Http;
 use crate::inbox::{self, Doors, Happened, Inbox};
 use crate::peers::Peers;
@@ -85,6 +86,14 @@ pub enum StartError {
         /// What the operating system said.
         source: std::io::Error,
     },
+    /// An address for applications cannot be used.
+    #[error("cannot listen for applications on {address}: {source}")]
+    Gateway {
+        /// Which.
+        address: SocketAddr,
+        /// What the operating system said.
+        source: std::io::Error,
+    },
     /// The same node runs already, somewhere else.
     #[error(
         "the node {name} runs at {address}, and would run here as well: this machine is a copy of that one, or its certificate and data were \
@@ -132,6 +141,7 @@ impl From<StartError> for Trouble {
             StartError::Address(_) => {
                 (Exit::Address, "give this node a `listen` that is an address of this machine")
             }
+            StartError::Gateway { .. } => (Exit::Address, "give [gateway] another address, or leave it out"),
             StartError::Http { .. } => (Exit::Address, "give [http] another `listen`, or leave it out"),
             StartError::Store(_) | StartError::Audit { .. } if files::are_used_up(&error.to_string()) => {
                 (Exit::DataDirectory, files::USED_UP)
@@ -167,6 +177,10 @@ pub struct Daemon {
     /// Until the node is stopped in order.
     audit: Option<Audit>,
     http: Option<Http>,
+    gateway: Gateway,
+    drain: Duration,
+    /// Tells how it is.
+    pub(crate) asker: Asker,
 }
 
 impl Drop for Daemon {
@@ -221,7 +235,12 @@ impl Daemon {
             Some(listen) => Some(start_http(listen, runtime.archiver.asker()).await?),
             None => None,
         };
+        reception.declared.send_replace(runtime.node.declared().cloned());
+        let gateway = Gateway::start(&config.gateway, &credentials, &reception, getrandom::u64()?).await;
         Ok(Self {
+            gateway: gateway.map_err(|(address, source)| StartError::Gateway { address, source })?,
+            drain: Duration::from_millis(config.drain_ms),
+            asker: runtime.archiver.asker(),
             tls: config.tls,
             identity,
             shown,
@@ -250,6 +269,11 @@ impl Daemon {
         self.http.as_ref().map(Http::address)
     }
 
+    /// Whether it belongs to a cluster.
+    pub(crate) fn is_member(&self) -> bool {
+        self.reception.state_version.load(Relaxed) > 0
+    }
+
     /// Who it is, by its certificate.
     pub fn identity(&self) -> &Identity {
         &self.identity
@@ -260,6 +284,7 @@ impl Daemon {
         let tls = self.tls.clone();
         let (credentials, _) = blocking(move || credentials(&tls)).await??;
         self.endpoint.reload(&credentials)?;
+        self.gateway.reload(&credentials);
         // A runtime that is gone tells nobody.
         let _ = self.reception.doors.done.send(Happened::Renewed(summary(credentials.identity())));
         self.shown.send_replace(credentials.identity().clone());
@@ -283,6 +308,9 @@ impl Daemon {
     /// Stops in order: takes on no more, finishes what is under way within five seconds, closes connections, closes the
     /// store.
     pub async fn stop(mut self) -> Result<(), Fault> {
+        if !self.drain.is_zero() && self.reception.doors.done.send(Happened::Drain).is_ok() {
+            tokio::time::sleep(self.drain).await;
+        }
         self.reception.is_stopping.store(true, Relaxed);
         self.accepting.abort();
         // A runtime that is gone already has nothing under way.
@@ -294,6 +322,7 @@ impl Daemon {
         }
         tokio::time::sleep(LINGER).await;
         self.endpoint.shutdown("the node is stopping", FAREWELL).await;
+        self.gateway.stop().await;
         if let Some(http) = self.http.take() {
             http.stop().await;
         }

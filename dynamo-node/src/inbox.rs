@@ -44,11 +44,22 @@ pub(crate) enum Happened {
     /// Another node says something; it was checked that it says it in its own name, and to this node.
     Said(Envelope),
     /// Somebody asks.
-    Asked(Ask, Responder),
+    Asked(Ask, ReplyTo),
     /// The node shows another certificate from now on.
     Renewed(CertificateSummary),
+    /// The node is about to stop, and leaves its work to others.
+    Drain,
     /// No more is to be taken on: what is under way is finished, then the runtime ends.
     Stop,
+}
+
+/// Who waits for an answer.
+#[derive(Debug)]
+pub(crate) enum ReplyTo {
+    /// A caller over QUIC.
+    Link(Responder),
+    /// A task of this process.
+    Gateway(tokio::sync::oneshot::Sender<dynamo_core::effect::Reply>),
 }
 
 /// What is asked, by plane.

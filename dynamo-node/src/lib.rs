@@ -13,6 +13,8 @@
 //! | `audit` | who changed what, and who was refused, on disk before anybody is told |
 //! | `http` | numbers and checks of health for whoever runs on the same machine |
 //! | `server` | what callers ask, made into inputs |
+//! | [`gateway`] | HTTP and the Redis protocol, for applications |
+//! | `service` | what systemd is told: ready, status, watchdog |
 //! | [`store`] | the disk: operations in, completions out |
 //! | [`pid_file`] | which process has something, for as long as it lives |
 //! | [`telemetry`] | log lines, and what is measured |
@@ -30,6 +32,7 @@ pub mod cli;
 mod clocks;
 pub mod config;
 pub mod dev;
+pub mod gateway;
 mod http;
 mod inbox;
 pub mod lines;
@@ -39,6 +42,7 @@ mod rehearsal;
 mod runtime;
 mod seeds;
 mod server;
+mod service;
 pub mod shutdown;
 pub mod store;
 pub mod telemetry;

@@ -62,11 +62,22 @@ impl Write for StandardError {
     }
 }
 
+/// Set once the log is written in JSON.
+pub(crate) static JSON: std::sync::Once = std::sync::Once::new();
+
+/// Says why the program ends.
+pub fn say_last(text: &str) {
+    say(&if JSON.is_completed() { stamped("ERROR", text) } else { format!("{text}\n") });
+}
+
 /// A line as the log has them, for what cannot go through it.
 pub(crate) fn stamped(level: &str, text: &str) -> String {
     let mut line = String::new();
     // A clock that cannot be told is no reason to say nothing.
     let _ = SystemTime.format_time(&mut Writer::new(&mut line));
+    if JSON.is_completed() {
+        return format!("{}\n", serde_json::json!({ "timestamp": line, "level": level, "message": text }));
+    }
     line + &format!(" {level:>5} {text}\n")
 }
 

@@ -33,7 +33,7 @@ fn main() -> ExitCode {
     };
     let exit = ended.map_or_else(
         |trouble| {
-            lines::say(&format!("{trouble}\n"));
+            lines::say_last(&trouble.to_string());
             trouble.exit
         },
         |()| Exit::Done,
@@ -44,7 +44,7 @@ fn main() -> ExitCode {
 
 fn run(args: &RunArgs) -> Result<(), Trouble> {
     let config = Config::read(&args.config)?;
-    telemetry::start(args.log_level.as_deref(), &config.log.level)?;
+    telemetry::start(args.log_level.as_deref(), &config.log)?;
     let threads =
         tokio::runtime::Builder::new_multi_thread().worker_threads(config.threads()).enable_all().build();
     let runtime = threads.map_err(|error| Trouble {

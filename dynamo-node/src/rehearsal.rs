@@ -34,6 +34,10 @@ pub(crate) fn check(config: &Config) -> Result<Credentials, Trouble> {
         let bound = |address: SocketAddr| TcpListener::bind(address).map(drop);
         is_free(bound(address)).map_err(|source| StartError::Http { address, source })?;
     }
+    for address in config.gateway.addresses().filter(|_| !config.gateway.optional) {
+        is_free(TcpListener::bind(address).map(drop))
+            .map_err(|source| StartError::Gateway { address, source })?;
+    }
     let dir = &config.data_dir;
     may_write_below(dir).map_err(|source| StartError::Store(OpenError::Io { path: dir.clone(), source }))?;
     store::check(dir, credentials.identity().cluster, node).map_err(StartError::Store)?;

@@ -20,15 +20,16 @@ use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time;
 use dynamo_transport::{Endpoint, Responder};
 use shared::id::NodeId;
-use shared::wire::admin::AdminResult;
+use shared::wire::admin::{Admin, AdminResult};
 use shared::wire::look::{Look, LookResult, NodeStatus, Seen};
 use shared::wire::operation::Transfer;
+use shared::wire::plan::Author;
 use shared::wire::telemetry::StoredRange;
 use shared::wire::vitals::{LastWords, Machine};
 
 use crate::audit::{Asked, Auditor};
 use crate::clocks::Clocks;
-use crate::inbox::{Ask, BATCH_MAX, Happened, Inbox};
+use crate::inbox::{Ask, BATCH_MAX, Happened, Inbox, ReplyTo};
 use crate::peers::Peers;
 use crate::server::{self, Reception, answer};
 use crate::store::{Completion, RangeSize, Store};
@@ -69,7 +70,7 @@ pub(crate) struct Runtime {
     /// What the core wants to have done; from the start, what it wanted when it was made.
     pub(crate) effects: Effects,
     /// Calls under way.
-    pub(crate) waiting: HashMap<CallId, Responder>,
+    pub(crate) waiting: HashMap<CallId, ReplyTo>,
     pub(crate) calls: u64,
     pub(crate) recorder: Recorder,
     pub(crate) archiver: Archiver,
@@ -197,7 +198,7 @@ impl Runtime {
                     }
                     Input::Peer(envelope)
                 }
-                Happened::Asked(Ask::Look(Look::Telemetry(since)), responder) => {
+                Happened::Asked(Ask::Look(Look::Telemetry(since)), ReplyTo::Link(responder)) => {
                     self.archiver.answer(since, responder);
                     continue;
                 }
@@ -228,6 +229,12 @@ impl Runtime {
                     self.monitor.machine.certificate = certificate;
                     self.describe();
                     continue;
+                }
+                Happened::Drain => {
+                    self.calls += 1;
+                    let author =
+                        Author { name: self.reception.name.to_string(), serial: self.endpoint.serial() };
+                    Input::Admin(CallId(self.calls), author, Admin::Drain { drain: true })
                 }
                 Happened::Stop => {
                     self.monitor.machine.last_words = Some(LastWords::Stopped);
@@ -263,12 +270,15 @@ impl Runtime {
         self.peers.offer(&Envelope { from, boot, to, edition: None, is_draining: false, body });
     }
 
-    fn call(&mut self, ask: Ask, responder: Responder) -> Input {
+    fn call(&mut self, ask: Ask, responder: ReplyTo) -> Input {
         self.calls += 1;
         let call = CallId(self.calls);
         self.waiting.insert(call, responder);
         match ask {
-            Ask::Client(request) => Input::Client(call, request),
+            Ask::Client(request) => {
+                tracing::trace!(call = call.0, request = %request.id, "a request is taken on");
+                Input::Client(call, request)
+            }
             Ask::Look(look) => Input::Look(call, look),
             Ask::Admin(author, admin, asked) => {
                 self.audited.insert(call, asked);
@@ -338,20 +348,29 @@ impl Runtime {
     }
 
     fn reply_to_caller(&mut self, call: CallId, reply: Reply) {
-        let Some(responder) = self.waiting.remove(&call) else { return };
-        match reply {
-            Reply::Client(response) => answer(responder, &response),
-            Reply::Admin(result) => self.tell_administrator(call, &result, responder),
-            Reply::Look(result) => self.show(result, responder),
+        let Some(to) = self.waiting.remove(&call) else { return };
+        if let Reply::Client(response) = &reply
+            && let Err(failure) = &response.result
+        {
+            tracing::debug!(call = call.0, code = failure.code(), %failure, "a request has failed");
+        }
+        match (reply, to) {
+            (Reply::Admin(result), to) => self.tell_administrator(call, &result, to),
+            (Reply::Client(response), ReplyTo::Link(responder)) => answer(responder, &response),
+            (Reply::Look(result), ReplyTo::Link(responder)) => self.show(result, responder),
+            (reply, ReplyTo::Gateway(task)) => drop(task.send(reply)),
         }
     }
 
     /// Once it is in the audit.
-    fn tell_administrator(&mut self, call: CallId, result: &AdminResult, responder: Responder) {
+    fn tell_administrator(&mut self, call: CallId, result: &AdminResult, to: ReplyTo) {
         tracing::info!(?result, "an administrator's request is answered");
         let Some(asked) = self.audited.remove(&call) else { return };
         let (told, version) = (result.clone(), self.reception.state_version.load(Relaxed));
-        self.auditor.answered(asked, result, version, move || answer(responder, &told));
+        self.auditor.answered(asked, result, version, move || match to {
+            ReplyTo::Link(responder) => answer(responder, &told),
+            ReplyTo::Gateway(task) => drop(task.send(Reply::Admin(told))),
+        });
     }
 
     /// Fills in what only the daemon knows.
@@ -417,7 +436,9 @@ impl Runtime {
         match notice {
             Notice::Adopted { version } => {
                 self.adopt();
-                tracing::info!(version, "a cluster state is in force");
+                let transition = self.node.declared().and_then(|declared| declared.state.transition.as_ref());
+                let operation = transition.map(|transition| tracing::field::display(transition.operation));
+                tracing::info!(version, operation, "a cluster state is in force");
             }
             Notice::Forked { node } => {
                 tracing::error!(peer = %self.name_of(*node), "it has a cluster state of another line than ours");
@@ -451,6 +472,7 @@ impl Runtime {
         let Some(declared) = self.node.declared() else { return };
         self.reception.state_version.store(declared.state.version, Relaxed);
         self.monitor.adopted(self.clocks.now(), |node| declared.state.members.contains_key(&node));
+        self.reception.declared.send_replace(Some(Arc::clone(declared)));
         self.endpoint.revoke(declared.state.revoked.keys().cloned().collect());
         if declared.state.revoked.contains_key(&self.endpoint.serial()) {
             tracing::error!(

@@ -10,6 +10,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 
 use crate::daemon::{Daemon, Fault};
+use crate::service;
 use crate::trouble::{Exit, Trouble};
 
 /// How long a node that was told to stop may go on with its start, so that it can be stopped in order.
@@ -63,18 +64,25 @@ impl Signals {
     /// SIGTERM and SIGINT stop it. SIGHUP makes it read its certificates again; it keeps the old ones if the new ones
     /// cannot be used.
     pub async fn run(mut self, mut daemon: Daemon) -> Result<(), Trouble> {
+        let mut reporting = pin!(service::report(daemon.asker.clone(), daemon.is_member()));
         while !self.is_told_to_stop {
             tokio::select! {
+                never = &mut reporting => match never {},
                 _ = self.terminate.recv() => self.is_told_to_stop = true,
                 _ = self.interrupt.recv() => self.is_told_to_stop = true,
-                _ = self.hang_up.recv() => match daemon.reload().await {
-                    Ok(()) => tracing::info!("new certificates are in use"),
-                    Err(error) => tracing::error!(%error, "the new certificates cannot be used, the old ones stay"),
-                },
+                _ = self.hang_up.recv() => {
+                    service::tell(&[sd_notify::NotifyState::Reloading]);
+                    match daemon.reload().await {
+                        Ok(()) => tracing::info!("new certificates are in use"),
+                        Err(error) => tracing::error!(%error, "the new certificates cannot be used, the old ones stay"),
+                    }
+                    service::tell(&[sd_notify::NotifyState::Ready]);
+                }
                 fault = daemon.failed() => return Err(fault.into()),
             }
         }
         tracing::info!("stopping");
+        service::tell(&[sd_notify::NotifyState::Stopping, sd_notify::NotifyState::Status("stopping")]);
         if let Ok(stopped) = timeout(STOP_MAX, daemon.stop()).await {
             stopped?;
         } else {

@@ -254,7 +254,7 @@ fn a_node_that_cannot_start_ends_it_with_what_the_node_said() {
     drop(taken);
 
     let good = fs::read_to_string(&file).unwrap();
-    fs::write(&file, good.replace("listen", "lissten")).unwrap();
+    fs::write(&file, good.replacen("listen", "lissten", 1)).unwrap();
     let failed = lab.run("dynamo-node", &["dev"]).expect_code(1);
     assert!(failed.stderr.contains("node-2 ended with exit code 2"), "{}", failed.stderr);
     assert!(failed.stderr.contains("unknown key `lissten`"), "{}", failed.stderr);

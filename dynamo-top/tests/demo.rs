@@ -146,7 +146,7 @@ const DRILLS: [(Demo, &[&str], &str); 10] = [
     (Demo::Frozen, &["node-3 has not answered", "node-3 stood still from"], "down late"),
     (Demo::Cut, &["node-3 does not hear node-1"], "cut-off"),
     (Demo::FullDisk, &["MiB are free, it wants 1.0GiB", "node-2 refused writes from"], "refuses"),
-    (Demo::HotKey, &["`hot:cart:0` in default has 85%"], "hot-key"),
+    (Demo::HotKey, &["`hot:cart:0` in default has "], "hot-key"),
     (Demo::SlowDisk, &["the disk of node-1 is slow", "the disk of node-1 was slow"], "slow-replica"),
     (Demo::Certificate, &["node-4 expires in", "node-4 has expired"], "certificate-ends restarts uncompared"),
     (

@@ -35,7 +35,10 @@ const SECTIONS: &[Section] = &[
             ("moves", "What is staged, the operation under way, its transfers."),
             ("upkeep", "Hints, comparing, siblings, reaping."),
             ("events", "Nodes that went down and came back, starts, plans, operations, the audit."),
-            ("findings", "What is wrong, the worst first, each with the dynamo-ctl command that mends it."),
+            (
+                "findings",
+                "What dynamo-ctl doctor finds, in the same order: each cause with its symptoms, and the command that mends it.",
+            ),
         ],
     ),
     Section::Terms(
@@ -87,7 +90,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "--demo",
-                "A recording that is built in. Its cluster is real: three nodes under load, one that joins, one that dies and comes back, a hot key.",
+                "A recording that is built in. Its cluster is real: three nodes under load, one that joins, one that dies and comes back, a hot key. With a name it plays one of ten incidents instead.",
             ),
             ("a cut-off end", "What comes before it is played; the line is named, and the exit status is 1."),
         ],

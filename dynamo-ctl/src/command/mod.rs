@@ -1,6 +1,7 @@
 //! The commands. Each verb has a file that implements [`Verb`](crate::verb::Verb), and each group has a folder with a list like this one.
 
 mod audit;
+mod backup;
 mod bench;
 mod bucket;
 mod cert;
@@ -19,6 +20,7 @@ mod import;
 mod keys;
 mod latency;
 mod man;
+mod metrics;
 mod node;
 mod op;
 mod place;
@@ -28,6 +30,7 @@ mod put;
 mod repair;
 mod ring;
 mod status;
+mod token;
 mod trace;
 mod transfer;
 mod upgrade;
@@ -40,6 +43,7 @@ pub(crate) const COMMANDS: &[Entry] = &[
     verb::<health::Health>("health"),
     verb::<doctor::Doctor>("doctor"),
     verb::<latency::Latency>("latency"),
+    verb::<metrics::Metrics>("metrics"),
     cluster::GROUP,
     verb::<get::Get>("get"),
     verb::<put::Put>("put"),
@@ -49,6 +53,8 @@ pub(crate) const COMMANDS: &[Entry] = &[
     verb::<explain::Explain>("explain"),
     verb::<import::Import>("import"),
     verb::<export::Export>("export"),
+    backup::GROUP,
+    verb::<backup::restore::Restore>("restore"),
     verb::<bench::Bench>("bench"),
     node::GROUP,
     ring::GROUP,
@@ -62,6 +68,7 @@ pub(crate) const COMMANDS: &[Entry] = &[
     upgrade::GROUP,
     audit::GROUP,
     cert::GROUP,
+    token::GROUP,
     profile::GROUP,
     config::GROUP,
     verb::<completion::Completion>("completion"),

@@ -249,6 +249,10 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
     let under_way = view.operations.iter().find(|operation| !operation.state.is_over());
     let operation = under_way.map(|operation| OperationForm::new(operation, view));
     let staged: Vec<String> = view.staged.iter().map(|staged| staged.change.to_string()).collect();
+    lines.extend(operation.iter().map(OperationForm::line));
+    if !staged.is_empty() {
+        lines.push(format!("staged: {}", staged.join(", ")));
+    }
     let head = StatusHead {
         cluster: map.name.to_string(),
         id: map.cluster.to_string(),

@@ -53,12 +53,17 @@ pub struct SiblingOut {
 impl SiblingOut {
     /// As a get found it.
     pub fn new(sibling: &Sibling, map: &ClusterMap) -> Self {
+        Self { written_by: sibling.dot.node.map(|node| map.name_of(node)), ..Self::unsigned(sibling) }
+    }
+
+    /// Without the node that wrote it, whose name may be forgotten while the value stays.
+    pub fn unsigned(sibling: &Sibling) -> Self {
         Self {
             value: sibling.value.as_ref().map(|value| value.as_bytes().into()),
             deleted: sibling.value.is_none(),
             expires_ms: until(sibling.expires_ms),
             written_ms: sibling.wall_ms,
-            written_by: sibling.dot.node.map(|node| map.name_of(node)),
+            written_by: None,
         }
     }
 }

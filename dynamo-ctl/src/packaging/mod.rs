@@ -30,8 +30,11 @@ pub const CONCEPTS: &str = include_str!("dynamo.md");
 /// From empty machines to a first put: `dynamo-first-cluster(7)`.
 pub const FIRST_CLUSTER: &str = include_str!("first_cluster.md");
 
-/// Alerts, backups and maintenance: `dynamo-operations(7)`.
-const OPERATIONS: &str = include_str!("operations.md");
+/// The handbook: `dynamo-operations(7)`.
+pub const OPERATIONS: &str = include_str!("operations.md");
+
+/// HTTP and the Redis protocol: `dynamo-applications(7)`.
+pub const APPLICATIONS: &str = include_str!("applications.md");
 
 /// From one release to the next, and back: `dynamo-upgrade(7)`.
 pub const UPGRADE: &str = include_str!("upgrade.md");
@@ -104,6 +107,7 @@ pub fn manual(command: Command) -> Vec<Page> {
     pages.push(prose::page("dynamo", "7", CONCEPTS));
     pages.push(prose::page("dynamo-first-cluster", "7", FIRST_CLUSTER));
     pages.push(prose::page("dynamo-operations", "7", OPERATIONS));
+    pages.push(prose::page("dynamo-applications", "7", APPLICATIONS));
     pages.push(prose::page("dynamo-upgrade", "7", UPGRADE));
     pages.push(prose::page("dynamo-authority", "7", AUTHORITY));
     pages
@@ -120,6 +124,7 @@ fn sections(page: &str) -> Vec<Section> {
         PROGRAM => &[
             "dynamo(7)",
             "dynamo-first-cluster(7)",
+            "dynamo-applications(7)",
             "dynamo-operations(7)",
             "dynamo-upgrade(7)",
             "dynamo-authority(7)",

@@ -12,6 +12,10 @@ pub const RECIPES: &[(&str, &str)] = &[
         "aws dynamodb scan --table-name carts --output json | jq '.Items[] | {key: .id.S, value: tojson}' | dynamo-ctl import",
     ),
     (
+        "DynamoDB export",
+        "zcat AWSDynamoDB/*/data/*.json.gz | jq '.Item | {key: .id.S, value: tojson}' | dynamo-ctl import",
+    ),
+    (
         "Cassandra",
         "cqlsh -e \"COPY shop.carts (id, body) TO STDOUT WITH HEADER = TRUE AND ESCAPE = '\\\"'\" | dynamo-ctl import --key-column id --value-column body",
     ),

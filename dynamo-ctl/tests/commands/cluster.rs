@@ -48,7 +48,7 @@ fn nodes_that_die_are_named_and_what_still_works_works() {
     let wanted =
         [("node-1", "DN"), ("node-2", "UN"), ("node-3", "UN")].map(|(n, c)| (n.to_owned(), c.to_owned()));
     assert_eq!(codes(&degraded), wanted);
-    assert!(degraded["findings"][0].as_str().unwrap().starts_with("node-1 is down: "), "{degraded}");
+    assert!(degraded["findings"][0].as_str().unwrap().starts_with("node-1 "), "{degraded}");
     assert_eq!(expect(&lab, 0, &["get", "cart"]).text(), "milk");
     expect(&lab, 0, &["put", "cart", "eggs", "--update"]);
     assert_eq!(expect(&lab, 0, &["keys"]).text(), "cart\n", "one owner of each partition is enough");

@@ -48,12 +48,13 @@ fn data_comes_in_from_wherever_it_is() {
         fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     }
+    shell(&lab, r#"mkdir -p AWSDynamoDB/1/data; for n in 1 2; do echo '{"Item":{"id":{"S":"DynamoDB export:'$n'"},"n":{"N":"1"}}}' | gzip >AWSDynamoDB/1/data/$n.json.gz; done"#).expect_code(0);
     for (store, line) in RECIPES {
         let done = shell(&lab, line);
         assert!(done.code == 0 && done.text().contains("2 keys: 2 written"), "{store}: {done:?}");
-        if *store == "DynamoDB" {
-            let value = expect(&lab, 0, &["get", "DynamoDB:1"]).text().to_owned();
-            assert_eq!(value, r#"{"id":{"S":"DynamoDB:1"},"n":{"N":"1"}}"#);
+        if store.starts_with("DynamoDB") {
+            let value = expect(&lab, 0, &["get", &format!("{store}:1")]).text().to_owned();
+            assert_eq!(value, r#"{"id":{"S":"DynamoDB:1"},"n":{"N":"1"}}"#.replace("DynamoDB", store));
             continue;
         }
         assert_eq!(expect(&lab, 0, &["get", &format!("{store}:1")]).text(), "milk");

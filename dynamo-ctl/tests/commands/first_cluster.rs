@@ -1,19 +1,20 @@
-//! `dynamo-first-cluster(7)`, followed word for word: every command that the page shows is typed, in its order, on the machine
+//! `dynamo-first-cluster(7)` and `dynamo-operations(7)`, followed word for word: every command shown is typed, in its order, on the machine
 //! that its prompt names.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use crate::site::Site;
-use dynamo_ctl::packaging::FIRST_CLUSTER;
+use crate::site::{PACKAGING, Site, own_network};
+use dynamo_ctl::packaging::{FIRST_CLUSTER, OPERATIONS};
 use dynamo_testkit::transcript::steps;
+use dynamo_testkit::{Lab, await_until, patience::PATIENCE};
 
 #[test]
-fn the_page_leads_to_a_cluster_of_four_machines() {
+fn the_pages_lead_through_the_life_of_a_cluster() {
     let site = Site::new();
-    let steps = steps(FIRST_CLUSTER);
-    assert!(steps.len() > 30, "the page has lost its commands");
-    steps.iter().for_each(|step| site.follow(step));
+    let (first, later) = (steps(FIRST_CLUSTER), steps(OPERATIONS));
+    assert!(first.len() > 30 && later.len() > 30, "a page has lost its commands");
+    first.iter().for_each(|step| site.follow(step));
     let key = fs::read_to_string(site.lab.path().join("admin/authority/ca.key")).unwrap();
     assert!(key.starts_with("-----BEGIN ENCRYPTED PRIVATE KEY-----"), "{key}");
     for key in ["admin/authority/ca.key", "admin/alice/alice.key", "a/etc/dynamo/node-a.key"] {
@@ -22,4 +23,20 @@ fn the_page_leads_to_a_cluster_of_four_machines() {
     }
     let members = site.lab.ctl(&["node", "list", "-o", "name"]).expect_code(0);
     assert_eq!(members.text(), "node-a\nnode-b\nnode-c\nnode-d\n");
+    later.iter().for_each(|step| site.follow(step));
+}
+
+#[test]
+fn the_steps_of_the_compose_file_make_a_cluster() {
+    let lab = Lab::new();
+    let setup = |step: &str| lab.bash(&format!("sh '{PACKAGING}/container/setup' {step}"));
+    let prepare = format!("prepare {}", own_network());
+    setup(&prepare).expect_code(0);
+    lab.bash("for file in node-?/node.toml; do sed -i s,/var/lib/dynamo,data, $file; dynamo-node run --config $file >>log 2>&1 & done").expect_code(0);
+    // Compose repeats this step until it succeeds, and runs both again at each `up`.
+    assert!(await_until(PATIENCE, || setup("found").code == 0), "{:?}", setup("found"));
+    setup(&prepare).expect_code(0);
+    setup("found").expect_code(0);
+    lab.ctl(&["status", "--until", ".health == \"healthy\""]).expect_code(0);
+    assert_eq!(lab.bash("dynamo-ctl put greeting hello >&2 && dynamo-ctl get greeting").text(), "hello");
 }

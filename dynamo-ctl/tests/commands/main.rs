@@ -2,8 +2,10 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 
+mod applications;
 mod audit;
 mod authority;
+mod backup;
 mod bench;
 mod book;
 mod bucket;
@@ -16,6 +18,7 @@ mod elsewhere;
 mod examples;
 mod first_cluster;
 mod keeping;
+mod monitoring;
 mod moving;
 mod packaging;
 mod repair;

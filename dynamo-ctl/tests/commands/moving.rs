@@ -148,8 +148,7 @@ fn the_tools_find_a_cluster_of_which_nobody_is_left_whom_the_profile_names() {
     names_that_nobody_looks_up_hold_up_no_command(&lab, &cluster);
     cluster.kill9(1);
     assert_eq!(lab.ctl(&["get", "cart"]).expect_code(0).text(), "milk");
-    let told = lab.ctl(&["status"]).expect_code(10);
-    assert!(told.text().contains("node-1 is down"), "{told:?}");
+    assert!(await_until(PATIENCE, || lab.ctl(&["status"]).expect_code(10).text().contains("node-1 is down")));
 }
 
 #[test]

@@ -137,7 +137,7 @@ fn what_only_an_old_copy_of_a_store_has_is_set_aside_and_put_back_or_forgotten_b
     assert!(await_until(OVER, is_set_aside), "{:?}", lab.ctl(&["repair", "status"]));
     assert!(await_until(PATIENCE, is_up), "{:?}", lab.ctl(&["status"]));
     let noticed = expect(&lab, 0, &["status"]);
-    assert!(noticed.text().contains("! node-1 has set "), "{noticed:?}");
+    assert!(noticed.text().contains("records set aside"), "{noticed:?}");
     for key in ["wanted", "unwanted"] {
         expect(&lab, 4, &["get", key, "--r", "3"]);
     }

@@ -17,7 +17,9 @@ const OVER: &str = "10m";
 const ELSEWHERE: [&str; 3] = ["cluster init", "repair quarantine restore", "repair quarantine drop"];
 
 /// Commands whose result is words, a file, or another program's input, and why that is so.
-const WITHOUT: [(&str, &str); 6] = [
+const WITHOUT: [(&str, &str); 8] = [
+    ("backup cat", "its lines are those of `export`"),
+    ("metrics", "its result is for Prometheus"),
     ("profile use", "it changes the file of profiles, which `profile list` shows"),
     ("profile add", "the same"),
     ("profile remove", "the same"),
@@ -98,6 +100,23 @@ fn pipes(lab: &Lab, book: &mut Book) {
     let import = ["import", "carts.jsonl", "--bucket", "carts"];
     book.note_lines("import", &expect(lab, 0, &[&import[..], &["-o", "jsonl"]].concat()));
     book.note(lab, "import", 0, &[&import[..], &["--update"]].concat());
+    for (command, arguments) in [
+        ("backup create", "backups"),
+        ("backup list", "backups"),
+        ("backup verify", "backups"),
+        ("backup prune", "backups --keep-last 1"),
+        ("restore", "backups"),
+        ("token issue", "shop --bucket carts"),
+        ("token list", ""),
+        ("token revoke", "shop --yes"),
+    ] {
+        book.note(
+            lab,
+            command,
+            0,
+            &command.split(' ').chain(arguments.split_whitespace()).collect::<Vec<_>>(),
+        );
+    }
     let line = "bench --keys 4 --count 8 --warm-up 0s --concurrency 2 --gate errors<=0 --cleanup";
     book.note(lab, "bench", 0, &line.split(' ').collect::<Vec<_>>());
 }

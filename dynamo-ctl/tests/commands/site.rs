@@ -1,6 +1,6 @@
 //! The machines of the manual pages, on which every command of a page is typed as it stands there.
 //!
-//! What is put in place of the page's own: the addresses 192.0.2.1 to .4 are addresses of this machine's loopback, `/etc`
+//! What is put in place of the page's own: the addresses 192.0.2.x are addresses of this machine's loopback, `/etc`
 //! and `/var` of each machine are folders of a temporary home, `scp` copies between those, and `systemctl` knows the nodes.
 
 use std::fs;
@@ -12,17 +12,26 @@ use dynamo_testkit::transcript::Step;
 use dynamo_testkit::{Lab, Output, await_until, is_alive};
 
 /// The machines of the page, and the last number of their address.
-const MACHINES: [(&str, Option<u8>); 5] =
-    [("admin", None), ("a", Some(1)), ("b", Some(2)), ("c", Some(3)), ("d", Some(4))];
+const MACHINES: [(&str, Option<u8>); 6] =
+    [("admin", None), ("a", Some(1)), ("b", Some(2)), ("c", Some(3)), ("d", Some(4)), ("e", Some(5))];
 
 pub(crate) struct Site {
     pub(crate) lab: Lab,
-    /// The first three numbers of addresses that nobody else on this machine uses.
     network: String,
 }
 
 /// How many sites this program has made: each has a network of its own.
 static SITES: AtomicU32 = AtomicU32::new(0);
+
+/// What packagers get.
+pub(crate) const PACKAGING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/packaging");
+
+/// The first three numbers of addresses that nobody else on this machine uses.
+pub(crate) fn own_network() -> String {
+    let number = std::process::id().wrapping_mul(8).wrapping_add(SITES.fetch_add(1, Relaxed));
+    let [.., high, low] = number.to_be_bytes();
+    format!("127.{}.{low}", 64 + high % 128)
+}
 
 impl Site {
     /// Machines with nothing on them.
@@ -35,15 +44,14 @@ impl Site {
         fs::create_dir(&bin).unwrap();
         // Over there is a folder here, and the node of a machine is the one that was started in its folder.
         for (program, line) in [
+            ("chown", "true"),
             ("scp", "exec cp -p \"$@\""),
             ("systemctl", "[ \"$1\" = reload ] && kill -HUP \"$(cat node.pid)\""),
         ] {
             fs::write(bin.join(program), format!("#!/bin/sh\n{line}\n")).unwrap();
             fs::set_permissions(bin.join(program), fs::Permissions::from_mode(0o755)).unwrap();
         }
-        let number = std::process::id().wrapping_mul(8).wrapping_add(SITES.fetch_add(1, Relaxed));
-        let [.., high, low] = number.to_be_bytes();
-        Self { lab, network: format!("127.{}.{low}", 64 + high % 128) }
+        Self { lab, network: own_network() }
     }
 
     /// The command as it is typed here.
@@ -65,6 +73,12 @@ impl Site {
 
     /// Types a command, and looks whether it ends and says what the page has it say.
     pub(crate) fn follow(&self, step: &Step) {
+        match step.command.as_str() {
+            "systemctl restart dynamo-node" => return self.restart(&step.machine),
+            "systemctl disable --now dynamo-node" => return self.stop(&step.machine),
+            "systemctl enable --now dynamo-node" => return self.start(&step.machine),
+            _ => {}
+        }
         let reloads = self.reloads(&step.machine);
         let output = self.run(step);
         let told = || format!("{}$ {}\n{}\n{}", step.machine, step.command, output.stderr, self.logs());
@@ -83,11 +97,18 @@ impl Site {
     }
 
     /// Ends the node of a machine, and starts it again as the page did.
-    #[allow(dead_code, reason = "each test file uses its part of the site")]
     pub(crate) fn restart(&self, machine: &str) {
+        self.stop(machine);
+        self.start(machine);
+    }
+
+    fn stop(&self, machine: &str) {
         let pid = fs::read_to_string(self.lab.path().join(machine).join("node.pid")).unwrap();
         self.lab.shell(&format!("kill {pid}")).expect_code(0);
         self.wait(|| !is_alive(pid.trim().parse().unwrap()));
+    }
+
+    fn start(&self, machine: &str) {
         let command = "dynamo-node run --config /etc/dynamo/node.toml".to_owned();
         self.follow(&Step { machine: machine.to_owned(), command, code: 0, output: Vec::new() });
     }

@@ -1,24 +1,21 @@
-//! The systemd unit of `dynamo-first-cluster(7)`: with it a machine comes back from a power cut, and nobody has to be there.
+//! The systemd unit: with it a machine comes back from a power cut, and nobody has to be there.
 
 use std::fs;
+use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use dynamo_ctl::packaging::FIRST_CLUSTER;
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Lab, await_until};
 use dynamo_transport::{Authority, Subject, Window};
 use shared::id::{ClusterId, NodeId};
 
-/// What systemd reads of the page.
+/// What systemd reads.
 struct Unit(&'static str);
 
 impl Unit {
-    fn of_the_page() -> Self {
-        let (_, unit) = FIRST_CLUSTER.split_once("```ini\n").unwrap();
-        Self(unit.split_once("```").unwrap().0)
-    }
+    const PACKAGED: Self = Self(include_str!("../../../shared/packaging/dynamo-node.service"));
 
     fn value(&self, name: &str) -> Option<&'static str> {
         self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
@@ -39,7 +36,7 @@ impl Unit {
     }
 }
 
-/// A node's folder, as the page makes it.
+/// A node's folder, as the manual makes it.
 struct Machine {
     lab: Lab,
     authority: Authority,
@@ -89,7 +86,7 @@ fn valid_in(hours: u64) -> Window {
 
 #[test]
 fn what_passes_by_itself_after_a_power_cut_does_not_keep_a_node_down() {
-    let (unit, machine) = (Unit::of_the_page(), Machine::new());
+    let (unit, machine) = (Unit::PACKAGED, Machine::new());
     // The clock is an hour behind, so that the certificate is not valid yet.
     let code = machine.code(&machine.config("127.0.0.1:0", valid_in(1)));
     assert!(code == 2 && unit.starts_again_after(code), "{code}");
@@ -103,4 +100,52 @@ fn what_passes_by_itself_after_a_power_cut_does_not_keep_a_node_down() {
     assert!(code == 3 && unit.starts_again_after(code), "{code}");
     before.kill().unwrap();
     before.wait().unwrap();
+}
+
+#[test]
+fn a_node_tells_systemd_how_it_is_and_logs_in_json() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--partitions", "16"]);
+    let (path, config) = (lab.path().join("notify"), cluster.node(1).join("node.toml"));
+    let systemd = UnixDatagram::bind(&path).unwrap();
+    // Read all the time: a full socket would hold the node up.
+    let (heard, messages) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        let mut buffer = [0; 4096];
+        while systemd
+            .recv(&mut buffer)
+            .is_ok_and(|length| heard.send(String::from_utf8_lossy(&buffer[..length]).into_owned()).is_ok())
+        {
+        }
+    });
+    let hear = |words: &str| {
+        assert!(
+            await_until(PATIENCE, || messages.try_iter().any(|message| message.contains(words))),
+            "{words}"
+        );
+    };
+    cluster.terminate(1);
+    fs::write(
+        &config,
+        format!("drain_ms = 200\n{}\n[log]\nformat = \"json\"\n", fs::read_to_string(&config).unwrap()),
+    )
+    .unwrap();
+    let line = format!(
+        "(WATCHDOG_PID=$BASHPID exec dynamo-node run --config '{}') >/dev/null 2>log & echo $!",
+        config.display()
+    );
+    let started = lab.shell_in(
+        lab.path(),
+        &line,
+        &[("NOTIFY_SOCKET", path.to_str().unwrap()), ("WATCHDOG_USEC", "1000000")],
+    );
+    ["STATUS=serving", "READY=1", "WATCHDOG=1"].into_iter().for_each(hear);
+    lab.shell(&format!("kill -HUP {}", started.text())).expect_code(0);
+    ["RELOADING=1", "READY=1"].into_iter().for_each(hear);
+    lab.shell(&format!("kill {}", started.text())).expect_code(0);
+    hear("STOPPING=1");
+    assert!(await_until(PATIENCE, || !dynamo_testkit::is_alive(started.text().trim().parse().unwrap())));
+    fs::remove_file(cluster.node(1).join("node.key")).unwrap();
+    lab.bash(&format!("dynamo-node run --config '{}' 2>>log", config.display())).expect_code(2);
+    lab.shell("cat log && jq -es 'length > 2 and all(.level and .timestamp)' log").expect_code(0);
 }

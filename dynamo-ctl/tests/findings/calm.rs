@@ -191,14 +191,20 @@ fn clock(stage: &mut Stage) {
     stage.cluster.kill9(3);
     let library = library.display().to_string();
     stage.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("CLOCK_AHEAD_S", "60"), ("SYNC_MS", "200")]);
-    let slow = stage.find_by(Code::SlowReplica, Some("node-3"), &[], |stage| {
-        _ = stage.run("put slow again --update --w 3")
-    });
-    assert!(slow.what.starts_with("the disk of node-3 is slow since "), "{slow:?}");
+    // Its answers may be found slow before its disk is.
+    let names_the_disk = || {
+        _ = stage.run("put slow again --update --w 3");
+        stage.run("doctor --only slow-replica").text().contains("the disk of node-3 is slow since ")
+    };
+    assert!(
+        dynamo_testkit::await_until(dynamo_testkit::patience::PATIENCE, names_the_disk),
+        "{:?}",
+        stage.run("doctor")
+    );
     let found = stage.find(Code::Clock, Some("node-3"), &[]);
     assert!(found.what.contains("ahead of the others") && found.severity == "warning", "{found:?}");
     stage.expect(10, &found.command);
-    let own = stage.lab.shell(&format!("LD_PRELOAD={library} CLOCK_AHEAD_S=3600 dynamo-ctl doctor --only own-clock --threshold clock-difference=5m"));
+    let own = stage.lab.bash(&format!("LD_PRELOAD={library} CLOCK_AHEAD_S=3600 dynamo-ctl doctor --only own-clock --threshold clock-difference=5m"));
     assert!(own.text().contains("this machine's clock is about "), "{own:?}");
     stage.cluster.kill9(3);
     believe_only_the_old_authority(stage);

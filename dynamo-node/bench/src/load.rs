@@ -61,6 +61,9 @@ pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
             report.tell(format_args!("the same, offered at {percent} % of that rate"), &turns);
         }
     }
+    for system in systems.iter().filter(|_| options.redis_benchmark) {
+        system.redis_benchmark().await?;
+    }
     Ok(())
 }
 

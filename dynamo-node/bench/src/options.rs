@@ -55,6 +55,8 @@ pub(crate) enum Choice {
     Floor,
     /// This store.
     Dynamo,
+    /// This store, through its Redis port.
+    Resp,
     /// etcd, if it is installed.
     Etcd,
     /// Redis, if it is installed.
@@ -68,7 +70,7 @@ pub(crate) struct Options {
         long = "system",
         value_name = "SYSTEM",
         value_delimiter = ',',
-        default_value = "floor,dynamo,etcd,redis"
+        default_value = "floor,dynamo,resp,etcd,redis"
     )]
     pub(crate) systems: Vec<Choice>,
     /// The folder with the dynamo-node to measure [default: where this program is].
@@ -92,6 +94,9 @@ pub(crate) struct Options {
     /// Freeze the last server of each system in the second half of each turn.
     #[arg(long)]
     pub(crate) freeze: bool,
+    /// At the end, run redis-benchmark against each system that speaks its protocol.
+    #[arg(long)]
+    pub(crate) redis_benchmark: bool,
     /// How often each system has its turn.
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) rounds: u32,

@@ -172,7 +172,7 @@ fn rounded(number: f64) -> String {
 
 /// What is measured.
 #[expect(clippy::print_stdout, reason = "this is the output room of the program")]
-fn say(text: &str) {
+pub(crate) fn say(text: &str) {
     println!("{text}");
 }
 

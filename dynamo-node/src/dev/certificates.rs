@@ -58,7 +58,13 @@ fn issue(
     if is_whole(pair) {
         return Ok(());
     }
-    let issued = authority.issue(&subject()?, window())?;
+    let subject = subject()?;
+    let hosts = if matches!(subject, Subject::Node { .. }) {
+        vec!["localhost".to_owned(), "127.0.0.1".to_owned()]
+    } else {
+        Vec::new()
+    };
+    let issued = authority.issue_for(&subject, window(), &hosts)?;
     issued.write(&pair.cert, &pair.key).map_err(<DevError as From<AuthorityError>>::from)
 }
 

@@ -22,7 +22,24 @@ struct NodeFile {
     seeds: Vec<Seed>,
     data_dir: PathBuf,
     pid_file: PathBuf,
+    gateway: Gateway,
     tls: Tls,
+}
+
+#[derive(Debug, Serialize)]
+struct Gateway {
+    http_listen: SocketAddr,
+    redis_listen: SocketAddr,
+    plain_text: bool,
+    anonymous: bool,
+    optional: bool,
+}
+
+/// The first free TCP port from so far above the node's UDP port on. The steps keep clear of its neighbours'.
+fn free_above(listen: SocketAddr, distance: u16) -> SocketAddr {
+    let mut ports =
+        (0..16).map(|step| SocketAddr::new(listen.ip(), listen.port().wrapping_add(distance + step * 200)));
+    ports.find(|address| std::net::TcpListener::bind(address).is_ok()).unwrap_or(listen)
 }
 
 #[derive(Debug, Serialize)]
@@ -59,6 +76,13 @@ pub(super) fn write_missing(
         seeds: particulars.seeds,
         data_dir: node.data(),
         pid_file: node.pid(),
+        gateway: Gateway {
+            http_listen: free_above(listen, 0),
+            redis_listen: free_above(listen, 100),
+            plain_text: true,
+            anonymous: true,
+            optional: true,
+        },
         tls: Tls { ca: layout.authority().cert, cert: certificate.cert, key: certificate.key },
     };
     let text = toml::to_string(&file)

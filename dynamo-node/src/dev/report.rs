@@ -39,6 +39,19 @@ impl Ready<'_> {
             format!("  {ctl} status"),
             format!("  {}", self.tool("dynamo-top")),
         ];
+        let gateway = crate::Config::read(&self.layout.node(1).config())
+            .map(|config| config.gateway)
+            .unwrap_or_default();
+        lines.extend(
+            gateway
+                .http_listen
+                .map(|address| format!("  curl http://{address}/v1/buckets/default/keys/cart:42")),
+        );
+        lines.extend(
+            gateway
+                .redis_listen
+                .map(|address| format!("  redis-cli -p {} set greeting hello", address.port())),
+        );
         if let Some((number, pid)) = self.pids.last() {
             lines.push(format!("  kill -9 {pid}    # node-{number} crashes; reads and writes go on"));
         }

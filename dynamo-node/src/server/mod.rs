@@ -14,6 +14,7 @@ pub(crate) mod strangers;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
+use dynamo_core::state::Declared;
 use dynamo_transport::{Accepted, Connection, Counters, Endpoint, Incoming, Responder};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -23,9 +24,10 @@ use shared::wire::admin::Admin;
 use shared::wire::plan::Author;
 use shared::wire::protocol::{decode_from, encode_for};
 use shared::wire::{Plane, Protocol};
+use tokio::sync::watch;
 
 use crate::audit::{Auditor, Caller, Refusal};
-use crate::inbox::{Ask, Doors, Happened};
+use crate::inbox::{Ask, Doors, Happened, ReplyTo};
 
 /// What every conversation needs to know of its node.
 #[derive(Debug)]
@@ -35,6 +37,8 @@ pub(crate) struct Reception {
     pub(crate) doors: Doors,
     /// The version of the state in force; zero: none.
     pub(crate) state_version: AtomicU64,
+    /// That state itself, for the gateway.
+    pub(crate) declared: watch::Sender<Option<Arc<Declared>>>,
     /// Requests that were refused before the core saw them.
     pub(crate) refused_requests: AtomicU64,
     pub(crate) is_stopping: AtomicBool,
@@ -48,6 +52,7 @@ impl Reception {
             name,
             doors,
             state_version: AtomicU64::new(0),
+            declared: watch::Sender::new(None),
             refused_requests: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),
             auditor,
@@ -76,14 +81,13 @@ impl Reception {
     }
 
     /// A change that stands in the audit; one that cannot be written there is not made.
-    async fn write_down(
+    pub(crate) async fn write_down(
         &self,
-        connection: &Connection,
+        caller: &Caller,
         author: Author,
         admin: Admin,
     ) -> Result<Ask, Failure> {
-        let caller = Caller::new(Some(connection.identity()), connection.remote_addr());
-        match self.auditor.asked(&caller, &admin, self.state_version.load(Relaxed)).await {
+        match self.auditor.asked(caller, &admin, self.state_version.load(Relaxed)).await {
             Ok(asked) => Ok(Ask::Admin(author, admin, asked)),
             Err(unwritten) => {
                 Err(Failure::StoreFailed { node: self.name.to_string(), reason: unwritten.to_string() })
@@ -157,7 +161,10 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
         };
         let ask = match reception.read(connection.protocol(), what, &payload).and_then(&into_wanted) {
             Ok(Wanted::Ask(ask)) => Ok(ask),
-            Ok(Wanted::Change(author, admin)) => reception.write_down(connection, author, admin).await,
+            Ok(Wanted::Change(author, admin)) => {
+                let caller = Caller::new(Some(connection.identity()), connection.remote_addr());
+                reception.write_down(&caller, author, admin).await
+            }
             Ok(Wanted::Audit { after, limit }) => {
                 tokio::spawn(look::show_audit(reception.auditor.clone(), after, limit, responder));
                 continue;
@@ -166,7 +173,7 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
         };
         match ask {
             Ok(ask) => {
-                if reception.doors.calls.send(Happened::Asked(ask, responder)).await.is_err() {
+                if reception.doors.calls.send(Happened::Asked(ask, ReplyTo::Link(responder))).await.is_err() {
                     return;
                 }
             }

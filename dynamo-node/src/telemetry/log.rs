@@ -1,7 +1,7 @@
 //! Log lines on standard error, for whoever keeps them there.
 //!
 //! Levels: `error` wants a person now, `warn` soon; `info` is a change of state; `debug` explains a connection or a
-//! refusal; nothing is logged for each request.
+//! refusal; only `trace` has a line for each request, with its id.
 //!
 //! Whoever logs never waits: see [`crate::lines`].
 
@@ -12,6 +12,7 @@ use std::panic::{self, PanicHookInfo};
 use dynamo_handouts::environment::has_colour;
 use tracing_subscriber::EnvFilter;
 
+use crate::config::{Log, LogFormat};
 use crate::lines::{self, StandardError};
 
 /// The environment's word on what is logged; goes before the configuration's.
@@ -31,17 +32,16 @@ pub struct NotALevel {
 }
 
 /// Begins to log. `wanted` goes before [`VARIABLE`], and that before `configured`. Does nothing if logging has begun.
-pub fn start(wanted: Option<&str>, configured: &str) -> Result<(), NotALevel> {
+pub fn start(wanted: Option<&str>, configured: &Log) -> Result<(), NotALevel> {
     let from_environment = std::env::var(VARIABLE).ok().filter(|text| !text.is_empty());
-    let text = wanted.or(from_environment.as_deref()).unwrap_or(configured);
+    let text = wanted.or(from_environment.as_deref()).unwrap_or(&configured.level);
     let filter = filter(text)?;
     let in_colour = has_colour(io::stderr().is_terminal(), |name| std::env::var(name).ok());
-    let begun = tracing_subscriber::fmt()
-        .compact()
-        .with_env_filter(filter)
-        .with_ansi(in_colour)
-        .with_writer(|| StandardError)
-        .try_init();
+    let lines = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| StandardError);
+    let begun = match configured.format {
+        LogFormat::Text => lines.compact().with_ansi(in_colour).try_init(),
+        LogFormat::Json => lines.json().flatten_event(true).try_init().map(|()| lines::JSON.call_once(|| ())),
+    };
     // Otherwise somebody else logs already: a test, or a program that runs nodes inside itself.
     if begun.is_ok() {
         panic::set_hook(Box::new(|panic| lines::say(&last_words(panic))));

@@ -9,13 +9,14 @@ use dynamo_handouts::{Page, prose};
 use dynamo_node::Config;
 
 /// A table of the file, the struct that it is read into, and where that stands.
-const TABLES: [(&str, &str, &str); 6] = [
+const TABLES: [(&str, &str, &str); 7] = [
     ("", "Config", include_str!("../../src/config.rs")),
     ("tls", "Tls", include_str!("../../src/config.rs")),
     ("store", "StoreConfig", include_str!("../../src/store/config.rs")),
     ("core", "Config", include_str!("../../core/src/config.rs")),
     ("log", "Log", include_str!("../../src/config.rs")),
     ("http", "Http", include_str!("../../src/config.rs")),
+    ("gateway", "GatewayConfig", include_str!("../../src/gateway/config.rs")),
 ];
 
 /// The least that a node can be started with.

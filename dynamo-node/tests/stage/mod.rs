@@ -157,9 +157,11 @@ impl Stage {
         loop {
             match Daemon::start(self.config(n)).await {
                 Ok(daemon) => return daemon,
-                Err(StartError::Address(LinkError::AddressInUse { .. }) | StartError::Store(_))
-                    if Instant::now() < deadline =>
-                {
+                Err(
+                    StartError::Address(LinkError::AddressInUse { .. })
+                    | StartError::Running { .. }
+                    | StartError::Store(_),
+                ) if Instant::now() < deadline => {
                     pause().await;
                 }
                 Err(error) => panic!("node {n} does not start: {error}"),

@@ -326,8 +326,9 @@ mod tests {
     fn at_first_everybody_is_asked_for_the_newest_and_for_the_state() {
         let mut schedule = Schedule::default();
         let due = schedule.due(1_000, &wanted(false));
-        let all = [Topic::Seconds, Topic::Map, Topic::Cluster].map(|topic| [(1, topic), (2, topic)]).concat();
-        assert_eq!(topics(&due), all);
+        let own = [1, 2].map(|node| [(node, Topic::Seconds), (node, Topic::Status)]);
+        let common = [Topic::Map, Topic::Cluster].map(|topic| [(1, topic), (2, topic)]);
+        assert_eq!(topics(&due), [own.concat(), common.concat()].concat());
         assert_eq!(topics(&schedule.due(9_000, &wanted(false))), [], "nobody is asked twice");
         schedule.answered(address(2), Topic::Seconds, None);
         let again = schedule.due(10_000, &wanted(false));

@@ -248,6 +248,11 @@ impl Client {
         self.run(call(verb)?, route::owners(map, partition), deadline).await
     }
 
+    /// Asks this node, and no other.
+    pub(crate) async fn ask_one(&self, node: Candidate, verb: Verb) -> Result<Brought, ClientError> {
+        self.run(call(verb)?, vec![node], self.deadline(None)).await
+    }
+
     /// Asks this member, and others where it is silent or cannot do it.
     pub(crate) async fn ask_members(
         &self,

@@ -1,7 +1,7 @@
 //! Listing keys: every node lists what it owns, and the pages are put in the order of the ring. Partitions that it cannot list are asked for one
 //! by one, of any of their owners.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +20,7 @@ use crate::call::{Brought, failed};
 use crate::client::{Client, strange};
 use crate::error::ClientError;
 use crate::options::KeysOptions;
+use crate::route::{self, Candidate};
 
 /// How many partitions are asked for at once, where each is asked for by itself.
 const PARTITIONS_AT_ONCE: usize = 32;
@@ -108,6 +109,52 @@ impl Client {
     ) -> Result<KeysPage, ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
         self.page(&map, bucket, partition, after, timeout).await
+    }
+
+    /// All keys of a partition that any of `r` owners has a value for. One owner alone may lack the newest.
+    pub async fn keys_by_quorum(
+        &self,
+        bucket: &Name,
+        partition: PartitionId,
+        r: u8,
+    ) -> Result<Vec<Key>, ClientError> {
+        let (bucket, map) = self.bucket(bucket).await?;
+        let owners = route::owners(&map, partition).into_iter();
+        let mut asking: JoinSet<_> =
+            owners.map(|owner| self.clone().keys_of(owner, bucket, partition)).collect();
+        let (mut union, mut answers, mut last) = (BTreeSet::new(), 0, ClientError::NoAddress);
+        while answers < r {
+            match asking.join_next().await {
+                Some(Ok(Ok(keys))) => {
+                    union.extend(keys);
+                    answers += 1;
+                }
+                Some(Ok(Err(error))) => last = error,
+                Some(Err(_)) | None => return Err(last),
+            }
+        }
+        Ok(union.into_iter().collect())
+    }
+
+    async fn keys_of(
+        self,
+        owner: Candidate,
+        bucket: BucketId,
+        partition: PartitionId,
+    ) -> Result<Vec<Key>, ClientError> {
+        let (mut all, mut after) = (Vec::new(), None);
+        loop {
+            let asked = Verb::Keys(Keys { bucket, partition, after, limit: KEYS_PAGE_MAX });
+            let page = match self.ask_one(owner.clone(), asked).await? {
+                Brought { answer: Answer::Keys(page), .. } => page,
+                other => return Err(strange(&other)),
+            };
+            all.extend(page.keys);
+            after = page.next;
+            if after.is_none() {
+                return Ok(all);
+            }
+        }
     }
 
     async fn page(

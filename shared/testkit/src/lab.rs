@@ -4,6 +4,7 @@
 use std::env;
 use std::ffi::OsStr;
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -108,6 +109,26 @@ impl Lab {
         let mut command = self.home.prepared(Command::new("bash"));
         command.args(["-c", line]).current_dir(folder).env("PATH", path).envs(settings.iter().copied());
         run(command, b"")
+    }
+
+    /// [`Self::shell_in`] the home itself.
+    pub fn bash(&self, line: &str) -> Output {
+        self.shell_in(self.path(), line, &[])
+    }
+
+    /// Whether the programs of others that a test needs are installed: `probe` is a line of the shell that says so. Where they are
+    /// not, the test is left out with a word; `DYNAMO_TOOLS_ARE_INSTALLED=1` makes that a failure.
+    pub fn has(&self, probe: &str) -> bool {
+        let probed = self.shell(probe);
+        if probed.code != 0 {
+            assert!(env::var_os("DYNAMO_TOOLS_ARE_INSTALLED").is_none(), "{probe}: {probed:?}");
+            // Past the capture of the test harness.
+            let _ = writeln!(
+                std::io::stderr(),
+                "a test is left out, since `{probe}` fails; .ci/run installs what it needs"
+            );
+        }
+        probed.code == 0
     }
 
     /// Starts `dynamo-node dev` on free ports with these further arguments, and waits until it says that it is ready.

@@ -8,7 +8,7 @@ use std::thread;
 use crate::patience::{PATIENCE, await_until};
 
 /// What a program left behind.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Output {
     /// Its exit code, or 128 and the signal that ended it, as a shell says it.
     pub code: i32,
@@ -16,6 +16,18 @@ pub struct Output {
     pub stdout: Vec<u8>,
     /// Its standard error; what is not UTF-8 is replaced.
     pub stderr: String,
+}
+
+impl std::fmt::Debug for Output {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "exit {}\nstdout: {}\nstderr: {}",
+            self.code,
+            String::from_utf8_lossy(&self.stdout),
+            self.stderr
+        )
+    }
 }
 
 impl Output {
@@ -27,13 +39,7 @@ impl Output {
     /// Itself, if the program exited with this code; a panic with all it said if not.
     #[expect(clippy::return_self_not_must_use, reason = "often the code is all that matters")]
     pub fn expect_code(self, code: i32) -> Self {
-        assert_eq!(
-            self.code,
-            code,
-            "wrong exit code\nstdout: {}\nstderr: {}",
-            String::from_utf8_lossy(&self.stdout),
-            self.stderr
-        );
+        assert_eq!(self.code, code, "{self:?}");
         self
     }
 }

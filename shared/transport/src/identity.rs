@@ -120,7 +120,7 @@ impl Identity {
     }
 
     /// The identity in a certificate, DER.
-    pub(crate) fn from_der(der: &[u8]) -> Result<Self, NotAnIdentity> {
+    pub fn from_der(der: &[u8]) -> Result<Self, NotAnIdentity> {
         let unreadable = |error: &dyn fmt::Display| NotAnIdentity::Unreadable(error.to_string());
         let (_, certificate) = X509Certificate::from_der(der).map_err(|error| unreadable(&error))?;
         let named = certificate.subject_alternative_name().map_err(|error| unreadable(&error))?;

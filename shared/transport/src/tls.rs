@@ -78,6 +78,19 @@ pub(crate) fn server(
     Ok(config)
 }
 
+impl Credentials {
+    /// What a node accepts applications with over TCP. A caller may come without a certificate, so the server has to ask for a token then.
+    pub fn tcp_server(&self) -> Result<rustls::ServerConfig, rustls::Error> {
+        let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+            .with_protocol_versions(&[&TLS13])?
+            .with_client_cert_verifier(Arc::new(crate::trust::IfShown { all: self.trust.callers() }))
+            .with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&self.key))));
+        tls.send_tls13_tickets = 0;
+        tls.session_storage = Arc::new(NoServerSessionStorage {});
+        Ok(tls)
+    }
+}
+
 /// What one dials a plane with.
 pub(crate) fn client(
     credentials: &Credentials,

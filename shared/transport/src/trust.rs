@@ -143,6 +143,33 @@ impl ClientCertVerifier for Judges<dyn ClientCertVerifier> {
     signatures_as_all!();
 }
 
+/// Judges a caller's certificate only if it shows one.
+#[derive(Debug)]
+pub(crate) struct IfShown {
+    pub(crate) all: Arc<dyn ClientCertVerifier>,
+}
+
+impl ClientCertVerifier for IfShown {
+    fn client_auth_mandatory(&self) -> bool {
+        false
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        self.all.root_hint_subjects()
+    }
+
+    fn verify_client_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        self.all.verify_client_cert(own, intermediates, now)
+    }
+
+    signatures_as_all!();
+}
+
 impl ServerCertVerifier for Judges<WebPkiServerVerifier> {
     fn verify_server_cert(
         &self,

@@ -71,7 +71,7 @@ pub(super) fn refuse_to_replace(path: &Path) -> Result<(), Problem> {
 }
 
 /// As many random bytes as an id has.
-pub(super) fn random<const BYTES: usize>() -> Result<[u8; BYTES], Problem> {
+pub(crate) fn random<const BYTES: usize>() -> Result<[u8; BYTES], Problem> {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes).map_err(|error| {
         Problem::new(Exit::Other, "no-randomness", "no random number can be had").because(error.to_string())

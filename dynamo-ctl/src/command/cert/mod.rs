@@ -1,6 +1,6 @@
 //! The verbs of `dynamo-ctl cert`.
 
-mod authority;
+pub(super) mod authority;
 pub(crate) mod expiry;
 mod init;
 mod inspect;

@@ -24,6 +24,19 @@ pub(super) const ENTRIES: &[Entry] = &[
         "The steps before it stay done.",
         "Its own error stands above. `dynamo-ctl doctor` shows what is left.",
     ),
+    entry("unknown-token", "No access token has that name.", UNCHANGED, "`dynamo-ctl token list` shows all."),
+    entry(
+        "unknown-backup",
+        "The folder has no such backup.",
+        UNCHANGED,
+        "`dynamo-ctl backup list DIR` shows all.",
+    ),
+    entry(
+        "backup-damaged",
+        "A file of a backup is missing, or does not match its hash.",
+        "Nothing of that file was restored, and nothing was pruned.",
+        "Bring it back from another copy of the folder, or take a new backup. Remove a damaged backup's file in `backups/` to prune again.",
+    ),
     entry(
         "runtime",
         "This machine gives no sockets or timers.",

@@ -11,7 +11,7 @@ use shared::key::Key;
 use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
 
-use super::policy::{Decision, Fate, Policy};
+use super::policy::{Absent, Decision, Fate, Policy};
 use crate::command::place::unknown_bucket;
 use crate::command::put::time_to_live;
 use crate::dump::sibling::Wanted;
@@ -26,54 +26,57 @@ const NOTHING_WRITTEN: &str = "; nothing was written";
 
 /// A line that is to be carried out.
 #[derive(Debug)]
-pub(super) struct Work {
-    pub(super) line: u64,
-    pub(super) bucket: Name,
-    pub(super) key: Key,
-    pub(super) siblings: Vec<Wanted>,
-    pub(super) bytes: u64,
+pub(crate) struct Work {
+    pub(crate) line: u64,
+    pub(crate) bucket: Name,
+    pub(crate) key: Key,
+    pub(crate) siblings: Vec<Wanted>,
+    pub(crate) bytes: u64,
 }
 
 /// How.
 #[derive(Debug, Clone)]
-pub(super) struct ImportOptions {
-    pub(super) policy: Policy,
-    pub(super) get: GetOptions,
-    pub(super) put: PutOptions,
-    pub(super) dry_run: bool,
+pub(crate) struct ImportOptions {
+    pub(crate) policy: Policy,
+    pub(crate) absent: Absent,
+    /// Whether a key that has only some of the siblings gets the others.
+    pub(crate) completes: bool,
+    pub(crate) get: GetOptions,
+    pub(crate) put: PutOptions,
+    pub(crate) dry_run: bool,
     /// Whether nothing more is to be begun: a line may have thousands of siblings.
-    pub(super) is_interrupted: Arc<AtomicBool>,
+    pub(crate) is_interrupted: Arc<AtomicBool>,
 }
 
 /// What became of a line.
 #[derive(Debug, Serialize)]
-pub(super) struct LineResult {
-    pub(super) line: u64,
-    pub(super) bucket: Option<Name>,
-    pub(super) key: Option<JsonBytes>,
-    pub(super) result: Fate,
+pub(crate) struct LineResult {
+    pub(crate) line: u64,
+    pub(crate) bucket: Option<Name>,
+    pub(crate) key: Option<JsonBytes>,
+    pub(crate) result: Fate,
     /// Siblings that were written, or would be.
-    pub(super) siblings_written: u64,
+    pub(crate) siblings_written: u64,
     /// Siblings that were left out, for they would have hidden at once.
-    pub(super) siblings_expired: u64,
+    pub(crate) siblings_expired: u64,
     /// What `line` counts.
     #[serde(skip)]
-    pub(super) noun: &'static str,
+    pub(crate) noun: &'static str,
     #[serde(skip)]
-    pub(super) bytes: u64,
+    pub(crate) bytes: u64,
     #[serde(skip)]
-    pub(super) exit: Exit,
-    pub(super) code: Option<&'static str>,
-    pub(super) error: Option<String>,
-    pub(super) cause: Option<String>,
-    pub(super) hint: Option<String>,
+    pub(crate) exit: Exit,
+    pub(crate) code: Option<&'static str>,
+    pub(crate) error: Option<String>,
+    pub(crate) cause: Option<String>,
+    pub(crate) hint: Option<String>,
     /// Whether what was not told to be written may be there all the same.
-    pub(super) outcome_unknown: bool,
+    pub(crate) outcome_unknown: bool,
 }
 
 impl LineResult {
     /// A line that is none.
-    pub(super) fn bad_line(line: u64, error: String) -> Self {
+    pub(crate) fn bad_line(line: u64, error: String) -> Self {
         Self::new(line).failed(Problem::new(Exit::Usage, "bad-line", error).try_this("correct the line"))
     }
 
@@ -114,7 +117,7 @@ impl LineResult {
     }
 
     /// For people, one line.
-    pub(super) fn in_words(&self) -> String {
+    pub(crate) fn in_words(&self) -> String {
         let key = match self.key.as_ref().map(JsonBytes::bytes) {
             Some(Ok(key)) => format!(" `{}`:", preview(&key, 60)),
             _ => String::new(),
@@ -143,7 +146,7 @@ impl Item for LineResult {
 }
 
 /// Carries a line out.
-pub(super) async fn carry_out(client: Client, mut work: Work, how: ImportOptions) -> LineResult {
+pub(crate) async fn carry_out(client: Client, mut work: Work, how: ImportOptions) -> LineResult {
     let mut told = LineResult {
         bucket: Some(work.bucket.clone()),
         key: Some(work.key.as_bytes().into()),
@@ -166,6 +169,12 @@ pub(super) async fn carry_out(client: Client, mut work: Work, how: ImportOptions
     };
     match how.policy.decide(&got.siblings, &work.siblings, policy) {
         Decision::Leave(fate) => LineResult { result: fate, ..told },
+        Decision::Write { fate: Fate::Written, .. } if how.absent.leaves(&got.siblings) => {
+            LineResult { result: Fate::Kept, code: Some("deleted"), ..told }
+        }
+        Decision::Write { fate: Fate::Completed, .. } if !how.completes => {
+            LineResult { result: Fate::Kept, ..told }
+        }
         Decision::Occupied => told.failed(occupied()),
         Decision::KeepsOne => told.failed(keeps_one(&work.bucket)),
         Decision::Write { which, fate, .. } if how.dry_run => {

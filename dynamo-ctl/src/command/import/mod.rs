@@ -1,8 +1,8 @@
 //! `import`: JSON, CSV and TSV into the cluster.
 
-mod apply;
+pub(super) mod apply;
 mod input;
-mod policy;
+pub(super) mod policy;
 mod resume;
 mod tally;
 
@@ -137,6 +137,8 @@ impl Verb for Import {
         }
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
         let how = ImportOptions {
+            absent: policy::Absent::Written,
+            completes: true,
             policy: self.policy.policy(),
             get: GetOptions { r: None, strict, timeout },
             put: PutOptions {

@@ -13,7 +13,7 @@ use crate::dump::sibling::Wanted;
 /// What becomes of a key that has other values already [default: the line fails].
 #[derive(Debug, Clone, Copy, Default, Args)]
 #[group(multiple = false)]
-pub(super) struct PolicyArgs {
+pub(crate) struct PolicyArgs {
     /// Leave a key alone that has other values.
     #[arg(long)]
     if_absent: bool,
@@ -28,7 +28,7 @@ pub(super) struct PolicyArgs {
 /// What becomes of a key that has other values already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Policy {
+pub(crate) enum Policy {
     /// The line fails.
     Refuse,
     /// They stay, and the line's are left out.
@@ -40,7 +40,7 @@ pub(super) enum Policy {
 }
 
 impl PolicyArgs {
-    pub(super) fn policy(self) -> Policy {
+    pub(crate) fn policy(self) -> Policy {
         match self {
             Self { if_absent: true, .. } => Policy::IfAbsent,
             Self { update: true, .. } => Policy::Update,
@@ -50,10 +50,26 @@ impl PolicyArgs {
     }
 }
 
+/// What becomes of a key that has no value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Absent {
+    Written,
+    /// It is left alone while its deletion is not purged.
+    WrittenUnlessDeleted,
+    Left,
+}
+
+impl Absent {
+    /// Whether a key of which these deletions were found is left alone.
+    pub(crate) fn leaves(self, found: &[Sibling]) -> bool {
+        self == Self::Left || (self == Self::WrittenUnlessDeleted && !found.is_empty())
+    }
+}
+
 /// What became of a line, or would.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Fate {
+pub(crate) enum Fate {
     /// The key had no value.
     Written,
     /// The key had some of the siblings and nothing else; the others are there now as well.
@@ -74,7 +90,7 @@ pub(super) enum Fate {
 
 /// What to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Decision {
+pub(crate) enum Decision {
     /// Nothing.
     Leave(Fate),
     /// Write these, in place of what was read or beside it.
@@ -87,7 +103,7 @@ pub(super) enum Decision {
 
 impl Policy {
     /// What to do with these versions on a key of which those were found.
-    pub(super) fn decide(self, found: &[Sibling], wanted: &[Wanted], bucket: ConflictPolicy) -> Decision {
+    pub(crate) fn decide(self, found: &[Sibling], wanted: &[Wanted], bucket: ConflictPolicy) -> Decision {
         let all = || (0..wanted.len()).collect::<Vec<_>>();
         let (missing, others) = compare(found, wanted);
         let is_absent = found.iter().all(|sibling| sibling.value.is_none());

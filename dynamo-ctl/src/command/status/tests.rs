@@ -307,5 +307,5 @@ async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
     assert!(said.contains(&command), "{said} has no {command}");
     let line = command.trim_matches('`').split_once(" profile ").unwrap().1.to_owned();
     assert_eq!(stage.run(&format!("profile {line}")).await.code, 0);
-    assert!(!stage.run("status").await.out.contains("the profile stage"));
+    assert!(!stage.run("status").await.out.contains("the profile stage leads"));
 }

@@ -68,6 +68,13 @@ pub(super) async fn start(
     Ok((servers, super::Connections::Dynamo(connect(&profile, options).await?)))
 }
 
+/// Where the first node speaks the Redis protocol.
+pub(super) fn redis_address(folder: &Path) -> Result<std::net::SocketAddr, Problem> {
+    let config = fs::read_to_string(folder.join("nodes/node-1/node.toml"))?;
+    let address = config.lines().find_map(|line| line.strip_prefix("redis_listen = "));
+    Ok(address.ok_or("this dynamo-node has no Redis port")?.trim_matches('"').parse()?)
+}
+
 /// Until `dev` says that the cluster serves.
 async fn await_ready(dev: &mut std::process::Child, folder: &Path) -> Result<(), Problem> {
     let log = folder.join("log");

@@ -56,17 +56,24 @@ impl System {
     /// Starts all that are wanted. Whoever is not installed is left out, and that is said.
     pub(crate) async fn start(options: &Options, folder: &Path) -> Result<Vec<Self>, Problem> {
         let mut systems = Vec::new();
+        let programs = options.programs.clone().map_or_else(own_folder, Ok)?;
         for choice in &options.systems {
             match choice {
                 Choice::Floor => systems.push(Self::new(report::FLOOR, floor::start(folder)?)),
                 Choice::Dynamo => {
-                    let programs = options.programs.clone().map_or_else(own_folder, Ok)?;
                     let started = dynamo::start(&programs, &folder.join("dynamo"), options).await?;
                     systems.push(Self::new(report::STORE, started));
                     if let Some(before) = &options.before {
                         let started = dynamo::start(before, &folder.join("before"), options).await?;
                         systems.push(Self::new(report::BEFORE, started));
                     }
+                }
+                Choice::Resp => {
+                    let folder = folder.join("resp");
+                    let (servers, _) = dynamo::start(&programs, &folder, options).await?;
+                    let connections =
+                        redis::Connections { address: dynamo::redis_address(&folder)?, asks_to_wait: false };
+                    systems.push(Self::new("this store, RESP", (servers, Connections::Redis(connections))));
                 }
                 Choice::Etcd if servers::is_installed("etcd") => {
                     systems.push(Self::new("etcd", etcd::start(folder).await?));
@@ -93,6 +100,20 @@ impl System {
     /// What its servers have used so far.
     pub(crate) fn cost(&self) -> Cost {
         Cost::of(&self.servers.processes)
+    }
+
+    /// Prints what `redis-benchmark` says of it, if it speaks that protocol.
+    pub(crate) async fn redis_benchmark(&self) -> Result<(), Problem> {
+        let Connections::Redis(connections) = &self.connections else { return Ok(()) };
+        for depth in [1, 16] {
+            let said = connections.benchmark(depth).await?;
+            report::say(&format!(
+                "\n**redis-benchmark, {}, pipeline of {depth}**\n\n{}",
+                self.name,
+                said.trim_end()
+            ));
+        }
+        Ok(())
     }
 
     /// Stops its last server for a while.

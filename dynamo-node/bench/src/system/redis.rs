@@ -12,11 +12,16 @@ use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
 use crate::Problem;
 
 pub(super) struct Connections {
-    primary: SocketAddr,
+    pub(super) address: SocketAddr,
+    /// Whether a put needs `WAIT` to reach a replica before it counts.
+    pub(super) asks_to_wait: bool,
 }
 
 /// One worker's connection: Redis answers what comes on one in order, and a `WAIT` holds up whatever is behind it.
-pub(crate) struct Hand(BufReader<TcpStream>);
+pub(crate) struct Hand {
+    stream: BufReader<TcpStream>,
+    asks_to_wait: bool,
+}
 
 pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Connections), Problem> {
     let [primary, one, two] = servers::free_tcp()?;
@@ -32,7 +37,7 @@ pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Connections)
         children.push(servers::spawn(&mut command, &folder.join(format!("redis-{}", address.port())))?);
     }
     let servers = Servers::new(children);
-    let connections = Connections { primary };
+    let connections = Connections { address: primary, asks_to_wait: true };
     let replicated = async {
         loop {
             if let Ok(mut hand) = connections.hand().await
@@ -51,9 +56,24 @@ pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Connections)
 
 impl Connections {
     pub(super) async fn hand(&self) -> Result<Hand, Problem> {
-        let stream = TcpStream::connect(self.primary).await?;
+        let stream = TcpStream::connect(self.address).await?;
         stream.set_nodelay(true)?;
-        Ok(Hand(BufReader::new(stream)))
+        Ok(Hand { stream: BufReader::new(stream), asks_to_wait: self.asks_to_wait })
+    }
+
+    pub(super) async fn benchmark(&self, depth: u32) -> Result<String, Problem> {
+        let arguments =
+            format!("-p {} -P {depth} -t set,get -d 1024 -c 64 -n 50000 -r 10000 --csv", self.address.port());
+        let ran = tokio::process::Command::new("redis-benchmark")
+            .args(arguments.split(' '))
+            .kill_on_drop(true)
+            .output()
+            .await;
+        let ran = ran.map_err(|error| format!("redis-benchmark: {error} (Debian: redis-tools)"))?;
+        if !ran.status.success() {
+            return Err(format!("redis-benchmark: {}", String::from_utf8_lossy(&ran.stderr)).into());
+        }
+        Ok(String::from_utf8(ran.stdout)?)
     }
 }
 
@@ -68,9 +88,12 @@ enum Reply {
 
 impl Hand {
     pub(super) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), Problem> {
+        if !self.asks_to_wait {
+            return self.ask(&[b"SET", key.as_bytes(), value]).await.map(drop);
+        }
         let set = command(&[b"SET", key.as_bytes(), value]);
         let wait = command(&[b"WAIT", b"1", b"10000"]);
-        self.0.get_mut().write_all(&[set, wait].concat()).await?;
+        self.stream.get_mut().write_all(&[set, wait].concat()).await?;
         match (self.reply().await?, self.reply().await?) {
             (Reply::Done, Reply::Number(1..)) => Ok(()),
             other => Err(format!("Redis has not replicated a put: {other:?}").into()),
@@ -85,17 +108,17 @@ impl Hand {
     }
 
     async fn ask(&mut self, words: &[&[u8]]) -> Result<Reply, Problem> {
-        self.0.get_mut().write_all(&command(words)).await?;
+        self.stream.get_mut().write_all(&command(words)).await?;
         self.reply().await
     }
 
     async fn reply(&mut self) -> Result<Reply, Problem> {
         let mut line = String::new();
-        self.0.read_line(&mut line).await?;
+        self.stream.read_line(&mut line).await?;
         let reply = reply(line.trim_end())?;
         if let Reply::Value(Some(bytes)) = reply {
             // The value, and the end of its line.
-            self.0.read_exact(&mut vec![0; bytes + 2]).await?;
+            self.stream.read_exact(&mut vec![0; bytes + 2]).await?;
         }
         Ok(reply)
     }

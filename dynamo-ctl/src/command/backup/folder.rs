@@ -1,0 +1,300 @@
+//! A folder of backups. No file in it ever changes, so any tool can copy it.
+//!
+//! ```text
+//! backups/ID.json        a manifest: the buckets with their settings, and the layers of each slice; then a line with its hash
+//! layers/HASH.jsonl.gz   records as `export` writes them, and {"gone": KEY}; HASH is the BLAKE3 of the text
+//! unfinished.json        the manifest of a backup that was interrupted
+//! ```
+//!
+//! A slice is a 64th of the ring. Its first layer has all its keys, and each later one what changed. Backups share layers, and no
+//! manifest refers to another.
+
+use std::collections::{BTreeSet, HashSet};
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+use serde::{Deserialize, Serialize};
+use shared::id::Name;
+use shared::key::Key;
+use shared::map::{Bucket, ClusterSettings};
+use tempfile::NamedTempFile;
+
+use crate::dump::sibling::Spelled;
+use crate::exit::Exit;
+use crate::problem::Problem;
+use crate::text::JsonBytes;
+
+pub(super) const FORMAT: u32 = 1;
+
+/// One backup.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Manifest {
+    pub(super) format: u32,
+    pub(super) id: String,
+    pub(super) cluster: Name,
+    pub(super) scope: Scope,
+    pub(super) began_ms: u64,
+    pub(super) ended_ms: u64,
+    /// The size of the layers that it wrote.
+    pub(super) added_bytes: u64,
+    pub(super) settings: ClusterSettings,
+    pub(super) buckets: Vec<SavedBucket>,
+}
+
+/// What a backup is of. Backups of one scope are a series.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Scope {
+    /// The line of the cluster's states: a cluster that is founded anew has another.
+    pub(super) lineage: String,
+    pub(super) node: Option<Name>,
+    /// Empty: all.
+    pub(super) buckets: BTreeSet<Name>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct SavedBucket {
+    pub(super) id: String,
+    pub(super) settings: Bucket,
+    pub(super) slices: Vec<Slice>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Slice {
+    pub(super) keys: u64,
+    /// The oldest first.
+    pub(super) layers: Vec<Layer>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Layer {
+    pub(super) hash: String,
+    pub(super) bytes: u64,
+}
+
+impl Manifest {
+    pub(super) fn slices(&self) -> impl Iterator<Item = &Slice> {
+        self.buckets.iter().flat_map(|bucket| &bucket.slices)
+    }
+
+    pub(super) fn layers(&self) -> impl Iterator<Item = &Layer> {
+        self.slices().flat_map(|slice| &slice.layers)
+    }
+}
+
+fn damaged(path: &Path, why: impl std::fmt::Display) -> Problem {
+    Problem::new(Exit::Other, "backup-damaged", format!("{} is damaged or missing", path.display()))
+        .because(why.to_string())
+        .try_this("bring the file back from another copy of the folder; `backup verify` tells which backups are whole")
+}
+
+/// The folder. While it is open to write, no other command writes.
+pub(super) struct Folder {
+    path: PathBuf,
+    _lock: Option<File>,
+}
+
+impl Folder {
+    pub(super) fn open(path: &Path) -> Result<Self, Problem> {
+        if !path.join("backups").is_dir() {
+            let problem = Problem::new(
+                Exit::NotFound,
+                "unknown-backup",
+                format!("{} holds no backups", path.display()),
+            );
+            return Err(problem.try_this("`dynamo-ctl backup create` takes one"));
+        }
+        Ok(Self { path: path.to_owned(), _lock: None })
+    }
+
+    /// Makes it if it is missing, for its owner alone.
+    pub(super) fn open_to_write(path: &Path) -> Result<Self, Problem> {
+        let made = ["backups", "layers"]
+            .iter()
+            .try_for_each(|below| DirBuilder::new().recursive(true).mode(0o700).create(path.join(below)));
+        let lock = made
+            .and_then(|()| File::create(path.join("lock")))
+            .map_err(|error| Problem::file("write", path, &error))?;
+        lock.try_lock().map_err(|error| {
+            Problem::new(
+                Exit::Conflict,
+                "file-taken",
+                format!("another command is writing to {}", path.display()),
+            )
+            .because(error.to_string())
+        })?;
+        Ok(Self { path: path.to_owned(), _lock: Some(lock) })
+    }
+
+    /// The names of the files in one of its folders.
+    pub(super) fn names(&self, below: &str) -> Result<BTreeSet<String>, Problem> {
+        let path = self.path.join(below);
+        let names = fs::read_dir(&path).and_then(|entries| {
+            entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
+        });
+        names.map_err(|error| Problem::file("read", &path, &error))
+    }
+
+    /// The oldest first.
+    pub(super) fn ids(&self) -> Result<Vec<String>, Problem> {
+        let names = self.names("backups")?;
+        Ok(names
+            .iter()
+            .filter(|name| !name.starts_with('.'))
+            .filter_map(|name| name.strip_suffix(".json"))
+            .map(str::to_owned)
+            .collect())
+    }
+
+    /// The newest id that begins so.
+    pub(super) fn find(&self, start: Option<&str>) -> Result<String, Problem> {
+        self.ids()?.into_iter().rfind(|id| id.starts_with(start.unwrap_or_default())).ok_or_else(|| {
+            let error = format!("{} has no backup {}", self.path.display(), start.unwrap_or("yet"));
+            Problem::new(Exit::NotFound, "unknown-backup", error)
+                .try_this("`dynamo-ctl backup list` shows all")
+        })
+    }
+
+    pub(super) fn manifest(&self, id: &str) -> Result<Manifest, Problem> {
+        let manifest = read_manifest(&self.path.join(format!("backups/{id}.json")))?;
+        Ok(Manifest { id: id.to_owned(), ..manifest })
+    }
+
+    pub(super) fn unfinished(&self) -> Option<Manifest> {
+        read_manifest(&self.path.join("unfinished.json")).ok()
+    }
+
+    /// Notes how far a backup is, after the layers that it names are safe.
+    pub(super) fn save(&self, manifest: &Manifest, is_finished: bool) -> Result<(), Problem> {
+        let save = || {
+            File::open(self.path.join("layers"))?.sync_all()?;
+            let (text, mut file) =
+                (serde_json::to_string(manifest)?, NamedTempFile::new_in(self.path.join("layers"))?);
+            writeln!(file, "{text}\n\"{}\"", blake3::hash(text.as_bytes()))?;
+            file.as_file().sync_all()?;
+            let unfinished = self.path.join("unfinished.json");
+            file.persist(&unfinished)?;
+            if is_finished {
+                fs::rename(unfinished, self.path.join(format!("backups/{}.json", manifest.id)))?;
+                self.sync()?;
+            }
+            Ok(())
+        };
+        save().map_err(|error| self.unwritten(&error))
+    }
+
+    pub(super) fn sync(&self) -> io::Result<()> {
+        File::open(self.path.join("backups"))?.sync_all()?;
+        File::open(&self.path)?.sync_all()
+    }
+
+    pub(super) fn unwritten(&self, error: &io::Error) -> Problem {
+        Problem::file("write", &self.path, error)
+    }
+
+    pub(super) fn remove(&self, name: &str) -> Result<(), Problem> {
+        let path = self.path.join(name);
+        fs::remove_file(&path).map_err(|error| Problem::file("remove", &path, &error))
+    }
+
+    pub(super) fn new_layer(&self) -> LayerWriter {
+        LayerWriter { folder: self.path.join("layers"), file: None, hasher: blake3::Hasher::new() }
+    }
+
+    fn unpacked(&self, layer: &Layer) -> Result<(PathBuf, BufReader<GzDecoder<File>>), Problem> {
+        let path = self.path.join(format!("layers/{}.jsonl.gz", layer.hash));
+        let file = File::open(&path).map_err(|error| damaged(&path, error))?;
+        Ok((path, BufReader::new(GzDecoder::new(file))))
+    }
+
+    /// Reads a layer, and compares it with its hash.
+    pub(super) fn check(&self, layer: &Layer) -> Result<(), Problem> {
+        let ((path, text), mut hasher) = (self.unpacked(layer)?, blake3::Hasher::new());
+        hasher.update_reader(text).map_err(|error| damaged(&path, error))?;
+        if hasher.finalize().to_string() == layer.hash {
+            Ok(())
+        } else {
+            Err(damaged(&path, "it does not have the contents that its name says"))
+        }
+    }
+
+    /// The newest line of each key of a slice, without its end. Nothing of a damaged slice is handed out.
+    pub(super) fn records(
+        &self,
+        slice: &Slice,
+    ) -> Result<impl Iterator<Item = Result<(Key, Vec<u8>), Problem>> + use<>, Problem> {
+        #[derive(Deserialize)]
+        struct Named {
+            key: Option<Spelled>,
+            gone: Option<Spelled>,
+        }
+        let named = |line: io::Result<Vec<u8>>| -> Result<_, Box<dyn std::error::Error>> {
+            let line = line?;
+            let Named { key, gone } = serde_json::from_slice(&line)?;
+            let line = key.is_some().then_some(line);
+            Ok((Key::new(key.or(gone).ok_or("a line has no key")?.into_bytes()?)?, line))
+        };
+        let layers =
+            slice.layers.iter().rev().map(|layer| self.check(layer).and_then(|()| self.unpacked(layer)));
+        let layers = layers.collect::<Result<Vec<_>, _>>()?.into_iter();
+        let lines = layers.flat_map(move |(path, text)| {
+            text.split(b'\n').map(move |line| named(line).map_err(|error| damaged(&path, error)))
+        });
+        let mut seen = HashSet::new();
+        Ok(lines.filter_map(move |line| {
+            line.map(|(key, line)| seen.insert(key.clone()).then_some(key).zip(line)).transpose()
+        }))
+    }
+}
+
+fn read_manifest(path: &Path) -> Result<Manifest, Problem> {
+    let text = fs::read_to_string(path).map_err(|error| damaged(path, error))?;
+    let mut lines = text.lines();
+    let whole =
+        lines.next().filter(|first| lines.next() == Some(&format!("\"{}\"", blake3::hash(first.as_bytes()))));
+    let value: serde_json::Value =
+        serde_json::from_str(whole.ok_or_else(|| damaged(path, "it does not match its hash"))?)
+            .unwrap_or_default();
+    if value.get("format") != Some(&FORMAT.into()) {
+        return Err(Problem::new(
+            Exit::Refused,
+            "refused",
+            format!("{} was written by a newer dynamo-ctl", path.display()),
+        ));
+    }
+    serde_json::from_value(value).map_err(|error| damaged(path, error))
+}
+
+/// A layer that is being written. It has no file before its first line.
+pub(super) struct LayerWriter {
+    folder: PathBuf,
+    file: Option<BufWriter<GzEncoder<NamedTempFile>>>,
+    hasher: blake3::Hasher,
+}
+
+impl LayerWriter {
+    pub(super) fn write(&mut self, line: &[u8]) -> io::Result<()> {
+        let file = match self.file.take() {
+            Some(file) => file,
+            None => BufWriter::new(GzEncoder::new(NamedTempFile::new_in(&self.folder)?, Compression::fast())),
+        };
+        self.hasher.update(line);
+        self.file.insert(file).write_all(line)
+    }
+
+    pub(super) fn write_gone(&mut self, key: &Key) -> io::Result<()> {
+        self.write(format!("{}\n", serde_json::json!({ "gone": JsonBytes::from(key.as_bytes()) })).as_bytes())
+    }
+
+    pub(super) fn finish(self) -> io::Result<Option<Layer>> {
+        let Some(file) = self.file else { return Ok(None) };
+        let (file, hash) = (file.into_inner()?.finish()?, self.hasher.finalize().to_string());
+        file.as_file().sync_all()?;
+        let bytes = file.persist(self.folder.join(format!("{hash}.jsonl.gz")))?.metadata()?.len();
+        Ok(Some(Layer { hash, bytes }))
+    }
+}

@@ -1,0 +1,241 @@
+//! `backup list`, `verify` and `cat`. None of them needs a cluster.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::io::{self, BufWriter, Write};
+use std::os::unix::ffi::OsStrExt;
+use std::path::PathBuf;
+
+use clap::Args;
+use serde::Serialize;
+use shared::id::Name;
+use shared::key::Key;
+
+use super::folder::{Folder, Layer, Manifest};
+use crate::app::App;
+use crate::exit::Exit;
+use crate::output::{Column, Document, Item, cell};
+use crate::problem::{Problem, Stop};
+use crate::text::few;
+use crate::units::{bytes_for_people, duration_for_people};
+use crate::verb::{Effect, Verb};
+
+#[derive(Debug, Default, Serialize)]
+pub(super) struct BackupRow {
+    id: String,
+    cluster: String,
+    /// Null: the whole ring.
+    node: Option<Name>,
+    buckets: Vec<Name>,
+    began_ms: u64,
+    ended_ms: u64,
+    keys: u64,
+    /// All layers that it needs, and those that it wrote itself.
+    bytes: u64,
+    added_bytes: u64,
+    state: &'static str,
+}
+
+impl BackupRow {
+    pub(super) fn new(manifest: &Manifest, state: &'static str) -> Self {
+        Self {
+            id: manifest.id.clone(),
+            cluster: manifest.cluster.to_string(),
+            node: manifest.scope.node.clone(),
+            buckets: manifest.buckets.iter().map(|bucket| bucket.settings.name.clone()).collect(),
+            began_ms: manifest.began_ms,
+            ended_ms: manifest.ended_ms,
+            keys: manifest.slices().map(|slice| slice.keys).sum(),
+            bytes: manifest.layers().map(|layer| layer.bytes).sum(),
+            added_bytes: manifest.added_bytes,
+            state,
+        }
+    }
+}
+
+impl Item for BackupRow {
+    const KIND: &str = "backup";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("BACKUP", |row| cell(&row.id)),
+        Column::new("OF", |row| cell(row.node.as_ref().map_or(row.cluster.as_str(), Name::as_str))),
+        Column::new("KEYS", |row| cell(row.keys)),
+        Column::new("SIZE", |row| cell(bytes_for_people(row.bytes))),
+        Column::new("ADDED", |row| cell(bytes_for_people(row.added_bytes))),
+        Column::new("STATE", |row| cell(row.state).bad_if(row.state == "damaged")),
+        Column::new("BUCKETS", |row| cell(few(&row.buckets, 3))),
+        Column::wide("TOOK", |row| cell(duration_for_people(row.ended_ms.saturating_sub(row.began_ms)))),
+    ];
+
+    fn name(&self) -> String {
+        self.id.clone()
+    }
+}
+
+/// Prints a row for each backup, and fails if one is damaged. With `verifies`, each layer is read once.
+fn report(app: &mut App, folder: &Folder, ids: Vec<String>, verifies: bool) -> Result<Exit, Stop> {
+    let (mut checked, mut problems, mut items) = (BTreeMap::new(), Vec::new(), Vec::new());
+    for id in ids {
+        match folder.manifest(&id) {
+            Ok(manifest) if verifies => {
+                let mut is_whole = |layer: &Layer| {
+                    *checked.entry(layer.clone()).or_insert_with(|| {
+                        folder.check(layer).map_err(|problem| problems.push(problem)).is_ok()
+                    })
+                };
+                let damaged = manifest.layers().filter(|layer| !is_whole(layer)).count();
+                items.push(BackupRow::new(&manifest, if damaged == 0 { "whole" } else { "damaged" }));
+            }
+            Ok(manifest) => items.push(BackupRow::new(&manifest, "taken")),
+            Err(problem) => {
+                items.push(BackupRow { id, state: "damaged", ..BackupRow::default() });
+                problems.push(problem);
+            }
+        }
+    }
+    app.output.document(&Document { kind: "backups", head: (), lines: Vec::new(), items })?;
+    let last = problems.pop();
+    problems.iter().for_each(|problem| app.output.note(&problem.error));
+    last.map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
+}
+
+/// List the backups in a folder, the oldest first.
+///
+/// SIZE is all that a backup needs, and ADDED what it wrote itself. The id is the moment at which it began, in UTC.
+#[derive(Debug, Args)]
+pub(super) struct BackupList {
+    /// The folder of backups.
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+}
+
+impl Verb for BackupList {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl backup list backups", "dynamo-ctl backup list backups --jq '.items[-1].ended_ms'"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let folder = Folder::open(&self.folder)?;
+        report(app, &folder, folder.ids()?, false)
+    }
+}
+
+/// Read backups, and compare every file with its hash.
+///
+/// Exits 1 if a file is damaged or missing, and 4 if the folder has no backup at all.
+#[derive(Debug, Args)]
+pub(super) struct BackupVerify {
+    /// The folder of backups.
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+    /// Only the newest backup whose id begins so, such as a date [default: all].
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+}
+
+impl Verb for BackupVerify {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl backup verify backups", "dynamo-ctl backup verify backups -o json"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let folder = Folder::open(&self.folder)?;
+        let newest = folder.find(self.backup.as_deref())?;
+        report(app, &folder, if self.backup.is_some() { vec![newest] } else { folder.ids()? }, true)
+    }
+}
+
+// Which backup, and what of it.
+#[derive(Debug, Args)]
+pub(super) struct Selection {
+    /// The folder of backups.
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+    /// The newest backup whose id begins so, such as a date [default: the newest].
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+    /// Only this bucket [default: all].
+    #[arg(short, long, value_name = "NAME")]
+    pub(super) bucket: Option<Name>,
+    /// Only this key. May be given more than once.
+    #[arg(long, value_name = "KEY")]
+    key: Vec<OsString>,
+    /// Only keys with this prefix.
+    #[arg(long, value_name = "PREFIX")]
+    prefix: Option<OsString>,
+}
+
+impl Selection {
+    /// The folder, and the manifest with only the buckets that are wanted.
+    pub(super) fn open(&self) -> Result<(Folder, Manifest), Problem> {
+        let folder = Folder::open(&self.folder)?;
+        let mut manifest = folder.manifest(&folder.find(self.backup.as_deref())?)?;
+        if let Some(name) = &self.bucket {
+            manifest.buckets.retain(|bucket| bucket.settings.name == *name);
+            if manifest.buckets.is_empty() {
+                return Err(Problem::new(
+                    Exit::NotFound,
+                    "unknown-bucket",
+                    format!("the backup {} has no bucket {name}", manifest.id),
+                ));
+            }
+        }
+        Ok((folder, manifest))
+    }
+
+    pub(super) fn wants(&self, key: &Key) -> bool {
+        (self.key.is_empty() || self.key.iter().any(|wanted| wanted.as_bytes() == key.as_bytes()))
+            && self.prefix.as_ref().is_none_or(|prefix| key.as_bytes().starts_with(prefix.as_bytes()))
+    }
+
+    /// Fails if keys were named, and none was found.
+    pub(super) fn found(&self, count: u64) -> Result<Exit, Stop> {
+        if count == 0 && !self.key.is_empty() {
+            return Err(Problem::new(Exit::NotFound, "not-found", "the backup has no such key")
+                .try_this("--backup names an older one")
+                .into());
+        }
+        Ok(Exit::Ok)
+    }
+}
+
+/// Print keys of a backup as JSON lines, to look at or for `import`.
+#[derive(Debug, Args)]
+pub(super) struct BackupCat {
+    #[command(flatten)]
+    selection: Selection,
+}
+
+impl Verb for BackupCat {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl backup cat backups --bucket carts --key cart:42",
+        "dynamo-ctl backup cat backups --prefix cart: | jq -r .key.utf8",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let ((folder, manifest), mut count) = (self.selection.open()?, 0);
+        let mut out = BufWriter::new(io::stdout());
+        for slice in manifest.slices() {
+            for record in folder.records(slice)? {
+                let (key, line) = record?;
+                if self.selection.wants(&key) {
+                    let line = String::from_utf8_lossy(&line);
+                    writeln!(
+                        out,
+                        "{}",
+                        if app.output.is_terminal {
+                            crate::text::json_for_a_terminal(&line)
+                        } else {
+                            line.as_ref().into()
+                        }
+                    )?;
+                    count += 1;
+                }
+            }
+            // Ctrl-C gets its turn.
+            tokio::task::yield_now().await;
+        }
+        out.flush()?;
+        self.selection.found(count)
+    }
+}

@@ -1,0 +1,22 @@
+//! The verbs of `dynamo-ctl backup`, and `restore`. `folder` has the format.
+
+mod create;
+mod folder;
+mod inspect;
+mod prune;
+pub(super) mod restore;
+mod throttle;
+
+use crate::verb::{Entry, group, verb};
+
+pub(super) const GROUP: Entry = group(
+    "backup",
+    "Take, check and prune backups",
+    &[
+        verb::<create::BackupCreate>("create"),
+        verb::<inspect::BackupList>("list"),
+        verb::<inspect::BackupVerify>("verify"),
+        verb::<inspect::BackupCat>("cat"),
+        verb::<prune::BackupPrune>("prune"),
+    ],
+);

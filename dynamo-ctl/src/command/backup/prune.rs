@@ -1,0 +1,143 @@
+//! `backup prune`: removes the backups that no rule keeps, and the layers that none needs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::folder::{Folder, Manifest};
+use super::inspect::BackupRow;
+use crate::app::App;
+use crate::consent::agreed;
+use crate::exit::Exit;
+use crate::output::Document;
+use crate::problem::Stop;
+use crate::units::{count, moment};
+use crate::verb::{Effect, Verb};
+
+/// Remove old backups by rules.
+///
+/// A backup stays if any rule keeps it, and the newest always does. The rules count for each cluster, node and choice of
+/// buckets apart; days are those of UTC. Nothing is removed unless every backup that stays is whole.
+#[derive(Debug, Args)]
+pub(super) struct BackupPrune {
+    /// The folder of backups.
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+    #[command(flatten)]
+    rules: Rules,
+    /// Do not ask.
+    #[arg(short, long)]
+    yes: bool,
+    /// Only say what would be removed.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Args)]
+#[group(required = true)]
+struct Rules {
+    /// Keep the newest so many.
+    #[arg(long = "keep-last", value_name = "COUNT")]
+    last: Option<usize>,
+    /// Keep the last backup of so many days that have one.
+    #[arg(long = "keep-daily", value_name = "COUNT")]
+    daily: Option<usize>,
+    /// The same for weeks, which begin on Monday.
+    #[arg(long = "keep-weekly", value_name = "COUNT")]
+    weekly: Option<usize>,
+    /// The same for months.
+    #[arg(long = "keep-monthly", value_name = "COUNT")]
+    monthly: Option<usize>,
+}
+
+impl Rules {
+    /// Which moments of a series stay.
+    fn kept(&self, series: &BTreeSet<u64>) -> BTreeSet<u64> {
+        const DAY_MS: u64 = 86_400_000;
+        let last_of_each = |most: Option<usize>, period: fn(u64) -> String| {
+            let mut newest: Vec<u64> = series.iter().rev().copied().collect();
+            newest.dedup_by_key(|at_ms| period(*at_ms));
+            newest.into_iter().take(most.unwrap_or(0))
+        };
+        last_of_each(self.last.max(Some(1)), |at_ms| at_ms.to_string())
+            .chain(last_of_each(self.daily, |at_ms| (at_ms / DAY_MS).to_string()))
+            // 1970 began on a Thursday.
+            .chain(last_of_each(self.weekly, |at_ms| ((at_ms / DAY_MS + 3) / 7).to_string()))
+            .chain(last_of_each(self.monthly, |at_ms| moment(at_ms).chars().take("2026-12".len()).collect()))
+            .collect()
+    }
+}
+
+impl Verb for BackupPrune {
+    const EFFECT: Effect = Effect::changes::<BackupRow>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl backup prune backups --keep-last 3 --dry-run",
+        "dynamo-ctl backup prune backups --keep-daily 7 --keep-weekly 4 --keep-monthly 12 --yes",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        Folder::open(&self.folder)?;
+        let folder = Folder::open_to_write(&self.folder)?;
+        let all = folder.ids()?.iter().map(|id| folder.manifest(id)).collect::<Result<Vec<_>, _>>()?;
+        let mut kept: BTreeMap<_, BTreeSet<u64>> = BTreeMap::new();
+        all.iter().for_each(|backup| _ = kept.entry(&backup.scope).or_default().insert(backup.began_ms));
+        kept.values_mut().for_each(|series| *series = self.rules.kept(series));
+        let stays =
+            |backup: &&Manifest| kept.get(&backup.scope).is_some_and(|kept| kept.contains(&backup.began_ms));
+        let (staying, going): (Vec<_>, Vec<_>) = all.iter().partition(stays);
+        if !self.dry_run {
+            let needed: BTreeSet<_> = staying.iter().flat_map(|backup| backup.layers()).collect();
+            needed.iter().try_for_each(|layer| folder.check(layer))?;
+            let question =
+                format!("remove {}, and keep {}?", count(going.len() as u64, "backup"), staying.len());
+            agreed(&mut app.output, self.yes || going.is_empty(), &question).await?;
+            // Manifests first: whatever is listed stays whole.
+            going.iter().try_for_each(|backup| folder.remove(&format!("backups/{}.json", backup.id)))?;
+            folder.sync().map_err(|error| folder.unwritten(&error))?;
+            let unfinished = folder.unfinished();
+            let needed: BTreeSet<&str> = unfinished
+                .iter()
+                .flat_map(Manifest::layers)
+                .chain(needed)
+                .map(|layer| layer.hash.as_str())
+                .collect();
+            let is_unused = |name: &&String| {
+                name.starts_with(".tmp")
+                    || name.strip_suffix(".jsonl.gz").is_some_and(|hash| !needed.contains(hash))
+            };
+            folder
+                .names("layers")?
+                .iter()
+                .filter(is_unused)
+                .try_for_each(|name| folder.remove(&format!("layers/{name}")))?;
+        }
+        let gone = if self.dry_run { "would go" } else { "removed" };
+        let items = all
+            .iter()
+            .map(|backup| BackupRow::new(backup, if stays(&backup) { "kept" } else { gone }))
+            .collect();
+        app.output.document(&Document { kind: "backups", head: (), lines: Vec::new(), items })?;
+        Ok(Exit::Ok)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_rule_keeps_the_last_backup_of_its_periods() {
+        // Twice a day until Wednesday, 2026-11-25.
+        let series = (0..100).map(|back| 1_795_608_000_000 - back * 43_200_000).collect();
+        let kept = |rules: Rules| {
+            rules.kept(&series).into_iter().map(|at_ms| moment(at_ms)[5..13].to_owned()).collect::<Vec<_>>()
+        };
+        assert_eq!(kept(Rules { last: Some(0), daily: None, weekly: None, monthly: None }), ["11-25T12"]);
+        let two = Some(2);
+        assert_eq!(
+            kept(Rules { last: two, daily: two, weekly: two, monthly: two }),
+            ["10-31T12", "11-22T12", "11-24T12", "11-25T00", "11-25T12"]
+        );
+    }
+}

@@ -1,0 +1,77 @@
+//! Bounds what a backup or a restore takes from the applications, and shows how far it is.
+
+use std::time::{Duration, Instant};
+
+use clap::Args;
+
+use crate::dump::flow::{Level, Meter};
+use crate::dump::pace::{self, Pace};
+use crate::output::Output;
+use crate::problem::Stop;
+use crate::progress::{Display, Mode};
+
+// The options of both.
+#[derive(Debug, Args)]
+pub(super) struct Limits {
+    /// At most so many keys a second, such as 500/s.
+    #[arg(long, value_name = "RATE", value_parser = pace::rate)]
+    rate: Option<f64>,
+    /// At most so many bytes a second, such as 10MiB/s.
+    #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
+    rate_bytes: Option<f64>,
+    /// Keys under way at the same time.
+    #[arg(long, value_name = "COUNT", default_value_t = 32, value_parser = clap::value_parser!(u16).range(1..=4096))]
+    pub(super) concurrency: u16,
+    /// How progress is shown on standard error; auto: a bar on a terminal, nothing off it.
+    #[arg(long, value_name = "HOW", default_value = "auto")]
+    progress: Mode,
+}
+
+pub(super) struct Throttle {
+    pub(super) level: Level,
+    name: &'static str,
+    began: Instant,
+    shown: Duration,
+    keys: Pace,
+    bytes: Pace,
+    meter: Meter,
+    display: Display,
+}
+
+impl Throttle {
+    pub(super) fn new(name: &'static str, limits: &Limits, output: &Output) -> Self {
+        Self {
+            level: Level::default(),
+            name,
+            began: Instant::now(),
+            shown: Duration::ZERO,
+            keys: Pace::new(limits.rate),
+            bytes: Pace::new(limits.rate_bytes),
+            meter: Meter::default(),
+            display: Display::new(limits.progress.quiet_off_a_terminal(), output),
+        }
+    }
+
+    /// Counts a key of so many bytes, and waits if that was too fast.
+    pub(super) async fn count(&mut self, bytes: u64, output: &mut Output) -> Result<(), Stop> {
+        let now = self.began.elapsed();
+        self.level.records += 1;
+        self.level.bytes += bytes;
+        self.keys.spend(now, 1);
+        self.bytes.spend(now, bytes);
+        if now > self.shown + Duration::from_millis(100) {
+            self.shown = now;
+            self.display.show(&self.meter.read(self.name, now, self.level, false), output)?;
+        }
+        if let Some(early) = self.keys.next().max(self.bytes.next()).checked_sub(now) {
+            tokio::time::sleep(early).await;
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Throttle {
+    fn drop(&mut self) {
+        self.display.clear();
+    }
+}

@@ -1,0 +1,118 @@
+//! `metrics`: the findings of `doctor` in the text format of Prometheus.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use clap::Args;
+use dynamo_client::findings::{Code, Finding, Severity};
+use hyper::header::{CONTENT_TYPE, HeaderValue};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::TokioIo;
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use crate::app::App;
+use crate::exit::Exit;
+use crate::members::Members;
+use crate::problem::{Problem, Stop};
+use crate::survey::{PATIENCE, Survey};
+use crate::units::now_ms;
+use crate::verb::{Effect, Verb};
+
+const BETWEEN_LOOKS: Duration = Duration::from_secs(5);
+const SCRAPE_MAX: Duration = Duration::from_secs(10);
+const SCRAPES_MAX: usize = 64;
+
+/// Print or serve the findings of `doctor` for Prometheus.
+///
+/// Each finding that is not over is a series of dynamo_finding, with the labels cluster, code, node, severity and symptom.
+/// With --listen the cluster is judged every five seconds. The port has no TLS, and shows names of nodes but no keys. Nodes
+/// serve their own measurements themselves; dynamo-operations(7) has the alert rules for both.
+#[derive(Debug, Args)]
+pub(super) struct Metrics {
+    /// Serve them over HTTP at this address, until stopped.
+    #[arg(long, value_name = "ADDRESS:PORT")]
+    listen: Option<SocketAddr>,
+}
+
+impl Verb for Metrics {
+    const EFFECT: Effect = Effect::Reads;
+    const EXAMPLES: &[&str] = &["dynamo-ctl metrics", "dynamo-ctl metrics --listen 127.0.0.1:9108"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let text = watch::Sender::new(judge(app).await?);
+        let Some(address) = self.listen else {
+            std::io::Write::write_all(&mut std::io::stdout(), text.borrow().as_bytes())?;
+            return Ok(Exit::Ok);
+        };
+        let unbound = |error| Problem::usage(format!("cannot listen on {address}: {error}"));
+        let listener = TcpListener::bind(address).await.map_err(unbound)?;
+        app.output.note(&format!("serving http://{}/metrics", listener.local_addr().unwrap_or(address)));
+        tokio::spawn(serve(listener, text.subscribe()));
+        loop {
+            sleep(BETWEEN_LOOKS).await;
+            match judge(app).await {
+                Ok(new) => drop(text.send_replace(new)),
+                // The age of the last verdict raises an alert.
+                Err(Stop::Problem(problem)) => app.output.problem(&problem),
+                Err(stop) => return Err(stop),
+            }
+        }
+    }
+}
+
+async fn judge(app: &mut App) -> Result<String, Stop> {
+    let findings = match Members::find_within(app, app.global.timeout.unwrap_or(PATIENCE)).await {
+        Ok(members) => Survey::take(app, &members).await?.findings,
+        Err(Stop::Problem(problem)) if ["no-node-reachable", "no-answer"].contains(&problem.code) => {
+            vec![Finding::new(Severity::Critical, Code::AllDown, "", "")]
+        }
+        Err(stop) => return Err(stop),
+    };
+    // The profile's name is known even when no node answers.
+    let (cluster, _) = app.profile()?;
+    let mut series: BTreeMap<String, usize> = BTreeMap::new();
+    for Finding { code, node, severity, is_symptom, .. } in
+        findings.iter().filter(|finding| !finding.is_past())
+    {
+        let (node, severity) = (node.as_deref().unwrap_or_default(), serde_json::json!(severity));
+        *series.entry(format!(r#"cluster="{cluster}",code="{code}",node="{node}",severity={severity},symptom="{is_symptom}""#)).or_default() += 1;
+    }
+    let series: Vec<String> =
+        series.iter().map(|(labels, count)| format!("dynamo_finding{{{labels}}} {count}\n")).collect();
+    Ok(format!(
+        "# HELP dynamo_finding What dynamo-ctl doctor finds now.\n# TYPE dynamo_finding gauge\n{}\
+         # HELP dynamo_judged_timestamp_seconds When the cluster was last judged.\n# TYPE dynamo_judged_timestamp_seconds gauge\n\
+         dynamo_judged_timestamp_seconds{{cluster=\"{cluster}\"}} {}\n",
+        series.concat(),
+        now_ms() / 1000
+    ))
+}
+
+async fn serve(listener: TcpListener, text: watch::Receiver<String>) {
+    let mut scrapes = JoinSet::new();
+    loop {
+        if scrapes.len() >= SCRAPES_MAX {
+            scrapes.join_next().await;
+        }
+        let Ok((stream, _)) = listener.accept().await else {
+            sleep(Duration::from_millis(100)).await;
+            continue;
+        };
+        let text = text.clone();
+        let service = service_fn(move |_| {
+            let mut page = hyper::Response::new(text.borrow().clone());
+            page.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; version=0.0.4"));
+            std::future::ready(Ok::<_, Infallible>(page))
+        });
+        scrapes.spawn(timeout(
+            SCRAPE_MAX,
+            http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(stream), service),
+        ));
+    }
+}

@@ -1,0 +1,190 @@
+//! `token`: issues, lists and revokes the access tokens of applications.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use clap::Args;
+use serde::Serialize;
+use shared::id::Name;
+use shared::wire::access::{AccessToken, Grant, SECRET_PREFIX, SecretHash};
+use shared::wire::admin::{Admin, Done};
+use shared::wire::look::{Look, Seen};
+
+use crate::app::App;
+use crate::command::cert::authority::random;
+use crate::consent::agreed;
+use crate::exit::Exit;
+use crate::members::{Members, strange, until_known};
+use crate::output::{Column, Document, Item, NoItem, cell};
+use crate::problem::{Problem, Stop};
+use crate::units::moment;
+use crate::verb::{Effect, Entry, Verb, group, verb};
+
+pub(super) const GROUP: Entry = group(
+    "token",
+    "Let applications in over HTTP and the Redis protocol",
+    &[verb::<TokenIssue>("issue"), verb::<TokenList>("list"), verb::<TokenRevoke>("revoke")],
+);
+
+/// Issue an access token, and print its secret.
+///
+/// The secret is made here and shown once; the cluster keeps only its hash. An application sends it as a bearer token over
+/// HTTP, or as its Redis password. See dynamo-applications(7).
+#[derive(Debug, Args)]
+struct TokenIssue {
+    /// What to call it in the list and in the audit.
+    #[arg(value_name = "NAME")]
+    token: Name,
+    /// Only for these buckets [default: all].
+    #[arg(short, long, value_name = "NAME,...", value_delimiter = ',')]
+    bucket: Vec<Name>,
+    /// Only for reading.
+    #[arg(long)]
+    read_only: bool,
+    /// Only say what would be issued.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct Changed<'a> {
+    name: &'a Name,
+    dry_run: bool,
+    /// Null unless one was issued.
+    secret: Option<&'a str>,
+}
+
+impl Verb for TokenIssue {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl token issue shop > shop.token",
+        "dynamo-ctl token issue reports --bucket default --read-only",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
+        let secret = format!("{SECRET_PREFIX}{}", URL_SAFE_NO_PAD.encode(random::<32>()?));
+        let line = if dry_run {
+            format!("would issue the token {name}")
+        } else {
+            let grant =
+                Grant { name: name.clone(), buckets: self.bucket.clone(), is_read_only: self.read_only };
+            change(app, &members, &Admin::IssueToken((SecretHash::of(secret.as_bytes()), grant))).await?;
+            app.output.note("keep the secret: it cannot be shown again");
+            secret.clone()
+        };
+        app.output.fact(
+            "token-issued",
+            Changed { name, dry_run, secret: (!dry_run).then_some(&secret) },
+            vec![line.clone()],
+            &line,
+        )?;
+        Ok(Exit::Ok)
+    }
+}
+
+/// List the access tokens, without their secrets.
+#[derive(Debug, Args)]
+struct TokenList;
+
+impl Verb for TokenList {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &["dynamo-ctl token list", "dynamo-ctl token list -o name"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let row = |AccessToken { grant, issued_ms, issued_by }| TokenRow {
+            name: grant.name,
+            buckets: grant.buckets,
+            read_only: grant.is_read_only,
+            issued: moment(issued_ms),
+            issued_by,
+        };
+        let mut items: Vec<TokenRow> =
+            tokens(&Members::find(app).await?).await?.into_iter().map(row).collect();
+        items.sort_by(|one, other| one.name.cmp(&other.name));
+        app.output.document(&Document { kind: "tokens", head: (), lines: Vec::new(), items })?;
+        Ok(Exit::Ok)
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct TokenRow {
+    name: Name,
+    /// Empty: all.
+    buckets: Vec<Name>,
+    read_only: bool,
+    issued: String,
+    issued_by: String,
+}
+
+impl Item for TokenRow {
+    const KIND: &str = "token";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("NAME", |row| cell(&row.name)),
+        Column::new("BUCKETS", |row| {
+            if row.buckets.is_empty() { cell("(all)") } else { cell(crate::text::few(&row.buckets, 8)) }
+        }),
+        Column::new("ACCESS", |row| cell(if row.read_only { "read" } else { "read, write" })),
+        Column::new("ISSUED", |row| cell(&row.issued)),
+        Column::new("BY", |row| cell(&row.issued_by)),
+    ];
+
+    fn name(&self) -> String {
+        self.name.to_string()
+    }
+}
+
+/// Revoke an access token.
+///
+/// Open connections are refused from their next request on. A node that is cut off accepts the token until it hears of this.
+#[derive(Debug, Args)]
+struct TokenRevoke {
+    /// Its name.
+    #[arg(value_name = "NAME")]
+    token: Name,
+    /// Do not ask.
+    #[arg(short, long)]
+    yes: bool,
+    /// Only say what would be revoked.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+impl Verb for TokenRevoke {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl token revoke reports --dry-run", "dynamo-ctl token revoke reports --yes"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
+        if !tokens(&members).await?.iter().any(|token| token.grant.name == *name) {
+            let problem = Problem::new(Exit::NotFound, "unknown-token", format!("there is no token {name}"));
+            return Err(problem.try_this("`dynamo-ctl token list` shows all").into());
+        }
+        if !dry_run {
+            agreed(&mut app.output, self.yes, &format!("shut out every application that uses {name}?"))
+                .await?;
+            change(app, &members, &Admin::RevokeToken(name.clone())).await?;
+        }
+        let line = format!("the token {name} {} revoked", if dry_run { "would be" } else { "is" });
+        app.output.fact(
+            "token-revoked",
+            Changed { name, dry_run, secret: None },
+            vec![line],
+            name.as_str(),
+        )?;
+        Ok(Exit::Ok)
+    }
+}
+
+async fn tokens(members: &Members) -> Result<Vec<AccessToken>, Problem> {
+    match members.observer().ask(*members.order().first().ok_or_else(strange)?, Look::Tokens(())).await? {
+        Seen::Tokens(tokens) => Ok(tokens),
+        _ => Err(strange()),
+    }
+}
+
+async fn change(app: &mut App, members: &Members, change: &Admin) -> Result<(), Stop> {
+    let Done::Set { version } = members.change(app, change).await? else { return Err(strange().into()) };
+    until_known(app, members, version).await;
+    Ok(())
+}

@@ -1,0 +1,56 @@
+"""The cluster under test. CLUSTER names the folder of `dynamo-node dev`."""
+
+import json
+import os
+import subprocess
+import time
+import tomllib
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+CLUSTER = Path(os.environ["CLUSTER"])
+
+
+def port(protocol, node):
+    config = tomllib.loads((CLUSTER / f"node-{node}/node.toml").read_text())
+    return int(config["gateway"][f"{protocol}_listen"].rsplit(":", 1)[1])
+
+
+def shell(line, **more):
+    done = subprocess.run(["bash", "-c", line], env=os.environ | more, capture_output=True, text=True)
+    assert done.returncode == 0, (line, done.stdout, done.stderr)
+    return done.stdout.strip()
+
+
+def http(method, path, body=None, headers={}, node=1):
+    """Status, headers and body."""
+    request = urllib.request.Request(f"http://127.0.0.1:{port('http', node)}{path}", body, headers, method=method)
+    try:
+        answer = urllib.request.urlopen(request)
+    except urllib.error.HTTPError as error:
+        answer = error
+    return answer.status, answer.headers, answer.read()
+
+
+def lines(answer):
+    return [json.loads(line) for line in answer[2].splitlines()]
+
+
+def same(found, wanted):
+    assert found == wanted, f"{found!r:.2000} is not {wanted!r:.2000}"
+
+
+def eventually(condition):
+    deadline = time.monotonic() + 40
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+
+
+def error_of(action):
+    try:
+        found = action()
+    except Exception as error:
+        return str(error)
+    raise AssertionError(f"it was answered with {found!r}")

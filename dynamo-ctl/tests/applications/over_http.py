@@ -1,0 +1,68 @@
+"""The HTTP interface, and every example of its description."""
+
+import email
+from concurrent.futures import ThreadPoolExecutor
+
+from common import *
+from openapi_spec_validator import validate
+
+description = json.loads(http("GET", "/openapi.json")[2])
+validate(description)
+for path in description["paths"].values():
+    for example in (path[method]["x-codeSamples"][0] for method in path if method != "parameters"):
+        # A listing reads one replica, which may be the last to get a write.
+        source = example["source"].replace("user:ada\n", "user:ada?w=3\n")
+        same(shell(source, URL=f"http://127.0.0.1:{port('http', 1)}"), example["x-output"])
+
+bucket = "/v1/buckets/default"
+key = f"{bucket}/keys/a/b%20%FF"
+binary = bytes(range(256))
+
+# Two writers through two nodes: neither value is served alone.
+for node, value in [(1, binary), (2, b"text")]:
+    same(http("PUT", key, value, node=node)[0], 200)
+status, headers, body = http("GET", key, node=3)
+same((status, json.loads(body)["code"], len(json.loads(body)["siblings"])), (409, "siblings", 2))
+_, parts, body = http("GET", key, headers={"Accept": "multipart/mixed"})
+message = email.message_from_bytes(f"Content-Type: {parts['Content-Type']}\r\n\r\n".encode() + body)
+same({part.get_payload(decode=True) for part in message.get_payload()}, {binary, b"text"})
+seen = {"Dynamo-Context": headers["Dynamo-Context"]}
+http("PUT", f"{key}?ttl=1h", binary, seen)
+status, headers, body = http("GET", key, node=4)
+same((status, body, "Dynamo-Expires-Ms" in headers), (200, binary, True))
+
+# A read that waits ends with the change, or with 304.
+known = {"If-None-Match": headers["ETag"]}
+same(http("GET", f"{key}?wait=300ms", headers=known)[0], 304)
+waiting = ThreadPoolExecutor().submit(http, "GET", f"{key}?wait=50s", headers=known, node=2)
+http("DELETE", key)
+same(waiting.result()[0], 404)
+
+for status, code, *request in [
+    (400, "malformed", "PUT", f"{key}?tll=1h", b"x"),
+    (400, "malformed", "PUT", key, b"x", {"If-None-Match": "*"}),
+    (400, "bad-quorum", "GET", f"{key}?r=4"),
+    (400, "context-foreign", "PUT", f"{bucket}/keys/other", b"x", seen),
+    (401, "not-authorised", "GET", key, None, {"Host": "shop.example"}),
+    (404, "unknown-bucket", "GET", "/v1/buckets/nope/keys/k"),
+    (405, "malformed", "POST", key, b""),
+    (413, "value-too-long", "PUT", key, b"x" * (2**20 + 1)),
+    (404, "not-found", "GET", key),
+]:
+    answer = http(*request)
+    same((answer[0], answer[1]["Content-Type"], json.loads(answer[2])["code"]), (status, "application/problem+json", code))
+    shell(f"dynamo-ctl explain {code}")
+
+# Lines as Windows saves them, one of them bad.
+keys = [f"bulk:{number}" for number in range(500)]
+sent = [json.dumps({"key": key, "value": key}) for key in keys] + ["", '{"key": "x"}']
+*_, bad, end = lines(http("POST", f"{bucket}/write?w=3", "\r\n".join(sent).encode("utf-8-sig")))
+same((bad["line"], end), (502, {"end": True, "count": 501, "failed": 1}))
+read = lines(http("POST", f"{bucket}/read", "\n".join(json.dumps({"key": key}) for key in keys).encode()))
+same([line["siblings"][0]["value"] for line in read[:-1]], keys)
+listed, end = [], {"more": True}
+while end["more"]:
+    after = f"&after={listed[-1]}" if listed else ""
+    *page, end = lines(http("GET", f"{bucket}/keys?prefix=bulk:&limit=101{after}", node=len(listed) % 4 + 1))
+    listed += [line["key"] for line in page]
+same(sorted(listed), sorted(keys))

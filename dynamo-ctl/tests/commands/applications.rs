@@ -1,0 +1,57 @@
+//! Real clients of other languages against a real cluster. The scripts are in `tests/applications/`.
+
+use std::fs;
+
+use dynamo_ctl::packaging::APPLICATIONS;
+use dynamo_testkit::{Cluster, Lab};
+
+const CLIENTS: &str = "type curl jq redis-cli redis-server && python3 -c 'import redis, openapi_spec_validator' \
+    && node -e 'require(\"redis\"), require(\"ioredis\")'";
+
+fn script(lab: &Lab, cluster: &Cluster, name: &str) {
+    let line = format!("python3 -B '{}/tests/applications/{name}.py'", env!("CARGO_MANIFEST_DIR"));
+    let ran = lab.shell_in(lab.path(), &line, &[("CLUSTER", cluster.directory().to_str().unwrap())]);
+    assert_eq!(ran.code, 0, "{name}: {}", ran.stderr);
+}
+
+/// The three programs of the manual page, as they stand there.
+fn carts(lab: &Lab, cluster: &Cluster) {
+    let config = fs::read_to_string(cluster.node(1).join("node.toml")).unwrap();
+    let address =
+        config.lines().find_map(|line| line.strip_prefix("http_listen = ")).unwrap().trim_matches('"');
+    for (language, file, program) in
+        [("sh", "cart.sh", "bash -e"), ("python", "cart.py", "python3"), ("js", "cart.mjs", "node")]
+    {
+        let source =
+            APPLICATIONS.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
+        fs::write(lab.path().join(file), source.replace("127.0.0.1:7700", address)).unwrap();
+        lab.shell(&format!("{program} {file}")).expect_code(0);
+    }
+    assert_eq!(lab.ctl(&["get", "cart:9"]).text(), r#"["bread","eggs","jam","milk","tea"]"#);
+}
+
+#[test]
+fn clients_of_other_languages_are_served() {
+    let lab = Lab::new();
+    if !lab.has(CLIENTS) {
+        return;
+    }
+    let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
+    carts(&lab, &cluster);
+    script(&lab, &cluster, "over_http");
+    script(&lab, &cluster, "like_redis");
+
+    let file = cluster.node(4).join("node.toml");
+    let open = fs::read_to_string(&file).unwrap();
+    fs::write(&file, open.replace("http_listen = \"127.0.0.1", "http_listen = \"0.0.0.0")).unwrap();
+    let refused = lab.run("dynamo-node", &["check", "--config", file.to_str().unwrap()]).expect_code(2);
+    assert!(refused.stderr.contains("plain_text is true, and others can reach"), "{refused:?}");
+    let guarded =
+        open.replace("plain_text = true\nanonymous = true", "databases = [\"default\"]\nconnections_max = 8");
+    fs::write(&file, guarded).unwrap();
+    cluster.terminate(4);
+    cluster.restart(4);
+    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--watch=200ms"]).expect_code(0);
+    script(&lab, &cluster, "guarded");
+    script(&lab, &cluster, "node_killed");
+}

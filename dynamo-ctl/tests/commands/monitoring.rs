@@ -1,0 +1,96 @@
+//! The rules and the dashboard of `shared/packaging`, judged by a real Prometheus.
+
+use std::fs;
+
+use dynamo_client::findings::Code;
+use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::{Lab, await_until};
+use serde_json::Value;
+
+use crate::site::{PACKAGING, own_network};
+
+fn alert(code: Code) -> String {
+    let name: String = code.as_str().split('-').map(|word| word[..1].to_uppercase() + &word[1..]).collect();
+    format!(
+        r#"      - alert: Dynamo{name}
+        expr: max by (cluster, node, severity) (dynamo_finding{{code="{code}",severity!="note",symptom="false"}})
+        for: 1m
+        annotations:
+          summary: {}
+          runbook: dynamo-ctl explain {code}
+"#,
+        Value::from(code.meaning())
+    )
+}
+
+#[test]
+fn each_finding_has_an_alert() {
+    let alerts: String = Code::ALL.iter().copied().map(alert).collect();
+    let rules = format!(
+        "# Generated from the findings of dynamo-ctl doctor.\ngroups:\n  - name: dynamo-findings\n    rules:\n{alerts}"
+    );
+    let path = format!("{PACKAGING}/prometheus/findings.yml");
+    if std::env::var_os("UPDATE").is_some() {
+        fs::write(&path, &rules).unwrap();
+    }
+    assert_eq!(fs::read_to_string(path).unwrap(), rules, "UPDATE=1 writes it anew");
+    let lab = Lab::new();
+    if lab.has("type promtool") {
+        lab.bash(&format!("cd '{PACKAGING}/prometheus' && promtool check config prometheus.yml && promtool test rules tests.yml")).expect_code(0);
+    }
+}
+
+#[test]
+fn prometheus_fills_the_dashboard_and_sees_a_node_die() {
+    let lab = Lab::new();
+    if !lab.has("type prometheus promtool curl") {
+        return;
+    }
+    let (mut cluster, host) = (lab.dev(&["--partitions", "16"]), format!("{}.1", own_network()));
+    let config = cluster.node(1).join("node.toml");
+    fs::write(
+        &config,
+        format!("{}\n[http]\nlisten = \"{host}:9107\"\n", fs::read_to_string(&config).unwrap()),
+    )
+    .unwrap();
+    cluster.terminate(1);
+    cluster.restart(1);
+    lab.bash(&format!(
+        "cp '{PACKAGING}'/prometheus/*.yml . && sed -i 's/127.0.0.1/{host}/; s/15s/2s/' prometheus.yml
+         dynamo-ctl metrics --listen {host}:9108 >>log 2>&1 &
+         prometheus --config.file prometheus.yml --storage.tsdb.path series --web.listen-address {host}:9109 >>log 2>&1 &"
+    ))
+    .expect_code(0);
+    let await_series = |query: &str| {
+        let line = format!(
+            "curl -sf --noproxy '*' {host}:9109/api/v1/query --data-urlencode 'query={query}' | grep -q '\"value\"'"
+        );
+        assert!(
+            await_until(PATIENCE, || lab.bash(&format!("{line} || ! sleep 0.5")).code == 0),
+            "{query}\n{}",
+            lab.bash("cat log").text()
+        );
+    };
+    await_series("count(up == 1) == 2");
+    lab.bash("seq 200 | jq -c '{key: tostring, value: tostring}' | dynamo-ctl import").expect_code(0);
+    cluster.kill9(3);
+    await_series(r#"ALERTS{alertname="DynamoDown",node="node-3"}"#);
+    await_series("job_op:dynamo_operation_duration_seconds:p99_rate5m");
+    let dashboard: Value =
+        serde_json::from_slice(&fs::read(format!("{PACKAGING}/grafana.json")).unwrap()).unwrap();
+    for panel in dashboard["panels"].as_array().unwrap() {
+        await_series(
+            &panel["targets"][0]["expr"]
+                .as_str()
+                .unwrap()
+                .replace("$instance", ".*")
+                .replace("$__rate_interval", "5m"),
+        );
+    }
+    for port in [9107, 9108] {
+        lab.bash(&format!(
+            "curl -sf --noproxy '*' {host}:{port}/metrics >page && promtool check metrics <page"
+        ))
+        .expect_code(0);
+    }
+}

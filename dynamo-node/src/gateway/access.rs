@@ -1,0 +1,107 @@
+//! Who a caller is, and what it may do. It is checked at every request, so a revocation reaches open connections too.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+
+use dynamo_core::state::ClusterState;
+use dynamo_transport::Identity;
+use shared::error::Failure;
+use shared::id::Name;
+use shared::wire::Plane;
+use shared::wire::access::{Grant, SecretHash};
+
+use super::backend::{Backend, now_ms};
+
+/// The other end of a connection.
+#[derive(Debug, Clone)]
+pub(super) struct Caller {
+    pub(super) from: SocketAddr,
+    pub(super) proof: Proof,
+    /// Set once it was let in: the listener then no longer counts it as a stranger.
+    pub(super) is_known: Arc<AtomicBool>,
+}
+
+/// What a caller has shown.
+#[derive(Debug, Clone)]
+pub(super) enum Proof {
+    Nothing,
+    Token(SecretHash),
+    /// TLS has verified it.
+    Certificate(Arc<Identity>),
+}
+
+/// What a caller wants of a bucket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Access {
+    Read,
+    Write,
+}
+
+impl Caller {
+    /// The same caller with a token.
+    pub(super) fn with_token(&self, secret: &[u8]) -> Self {
+        Self { proof: Proof::Token(SecretHash::of(secret)), ..self.clone() }
+    }
+
+    /// Whether it is let in at all.
+    pub(super) fn is_admitted(&self, backend: &Backend) -> bool {
+        let is_admitted = match (&self.proof, backend.declared()) {
+            (Proof::Nothing, _) => backend.config.anonymous,
+            (_, Err(_)) => false,
+            (Proof::Token(hash), Ok(declared)) => declared.state.access_tokens.contains_key(hash),
+            (Proof::Certificate(identity), Ok(declared)) => {
+                identity.cluster == declared.state.cluster
+                    && identity.role.may_use(Plane::Client)
+                    && now_ms() / 1000 <= identity.not_after
+                    && !declared.state.revoked.contains_key(&identity.serial)
+            }
+        };
+        self.is_known.fetch_or(is_admitted, Relaxed);
+        is_admitted
+    }
+
+    /// The same, and a refusal goes into the audit.
+    pub(super) fn admit(&self, backend: &Backend) -> Result<(), Failure> {
+        if self.is_admitted(backend) {
+            Ok(())
+        } else {
+            Err(self.refuse(backend, "a valid token or client certificate is wanted".to_owned()))
+        }
+    }
+
+    /// Refuses what its token does not allow.
+    pub(super) fn may(&self, backend: &Backend, access: Access, bucket: &Name) -> Result<(), Failure> {
+        let declared = backend.declared();
+        self.admit(backend)?;
+        let state = &declared?.state;
+        match self.grant(state) {
+            Some(Grant { name, .. }) if !self.sees(state, bucket) => {
+                Err(self.refuse(backend, format!("the token {name} is not for the bucket {bucket}")))
+            }
+            Some(Grant { name, is_read_only: true, .. }) if access == Access::Write => {
+                Err(self.refuse(backend, format!("the token {name} may only read")))
+            }
+            None if matches!(self.proof, Proof::Token(_)) => {
+                Err(self.refuse(backend, "the token is not known here yet".to_owned()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether a bucket is among those of its token.
+    pub(super) fn sees(&self, state: &ClusterState, bucket: &Name) -> bool {
+        self.grant(state).is_none_or(|grant| grant.buckets.is_empty() || grant.buckets.contains(bucket))
+    }
+
+    fn grant<'a>(&self, state: &'a ClusterState) -> Option<&'a Grant> {
+        let Proof::Token(hash) = &self.proof else { return None };
+        state.access_tokens.get(hash).map(|token| &token.grant)
+    }
+
+    fn refuse(&self, backend: &Backend, reason: String) -> Failure {
+        backend.note_refusal(self.from, "not-authorised", &reason);
+        Failure::NotAuthorised { reason }
+    }
+}

@@ -1,0 +1,69 @@
+//! The table `[gateway]` of a node's configuration.
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+use shared::id::Name;
+
+/// Ports for applications: HTTP and the Redis protocol. See `dynamo-applications`(7).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct GatewayConfig {
+    /// The TCP address and port for HTTP, with TLS.
+    ///
+    /// Default: none, nothing listens.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub http_listen: Option<SocketAddr>,
+    /// The TCP address and port for the Redis protocol, with TLS.
+    ///
+    /// Default: none, nothing listens.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redis_listen: Option<SocketAddr>,
+    /// Whether the same ports also take connections without TLS. Only for loopback addresses.
+    ///
+    /// Default `false`.
+    pub plain_text: bool,
+    /// Whether callers need neither a certificate nor a token. Only for loopback addresses.
+    ///
+    /// Default `false`: otherwise every user of the machine can read and change all data.
+    pub anonymous: bool,
+    /// Whether the node starts without a port that it cannot open.
+    ///
+    /// Default `false`: it refuses to start.
+    pub optional: bool,
+    /// The bucket of each Redis database, from number 0 on. Give all nodes the same list.
+    ///
+    /// Default: 16 databases, in the last-writer-wins buckets `redis-0` to `redis-15`. Each is created by its first write.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub databases: Vec<Name>,
+    /// The most connections on each port.
+    ///
+    /// Default 4,096: but never more than a quarter of the files that the process may open, since the store needs the rest.
+    pub connections_max: usize,
+    /// A connection that does nothing for so long is closed.
+    ///
+    /// Default 600,000: longer than pools keep an idle one.
+    pub idle_ms: u64,
+}
+
+impl Default for GatewayConfig {
+    fn default() -> Self {
+        Self {
+            http_listen: None,
+            redis_listen: None,
+            plain_text: false,
+            anonymous: false,
+            optional: false,
+            databases: Vec::new(),
+            connections_max: 4_096,
+            idle_ms: 600_000,
+        }
+    }
+}
+
+impl GatewayConfig {
+    /// The addresses that it listens on.
+    pub fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        self.http_listen.into_iter().chain(self.redis_listen)
+    }
+}

@@ -1,0 +1,78 @@
+//! The parameters of a request. One that is unknown is refused: a misspelled `ttl` must not make a value live for ever.
+
+use std::time::Duration;
+
+use percent_encoding::percent_decode_str;
+use shared::key::Key;
+use shared::quantity;
+
+use super::form::{self, Problem};
+
+const WAIT_MAX: Duration = Duration::from_mins(10);
+
+#[derive(Debug, Default)]
+pub(super) struct Query {
+    pub(super) r: Option<u8>,
+    pub(super) w: Option<u8>,
+    pub(super) ttl_ms: Option<u64>,
+    pub(super) wait: Option<Duration>,
+    pub(super) all: bool,
+    pub(super) values: bool,
+    pub(super) prefix: Vec<u8>,
+    pub(super) after: Option<Key>,
+    pub(super) limit: Option<usize>,
+}
+
+impl Query {
+    pub(super) fn parse(text: &str, known: &[&str]) -> Result<Self, Problem> {
+        let mut query = Self::default();
+        for pair in text.split('&').filter(|pair| !pair.is_empty()) {
+            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            if !known.contains(&name) {
+                return Err(Problem::malformed(format!(
+                    "there is no parameter `{name}` here, only {}",
+                    known.join(", ")
+                )));
+            }
+            let bytes: Vec<u8> = percent_decode_str(&value.replace('+', " ")).collect();
+            query.set(name, bytes).map_err(|why| Problem::malformed(format!("`{pair}`: {why}")))?;
+        }
+        Ok(query)
+    }
+
+    fn set(&mut self, name: &str, bytes: Vec<u8>) -> Result<(), Box<dyn std::error::Error>> {
+        let text = String::from_utf8_lossy(&bytes);
+        let flag = || match text.to_ascii_lowercase().as_str() {
+            "" | "true" | "1" => Ok(true),
+            "false" | "0" => Ok(false),
+            _ => Err("true or false is wanted"),
+        };
+        match name {
+            "r" => self.r = Some(text.parse()?),
+            "w" => self.w = Some(text.parse()?),
+            "limit" => self.limit = Some(text.parse()?),
+            "ttl" => self.ttl_ms = Some(time_to_live_ms(&text)?),
+            "wait" => {
+                self.wait = Some(
+                    Some(quantity::duration(&text)?)
+                        .filter(|wait| *wait <= WAIT_MAX)
+                        .ok_or("10m is the longest")?,
+                );
+            }
+            "all" => self.all = flag()?,
+            "values" => self.values = flag()?,
+            "after" => self.after = Some(form::key(bytes).map_err(|problem| problem.detail)?),
+            _ => self.prefix = bytes,
+        }
+        Ok(())
+    }
+}
+
+/// A duration, or `never`, which the core takes as zero.
+pub(super) fn time_to_live_ms(text: &str) -> Result<u64, String> {
+    match quantity::milliseconds(text) {
+        _ if text == "never" => Ok(0),
+        Ok(0) => Err("a time to live is 1ms at least, or `never`".to_owned()),
+        read => read.map_err(|error| error.to_string()),
+    }
+}

@@ -1,0 +1,236 @@
+//! The commands about keys, whatever their values: whether they exist, deleting and listing them.
+
+use std::collections::BTreeSet;
+use std::slice;
+use std::sync::PoisonError;
+
+use bytes::Bytes;
+use futures_util::future::{join_all, try_join_all};
+use shared::key::Key;
+use shared::token::Token;
+use shared::wire::client::{Got, KEYS_PAGE_MAX};
+
+use super::AT_ONCE;
+use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
+use super::database::{Database, Life, count_of, key_of};
+use crate::gateway::access::Access;
+use crate::gateway::backend::Found;
+use crate::gateway::listing::Walk;
+
+/// A cursor is the leading bits of the last key's token, plus one. Any node can go on from it, and JavaScript holds it exactly.
+const CURSOR_BITS: u32 = 52;
+
+/// A node remembers the keys of so many cursors. Without the key, it reads the partition from its start.
+const CURSORS_MAX: usize = 256;
+
+/// Matching takes the product of the lengths of pattern and key.
+const PATTERN_BYTES_MAX: usize = 512;
+
+async fn present(database: &Database, key: &Key) -> Result<Option<Got>, Error> {
+    Ok(database.look(key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing)))
+}
+
+fn keys_of<All: FromIterator<Key>>(words: &[Bytes]) -> Result<All, Error> {
+    words.iter().map(|word| key_of(slice::from_ref(word))).collect()
+}
+
+pub(super) async fn exists(database: &Database, words: &[Bytes]) -> Outcome {
+    let mut count = 0;
+    for keys in keys_of::<Vec<_>>(words)?.chunks(AT_ONCE) {
+        count += try_join_all(keys.iter().map(|key| present(database, key))).await?.iter().flatten().count();
+    }
+    Ok(Reply::number(count))
+}
+
+pub(super) async fn kind(database: &Database, words: &[Bytes]) -> Outcome {
+    Ok(Reply::Status(if present(database, &key_of(words)?).await?.is_some() { "string" } else { "none" }))
+}
+
+pub(super) async fn delete(database: &Database, words: &[Bytes]) -> Outcome {
+    delete_all(database, &Vec::from_iter(keys_of::<BTreeSet<_>>(words)?)).await.map(Reply::number)
+}
+
+async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
+    let mut count = 0;
+    for keys in keys.chunks(AT_ONCE) {
+        count += join_all(keys.iter().map(|key| delete_one(database, key)))
+            .await
+            .into_iter()
+            .sum::<Result<usize, _>>()?;
+    }
+    Ok(count)
+}
+
+/// Deletes all siblings that are there now.
+async fn delete_one(database: &Database, key: &Key) -> Result<usize, Error> {
+    let Some(got) = present(database, key).await? else { return Ok(0) };
+    database.write(key, None, Life::AsTheBucketSays, Some(got.context)).await.map(|()| 1)
+}
+
+pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
+    let Some(bucket) = database.bucket()? else { return Ok(Reply::Integer(0)) };
+    let (mut walk, mut count) = (Walk::new(&database.backend, bucket.id, None)?, 0);
+    while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
+        count += keys.len();
+    }
+    Ok(Reply::number(count))
+}
+
+pub(super) async fn keys(database: &Database, words: &[Bytes]) -> Outcome {
+    let pattern = pattern(words.first().ok_or_else(Error::syntax)?)?;
+    let Some(bucket) = database.bucket()? else { return Ok(Reply::Array(Vec::new())) };
+    let (mut walk, mut found, mut bytes) = (Walk::new(&database.backend, bucket.id, None)?, Vec::new(), 0);
+    while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
+        for key in keys.into_iter().filter(|key| matches(pattern, key.as_bytes())) {
+            bytes += key.as_bytes().len() + size_of::<Reply>();
+            found.push(Reply::Bulk(key.into()));
+        }
+        if bytes > BYTES_MAX {
+            return Err(Error::new("too many keys for one reply; use SCAN"));
+        }
+    }
+    Ok(Reply::Array(found))
+}
+
+pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
+    let (cursor, options) = words.split_first().ok_or_else(Error::syntax)?;
+    let cursor = integer(cursor)
+        .ok()
+        .and_then(|cursor| u64::try_from(cursor).ok())
+        .filter(|cursor| *cursor <= 1 << CURSOR_BITS);
+    let cursor = cursor.ok_or_else(|| Error::new("invalid cursor"))?;
+    let (mut wanted, mut count, mut is_string) = (&b"*"[..], 10, true);
+    for pair in options.chunks(2) {
+        let [option, value] = pair else { return Err(Error::syntax()) };
+        match keyword(option).as_str() {
+            "MATCH" => wanted = pattern(value)?,
+            "COUNT" if integer(value)? > 0 => {
+                count = u32::try_from(integer(value)?).unwrap_or(u32::MAX).min(KEYS_PAGE_MAX);
+            }
+            "TYPE" => is_string = keyword(value) == "STRING",
+            _ => return Err(Error::syntax()),
+        }
+    }
+    let (next, keys) = if is_string { page(database, cursor, count).await? } else { (0, Vec::new()) };
+    let keys =
+        keys.into_iter().filter(|key| matches(wanted, key.as_bytes())).map(|key| Reply::Bulk(key.into()));
+    Ok(Reply::Array(vec![Reply::text(next.to_string()), Reply::Array(keys.collect())]))
+}
+
+/// The next cursor, and about `count` keys. Keys of one cursor stay together, so none is left out or comes twice.
+async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<Key>), Error> {
+    let (backend, Some(bucket)) = (&database.backend, database.bucket()?.map(|bucket| bucket.id)) else {
+        return Ok((0, Vec::new()));
+    };
+    let cursors = || backend.cursors.lock().unwrap_or_else(PoisonError::into_inner);
+    let cursor_of =
+        |key: &Key| u64::try_from(Token::of(bucket, key).0 >> (u128::BITS - CURSOR_BITS)).unwrap_or(0) + 1;
+    let after = cursors()
+        .iter()
+        .find(|(known, of, _)| (*known, *of) == (cursor, bucket))
+        .map(|(.., key)| key.clone());
+    let (mut walk, limit) = if after.is_some() || cursor == 0 {
+        (Walk::new(backend, bucket, after)?, count + 1)
+    } else {
+        (
+            Walk::around(backend, bucket, Token(u128::from(cursor - 1) << (u128::BITS - CURSOR_BITS)))?,
+            KEYS_PAGE_MAX,
+        )
+    };
+    let mut found: Vec<Key> = Vec::new();
+    while let Some(keys) = walk.next(backend, limit).await? {
+        for key in keys.into_iter().filter(|key| cursor_of(key) > cursor) {
+            if let Some(last) =
+                found.last().filter(|last| found.len() >= count as usize && cursor_of(last) < cursor_of(&key))
+            {
+                let mut cursors = cursors();
+                cursors.push_front((cursor_of(last), bucket, last.clone()));
+                cursors.truncate(CURSORS_MAX);
+                return Ok((cursor_of(last), found));
+            }
+            found.push(key);
+        }
+    }
+    Ok((0, found))
+}
+
+pub(super) async fn flush(database: &Database, words: &[Bytes]) -> Outcome {
+    empty(slice::from_ref(database), words).await
+}
+
+pub(super) async fn flush_all(database: &Database, words: &[Bytes]) -> Outcome {
+    let all: Vec<_> =
+        (0..count_of(&database.backend.config)).filter_map(|number| database.other(number)).collect();
+    empty(&all, words).await
+}
+
+async fn empty(databases: &[Database], words: &[Bytes]) -> Outcome {
+    if words.len() > 1 || words.iter().any(|word| !["SYNC", "ASYNC"].contains(&keyword(word).as_str())) {
+        return Err(Error::syntax());
+    }
+    for database in databases {
+        database.may(Access::Write)?;
+        if !database.is_own() {
+            let name = &database.name;
+            return Err(Error::new(format_args!(
+                "others may use the bucket {name}, so nothing was flushed; `dynamo-ctl bucket delete` removes it"
+            )));
+        }
+    }
+    for database in databases {
+        let Some(bucket) = database.bucket()? else { continue };
+        let mut walk = Walk::new(&database.backend, bucket.id, None)?;
+        while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
+            delete_all(database, &keys).await?;
+        }
+    }
+    Ok(OK)
+}
+
+fn pattern(word: &[u8]) -> Result<&[u8], Error> {
+    if word.len() <= PATTERN_BYTES_MAX {
+        Ok(word)
+    } else {
+        Err(Error::new(format_args!("a pattern has at most {PATTERN_BYTES_MAX} bytes")))
+    }
+}
+
+/// The patterns of Redis, on bytes: `*`, `?`, `[a-c]`, `[^a]` and `\`. Only the last star is ever tried again.
+pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
+    let mut star = None;
+    loop {
+        if let [b'*', rest @ ..] = pattern {
+            (pattern, star) = (rest, Some((rest, text)));
+            continue;
+        }
+        let [byte, after @ ..] = text else { return pattern.is_empty() };
+        match (one(pattern, *byte), star) {
+            (Some(rest), _) => (pattern, text) = (rest, after),
+            (None, Some((rest, [_, later @ ..]))) => {
+                (pattern, text, star) = (rest, later, Some((rest, later)));
+            }
+            (None, _) => return false,
+        }
+    }
+}
+
+/// The rest of a pattern whose first part matches a byte.
+fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+    let (mut class, is_negated) = match pattern {
+        [] => return None,
+        [b'?', rest @ ..] => return Some(rest),
+        [b'[', b'^', rest @ ..] => (rest, true),
+        [b'[', rest @ ..] => (rest, false),
+        [b'\\', plain, rest @ ..] | [plain, rest @ ..] => return (*plain == byte).then_some(rest),
+    };
+    let mut is_in = false;
+    loop {
+        let (from, to, rest) = match class {
+            [b']', rest @ ..] | rest @ [] => return (is_in != is_negated).then_some(rest),
+            [from, b'-', to, rest @ ..] if *from != b'\\' => (from, to, rest),
+            [b'\\', plain, rest @ ..] | [plain, rest @ ..] => (plain, plain, rest),
+        };
+        is_in |= (from.min(to)..=from.max(to)).contains(&&byte);
+        class = rest;
+    }
+}

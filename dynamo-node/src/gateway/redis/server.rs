@@ -1,0 +1,94 @@
+//! What clients ask about the server when they connect.
+
+use bytes::Bytes;
+
+use super::codec::{Error, Outcome, Reply, keyword};
+use super::database::count_of;
+use super::keyspace::matches;
+use super::table::Command;
+use crate::gateway::GatewayConfig;
+use crate::gateway::access::Access;
+use crate::gateway::backend::now_ms;
+
+/// Clients choose their handshake by it.
+pub(super) const REDIS_VERSION: &str = "7.2.0";
+
+pub(super) fn ping(words: &[Bytes]) -> Outcome {
+    match words {
+        [] => Ok(Reply::Status("PONG")),
+        [message] => Ok(Reply::Bulk(message.clone())),
+        _ => Err(Error::new("wrong number of arguments for 'ping' command")),
+    }
+}
+
+pub(super) fn time() -> Reply {
+    let now_ms = now_ms();
+    Reply::Array([now_ms / 1000, now_ms % 1000 * 1000].map(|number| Reply::text(number.to_string())).into())
+}
+
+pub(super) fn info(words: &[Bytes]) -> Reply {
+    let server = format!(
+        "redis_version:{REDIS_VERSION}\r\nredis_mode:standalone\r\nserver_name:dynamo\r\ndynamo_version:{}",
+        env!("CARGO_PKG_VERSION")
+    );
+    let sections = [
+        ("Server", server.as_str()),
+        ("Memory", "maxmemory_policy:noeviction"),
+        ("Persistence", "loading:0"),
+        ("Replication", "role:master"),
+        ("Cluster", "cluster_enabled:0"),
+    ];
+    let is_asked = |name: &str| words.iter().any(|word| word.eq_ignore_ascii_case(name.as_bytes()));
+    let wanted = sections.into_iter().filter(|(name, _)| {
+        words.is_empty() || [name, "all", "default", "everything"].into_iter().any(is_asked)
+    });
+    Reply::text(
+        wanted.map(|(name, lines)| format!("# {name}\r\n{lines}\r\n")).collect::<Vec<_>>().join("\r\n"),
+    )
+}
+
+pub(super) fn config(config: &GatewayConfig, words: &[Bytes]) -> Outcome {
+    let Some((_, patterns)) = words.split_first().filter(|(verb, _)| keyword(verb) == "GET") else {
+        return Err(Error::new("only CONFIG GET is supported: a node is set up in its node.toml"));
+    };
+    let (databases, timeout) = (count_of(config).to_string(), (config.idle_ms / 1000).to_string());
+    let settings = [
+        ("save", ""),
+        ("appendonly", "yes"),
+        ("maxmemory-policy", "noeviction"),
+        ("databases", &databases),
+        ("timeout", &timeout),
+    ];
+    let wanted = settings
+        .into_iter()
+        .filter(|(name, _)| patterns.iter().any(|pattern| matches(pattern, name.as_bytes())));
+    Ok(Reply::Map(wanted.map(|(name, value)| (name, Reply::text(value))).collect()))
+}
+
+pub(super) fn command(all: &[Command], words: &[Bytes]) -> Outcome {
+    let verb = words.first().map_or_else(|| "INFO".to_owned(), |verb| keyword(verb));
+    let named = |name: &Bytes| all.iter().find(|command| name.eq_ignore_ascii_case(command.name.as_bytes()));
+    match (verb.as_str(), words.get(1..).unwrap_or_default()) {
+        ("COUNT", []) => Ok(Reply::number(all.len())),
+        ("LIST", []) => Ok(Reply::Array(all.iter().map(|command| Reply::text(command.name)).collect())),
+        ("INFO", []) => Ok(Reply::Array(all.iter().map(describe).collect())),
+        ("INFO", names) => {
+            Ok(Reply::Array(names.iter().map(|name| named(name).map_or(Reply::Null, describe)).collect()))
+        }
+        ("DOCS", _) => Ok(Reply::Map(Vec::new())),
+        _ => Err(Error::new(format_args!("unknown subcommand '{verb}'"))),
+    }
+}
+
+fn describe(command: &Command) -> Reply {
+    let flag = Reply::Status(if command.access == Access::Write { "write" } else { "readonly" });
+    let mut fields = vec![Reply::text(command.name), Reply::number(command.arity), Reply::Array(vec![flag])];
+    fields.extend([
+        Reply::number(command.last_key.abs()),
+        Reply::number(command.last_key),
+        Reply::number(command.step),
+    ]);
+    // Categories, tips, key specifications and subcommands.
+    fields.resize(10, Reply::Array(Vec::new()));
+    Reply::Array(fields)
+}

@@ -1,0 +1,60 @@
+# Three nodes on one machine, to try things out. All containers can read the authority's key.
+#
+#   docker compose up --detach
+#   docker compose run --rm tools dynamo-ctl put greeting hello
+#   docker compose run --rm tools dynamo-top
+name: dynamo
+
+x-tools: &tools
+  build: &build
+    context: ../../..
+    dockerfile: shared/packaging/container/Containerfile
+  working_dir: /etc/dynamo
+  environment:
+    HOME: /etc/dynamo
+  volumes: ["config:/etc/dynamo", "./setup:/setup:ro"]
+
+x-node: &node
+  build: *build
+  restart: unless-stopped
+  stop_grace_period: 45s
+  read_only: true
+  cap_drop: [ALL]
+  depends_on:
+    prepare: { condition: service_completed_successfully }
+
+services:
+  prepare:
+    <<: *tools
+    command: sh /setup prepare 172.29.74
+  node-1:
+    <<: *node
+    command: dynamo-node run --config /etc/dynamo/node-1/node.toml
+    volumes: ["config:/etc/dynamo:ro", "node-1:/var/lib/dynamo"]
+    networks: { default: { ipv4_address: 172.29.74.11 } }
+  node-2:
+    <<: *node
+    command: dynamo-node run --config /etc/dynamo/node-2/node.toml
+    volumes: ["config:/etc/dynamo:ro", "node-2:/var/lib/dynamo"]
+    networks: { default: { ipv4_address: 172.29.74.12 } }
+  node-3:
+    <<: *node
+    command: dynamo-node run --config /etc/dynamo/node-3/node.toml
+    volumes: ["config:/etc/dynamo:ro", "node-3:/var/lib/dynamo"]
+    networks: { default: { ipv4_address: 172.29.74.13 } }
+  found:
+    <<: *tools
+    command: sh /setup found
+    restart: on-failure
+    depends_on: [node-1, node-2, node-3]
+  tools:
+    <<: *tools
+    profiles: [tools]
+    command: dynamo-ctl status
+
+volumes: { config: {}, node-1: {}, node-2: {}, node-3: {} }
+
+networks:
+  default:
+    ipam:
+      config: [{ subnet: 172.29.74.0/24, ip_range: 172.29.74.128/25 }]

@@ -1,0 +1,11 @@
+# A node serves /metrics on loopback only. Run this on each machine, or scrape through a proxy that adds TLS.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+rule_files: [rules.yml, findings.yml]
+scrape_configs:
+  - job_name: dynamo-node
+    static_configs: [{ targets: ["127.0.0.1:9107"] }]
+  # dynamo-ctl metrics --listen 127.0.0.1:9108
+  - job_name: dynamo-findings
+    static_configs: [{ targets: ["127.0.0.1:9108"] }]
