@@ -124,7 +124,13 @@ fn names_that_nobody_looks_up_hold_up_no_command(lab: &Lab, cluster: &Cluster) {
         (admin.to_str().unwrap(), ca.to_str().unwrap(), cluster.addresses()[0].to_string());
     let add = ["profile", "add", "silent", "--cert", admin, "--ca", ca];
     lab.ctl(&[&add[..], &["--address", "a.silent.test:7400", "--address", &member]].concat()).expect_code(0);
-    for command in [&["get", "cart"][..], &["put", "basket", "eggs"], &["status"], &["doctor"], &["keys"]] {
+    for command in [
+        &["get", "cart"][..],
+        &["put", "basket", "eggs"],
+        &["status"],
+        &["doctor", "--severity=critical"],
+        &["keys"],
+    ] {
         let mut tool = lab.command("dynamo-ctl");
         tool.args(["--profile", "silent"]).args(command).env("LD_PRELOAD", &library).stdout(Stdio::null());
         let mut tool = tool.spawn().unwrap();

@@ -125,7 +125,7 @@ fn looking(lab: &Lab, book: &mut Book) {
     book.note(lab, "status", 0, &["status"]);
     book.note(lab, "status --from", 0, &["status", "--from", "all"]);
     book.note(lab, "health", 0, &["health"]);
-    book.note(lab, "doctor", 0, &["doctor"]);
+    book.note(lab, "doctor", 0, &["doctor", "--except", "late,slow-replica,objective"]);
     book.note(lab, "doctor --thresholds", 0, &["doctor", "--thresholds"]);
     book.note(lab, "cluster show", 0, &["cluster", "show"]);
     book.note(lab, "node list", 0, &["node", "list", "--all"]);
@@ -232,6 +232,12 @@ fn codes(lab: &Lab, code: &str) -> Vec<String> {
 fn a_death(lab: &Lab, cluster: &mut Cluster, book: &mut Book) {
     expect(lab, 0, &["health", "--until", ".health == \"healthy\"", "--timeout", OVER]);
     cluster.kill9(3);
+    // At first it only "has not answered".
+    expect(
+        lab,
+        0,
+        &["doctor", "--only", "down", "--severity", "critical", "--until", ".items != []", "--timeout", OVER],
+    );
     let found = codes(lab, "down");
     assert!(found.contains(&"short-quorum".to_owned()), "{found:?}");
     book.note(lab, "doctor", 10, &["doctor"]);

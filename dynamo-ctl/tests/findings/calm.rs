@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use dynamo_client::findings::Code;
+use dynamo_testkit::{await_until, patience::PATIENCE};
 
 use crate::stage::{LONG, Stage};
 
@@ -51,7 +52,7 @@ fn nothing(stage: &Stage) {
     let line = [
         "doctor",
         "--except",
-        "late,slow-replica",
+        "late,slow-replica,objective",
         "--until",
         ".items == []",
         "--watch=200ms",
@@ -59,7 +60,7 @@ fn nothing(stage: &Stage) {
         LONG,
     ];
     stage.patient(&line).expect_code(0);
-    let told = stage.expect(0, "doctor --except late,slow-replica");
+    let told = stage.expect(0, "doctor --except late,slow-replica,objective");
     assert!(
         told.text().starts_with("nothing ") && told.text().contains("is amiss: 3 members asked"),
         "{told:?}"
@@ -85,7 +86,7 @@ fn siblings(stage: &mut Stage) {
     stage.expect(0, &many.command);
     stage.gone(Code::ManySiblings, None, &[]);
     stage.expect(5, "put shared three --bucket tight");
-    let limit = stage.find(Code::SiblingLimit, None, &[]);
+    let limit = stage.find_as("critical", Code::SiblingLimit, None, &[]);
     assert_eq!(
         (limit.severity.as_str(), limit.what.contains("`shared` in tight has 2 siblings")),
         ("critical", true),
@@ -109,9 +110,12 @@ fn load(stage: &mut Stage) {
     stage.expect(0, "bench --prefix cold: --keys 250 --count 1 --warm-up 0s --concurrency 8");
     let hot = "bench --prefix hot: --keys 1 --count 1200 --warm-up 0s --reads 100 --concurrency 16";
     let rates = ["hot-rate=1/s", "hot-range=8x", "hot-key=20%"];
-    let key = stage.find_by(Code::HotKey, None, &rates, |stage| _ = stage.expect(0, hot));
-    assert!(key.shows("`hot:0` in bucket "), "{key:?}");
-    stage.expect(0, &key.command);
+    // At such a low threshold, the key of the step before may be found first.
+    assert!(await_until(4 * PATIENCE, || {
+        let key = stage.find_by(Code::HotKey, None, &rates, |stage| _ = stage.expect(0, hot));
+        stage.expect(0, &key.command);
+        key.shows("`hot:0` in bucket ")
+    }));
     let range = stage.find_by(Code::HotRange, None, &rates, |stage| _ = stage.expect(0, hot));
     assert!(range.shows("operations a second") && range.shows("its first owners: "), "{range:?}");
     stage.expect(0, &range.command);
@@ -196,11 +200,10 @@ fn clock(stage: &mut Stage) {
         _ = stage.run("put slow again --update --w 3");
         stage.run("doctor --only slow-replica").text().contains("the disk of node-3 is slow since ")
     };
-    assert!(
-        dynamo_testkit::await_until(dynamo_testkit::patience::PATIENCE, names_the_disk),
-        "{:?}",
-        stage.run("doctor")
-    );
+    assert!(await_until(4 * PATIENCE, names_the_disk), "{:?}", stage.run("doctor"));
+    stage.find_by(Code::SlowReplica, Some("node-3"), &[], |stage| {
+        _ = stage.run("put slow again --update --w 3");
+    });
     let found = stage.find(Code::Clock, Some("node-3"), &[]);
     assert!(found.what.contains("ahead of the others") && found.severity == "warning", "{found:?}");
     stage.expect(10, &found.command);

@@ -73,7 +73,7 @@ fn stalls(stage: &mut Stage) {
     ];
     stage.patient(&is_filling).expect_code(0);
     stage.cluster.kill9(3);
-    stage.find(Code::Down, Some("node-3"), &[]);
+    stage.find_as("critical", Code::Down, Some("node-3"), &[]);
     stage.expect(0, "transfer limit --bytes-per-second none");
     let transfer = stage.find(Code::StalledTransfer, None, &[]);
     assert!(transfer.shows("2 of the 3 old owners that are needed answer"), "{transfer:?}");
@@ -107,7 +107,7 @@ fn shut_out(stage: &mut Stage) {
         .unwrap()
         .to_owned();
     stage.cluster.freeze(4);
-    stage.find(Code::Down, Some("node-4"), &[]);
+    stage.find_as("critical", Code::Down, Some("node-4"), &[]);
     stage.expect(0, &format!("cert revoke --serial {serial} --confirm={serial} --timeout 5s"));
     // Whatever of the revocation is on its way to it, of this there is nothing.
     stage.expect(0, "bucket set later --create --timeout 5s");
