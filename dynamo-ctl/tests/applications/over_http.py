@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from common import *
 from openapi_spec_validator import validate
 
+# No fallback may acknowledge in the place of an owner whose keys are listed next.
+shell("dynamo-ctl bucket set default --strict")
 description = json.loads(http("GET", "/openapi.json")[2])
 validate(description)
 for path in description["paths"].values():
