@@ -84,3 +84,10 @@ fn owners_do_not_bury_a_node_that_gives_up_many_copies() {
     let report = run(Options::of_seed(92_501_267).rougher(), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// A coordinator's copy was damaged and refilled before its put had reached the others. The put still counted that copy.
+#[test]
+fn a_put_does_not_count_a_copy_that_was_refilled_without_it() {
+    let report = run_seed(93_000_308);
+    assert!(report.violations.is_empty(), "{report}");
+}

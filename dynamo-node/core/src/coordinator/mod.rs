@@ -235,7 +235,24 @@ impl Coordinator {
 
     /// The store has failed an operation.
     pub(crate) fn failed(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, failure: StoreFailure) {
+        if let (StoreFailure::Damaged(_), Some((Operation::Get(get), _))) =
+            (&failure, self.operations.get(&op))
+        {
+            self.damaged(cx, view, &get.row().clone());
+        }
         self.happen(cx, view, op, Event::StoreFailed(failure));
+    }
+
+    /// A get has found a row damaged here, and may refill it from owners that puts under way have not reached yet. Those puts would
+    /// count a copy that is gone, so they end with an unknown outcome.
+    pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::row::Row) {
+        let ended = self.operations.iter_mut().filter_map(|(&op, (operation, _))| match operation {
+            Operation::Put(put) => put.lose_copy(row, cx.now.monotonic).then_some(op),
+            _ => None,
+        });
+        for op in ended.collect::<Vec<_>>() {
+            self.happen(cx, view, op, Event::Woken);
+        }
     }
 
     /// Another node has said something to one of our operations. What is not addressed to a live one is late, and dropped.

@@ -140,6 +140,15 @@ impl Put {
         &self.row
     }
 
+    /// This node's copy of a row is lost. If this put counts on it, its time is up; returns whether that is so.
+    pub(super) fn lose_copy(&mut self, row: &Row, now: Instant) -> bool {
+        let counts_on_it = self.row == *row && self.record.is_some() && self.caller.is_some();
+        if counts_on_it {
+            self.deadline = now;
+        }
+        counts_on_it
+    }
+
     /// Nothing is left to do, or no time to wait for it: whoever traces it is told how it went.
     pub(super) fn account(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.log.tell(cx, view, &self.spread.list.holders, self.spread.needed());

@@ -5,7 +5,7 @@ use shared::wire::look::Seen;
 
 use super::{Effects, Failure, Node, Notice, Now, Reaper, Reply, Ticket, cx, look, view};
 use crate::message::Body;
-use crate::pending::{AfterSync, Pending};
+use crate::pending::{AfterSync, Pending, ReplicaStep};
 use crate::state::consensus::Consensus;
 use crate::store::{Found, Outcome, StoreFailure};
 
@@ -101,7 +101,14 @@ impl Node {
         };
         match (pending, view!(self)) {
             (Pending::Coordinator(op), Some(view)) => self.coordinator.failed(&mut cx, view, op, failure),
-            (Pending::Replica(step), _) => crate::replica::failed(&mut cx, &step, &failure),
+            (Pending::Replica(step), view) => {
+                if let (ReplicaStep::Read { row, .. }, StoreFailure::Damaged(_), Some(view)) =
+                    (&step, &failure, view)
+                {
+                    self.coordinator.damaged(&mut cx, view, row);
+                }
+                crate::replica::failed(&mut cx, &step, &failure);
+            }
             (Pending::Handoff(step), _) => self.hints.failed(now, &step),
             (Pending::Exchange(step), Some(view)) => {
                 let equal = self.anti_entropy.failed(&mut cx, view, step, &failure);
