@@ -20,12 +20,16 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
 use super::config::GatewayConfig;
+use super::queue::Queue;
 use crate::audit::{Caller, Refusal};
 use crate::inbox::{Ask, Happened, ReplyTo};
 use crate::server::Reception;
 
 /// How long a request may take, with its retries.
 const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A request that has less time left does not wait for its turn any longer.
+const ATTEMPT_MIN: Duration = Duration::from_secs(1);
 
 /// The pauses before the retries: together, about as long as members take to notice that one is gone.
 const PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
@@ -39,6 +43,8 @@ pub(super) struct Backend {
     reception: Arc<Reception>,
     seed: u64,
     requests: AtomicU64,
+    reads: Queue,
+    writes: Queue,
     creating: tokio::sync::Mutex<()>,
 }
 
@@ -109,6 +115,8 @@ impl Backend {
             reception,
             seed,
             requests: AtomicU64::new(0),
+            reads: Queue::new(),
+            writes: Queue::new(),
             creating: tokio::sync::Mutex::default(),
         }
     }
@@ -214,7 +222,13 @@ impl Backend {
 
     pub(super) async fn request(&self, id: RequestId, sent_ms: u64, verb: Verb) -> Result<Answer, Failure> {
         let (deadline, mut pauses, mut unknown) = (Instant::now() + TIMEOUT, PAUSES_MS.into_iter(), None);
+        let queue = if matches!(verb, Verb::Put(_)) { &self.writes } else { &self.reads };
         loop {
+            let Ok(turn) = queue.turn(deadline - ATTEMPT_MIN).await else {
+                return Err(
+                    unknown.unwrap_or_else(|| Failure::Busy { node: self.reception.name.to_string() })
+                );
+            };
             let timeout_ms =
                 u32::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u32::MAX);
             let result =
@@ -224,6 +238,10 @@ impl Backend {
                     Err(failure) => Err(failure),
                 };
             let Err(failure) = result else { return result };
+            drop(turn);
+            if matches!(failure, Failure::Busy { .. }) {
+                queue.refused();
+            }
             let is_passing = match failure {
                 // Another node has not heard yet of a bucket that is known here.
                 Failure::UnknownBucket => true,

@@ -5,7 +5,7 @@
 //! | `config` | the table `[gateway]` |
 //! | `listener` | accepts connections, does TLS, and bounds what strangers cost |
 //! | `access` | who a caller is, and what it may do |
-//! | `backend`, `listing` | gets, puts and keys, handed to this node's own core |
+//! | `backend`, `listing`, `queue` | gets, puts and keys, handed to this node's own core |
 //! | `http`, `redis` | the two protocols |
 
 mod access;
@@ -14,6 +14,7 @@ mod config;
 mod http;
 mod listener;
 mod listing;
+mod queue;
 mod redis;
 
 use std::net::SocketAddr;

@@ -1,0 +1,59 @@
+//! While the core is overloaded, requests wait here in order. Clients of Redis do not retry, so a deep pipeline has to slow down
+//! rather than fail.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::error::Elapsed;
+use tokio::time::{Instant, timeout_at};
+
+/// As many as the core takes of one kind, however overloaded it is.
+const AT_ONCE: usize = 128;
+
+/// For so long after a refusal, requests take turns.
+const AFTER_A_REFUSAL: Duration = Duration::from_secs(10);
+
+#[derive(Debug)]
+pub(super) struct Queue {
+    turns: Semaphore,
+    until: Mutex<Instant>,
+}
+
+impl Queue {
+    pub(super) fn new() -> Self {
+        Self { turns: Semaphore::new(AT_ONCE), until: Mutex::new(Instant::now()) }
+    }
+
+    /// The core has said that it is busy.
+    pub(super) fn refused(&self) {
+        *self.until.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now() + AFTER_A_REFUSAL;
+    }
+
+    /// Waits for leave to ask the core. It is to be held until the answer comes.
+    pub(super) async fn turn(&self, deadline: Instant) -> Result<Option<SemaphorePermit<'_>>, Elapsed> {
+        if Instant::now() >= *self.until.lock().unwrap_or_else(PoisonError::into_inner) {
+            return Ok(None);
+        }
+        timeout_at(deadline, self.turns.acquire()).await.map(Result::ok)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::future::join_all;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn requests_take_turns_only_after_a_refusal() {
+        let queue = Queue::new();
+        let admitted = async || {
+            let asking = join_all((0..1000).map(|_| queue.turn(Instant::now())));
+            tokio::task::unconstrained(asking).await.iter().flatten().count()
+        };
+        assert_eq!(admitted().await, 1000);
+        queue.refused();
+        assert_eq!(admitted().await, AT_ONCE);
+    }
+}
