@@ -2,7 +2,7 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `verb`, `command` | the trait that a command implements; the commands, one file a verb |
+//! | `verb`, `command`, `prelude` | the trait that a command implements; the commands, one file a verb; what they all import |
 //! | [`cli`], [`global`] | builds the parser from the list of commands; the options of every command |
 //! | [`app`] | the context of a command: settings, profile, connections |
 //! | [`members`], [`lookup`] | asks the cluster through any member; finds a node by name or id |
@@ -38,6 +38,7 @@ pub mod output;
 pub mod packaging;
 mod pages;
 mod poll;
+mod prelude;
 pub mod problem;
 pub mod progress;
 pub mod stdio;

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_client::{Answers, ClientError, Observer, census};
+use futures_util::future::join_all;
 use shared::id::{Name, NodeId, OperationId};
 use shared::map::ClusterMap;
 use shared::wire::admin::{Admin, Done};
@@ -15,7 +16,6 @@ use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
 use shared::wire::look::{Liveness, NodeStatus, Whoami};
 use shared::wire::operation::{Operation, Transfer};
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
-use tokio::task::JoinSet;
 
 use crate::app::{App, acquaintances};
 use crate::exit::Exit;
@@ -153,17 +153,10 @@ impl Members {
     ) -> Result<Vec<Result<Done, Problem>>, Stop> {
         let addresses: Vec<String> = nodes.iter().map(|node| node.address.to_string()).collect();
         let administrator = app.administrator_at(&addresses).await?.with_timeout(app.timeout());
-        let mut asked = JoinSet::new();
-        for (place, node) in nodes.iter().enumerate() {
-            let (administrator, change, address) = (administrator.clone(), change.clone(), node.address);
-            asked.spawn(async move { (place, administrator.ask(address, &change).await) });
-        }
-        let mut answers = asked.join_all().await;
-        answers.sort_by_key(|(place, _)| *place);
-        let answers = answers.into_iter().zip(nodes);
-        Ok(answers
-            .map(|((_, answer), node)| answer.map_err(|error| not_done_by(&node.name, error)))
-            .collect())
+        let ask = async |node: &NodeView| {
+            administrator.ask(node.address, change).await.map_err(|error| not_done_by(&node.name, error))
+        };
+        Ok(join_all(nodes.iter().map(ask)).await)
     }
 
     /// Waits until every member that answers has this version of the declared state, or for so long; who has it not yet.

@@ -89,7 +89,14 @@ impl Problem {
     /// A file cannot be read or written.
     pub fn file(verb: &str, path: &Path, error: &io::Error) -> Self {
         let exit = if verb == "read" { Exit::Usage } else { Exit::Other };
-        Self::new(exit, "file", format!("cannot {verb} {}", path.display())).because(error.to_string())
+        let problem =
+            Self::new(exit, "file", format!("cannot {verb} {}", path.display())).because(error.to_string());
+        let is_full = matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
+        if is_full {
+            problem.try_this("make room on that disk, then run the same command again")
+        } else {
+            problem
+        }
     }
 
     /// The same problem, and why.

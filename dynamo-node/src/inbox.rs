@@ -66,9 +66,11 @@ pub(crate) enum ReplyTo {
 #[derive(Debug)]
 pub(crate) enum Ask {
     Client(Request),
+    /// A put that the store here has refused.
+    Relay(Request),
     Look(Look),
     /// It is written down already.
-    Admin(Author, Admin, Asked),
+    Admin(Box<(Author, Admin, Asked)>),
 }
 
 /// Where things that happened are handed in. Cheap to clone.

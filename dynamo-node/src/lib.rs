@@ -2,7 +2,7 @@
 //!
 //! | room | noun |
 //! |---|---|
-//! | [`cli`] | the command line |
+//! | [`cli`], [`verbs`] | the command line |
 //! | [`config`] | a TOML file made into settings, or into words that name the line |
 //! | `runtime` | the one task that owns the core: inputs in, effects out |
 //! | `inbox` | everything that happens, on its way to the runtime |
@@ -48,6 +48,7 @@ pub mod store;
 pub mod telemetry;
 pub mod trouble;
 mod twin;
+pub mod verbs;
 mod vitals;
 
 mod daemon;

@@ -65,9 +65,10 @@ impl Write for StandardError {
 /// Set once the log is written in JSON.
 pub(crate) static JSON: std::sync::Once = std::sync::Once::new();
 
-/// Says why the program ends.
+/// Says why the program ends. What other threads log after it is dropped: people read the last lines.
 pub fn say_last(text: &str) {
-    say(&if JSON.is_completed() { stamped("ERROR", text) } else { format!("{text}\n") });
+    let line = if JSON.is_completed() { stamped("ERROR", text) } else { format!("{text}\n") };
+    STANDARD_ERROR.say_last(line.into_bytes());
 }
 
 /// A line as the log has them, for what cannot go through it.
@@ -93,6 +94,7 @@ struct Queue {
     waiting: VecDeque<Waiting>,
     bytes: usize,
     is_writing: bool,
+    is_closed: bool,
 }
 
 #[derive(Debug)]
@@ -113,8 +115,19 @@ impl Lines {
         lines
     }
 
+    fn say_last(&self, line: Vec<u8>) {
+        let mut queue = self.lock();
+        queue.is_closed = true;
+        queue.bytes += line.len();
+        queue.waiting.push_back(Waiting::Line(line));
+        self.changed.notify_all();
+    }
+
     fn say(&self, line: &[u8]) {
         let mut queue = self.lock();
+        if queue.is_closed {
+            return;
+        }
         if queue.bytes == 0 || queue.bytes + line.len() <= BYTES_MAX {
             queue.bytes += line.len();
             queue.waiting.push_back(Waiting::Line(line.to_owned()));
@@ -311,5 +324,16 @@ mod tests {
         lines.say(b"one\n");
         lines.finish(Duration::ZERO);
         assert_eq!(read.try_iter().count(), 0);
+    }
+
+    #[test]
+    fn nothing_follows_the_reason_why_the_program_ends() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let lines = Lines::start(file.reopen().unwrap());
+        lines.say(b"ready\n");
+        lines.say_last(b"error\n".to_vec());
+        lines.say(b"late\n");
+        lines.finish(Duration::from_mins(1));
+        assert_eq!(std::fs::read_to_string(file).unwrap(), "ready\nerror\n");
     }
 }

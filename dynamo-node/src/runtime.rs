@@ -279,8 +279,10 @@ impl Runtime {
                 tracing::trace!(call = call.0, request = %request.id, "a request is taken on");
                 Input::Client(call, request)
             }
+            Ask::Relay(request) => Input::Relay(call, request),
             Ask::Look(look) => Input::Look(call, look),
-            Ask::Admin(author, admin, asked) => {
+            Ask::Admin(change) => {
+                let (author, admin, asked) = *change;
                 self.audited.insert(call, asked);
                 Input::Admin(call, author, admin)
             }

@@ -170,6 +170,11 @@ fn in_every_drill_the_cause_is_first_with_its_whole_command_and_nothing_else_is_
             for cause in model.findings.iter().filter(|finding| !finding.symptom) {
                 assert!(true_codes.split(' ').any(|code| code == cause.code), "{demo:?}: {cause:?}");
             }
+            let called_down = model
+                .findings
+                .iter()
+                .filter(|finding| finding.code == "down" && finding.text.contains(" is down"));
+            assert!(model.head.down >= called_down.count(), "{demo:?}: the header contradicts the banner");
             if let Some(first) = model.findings.first()
                 && firsts.next_if(|words| first.text.contains(**words)).is_some()
                 && first.severity != dynamo_top::model::Severity::Note

@@ -69,7 +69,7 @@ const SECTIONS: &[Section] = &[
         &[
             (
                 "U, S, D, ?",
-                "The first letter: the node is up, its numbers are stale (3 seconds), it is down (10 seconds), it was only just asked.",
+                "The first letter: the node is up, its numbers are stale (3 seconds), it is down (10 seconds, or a finding says so), it was only just asked.",
             ),
             (
                 "N, C, J, L, X, W, ?",

@@ -144,7 +144,8 @@ fn every_size_shows_something_and_none_panics() {
 fn a_node_ages_from_live_over_stale_to_down_and_is_found() {
     let freshness = |seconds| model(&until(seconds)).nodes.rows[2].freshness;
     assert_eq!(freshness(DEATH_S), Some(Freshness::Live));
-    assert_eq!(freshness(DEATH_S + 5), Some(Freshness::Stale));
+    assert_eq!(freshness(DEATH_S + 3), Some(Freshness::Stale));
+    assert_eq!(freshness(DEATH_S + 5), Some(Freshness::Down), "as soon as the banner says so");
     let stale = model(&until(DEATH_S + 5));
     assert_eq!(stale.head.gets_per_s, Some(200.0), "what it did before is over");
     assert_eq!(stale.nodes.skew, Some(1.0));

@@ -72,9 +72,17 @@ hex_id!(
     OperationId, u64, 16, "operation id"
 );
 hex_id!(
-    /// One request of a client: 128 random bits, the same at every retry (rule P3).
+    /// One request of a client: up to 128 random bits, the same at every retry (rule P3).
     RequestId, u128, 32, "request id"
 );
+
+impl RequestId {
+    /// Keeps 77 of these random bits, which take 11 bytes in a record and not 19. An id only has to differ from the hundred or so that
+    /// its key remembers: at a million puts a second, two meet once in 40 million years.
+    pub fn short(random: u128) -> Self {
+        Self(random >> (u128::BITS - 77))
+    }
+}
 
 /// A start of a node: an ordered, persisted counter, raised by one at every start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]

@@ -1,7 +1,9 @@
 //! Token, a point on the ring, and partition, the arc of it that a point lies in.
 
 use std::fmt;
+use std::sync::LazyLock;
 
+use blake3::hazmat::{ContextKey, HasherExt, hash_derive_key_context};
 use serde::{Deserialize, Serialize};
 
 use crate::id::BucketId;
@@ -18,11 +20,11 @@ pub struct Token(pub u128);
 impl Token {
     /// Where a key of a bucket lies.
     pub fn of(bucket: BucketId, key: &Key) -> Self {
-        let mut hasher = blake3::Hasher::new_derive_key("dynamo 2026 token: bucket id, key");
+        static CONTEXT: LazyLock<ContextKey> =
+            LazyLock::new(|| hash_derive_key_context("dynamo 2026 token: bucket id, key"));
+        let mut hasher = blake3::Hasher::new_from_context_key(&CONTEXT);
         hasher.update(&bucket.0.to_be_bytes()).update(key.as_bytes());
-        let mut first_half = [0; 16];
-        hasher.finalize_xof().fill(&mut first_half);
-        Self(u128::from_be_bytes(first_half))
+        Self(u128::from_be_bytes(*hasher.finalize().as_bytes().first_chunk().expect("a hash has 32 bytes")))
     }
 }
 

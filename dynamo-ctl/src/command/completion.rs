@@ -2,15 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::{Args, ValueEnum};
+use clap::ValueEnum;
 use dynamo_handouts::{Page, Shell};
 
-use crate::app::App;
-use crate::exit::Exit;
 use crate::install::{Install, Placed, Places};
 use crate::packaging;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Print a completion script, or install the scripts of all three programs.
 ///

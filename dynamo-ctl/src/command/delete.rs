@@ -3,18 +3,14 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use clap::Args;
 use dynamo_client::{DeleteOptions, GetOptions};
 
-use crate::app::App;
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::command::put::{Done, would_write};
-use crate::exit::Exit;
 use crate::output::NoItem;
-use crate::problem::Stop;
+use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
-use crate::verb::{Effect, Verb};
 
 /// Delete a key.
 ///

@@ -3,24 +3,16 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use clap::Args;
 use dynamo_client::GetOptions;
-use serde::Serialize;
-use shared::id::Name;
-use shared::key::Key;
 use shared::map::ConflictPolicy;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 
-use crate::app::App;
 use crate::command::place::{Place, Strictness};
-use crate::exit::Exit;
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
-use crate::output::{Column, Document, Item, Output, cell};
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::stdio::ContextFile;
 use crate::text::{JsonBytes, is_fit_for_a_terminal, preview, variant_name};
-use crate::units::{bytes_for_people, moment, until};
-use crate::verb::{Effect, Verb};
+use crate::units::{moment, until};
 
 /// Print the value of a key.
 ///

@@ -2,19 +2,14 @@
 
 use std::ffi::OsString;
 
-use clap::Args;
 use dynamo_client::{KeyStream, KeysOptions};
-use serde::{Serialize, Serializer};
+use serde::Serializer;
 use shared::error::Failure;
-use shared::key::Key;
 
-use crate::app::App;
 use crate::command::place::{KeyLines, Place, going_on};
-use crate::exit::Exit;
-use crate::output::{Column, Document, Format, Item, Output, cell};
-use crate::problem::{Problem, Stop};
+use crate::output::Format;
+use crate::prelude::*;
 use crate::text::{JsonBytes, KeyEncoding};
-use crate::verb::{Effect, Verb};
 
 /// List keys, one a line.
 ///

@@ -2,15 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use dynamo_handouts::Page;
 
-use crate::app::App;
-use crate::exit::Exit;
 use crate::install::{Install, Placed, Places};
 use crate::packaging;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Print, write or install the manual pages of all three programs.
 ///

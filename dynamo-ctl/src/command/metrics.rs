@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::time::Duration;
 
-use clap::Args;
 use dynamo_client::findings::{Code, Finding, Severity};
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::server::conn::http1;
@@ -16,13 +14,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey};
 use crate::units::now_ms;
-use crate::verb::{Effect, Verb};
 
 const BETWEEN_LOOKS: Duration = Duration::from_secs(5);
 const SCRAPE_MAX: Duration = Duration::from_secs(10);

@@ -2,21 +2,15 @@
 
 use std::ffi::OsString;
 
-use clap::Args;
 use dynamo_client::Client;
 use dynamo_client::shell::quoted;
-use serde::Serialize;
-use shared::id::{BucketId, Name};
-use shared::key::Key;
+use shared::id::BucketId;
 use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap};
+use shared::map::Bucket;
 use shared::token::Token;
 
-use crate::exit::Exit;
-use crate::output::Output;
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::text::{JsonBytes, KeyEncoding, is_fit_for_a_terminal, preview};
-use crate::units::count;
 
 /// As much of a key as a note has room for.
 const KEY_TOLD_MAX: usize = 80;

@@ -2,26 +2,19 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::time::Duration;
 
-use clap::Args;
 use dynamo_client::{Client, GetOptions, PutOptions};
-use serde::Serialize;
 use shared::context::Context;
-use shared::id::Name;
-use shared::key::{Key, Value};
+use shared::key::Value;
 use shared::level::Durability;
 use shared::wire::client::Written;
 
-use crate::app::App;
 use crate::command::place::{KeyLocation, Place, WriteArgs};
-use crate::exit::Exit;
-use crate::output::{Document, NoItem, Output};
-use crate::problem::{Problem, Stop};
+use crate::output::NoItem;
+use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
 use crate::text::{JsonBytes, preview};
-use crate::units::{bytes_for_people, duration_or_none};
-use crate::verb::{Effect, Verb};
+use crate::units::duration_or_none;
 
 /// Write a value.
 ///

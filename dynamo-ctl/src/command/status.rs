@@ -4,28 +4,19 @@ mod from;
 mod profile;
 mod waiting;
 
-use clap::Args;
 use dynamo_client::ClientError;
 use dynamo_client::findings::{Code, Finding};
 use dynamo_client::health::PartitionHealth;
-use serde::Serialize;
-use shared::id::Name;
-use shared::map::ClusterMap;
 use shared::wire::cluster::{ClusterView, NodeView, Status as Standing};
 use shared::wire::look::NodeStatus;
 
-use crate::app::App;
 use crate::command::health::CUT_OFF;
 use crate::command::status::waiting::waiting;
-use crate::exit::Exit;
 use crate::form::operation::OperationForm;
 use crate::form::repair::ReapingForm;
-use crate::members::Members;
-use crate::output::{Cell, Column, Document, Item, cell, or_dash};
-use crate::problem::Stop;
+use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey, outline};
-use crate::units::{bytes_for_people, duration_for_people, percent};
-use crate::verb::{Effect, Verb};
+use crate::units::{duration_for_people, percent};
 
 /// Show which nodes are up, how much they hold, and any problems.
 ///

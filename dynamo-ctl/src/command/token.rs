@@ -2,22 +2,17 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use clap::Args;
-use serde::Serialize;
-use shared::id::Name;
 use shared::wire::access::{AccessToken, Grant, SECRET_PREFIX, SecretHash};
 use shared::wire::admin::{Admin, Done};
 use shared::wire::look::{Look, Seen};
 
-use crate::app::App;
 use crate::command::cert::authority::random;
 use crate::consent::agreed;
-use crate::exit::Exit;
-use crate::members::{Members, strange, until_known};
-use crate::output::{Column, Document, Item, NoItem, cell};
-use crate::problem::{Problem, Stop};
+use crate::members::{strange, until_known};
+use crate::output::NoItem;
+use crate::prelude::*;
 use crate::units::moment;
-use crate::verb::{Effect, Entry, Verb, group, verb};
+use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "token",

@@ -2,27 +2,19 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::time::Duration;
 
-use clap::Args;
 use dynamo_client::{Client, GetOptions, PutOptions};
-use serde::Serialize;
-use shared::key::Key;
 use shared::level::Durability;
 use shared::wire::trace::{Trace as Traced, TraceStep};
 
-use crate::app::App;
 use crate::command::place::{KeyLocation, Place, Strictness};
 use crate::command::put::would_write;
-use crate::exit::Exit;
 use crate::form::trace::{EventForm, LEGEND, events};
 use crate::form::verdict::Verdict;
-use crate::output::Document;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::stdio;
 use crate::text::preview;
 use crate::units::{duration_or_none, micros_for_people};
-use crate::verb::{Effect, Verb};
 
 /// Read or write a key, and show each replica's answer and when the quorum was met.
 ///

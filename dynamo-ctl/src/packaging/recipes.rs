@@ -5,7 +5,7 @@ pub const RECIPES: &[(&str, &str)] = &[
     ("Consul", "consul kv export | jq '.[] | {key, value: {base64: .value}}' | dynamo-ctl import"),
     (
         "etcd",
-        "etcdctl get '' --prefix -w json | jq '.kvs[] | {key: {base64: .key}, value: {base64: .value}}' | dynamo-ctl import",
+        "etcdctl get '' --prefix -w json | jq '.kvs[] | {key: {base64: .key}, value: {base64: (.value // \"\")}}' | dynamo-ctl import",
     ),
     (
         "DynamoDB",
@@ -21,6 +21,12 @@ pub const RECIPES: &[(&str, &str)] = &[
     ),
     (
         "Redis",
-        "redis-cli --scan | while IFS= read -r key; do redis-cli GET \"$key\" | jq -Rsc --arg key \"$key\" '{$key, value: .[:-1]}'; done | dynamo-ctl import",
+        concat!(
+            "redis-cli --scan | while IFS= read -r key; do ",
+            r#"[ "$(redis-cli TYPE "$key")" = string ] || { echo "left out: $key" >&2; continue; }; "#,
+            r#"printf %s "$key" | base64 -w0; echo " $(redis-cli GET "$key" | head -c -1 | base64 -w0) $(redis-cli PTTL "$key")"; done | "#,
+            r#"jq -Rc 'split(" ") as [$key, $value, $ttl] | select($ttl != "-2") | {key: {base64: $key}, siblings: [{value: {base64: $value}, "#,
+            r#"expires_ms: (if $ttl == "-1" then null else now * 1000 + ($ttl | tonumber) | floor end)}]}' | dynamo-ctl import"#,
+        ),
     ),
 ];

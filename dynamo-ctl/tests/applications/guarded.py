@@ -1,6 +1,7 @@
 """Node 4 wants TLS and a token or a certificate, takes few connections, and has the bucket `default` for its Redis database."""
 
 import socket
+import ssl
 
 import redis
 from common import *
@@ -27,6 +28,15 @@ same(status(f"--oauth2-bearer {reader}", "redis-0/keys/k"), "403")
 same([status(f"--cert {certificates}/{role}.pem --key {certificates}/{role}.key") for role in ["client", "operator"]], ["200", "401"])
 assert "NOAUTH" in shell(f"redis-cli --tls --cacert {certificates}/ca.pem -p {port('redis', 4)} get guarded")
 assert "may only read" in error_of(lambda: connect(reader).delete("guarded"))
+
+# Jedis and go-redis open a connection in one of these ways. Jedis gives up at any error.
+for opening in [f"AUTH {writer}", f"AUTH default {writer}\nHELLO 3", f"HELLO 3 AUTH default {writer} SETNAME till", f"hello 2 auth default {writer}"]:
+    commands = f"{opening}\nCLIENT SETNAME till\nCLIENT SETINFO LIB-NAME jedis\nCLIENT SETINFO LIB-VER 5.2.0\nSELECT 0\nGET guarded\nQUIT"
+    tls = ssl.create_default_context(cafile=certificates / "ca.pem")
+    with tls.wrap_socket(socket.create_connection(("127.0.0.1", port("redis", 4))), server_hostname="localhost") as link:
+        link.sendall(b"".join(redis.Connection().pack_commands([line.split() for line in commands.splitlines()])))
+        said = link.makefile("rb").read()
+    assert b"\n-" not in b"\n" + said and said.endswith(b"+OK\r\n" * 4 + b"$1\r\n1\r\n+OK\r\n"), said
 
 # Silent strangers keep nobody out, and are sent away.
 strangers = [socket.create_connection(("127.0.0.1", port("redis", 4))) for _ in range(40)]

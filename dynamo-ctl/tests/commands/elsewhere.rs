@@ -4,10 +4,11 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use dynamo_ctl::packaging::RECIPES;
-use dynamo_testkit::{Lab, Output};
+use dynamo_testkit::patience::PATIENCE;
+use dynamo_testkit::{Lab, Output, await_until};
 
 /// What the programs of other stores write, for the same two keys.
-const OTHERS: [(&str, &str); 5] = [
+const OTHERS: [(&str, &str); 4] = [
     (
         "consul",
         r#"printf '[\n\t{\n\t\t"key": "Consul:1",\n\t\t"flags": 0,\n\t\t"value": "bWlsaw=="\n\t},\n\t{\n\t\t"key": "Consul:2",\n\t\t"flags": 0,\n\t\t"value": "YSwgImIi"\n\t}\n]\n'"#,
@@ -21,10 +22,6 @@ const OTHERS: [(&str, &str); 5] = [
         r#"printf '{\n  "Items": [\n    {"id": {"S": "DynamoDB:1"}, "n": {"N": "1"}}, {"id": {"S": "DynamoDB:2"}}\n  ],\n  "Count": 2\n}\n'"#,
     ),
     ("cqlsh", r#"printf 'id,body\r\nCassandra:1,milk\r\nCassandra:2,"a, ""b"""\r\n'"#),
-    (
-        "redis-cli",
-        r#"case "$*" in --scan) printf 'Redis:1\nRedis:2\n';; 'GET Redis:1') echo milk;; *) echo 'a, "b"';; esac"#,
-    ),
 ];
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
@@ -49,7 +46,7 @@ fn data_comes_in_from_wherever_it_is() {
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     }
     shell(&lab, r#"mkdir -p AWSDynamoDB/1/data; for n in 1 2; do echo '{"Item":{"id":{"S":"DynamoDB export:'$n'"},"n":{"N":"1"}}}' | gzip >AWSDynamoDB/1/data/$n.json.gz; done"#).expect_code(0);
-    for (store, line) in RECIPES {
+    for (store, line) in RECIPES.iter().filter(|(store, _)| *store != "Redis") {
         let done = shell(&lab, line);
         assert!(done.code == 0 && done.text().contains("2 keys: 2 written"), "{store}: {done:?}");
         if store.starts_with("DynamoDB") {
@@ -90,6 +87,27 @@ fn data_comes_in_from_wherever_it_is() {
         "{refused:?}"
     );
     assert_eq!(expect(&lab, 4, &["get", "1"]).text(), "");
+}
+
+#[test]
+fn strings_come_from_a_real_redis_with_their_bytes_and_their_lives() {
+    let lab = Lab::new();
+    if !lab.has("type redis-server redis-cli jq") {
+        return;
+    }
+    let _cluster = lab.dev(&["--partitions", "16"]);
+    let (_, recipe) = RECIPES.iter().find(|(store, _)| *store == "Redis").unwrap();
+    let redis = r#"redis-server --port 0 --unixsocket redis --save '' >/dev/null &
+        trap "kill $!" EXIT
+        redis-cli() { command redis-cli -s redis "$@"; }
+        until redis-cli PING; do sleep 0.1; done
+        printf '%s\n' 'SET "a photo" "\xff\x00\n"' 'SET empty ""' 'SET session ann EX 900' 'HSET hash a b' | redis-cli"#;
+    let done = lab.bash(&format!("{redis}\n{recipe}")).expect_code(0);
+    assert!(done.text().contains("3 keys: 3 written") && done.stderr.contains("left out: hash"), "{done:?}");
+    assert_eq!(expect(&lab, 0, &["get", "a photo"]).stdout, b"\xff\x00\n");
+    assert_eq!(expect(&lab, 0, &["get", "empty"]).stdout, b"");
+    let expiring = "dynamo-ctl export | jq -r 'select(.siblings[0].expires_ms).key.utf8'";
+    assert!(await_until(PATIENCE, || lab.bash(expiring).text() == "session\n"));
 }
 
 /// jq keeps no number exactly that is larger than 2^53-1.

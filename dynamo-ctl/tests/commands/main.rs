@@ -13,6 +13,7 @@ mod certificates;
 mod cluster;
 mod conflict;
 mod data;
+mod doctor;
 mod dump;
 mod elsewhere;
 mod examples;

@@ -55,6 +55,8 @@ pub(crate) enum Choice {
     Floor,
     /// This store.
     Dynamo,
+    /// This store, with a client of its own for each operation in flight, as the Redis protocol has it.
+    Unshared,
     /// This store, through its Redis port.
     Resp,
     /// etcd, if it is installed.

@@ -115,7 +115,7 @@ impl Context<'_> {
         let response = Response { state_version, is_draining: self.is_draining, result, retry_after_ms };
         match caller {
             Caller::Client(call) => self.reply(call, Reply::Client(response)),
-            Caller::Node(node, op) => self.send(node, Body::Forwarded { op, response }),
+            Caller::Node(node, op) => self.send(node, Body::Forwarded { op, response: Box::new(response) }),
             Caller::Nobody => {}
         }
     }

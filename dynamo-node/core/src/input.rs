@@ -18,6 +18,8 @@ use crate::store::{Outcome, StoreFailure, Ticket};
 pub enum Input {
     /// A client asks.
     Client(CallId, Request),
+    /// A client that can ask no other node repeats a put that the store here has refused: another owner is to coordinate it.
+    Relay(CallId, Request),
     /// An onlooker asks.
     Look(CallId, Look),
     /// An administrator asks, who is known by the certificate.

@@ -104,21 +104,21 @@ pub enum Body {
         /// Of the one who forwards.
         op: OpId,
         /// The client's request, under its own id.
-        request: Request,
+        request: Box<Request>,
     },
     /// What came of a forwarded request.
     Forwarded {
         /// Of the one who forwarded.
         op: OpId,
         /// For the client.
-        response: Response,
+        response: Box<Response>,
     },
     /// Are you there? Wants [`Body::Pong`].
     Ping,
     /// I am.
     Pong,
     /// What I know; you may lack it. One round of gossip.
-    Digest(Digest),
+    Digest(Box<Digest>),
     /// What your digest lacked.
     Delta(Delta),
     /// Do you keep hints for me? Wants [`Body::HintsHeld`], and again when the last is delivered.

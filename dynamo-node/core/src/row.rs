@@ -1,15 +1,16 @@
 //! Row: which key of which bucket, and where on the ring that is.
 
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::token::Token;
 
 /// A key of a bucket. Ordered by token first, so that rows lie in the order of the ring.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(from = "Named", into = "Named")]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(from = "Named")]
 pub struct Row {
     token: Token,
     bucket: BucketId,
@@ -52,7 +53,7 @@ impl fmt::Debug for Row {
 
 /// A row as it travels.
 #[derive(Serialize, Deserialize)]
-struct Named(BucketId, Key);
+struct Named<K = Key>(BucketId, K);
 
 impl From<Named> for Row {
     fn from(Named(bucket, key): Named) -> Self {
@@ -60,8 +61,15 @@ impl From<Named> for Row {
     }
 }
 
-impl From<Row> for Named {
-    fn from(row: Row) -> Self {
-        Self(row.bucket, row.key)
+impl Serialize for Row {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Named(self.bucket, &self.key).serialize(serializer)
+    }
+}
+
+/// The token is a hash of the rest.
+impl Hash for Row {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.token.hash(state);
     }
 }

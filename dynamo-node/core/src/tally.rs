@@ -1,8 +1,10 @@
 //! Tally: pure counting, kept apart from asking. A verdict has three values.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use shared::id::NodeId;
+use smallvec::SmallVec;
+
+use crate::ring::Nodes;
+use crate::small::{SmallMap, SmallSet};
 
 /// Whether enough have answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,25 +19,23 @@ pub(crate) enum Verdict {
 
 /// Counts distinct nodes towards a number.
 ///
-/// Invariant: nobody is in two of the three sets.
+/// Invariant: nobody is in both sets.
 #[derive(Debug, Clone)]
 pub(crate) struct Tally {
     needed: u8,
-    awaited: BTreeSet<NodeId>,
-    counted: BTreeSet<NodeId>,
-    discounted: BTreeSet<NodeId>,
+    awaited: SmallSet<NodeId>,
+    counted: SmallSet<NodeId>,
 }
 
 impl Tally {
     /// Nobody has answered yet, and nobody is awaited.
     pub(crate) fn new(needed: u8) -> Self {
-        Self { needed, awaited: BTreeSet::new(), counted: BTreeSet::new(), discounted: BTreeSet::new() }
+        Self { needed, awaited: SmallSet::default(), counted: SmallSet::default() }
     }
 
     /// Awaits a node's answer; whoever has answered is not awaited again.
     pub(crate) fn await_node(&mut self, node: NodeId) {
         if !self.counted.contains(&node) {
-            self.discounted.remove(&node);
             self.awaited.insert(node);
         }
     }
@@ -43,15 +43,12 @@ impl Tally {
     /// A node's answer counts.
     pub(crate) fn count(&mut self, node: NodeId) {
         self.awaited.remove(&node);
-        self.discounted.remove(&node);
         self.counted.insert(node);
     }
 
     /// A node answered and does not count, or will not answer.
     pub(crate) fn discount(&mut self, node: NodeId) {
-        if self.awaited.remove(&node) {
-            self.discounted.insert(node);
-        }
+        self.awaited.remove(&node);
     }
 
     /// Whether a node's answer is still awaited.
@@ -95,14 +92,14 @@ impl Tally {
 struct OwnerTally {
     needed: u8,
     /// Whose answer is awaited, and for which owner.
-    awaited: BTreeMap<NodeId, NodeId>,
+    awaited: SmallMap<NodeId, NodeId>,
     /// Owners for whom somebody has answered.
-    counted: BTreeSet<NodeId>,
+    counted: SmallSet<NodeId>,
 }
 
 impl OwnerTally {
     fn new(needed: u8) -> Self {
-        Self { needed, awaited: BTreeMap::new(), counted: BTreeSet::new() }
+        Self { needed, awaited: SmallMap::default(), counted: SmallSet::default() }
     }
 
     fn await_node(&mut self, node: NodeId, owner: NodeId) {
@@ -136,15 +133,15 @@ impl OwnerTally {
 /// A tally for each list of which a quorum is needed: one, or two while the partition moves (rule P14).
 #[derive(Debug, Clone)]
 pub(crate) struct Tallies {
-    lists: Vec<(Vec<NodeId>, OwnerTally)>,
+    lists: SmallVec<[(Nodes, OwnerTally); 1]>,
     /// A flaw: everybody counts everywhere.
     counts_joiners: bool,
 }
 
 impl Tallies {
     /// Nobody has answered yet, and nobody is awaited.
-    pub(crate) fn new(lists: &[Vec<NodeId>], needed: u8, counts_joiners: bool) -> Self {
-        let tally = |list: &Vec<NodeId>| (list.clone(), OwnerTally::new(needed));
+    pub(crate) fn new(lists: &[Nodes], needed: u8, counts_joiners: bool) -> Self {
+        let tally = |list: &Nodes| (list.clone(), OwnerTally::new(needed));
         Self { lists: lists.iter().map(tally).collect(), counts_joiners }
     }
 
@@ -208,7 +205,7 @@ mod tests {
 
     #[test]
     fn a_moving_partition_needs_a_quorum_of_both_lists() {
-        let [old, new] = [[1, 2, 3], [1, 4, 5]].map(|list| list.map(NodeId).to_vec());
+        let [old, new] = [[1, 2, 3], [1, 4, 5]].map(|list| Nodes::from(list.map(NodeId)));
         let mut tallies = Tallies::new(&[old, new], 2, false);
         for node in 1..=5 {
             tallies.await_node(NodeId(node), NodeId(node));

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net;
 
 use dynamo_transport::files;
 use serde::{Deserialize, Serialize};
@@ -99,7 +101,7 @@ impl Kept {
         if let Some(next) = next.filter(is_good) {
             return Ok(next);
         }
-        free_ports(64)?.into_iter().find(|port| is_good(port)).ok_or(DevError::NoPorts)
+        free_ports(8)?.into_iter().find(|port| is_good(port)).ok_or(DevError::NoPorts)
     }
 
     fn asked_for(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
@@ -162,6 +164,13 @@ pub(super) fn is_free(address: SocketAddr) -> bool {
     UdpSocket::bind(address).is_ok()
 }
 
+/// Keeps other development clusters off a port until this process ends, even while its node is down. `false`: one has claimed it.
+pub(super) fn claim(protocol: &str, port: u16) -> bool {
+    let name = net::SocketAddr::from_abstract_name(format!("dynamo-dev-{protocol}-{port}"));
+    let claimed = name.and_then(|name| net::UnixDatagram::bind_addr(&name)).map(std::mem::forget);
+    !claimed.is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
+}
+
 fn consecutive_ports(base: u16, nodes: u8) -> Result<Vec<u16>, DevError> {
     (0..u16::from(nodes))
         .map(|offset| base.checked_add(offset))
@@ -171,7 +180,6 @@ fn consecutive_ports(base: u16, nodes: u8) -> Result<Vec<u16>, DevError> {
 
 /// Distinct free ports, drawn at random so that two starts at once do not meet.
 fn free_ports(nodes: u8) -> Result<Vec<u16>, DevError> {
-    let mut ports = BTreeSet::new();
     let mut taken = Vec::new();
     for _ in 0..10_000 {
         if taken.len() == usize::from(nodes) {
@@ -181,7 +189,7 @@ fn free_ports(nodes: u8) -> Result<Vec<u16>, DevError> {
         let width = u32::from(FREE_PORTS.end - FREE_PORTS.start);
         let offset = u16::try_from(drawn % width).map_err(|_| DevError::NoPorts)?;
         let port = FREE_PORTS.start + offset;
-        if ports.insert(port) && is_free((Ipv4Addr::LOCALHOST, port).into()) {
+        if is_free((Ipv4Addr::LOCALHOST, port).into()) && claim("udp", port) {
             taken.push(port);
         }
     }
@@ -200,6 +208,11 @@ mod tests {
 
     fn args() -> DevArgs {
         DevArgs { base_port: Some(0), ..DevArgs::default() }
+    }
+
+    #[test]
+    fn a_port_that_was_handed_out_is_not_free_for_another_cluster_though_no_node_listens() {
+        assert!(free_ports(3).unwrap().into_iter().all(|port| !claim("udp", port)));
     }
 
     #[test]

@@ -39,7 +39,11 @@ struct Gateway {
 fn free_above(listen: SocketAddr, distance: u16) -> SocketAddr {
     let mut ports =
         (0..16).map(|step| SocketAddr::new(listen.ip(), listen.port().wrapping_add(distance + step * 200)));
-    ports.find(|address| std::net::TcpListener::bind(address).is_ok()).unwrap_or(listen)
+    ports
+        .find(|address| {
+            std::net::TcpListener::bind(address).is_ok() && super::kept::claim("tcp", address.port())
+        })
+        .unwrap_or(listen)
 }
 
 #[derive(Debug, Serialize)]

@@ -192,7 +192,7 @@ impl Backend {
     }
 
     pub(super) fn next_id(&self) -> RequestId {
-        RequestId(u128::from(self.seed) << 64 | u128::from(self.next_number()))
+        RequestId(RequestId::short(u128::from(self.seed) << 64).0 + u128::from(self.next_number()))
     }
 
     pub(super) async fn get(&self, get: Get) -> Result<Got, Failure> {
@@ -222,7 +222,8 @@ impl Backend {
 
     pub(super) async fn request(&self, id: RequestId, sent_ms: u64, verb: Verb) -> Result<Answer, Failure> {
         let (deadline, mut pauses, mut unknown) = (Instant::now() + TIMEOUT, PAUSES_MS.into_iter(), None);
-        let queue = if matches!(verb, Verb::Put(_)) { &self.writes } else { &self.reads };
+        let (is_put, mut is_relayed) = (matches!(verb, Verb::Put(_)), false);
+        let queue = if is_put { &self.writes } else { &self.reads };
         loop {
             let Ok(turn) = queue.turn(deadline - ATTEMPT_MIN).await else {
                 return Err(
@@ -231,12 +232,12 @@ impl Backend {
             };
             let timeout_ms =
                 u32::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u32::MAX);
-            let result =
-                match self.ask(Ask::Client(Request { id, sent_ms, timeout_ms, verb: verb.clone() })).await {
-                    Ok(Reply::Client(response)) => response.result,
-                    Ok(_) => Err(strange()),
-                    Err(failure) => Err(failure),
-                };
+            let ask = if is_relayed { Ask::Relay } else { Ask::Client };
+            let result = match self.ask(ask(Request { id, sent_ms, timeout_ms, verb: verb.clone() })).await {
+                Ok(Reply::Client(response)) => response.result,
+                Ok(_) => Err(strange()),
+                Err(failure) => Err(failure),
+            };
             let Err(failure) = result else { return result };
             drop(turn);
             if matches!(failure, Failure::Busy { .. }) {
@@ -250,6 +251,12 @@ impl Backend {
             };
             // A later refusal does not undo an attempt that may have been written.
             unknown = unknown.or_else(|| (failure.outcome() == Outcome::Unknown).then(|| failure.clone()));
+            // The caller knows no other node, so this one asks the others for it.
+            if is_put && !is_relayed && matches!(failure, Failure::Full { .. } | Failure::StoreFailed { .. })
+            {
+                is_relayed = true;
+                continue;
+            }
             match pauses.next().map(Duration::from_millis) {
                 Some(pause) if is_passing && Instant::now() + pause < deadline => sleep(pause).await,
                 _ => return Err(unknown.unwrap_or(failure)),

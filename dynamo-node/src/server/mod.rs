@@ -88,7 +88,7 @@ impl Reception {
         admin: Admin,
     ) -> Result<Ask, Failure> {
         match self.auditor.asked(caller, &admin, self.state_version.load(Relaxed)).await {
-            Ok(asked) => Ok(Ask::Admin(author, admin, asked)),
+            Ok(asked) => Ok(Ask::Admin(Box::new((author, admin, asked)))),
             Err(unwritten) => {
                 Err(Failure::StoreFailed { node: self.name.to_string(), reason: unwritten.to_string() })
             }

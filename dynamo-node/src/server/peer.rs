@@ -119,7 +119,7 @@ mod tests {
             waiting: Vec::new(),
             moved: Vec::new(),
         };
-        let body = Body::Digest(digest);
+        let body = Body::Digest(Box::new(digest));
         let envelope = Envelope {
             from: NodeId(4),
             boot: Boot(1),

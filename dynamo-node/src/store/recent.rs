@@ -67,6 +67,15 @@ impl Recent {
     pub(super) fn put(&self, row: &Row, object: Option<&LaidObject>) {
         let mut state = self.lock();
         state.changes += 1;
+        // In place where it can be: a key that is overwritten would otherwise end generation after generation.
+        let (Generations { new, new_bytes, .. }, half) = (&mut *state, self.bytes_max / 2);
+        if let Some((here, object)) = new.get_mut(row).zip(object) {
+            let bytes = *new_bytes + DECODED * object.bytes - DECODED * here.bytes;
+            if bytes <= half {
+                (*here, *new_bytes) = (object.clone(), bytes);
+                return;
+            }
+        }
         let was_here = [state.new.remove(row), state.old.remove(row)].into_iter().any(|here| here.is_some());
         if let Some(object) = object.filter(|_| was_here) {
             self.insert(&mut state, row.clone(), object.clone());

@@ -1,6 +1,8 @@
 //! A node has no room for writes. It is told so by its low-water mark; nothing here fills a disk.
 
 use std::fs;
+use std::io::{Write, read_to_string};
+use std::net::TcpStream;
 
 use shared::error::Failure;
 
@@ -28,11 +30,21 @@ fn a_node_without_room_refuses_writes_and_the_others_serve() {
     assert!(matches!(&refused, Failure::Full { node, .. } if node == "node-3"), "{refused:?}");
     assert!(refused.to_string().contains("free"), "{refused}");
 
-    let ledger = ledger.and(stage.write("without room", KEYS));
+    let mut ledger = ledger.and(stage.write("without room", KEYS));
     stage.read_back(&ledger);
     for n in NODES {
         stage.read_back_at(n, &ledger, 2, false);
     }
+
+    // An application that knows only this node is served, too.
+    let gateway =
+        roomy.lines().find_map(|line| line.strip_prefix("http_listen = ")).unwrap().trim_matches('"');
+    let mut http = TcpStream::connect(gateway).unwrap();
+    let request = "PUT /v1/buckets/default/keys/relayed HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-length: 4\r\n\r\nmilk";
+    http.write_all(request.as_bytes()).unwrap();
+    let answer = read_to_string(http).unwrap();
+    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    ledger.enter("relayed".to_owned(), "milk".to_owned());
 
     fs::write(&file, roomy).unwrap();
     stage.cluster.kill9(3);

@@ -1,11 +1,7 @@
 //! The stage: a cluster of three real processes, a client, and an onlooker at each node.
-//!
-//! One stage at a time: three nodes and their clients fill two cores, and two clusters beside each other would only
-//! make both slower.
 
 use std::fs;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 
 use dynamo_client::{Administrator, Client, Observer, Profile, Profiles};
@@ -26,8 +22,6 @@ use crate::ledger::Ledger;
 /// The nodes, as the testkit numbers them.
 pub(crate) const NODES: [usize; 3] = [1, 2, 3];
 
-static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
-
 /// A cluster and its users.
 pub(crate) struct Stage {
     pub(crate) cluster: Cluster,
@@ -39,7 +33,6 @@ pub(crate) struct Stage {
     profile: Profile,
     credentials: Credentials,
     lab: Lab,
-    _only: MutexGuard<'static, ()>,
 }
 
 impl Stage {
@@ -50,8 +43,6 @@ impl Stage {
 
     /// A cluster that serves, made with these arguments of `dynamo-node dev`.
     pub(crate) fn of(arguments: &[&str]) -> Self {
-        // A test that failed has left nothing behind that would matter to the next.
-        let only = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
         let lab = Lab::new();
         let cluster = lab.dev(arguments);
         let profiles = Profiles::load(Some(&lab.config_home().join("dynamo/config.toml"))).unwrap();
@@ -77,7 +68,6 @@ impl Stage {
             credentials: profile.credentials(Plane::Client).unwrap(),
             profile,
             lab,
-            _only: only,
         }
     }
 

@@ -5,7 +5,6 @@ use dynamo_client::findings::{self as judged, Code, Step};
 use dynamo_client::shell::quoted;
 use serde::Serialize;
 
-use crate::clock::Mode;
 use crate::model::scene::Scene;
 
 /// Something that an operator should know.
@@ -68,11 +67,7 @@ impl Finding {
 /// The findings, and whether the moment was judged at all.
 pub fn of(scene: &Scene<'_>) -> (Vec<Finding>, bool) {
     let app = scene.app;
-    let verdict = match app.clock.mode() {
-        // A second is heard of in the one after it.
-        Mode::Frozen if scene.at_ms < app.world.newest_ms => app.judge.at(scene.at_ms + 1_000),
-        _ => app.judge.present(),
-    };
+    let verdict = scene.verdict();
     let notices: Vec<_> = app
         .notices
         .iter()

@@ -193,7 +193,9 @@ impl NodeRow {
         let age_ms = source.node.and_then(|node| scene.moment.ages_ms.get(&node)).copied();
         let freshness = Freshness::of_age(age_ms);
         let is_cut_off = source.node.is_some_and(|node| scene.is_cut_off(node));
-        let shown = if is_cut_off { Freshness::Down } else { freshness };
+        let is_down = source.node.is_some_and(|node| scene.is_judged_down(node));
+        let sample = sample.filter(|_| !is_down);
+        let shown = if is_down || is_cut_off { Freshness::Down } else { freshness };
         let mut row = Self {
             name: source.node.map_or_else(|| address.to_string(), |node| scene.name(node)),
             id: source.node.map(|node| node.to_string()),

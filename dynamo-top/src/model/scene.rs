@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use dynamo_client::findings::Finding;
 use dynamo_client::health::is_cut_off;
 use shared::id::NodeId;
 use shared::token::PartitionId;
@@ -106,6 +107,20 @@ impl<'a> Scene<'a> {
     /// How fresh what is known of a node was then.
     pub fn freshness(&self, node: NodeId) -> Freshness {
         Freshness::of_age(self.moment.ages_ms.get(&node).copied())
+    }
+
+    /// What the judge found then; `None`: nobody judged.
+    pub fn verdict(&self) -> Option<&'a [Finding]> {
+        match self.app.clock.mode() {
+            // A second is heard of in the one after it.
+            Mode::Frozen if self.at_ms < self.app.world.newest_ms => self.app.judge.at(self.at_ms + 1_000),
+            _ => self.app.judge.present(),
+        }
+    }
+
+    /// Whether the banner calls a node down, however young its last numbers are.
+    pub fn is_judged_down(&self, node: NodeId) -> bool {
+        self.verdict().unwrap_or_default().iter().any(|finding| finding.calls_down(&self.name(node)))
     }
 
     /// Whether somebody who was heard then saw the node down.

@@ -198,7 +198,7 @@ pub(crate) fn sample(n: u64, second: u64) -> Sample {
     };
     let other = |(node, death_s)| OtherSample {
         node: NodeId(node),
-        liveness: Liveness::Down,
+        liveness: if second < death_s + 4 { Liveness::Suspect } else { Liveness::Down },
         since_ms: (second - death_s) * 1_000 + 500,
         hints: 12 * (second - death_s + 1),
         hints_ms: (second - death_s) * 1_000 + 500,

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use shared::id::NodeId;
 use shared::wire::cluster::{ClusterView, NodeView};
 use shared::wire::look::{Liveness, Look, NodeStatus, Seen, Whoami};
@@ -52,14 +53,10 @@ pub fn each<'a>(
 impl Observer {
     /// What each of these answers within its own patience, in the order in which they were named.
     pub async fn ask_each(&self, asked: &[(SocketAddr, Duration)], look: &Look) -> Answers<Seen> {
-        let mut asking = JoinSet::new();
-        for (place, (address, within)) in asked.iter().copied().enumerate() {
-            let (observer, look) = (self.clone().with_timeout(within), look.clone());
-            asking.spawn(async move { (place, address, observer.ask(address, look).await) });
-        }
-        let mut answers = asking.join_all().await;
-        answers.sort_by_key(|(place, ..)| *place);
-        answers.into_iter().map(|(_, address, answer)| (address, answer)).collect()
+        let ask = |&(address, within)| async move {
+            (address, self.clone().with_timeout(within).ask(address, look.clone()).await)
+        };
+        join_all(asked.iter().map(ask)).await
     }
 
     /// The same, of an answer of one kind; any other is strange.
@@ -177,14 +174,10 @@ impl Observer {
 
     /// What each of these remembers since then, page by page, each within its own patience for a page.
     pub async fn memory_of_each(&self, asked: &[(SocketAddr, Duration)], since: Since) -> Vec<Remembered> {
-        let mut asking = JoinSet::new();
-        for (place, (address, within)) in asked.iter().copied().enumerate() {
-            let observer = self.clone().with_timeout(within);
-            asking.spawn(async move { (place, observer.memory(address, since).await) });
-        }
-        let mut told = asking.join_all().await;
-        told.sort_by_key(|(place, _)| *place);
-        told.into_iter().map(|(_, remembered)| remembered).collect()
+        let ask = |&(address, within)| async move {
+            self.clone().with_timeout(within).memory(address, since).await
+        };
+        join_all(asked.iter().map(ask)).await
     }
 
     /// Everything that a node remembers since then. A node that keeps on having more than it had is left in the end.

@@ -353,7 +353,7 @@ fn call(verb: Verb) -> Result<Call, ClientError> {
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(ClientError::NoRandomness)?;
     let sent_ms = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, in_ms);
-    Ok(Call { id: RequestId(u128::from_be_bytes(id)), sent_ms, verb, rounds_max: 1 })
+    Ok(Call { id: RequestId::short(u128::from_be_bytes(id)), sent_ms, verb, rounds_max: 1 })
 }
 
 /// Whether another node may do what this one certainly did not.

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::{Credentials, Identity};
+use futures_util::future::join_all;
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::map::ClusterMap;
@@ -196,7 +197,8 @@ impl Observer {
                 Some(Err(error)) => tracing::debug!(%error, "a question was not asked to its end"),
             }
         }
-        views.sort_by_key(|(_, view)| Reverse(view.version));
+        // Only a member that has heard of a waiting node can admit it.
+        views.sort_by_key(|(_, view)| Reverse((view.version, view.nodes.len())));
         let answered = views.iter().map(|(address, _)| *address).collect();
         let mut views = views.into_iter().map(|(_, view)| view);
         let newest = views.next().map(|newest| views.fold(newest, with_newcomers));
@@ -290,14 +292,12 @@ impl Observer {
         look: &Look,
         read: Read<T>,
     ) -> Vec<(SocketAddr, Result<T, Wrong>)> {
-        let mut asked = JoinSet::new();
-        for (place, address) in addresses.iter().copied().enumerate() {
-            let (observer, look) = (self.clone(), look.clone());
-            asked.spawn(async move { (place, address, read(observer.look(address, look).await)) });
-        }
-        let mut answers = asked.join_all().await;
-        answers.sort_by_key(|(place, ..)| *place);
-        answers.into_iter().map(|(_, address, answer)| (address, answer)).collect()
+        join_all(
+            addresses
+                .iter()
+                .map(|&address| async move { (address, read(self.look(address, look.clone()).await)) }),
+        )
+        .await
     }
 }
 

@@ -154,7 +154,7 @@ pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes
     NEEDED.set(Protocol::FIRST);
     let mut scratch = SCRATCH.take();
     scratch.clear();
-    let encoded = postcard::to_extend(message, scratch);
+    let encoded = postcard::serialize_with_flavor(message, Append(scratch));
     drop(before);
     let encoded = match encoded {
         Ok(encoded) => encoded,
@@ -170,6 +170,33 @@ pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes
     let bytes = Bytes::copy_from_slice(&encoded);
     SCRATCH.set(encoded);
     Ok(bytes)
+}
+
+/// Appends whole slices. Postcard's own way into a given vector goes byte by byte.
+struct Append(Vec<u8>);
+
+impl postcard::ser_flavors::Flavor for Append {
+    type Output = Vec<u8>;
+
+    #[inline]
+    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+        self.0.push(byte);
+        Ok(())
+    }
+
+    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+        match *bytes {
+            // Most numbers are this short, and a call to copy them costs more than they do.
+            [byte] => self.0.push(byte),
+            [low, high] => self.0.extend_from_slice(&[low, high]),
+            _ => self.0.extend_from_slice(bytes),
+        }
+        Ok(())
+    }
+
+    fn finalize(self) -> postcard::Result<Vec<u8>> {
+        Ok(self.0)
+    }
 }
 
 /// The same in the oldest protocol that can say it, for what is stored or hashed. Where nothing new is said, the bytes stay the same for

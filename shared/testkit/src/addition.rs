@@ -3,6 +3,8 @@
 
 use std::fs;
 use std::net::{SocketAddr, UdpSocket};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
@@ -66,10 +68,18 @@ fn free_port(taken: &[SocketAddr]) -> u16 {
     let begin = usize::try_from(std::process::id()).unwrap_or(0).wrapping_mul(97);
     let begin = begin.wrapping_add(SEARCHES.fetch_add(1, Relaxed).wrapping_mul(BETWEEN_SEARCHES));
     let is_free = |port: &u16| {
-        taken.iter().all(|address| address.port() != *port) && UdpSocket::bind(("127.0.0.1", *port)).is_ok()
+        taken.iter().all(|address| address.port() != *port)
+            && UdpSocket::bind(("127.0.0.1", *port)).is_ok()
+            && claim(*port)
     };
     let ports = FREE_PORTS.cycle().skip(begin % FREE_PORTS.len()).take(FREE_PORTS.len());
     ports.into_iter().find(is_free).expect("some port is free")
+}
+
+/// Claims a port until this process ends, as `dynamo-node dev` does.
+fn claim(port: u16) -> bool {
+    let name = net::SocketAddr::from_abstract_name(format!("dynamo-dev-udp-{port}"));
+    name.and_then(|name| net::UnixDatagram::bind_addr(&name)).map(std::mem::forget).is_ok()
 }
 
 #[cfg(test)]

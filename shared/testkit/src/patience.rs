@@ -6,19 +6,21 @@ use std::time::{Duration, Instant};
 /// How long a program gets for what normally takes less than a second. Generous: it is only reached by a failure.
 pub const PATIENCE: Duration = Duration::from_mins(1);
 
-const BETWEEN_LOOKS: Duration = Duration::from_millis(10);
+/// A pause is a tenth of the time waited so far, within these bounds: a look may start a program, and other tests want the processor.
+const PAUSE_MIN: Duration = Duration::from_millis(5);
+const PAUSE_MAX: Duration = Duration::from_millis(200);
 
 /// Looks at a condition again and again until it holds: `true`; or until so much time has passed: `false`.
 pub fn await_until(deadline: Duration, mut condition: impl FnMut() -> bool) -> bool {
-    let end = Instant::now() + deadline;
+    let begun = Instant::now();
     loop {
         if condition() {
             return true;
         }
-        if Instant::now() >= end {
+        if begun.elapsed() >= deadline {
             return false;
         }
-        thread::sleep(BETWEEN_LOOKS);
+        thread::sleep((begun.elapsed() / 10).clamp(PAUSE_MIN, PAUSE_MAX));
     }
 }
 

@@ -191,7 +191,10 @@ impl Batch {
 
     fn clear(&mut self) {
         self.chunks.clear();
-        self.copied.reserve(BATCH_BYTES);
+        // Quinn holds on to what was written. Room for a whole batch each time would be a new buffer for each write.
+        if self.copied.capacity() < COPY_BYTES_MAX {
+            self.copied.reserve(BATCH_BYTES);
+        }
     }
 }
 

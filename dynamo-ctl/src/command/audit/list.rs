@@ -2,18 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::Name;
-
 use super::line::AuditRow;
 use super::read::{self, Audit, AuditLog, Summary};
-use crate::app::App;
-use crate::exit::Exit;
-use crate::output::Document;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::units::{duration, now_ms};
-use crate::verb::{Effect, Verb};
 
 /// How many lines are shown unless --limit says otherwise.
 const LINES: usize = 50;

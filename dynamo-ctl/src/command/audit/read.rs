@@ -4,17 +4,15 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use dynamo_client::{ClientError, Observer};
-use serde::Serialize;
+use futures_util::future::join_all;
 use serde_json::Value;
 use shared::error::Failure;
-use shared::id::{Name, NodeId};
 use shared::wire::audit::{AuditEntry, AuditLine, Chain};
 use shared::wire::look::{Look, Seen};
-use tokio::task::JoinSet;
 
 use crate::members::not_done_by;
 use crate::pages::Pages;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 
 /// Lines that are asked for at once.
 const PAGE_LINES: u32 = 1000;
@@ -69,18 +67,15 @@ impl Audit {
 
 /// The audits of every member, and of the profile's other nodes; or only of the node of that name or id. By name.
 pub(super) async fn all(observer: &Observer, only: Option<&Name>) -> Result<Vec<Audit>, Stop> {
-    let mut asked = JoinSet::new();
-    for (address, (name, id)) in nodes(observer).await? {
-        let has_id = |only: &Name| id.is_some_and(|id| id.to_string() == only.as_str());
-        if only.is_none_or(|only| only.as_str() == name || has_id(only)) {
-            let observer = observer.clone();
-            asked.spawn(async move {
-                let read = whole(&observer, address).await.map_err(|error| not_done_by(&name, error));
-                Audit { node: name, address, read }
-            });
-        }
+    let mut nodes = nodes(observer).await?;
+    if let Some(only) = only.map(Name::as_str) {
+        nodes.retain(|_, (name, id)| only == name || id.is_some_and(|id| id.to_string() == only));
     }
-    let mut audits = asked.join_all().await;
+    let asked = nodes.into_iter().map(async |(address, (node, _))| {
+        let read = whole(observer, address).await.map_err(|error| not_done_by(&node, error));
+        Audit { node, address, read }
+    });
+    let mut audits = join_all(asked).await;
     audits.sort_by(|one, other| (&one.node, one.address).cmp(&(&other.node, other.address)));
     Ok(audits)
 }

@@ -4,28 +4,19 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::pin::pin;
 
-use clap::Args;
 use dynamo_client::{Client, GetOptions};
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use shared::id::Name;
-use shared::key::Key;
-use shared::map::ClusterMap;
 use shared::token::PartitionId;
 
 use super::folder::{FORMAT, Folder, Manifest, SavedBucket, Scope, Slice};
 use super::inspect::BackupRow;
 use super::throttle::{Limits, Throttle};
-use crate::app::App;
 use crate::command::place::unknown_bucket;
 use crate::dump::line::{self, RecordOut};
 use crate::dump::sibling::SiblingOut;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::output::{Document, Output};
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::units::{moment, now_ms};
-use crate::verb::{Effect, Verb};
 
 const SLICES: u32 = 64;
 

@@ -18,15 +18,12 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use serde::{Deserialize, Serialize};
-use shared::id::Name;
-use shared::key::Key;
+use serde::Deserialize;
 use shared::map::{Bucket, ClusterSettings};
 use tempfile::NamedTempFile;
 
 use crate::dump::sibling::Spelled;
-use crate::exit::Exit;
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::text::JsonBytes;
 
 pub(super) const FORMAT: u32 = 1;

@@ -6,19 +6,10 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::Name;
-use shared::key::Key;
-
 use super::folder::{Folder, Layer, Manifest};
-use crate::app::App;
-use crate::exit::Exit;
-use crate::output::{Column, Document, Item, cell};
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::text::few;
-use crate::units::{bytes_for_people, duration_for_people};
-use crate::verb::{Effect, Verb};
+use crate::units::duration_for_people;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct BackupRow {

@@ -3,17 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use clap::Args;
-
 use super::folder::{Folder, Manifest};
 use super::inspect::BackupRow;
-use crate::app::App;
 use crate::consent::agreed;
-use crate::exit::Exit;
-use crate::output::Document;
-use crate::problem::Stop;
-use crate::units::{count, moment};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
+use crate::units::moment;
 
 /// Remove old backups by rules.
 ///

@@ -2,27 +2,20 @@
 
 use std::sync::Arc;
 
-use clap::Args;
 use dynamo_client::{Client, GetOptions, PutOptions};
 use futures_util::future::join_all;
-use serde::Serialize;
-use shared::id::Name;
-use shared::map::{Bucket, ClusterMap};
+use shared::map::Bucket;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
 
 use super::folder::{Folder, SavedBucket};
 use super::inspect::Selection;
 use super::throttle::{Limits, Throttle};
-use crate::app::App;
 use crate::command::import::apply::{ImportOptions, LineResult, Work, carry_out};
 use crate::command::import::policy::{Absent, Fate, Policy};
 use crate::consent::agreed;
 use crate::dump::line::{self, Line};
-use crate::exit::Exit;
-use crate::members::{Members, strange, until_known};
-use crate::output::{Column, Document, Item, cell};
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::members::{strange, until_known};
+use crate::prelude::*;
 
 /// After so many keys have failed, the cause is not theirs.
 const FAILURES_MAX: u64 = 100;

@@ -1,13 +1,10 @@
 //! Bounds what a backup or a restore takes from the applications, and shows how far it is.
 
-use std::time::{Duration, Instant};
-
-use clap::Args;
+use std::time::Instant;
 
 use crate::dump::flow::{Level, Meter};
 use crate::dump::pace::{self, Pace};
-use crate::output::Output;
-use crate::problem::Stop;
+use crate::prelude::*;
 use crate::progress::{Display, Mode};
 
 // The options of both.

@@ -7,13 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::Bytes;
 use dynamo_client::{Client, ClientError, DeleteOptions, GetOptions, PutOptions};
 use shared::context::Context;
-use shared::id::Name;
-use shared::key::{Key, Value};
+use shared::key::Value;
 use shared::wire::client::Got;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -21,8 +20,7 @@ use tokio::task::JoinSet;
 use super::measure::Measuring;
 use super::own;
 use super::random::{Chooser, Rng, Sizes};
-use crate::exit::Exit;
-use crate::problem::Problem;
+use crate::prelude::*;
 
 /// Operations that are due and wait for a worker, before it is clear that the cluster does not take the rate.
 const BEHIND_MAX: u64 = 200_000;

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
 use hdrhistogram::Histogram;
-use serde::Serialize;
 
-use crate::problem::Problem;
+use crate::prelude::*;
 
 /// The longest latency that is told apart from longer ones: an hour, in microseconds.
 const LONGEST_US: u64 = 3_600_000_000;

@@ -14,12 +14,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::Bytes;
-use clap::Args;
 use dynamo_client::{GetOptions, PutOptions};
-use serde::Serialize;
 use shared::quantity;
 use tokio::task::JoinSet;
 use tokio::time::interval;
@@ -29,18 +27,13 @@ use self::load::{Load, RunOutcome, Schedule};
 use self::measure::{Measured, Measuring};
 use self::random::{Chooser, Distribution, Sizes};
 use self::report::{BenchHead, BenchPlan, Live, rows};
-use crate::app::App;
 use crate::command::bench::report::BenchRow;
 use crate::command::place::{Place, WriteArgs, unknown_bucket};
 use crate::dump::pace;
-use crate::exit::Exit;
-use crate::output::Document;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::progress::rate::Rate;
 use crate::progress::{Display, Mode};
 use crate::text::{self, few, variant_name};
-use crate::units::{self, count};
-use crate::verb::{Effect, Verb};
 
 /// Operations at the same time in a closed loop, unless --concurrency says otherwise.
 const CONCURRENCY_CLOSED: u32 = 64;

@@ -4,9 +4,7 @@
 use bytes::Bytes;
 use shared::wire::client::Got;
 
-use crate::exit::Exit;
-use crate::problem::Problem;
-use crate::units::count;
+use crate::prelude::*;
 
 /// A value that is shorter may be the alphabet by chance, unless values are to be as short.
 const TELLING_BYTES: usize = 8;

@@ -1,13 +1,8 @@
 //! The numbers of a bench, while it runs and at the end.
 
-use std::time::Duration;
-
-use serde::Serialize;
-use shared::id::Name;
-
 use super::gate::Verdict;
 use super::measure::{Failed, Measured, Stats};
-use crate::output::{Column, Item, cell};
+use crate::prelude::*;
 use crate::progress::{Gauge, Progress};
 use crate::text::JsonBytes;
 use crate::units::millis_rounded;

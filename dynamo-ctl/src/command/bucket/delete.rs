@@ -1,23 +1,14 @@
 //! `bucket delete`: deletes a bucket and its keys.
 
-use std::time::Duration;
-
-use clap::Args;
 use dynamo_client::KeysOptions;
-use serde::Serialize;
-use shared::id::Name;
 use shared::wire::admin::{Admin, Done};
 use tokio::time::timeout;
 
-use crate::app::App;
 use crate::command::place::known;
 use crate::consent::Confirm;
-use crate::exit::Exit;
-use crate::members::{Members, strange, until_known};
+use crate::members::{strange, until_known};
 use crate::output::NoItem;
-use crate::problem::Stop;
-use crate::units::count;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Nobody wants to wait longer to hear how many keys there are.
 const COUNTING_MAX: Duration = Duration::from_secs(2);

@@ -1,16 +1,7 @@
 //! `bucket list`: every bucket, with what is in force in it.
 
-use clap::Args;
-use serde::Serialize;
-use shared::map::ClusterMap;
-
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::bucket::BucketForm;
-use crate::members::Members;
-use crate::output::Document;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// List buckets and their settings.
 ///

@@ -1,20 +1,14 @@
 //! `bucket set`: creates a bucket, or changes how it is read and written.
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::Name;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
 
-use crate::app::App;
 use crate::command::bucket::setting::{Settings, check, patched};
 use crate::command::place::unknown_bucket;
-use crate::exit::Exit;
 use crate::form::bucket::BucketForm;
-use crate::members::{Members, strange, until_known};
-use crate::output::{NoItem, Output};
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::members::{strange, until_known};
+use crate::output::NoItem;
+use crate::prelude::*;
 
 /// Create a bucket, or change its settings.
 ///

@@ -1,15 +1,8 @@
 //! `bucket show`: one bucket, with where each setting comes from.
 
-use clap::Args;
-use shared::id::Name;
-
-use crate::app::App;
 use crate::command::place::known;
-use crate::exit::Exit;
 use crate::form::bucket::BucketForm;
-use crate::members::Members;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Show a bucket's settings, and the origin of each: bucket, cluster or default.
 #[derive(Debug, Args)]

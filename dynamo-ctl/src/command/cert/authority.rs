@@ -8,10 +8,8 @@ use dynamo_transport::{Authority, AuthorityError, Clock, Window, files};
 
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::sealed;
-use crate::exit::Exit;
-use crate::output::Output;
-use crate::problem::Problem;
-use crate::units::{count, moment};
+use crate::prelude::*;
+use crate::units::moment;
 
 /// The two files of an authority.
 pub(super) fn authority_in(folder: &Path) -> (PathBuf, PathBuf) {

@@ -2,19 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use dynamo_transport::{Authority, Clock, Window, files};
-use serde::Serialize;
 use shared::id::ClusterId;
 
-use crate::app::App;
 use crate::command::cert::authority::{authority_in, random, refuse_to_replace};
 use crate::command::cert::passphrase::{PassphraseArgs, wrong};
 use crate::command::cert::sealed;
-use crate::exit::Exit;
-use crate::output::{Document, NoItem};
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::output::NoItem;
+use crate::prelude::*;
 
 /// Create the certificate authority of a cluster.
 ///

@@ -2,19 +2,14 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
 use dynamo_transport::authority::{Believed, describe, names_of};
 use dynamo_transport::{Clock, Identity, Window, files};
-use serde::Serialize;
 use shared::id::ClusterId;
 
-use crate::app::App;
 use crate::command::cert::expiry;
 use crate::command::cert::report::{CertificateForm, not_an_identity, show};
-use crate::exit::Exit;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::units::moment;
-use crate::verb::{Effect, Verb};
 
 /// Show the identity in a certificate, and when it expires.
 ///

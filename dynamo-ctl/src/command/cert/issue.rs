@@ -3,19 +3,14 @@
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use clap::{Args, ValueEnum};
+use clap::ValueEnum;
 use dynamo_transport::{Clock, Credentials, Issued, Subject, files};
-use serde::Serialize;
-use shared::id::{Name, NodeId};
 
-use crate::app::App;
 use crate::command::cert::authority::{authority, random, refuse_to_replace, window};
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::report::{CertificateForm, show};
-use crate::exit::Exit;
 use crate::output::NoItem;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Issue a certificate.
 ///

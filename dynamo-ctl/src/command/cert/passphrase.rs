@@ -5,12 +5,9 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
-use crate::exit::Exit;
-use crate::output::Output;
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::stdio;
 
 /// More than anybody types.

@@ -3,19 +3,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
-use serde::Serialize;
 
-use crate::app::App;
 use crate::command::cert::authority::{authority, window};
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::report::{CertificateForm, not_an_identity, show};
-use crate::exit::Exit;
 use crate::output::NoItem;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Renew a certificate.
 ///

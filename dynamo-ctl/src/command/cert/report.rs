@@ -4,10 +4,8 @@ use std::io;
 use std::path::Path;
 
 use dynamo_transport::{Clock, Identity, NotAnIdentity};
-use serde::Serialize;
 
-use crate::output::Output;
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::units::moment;
 
 /// A file that should be a certificate of somebody.

@@ -3,17 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use dynamo_transport::authority::Believed;
 use dynamo_transport::{Authority, files};
-use serde::Serialize;
 
-use crate::app::App;
 use crate::command::cert::authority::authority_in;
-use crate::exit::Exit;
-use crate::output::{Document, NoItem};
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::output::NoItem;
+use crate::prelude::*;
 
 /// Remove earlier authorities from ca.pem.
 ///

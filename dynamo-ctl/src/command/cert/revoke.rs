@@ -2,21 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use dynamo_client::Answers;
 use dynamo_transport::{Identity, files, serial_in_certificate};
-use serde::Serialize;
-use shared::id::Name;
 use shared::wire::admin::{Admin, Done, RevokedCertificate};
 use shared::wire::look::Whoami;
 
-use crate::app::App;
 use crate::consent::Confirm;
-use crate::exit::Exit;
-use crate::members::{Members, strange, until_known};
-use crate::output::{Column, Document, Item, NoItem, cell, or_dash};
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::members::{strange, until_known};
+use crate::output::NoItem;
+use crate::prelude::*;
 
 /// Revoke a certificate permanently.
 ///
@@ -245,7 +239,7 @@ impl RevokedForm {
         Self {
             serial: revoked.serial.clone(),
             holder: revoked.holder.clone(),
-            revoked: crate::units::moment(revoked.at_ms),
+            revoked: units::moment(revoked.at_ms),
             by: revoked.by.clone(),
         }
     }

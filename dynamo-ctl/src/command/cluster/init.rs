@@ -3,11 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use clap::Args;
 use dynamo_client::address::resolve;
 use dynamo_client::{ClientError, Observer};
-use serde::Serialize;
-use shared::id::Name;
 use shared::key::VALUE_BYTES_MAX_DEFAULT;
 use shared::level::Durability;
 use shared::quorum::Quorum;
@@ -15,12 +12,9 @@ use shared::token::Partitions;
 use shared::wire::admin::{Init, InitMember};
 use shared::wire::look::Whoami;
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::output::{Column, Document, Item, cell};
-use crate::problem::{Problem, StateAfter, Stop};
-use crate::units::{bytes_for_people, size};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
+use crate::problem::StateAfter;
+use crate::units::size;
 
 /// Create a cluster out of waiting nodes.
 ///

@@ -1,20 +1,15 @@
 //! `cluster set`: changes what holds where a bucket or a request says nothing else.
 
-use clap::Args;
-use serde::Serialize;
 use shared::key::VALUE_BYTES_MAX;
 use shared::level::Durability;
-use shared::map::{ClusterMap, ClusterSettings, SIBLINGS_MAX_MOST};
+use shared::map::{ClusterSettings, SIBLINGS_MAX_MOST};
 use shared::wire::admin::{Admin, Done};
 
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::cluster::SettingsForm;
-use crate::members::{Members, strange, until_known};
-use crate::output::{NoItem, Output};
-use crate::problem::{Problem, Stop};
-use crate::units::{bytes_for_people, size};
-use crate::verb::{Effect, Verb};
+use crate::members::{strange, until_known};
+use crate::output::NoItem;
+use crate::prelude::*;
+use crate::units::size;
 
 /// Change the cluster's settings, which buckets and requests may override.
 ///

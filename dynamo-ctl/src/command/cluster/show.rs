@@ -1,20 +1,13 @@
 //! `cluster show`: the declared state.
 
-use clap::Args;
-use serde::Serialize;
 use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, ConflictPolicy};
+use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::cluster::ClusterView;
 
-use crate::app::App;
 use crate::command::cert::revoke::RevokedForm;
 use crate::command::transfer::limits::line as limits_in_words;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::output::{Column, Document, Item, cell};
-use crate::problem::Stop;
-use crate::units::{bytes_for_people, count, duration_for_people};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
+use crate::units::duration_for_people;
 
 /// Show the declared members, buckets and settings.
 ///

@@ -2,19 +2,11 @@
 
 use std::path::Path;
 
-use clap::Args;
 use dynamo_client::address::is_written_well;
 use dynamo_client::{Pair, Profile, Profiles};
 use dynamo_transport::{Credentials, Role, files};
-use serde::Serialize;
-use shared::id::Name;
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::output::{Column, Document, Item, cell, or_dash};
-use crate::problem::{Problem, Stop};
-use crate::units::count;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Check the file of profiles: its syntax, its names, and the certificates it points to.
 ///

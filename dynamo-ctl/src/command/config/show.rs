@@ -2,15 +2,10 @@
 
 use std::borrow::Cow;
 
-use clap::Args;
-use serde::Serialize;
-
-use crate::app::{App, Origin};
-use crate::exit::Exit;
-use crate::output::{Colour, Column, Document, Format, Item, cell};
-use crate::problem::Stop;
+use crate::app::Origin;
+use crate::output::{Colour, Format};
+use crate::prelude::*;
 use crate::text::variant_name;
-use crate::verb::{Effect, Verb};
 
 /// Show the settings in effect: a flag overrides the environment, which overrides the file.
 ///

@@ -2,21 +2,15 @@
 
 use std::ffi::OsString;
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::{BucketId, Name};
-use shared::key::Key;
+use shared::id::BucketId;
 use shared::wire::conflict::ConflictsAsked;
 
 use super::survey::{Conditions, Survey, Surveyor};
-use crate::app::App;
 use crate::command::place::{KeyLines, going_on};
-use crate::exit::Exit;
 use crate::form::conflict::ConflictForm;
-use crate::output::{Document, Format, Item, Output};
-use crate::problem::{Problem, Stop};
-use crate::units::{count, now_ms};
-use crate::verb::{Effect, Verb};
+use crate::output::Format;
+use crate::prelude::*;
+use crate::units::now_ms;
 
 /// List the keys that have siblings.
 ///

@@ -3,15 +3,11 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::{Client, GetOptions};
-use shared::id::{Name, NodeId};
-use shared::key::Key;
-use shared::map::ClusterMap;
 use shared::wire::client::{ClockEntry, Got};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 
 use crate::form::sibling::SiblingForm;
-use crate::output::Output;
-use crate::problem::Problem;
+use crate::prelude::*;
 
 /// What a replica holds, by the replica: the dots of its siblings.
 pub(super) type Holdings = BTreeMap<NodeId, Vec<(u64, u64)>>;

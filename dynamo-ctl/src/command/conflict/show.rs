@@ -2,13 +2,9 @@
 
 use std::ffi::OsString;
 
-use clap::Args;
 use comfy_table::Table;
 use dynamo_client::GetOptions;
-use serde::Serialize;
-use shared::id::{Name, NodeId};
-use shared::key::{Key, Value};
-use shared::map::ClusterMap;
+use shared::key::Value;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::conflict::Cause;
 
@@ -16,18 +12,14 @@ use super::columns::side_by_side;
 use super::graph::{Glyphs, graph, replaced};
 use super::read::{self, Reading};
 use super::view::{self, ValueFormat};
-use crate::app::App;
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, Strictness};
-use crate::exit::Exit;
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::form::conflict::cause_for_people;
 use crate::form::sibling::SiblingForm;
-use crate::output::{Document, Output};
-use crate::problem::Stop;
+use crate::prelude::*;
 use crate::text::{preview, variant_name};
-use crate::units::{count, moment};
-use crate::verb::{Effect, Verb};
+use crate::units::moment;
 
 /// How wide it may be where there is no terminal.
 const WIDTH: usize = 100;

@@ -3,19 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::Name;
 use shared::wire::conflict::Cause;
 
 use super::survey::{Conditions, Surveyor};
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::conflict::{ConflictForm, cause_for_people};
-use crate::output::{Column, Document, Item, cell};
-use crate::problem::Stop;
-use crate::units::{bytes_for_people, count, now_ms};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
+use crate::units::now_ms;
 
 /// Count conflicts by bucket, cause, age and number of siblings.
 ///

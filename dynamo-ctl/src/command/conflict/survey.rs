@@ -5,23 +5,18 @@
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::net::SocketAddr;
-use std::time::Duration;
 
-use clap::Args;
 use dynamo_client::{ConflictStream, KnownConflict, Observer, census};
-use shared::id::{BucketId, Name, NodeId};
-use shared::map::ClusterMap;
+use shared::id::BucketId;
 use shared::wire::cluster::ClusterView;
 use shared::wire::conflict::{CONFLICTS_PAGE_MAX, ConflictNote, ConflictsAsked};
 
-use crate::app::{App, Origin};
+use crate::app::Origin;
 use crate::command::place::unknown_bucket;
-use crate::exit::Exit;
 use crate::form::conflict::ConflictForm;
-use crate::output::Output;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::text::{KeyEncoding, few};
-use crate::units::{count, duration};
+use crate::units::duration;
 
 /// How long one node is waited for, unless --timeout says otherwise: a dead one holds up the answers of the others.
 const PAGE_MAX: Duration = Duration::from_secs(3);

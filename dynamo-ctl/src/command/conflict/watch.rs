@@ -3,24 +3,18 @@
 //! The nodes' indexes are read again and again, in the order of the ring, and compared with what is remembered.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::{BucketId, Name};
-use shared::map::ClusterMap;
+use shared::id::BucketId;
 
 use super::memory::{Memory, Transition, TransitionKind};
 use super::survey::{Conditions, Coverage, Surveyor};
-use crate::app::App;
 use crate::command::place::KeyLines;
-use crate::exit::Exit;
 use crate::form::conflict::ConflictForm;
-use crate::output::{Format, Output};
-use crate::problem::{Problem, Stop};
+use crate::output::Format;
+use crate::prelude::*;
 use crate::stdio;
 use crate::units::{duration, moment, now_ms};
-use crate::verb::{Effect, Verb};
 
 /// For so long no node may answer before this ends.
 const SILENCE_MAX: Duration = Duration::from_mins(2);

@@ -1,16 +1,10 @@
 //! `doctor --mend`: carries out the steps of a finding, with consent.
 
-use std::time::Duration;
-
-use clap::Args;
 use dynamo_client::findings::{Code, Finding, Risk, Step};
 use tokio::process::Command;
 
-use crate::app::App;
 use crate::consent::agreed;
-use crate::exit::Exit;
-use crate::problem::{Problem, Stop};
-use crate::units;
+use crate::prelude::*;
 
 // The options of mending.
 #[derive(Debug, Args)]

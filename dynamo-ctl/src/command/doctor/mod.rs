@@ -4,20 +4,12 @@ mod mend;
 mod report;
 mod thresholds;
 
-use std::time::Duration;
-
-use clap::Args;
 use dynamo_client::findings::{Adjustment, Code, Finding, Severity, Thresholds};
-use shared::id::Name;
 
 use self::thresholds::Overrides;
-use crate::app::App;
-use crate::exit::Exit;
-use crate::members::Members;
 use crate::poll::Poller;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey};
-use crate::verb::{Effect, Verb};
 
 /// Find problems, and name the commands that fix each.
 ///

@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::findings::{Finding, Severity, Step};
-use serde::Serialize;
 
-use crate::output::{Column, Document, Format, Item, Output, Shape, cell, or_dash};
-use crate::problem::Stop;
-use crate::units::count;
+use crate::output::{Format, Shape};
+use crate::prelude::*;
 
 /// How it looks on the whole.
 #[derive(Debug, Serialize)]

@@ -7,15 +7,8 @@ mod nodes;
 mod pipes;
 mod tool;
 
-use clap::Args;
-use shared::id::Name;
-
-use crate::app::App;
 use crate::command::explain::entry::{Entry, Explained};
-use crate::exit::Exit;
-use crate::output::Document;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Say what an error code or an exit code means, and what to try.
 ///

@@ -7,12 +7,9 @@ mod sink;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use clap::Args;
 use dynamo_client::{Client, GetOptions};
-use shared::id::Name;
-use shared::map::ClusterMap;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::interval;
@@ -20,18 +17,16 @@ use tokio::time::interval;
 use self::job::{Job, Reader};
 use self::resume::ExportCheckpoint;
 use self::sink::{Counters, Ended, Sink};
-use crate::app::{App, Origin};
+use crate::app::Origin;
 use crate::command::place::{Place, Strictness, unknown_bucket};
 use crate::dump::flow::Meter;
 use crate::dump::line::Header;
 use crate::dump::{checkpoint, pace};
-use crate::exit::Exit;
-use crate::output::{Format, Output, Shape};
-use crate::problem::{Problem, Stop};
+use crate::output::{Format, Shape};
+use crate::prelude::*;
 use crate::progress::{Display, Mode};
 use crate::stdio;
 use crate::units::{moment, now_ms};
-use crate::verb::{Effect, Verb};
 
 /// Keys that are read at the same time, unless --concurrency says otherwise.
 const CONCURRENCY: u32 = 128;

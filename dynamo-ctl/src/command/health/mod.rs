@@ -4,20 +4,13 @@ mod report;
 
 use std::collections::BTreeSet;
 
-use clap::Args;
 use dynamo_client::health::{Demand, PartitionHealth, Presence, partitions};
-use shared::id::{Name, NodeId};
-use shared::map::ClusterMap;
 use shared::token::PartitionId;
 use shared::wire::cluster::{NodeView, RingView};
 
-use crate::app::App;
 use crate::command::place::unknown_bucket;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey, outline};
-use crate::verb::{Effect, Verb};
 
 /// Count the partitions that have a quorum for reads and writes.
 ///

@@ -3,14 +3,10 @@
 use std::collections::BTreeMap;
 
 use dynamo_client::health::{PartitionHealth, Presence, Service};
-use serde::Serialize;
-use shared::id::NodeId;
 
 use super::Question;
-use crate::exit::Exit;
-use crate::output::{Cell, Column, Document, Item, cell};
+use crate::prelude::*;
 use crate::text::few;
-use crate::units::count;
 
 /// How many partitions are named in one line.
 const NAMED_MAX: usize = 8;

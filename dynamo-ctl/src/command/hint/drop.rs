@@ -1,20 +1,12 @@
 //! `hint drop`: drops the hints for an absent owner.
 
-use clap::Args;
-use shared::id::Name;
 use shared::wire::admin::Admin;
 use shared::wire::cluster::NodeView;
 
-use crate::app::App;
 use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, follow, verdict};
 use crate::command::hint::read::{Kept, standing};
 use crate::consent::Confirm;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::output::Document;
-use crate::problem::{Problem, Stop};
-use crate::units::count;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Drop the hints for an absent owner.
 ///

@@ -1,21 +1,13 @@
 //! Waits while nodes deliver or drop hints, and reports the outcome for each.
 
-use std::time::Duration;
-
-use serde::Serialize;
-use shared::id::NodeId;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::NodeView;
 use shared::wire::hint::HintsView;
 
-use crate::app::App;
 use crate::command::hint::read::Kept;
-use crate::exit::Exit;
-use crate::members::{Members, strange};
-use crate::output::{Column, Item, cell, or_dash};
+use crate::members::strange;
 use crate::poll::Poller;
-use crate::problem::{Problem, Stop};
-use crate::units::count;
+use crate::prelude::*;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 

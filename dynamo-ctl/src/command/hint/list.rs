@@ -1,19 +1,11 @@
 //! `hint list`: what nodes keep for absent owners.
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::{Name, NodeId};
 use shared::wire::cluster::NodeView;
 use shared::wire::hint::HintsKept;
 
-use crate::app::App;
 use crate::command::hint::read::{Kept, standing};
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::output::{Cell, Column, Document, Item, cell, or_dash};
-use crate::problem::Stop;
-use crate::units::{bytes_for_people, duration_for_people};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
+use crate::units::duration_for_people;
 
 /// List hints: writes that nodes hold for absent owners.
 ///

@@ -3,15 +3,12 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use shared::id::{Name, NodeId};
 use shared::wire::cluster::{NodeView, Status};
 use shared::wire::hint::{HintsKept, HintsView};
 use shared::wire::look::{Liveness, Look, Seen};
 
-use crate::exit::Exit;
-use crate::members::{Members, not_done_by, strange};
-use crate::problem::Problem;
-use crate::units::count;
+use crate::members::{not_done_by, strange};
+use crate::prelude::*;
 
 /// What nodes keep, and who did not say.
 pub(super) struct Kept {

@@ -1,19 +1,12 @@
 //! `hint send`: delivers hints now.
 
-use clap::Args;
-use shared::id::Name;
 use shared::wire::admin::Admin;
 use shared::wire::cluster::Status;
 use shared::wire::look::Liveness;
 
-use crate::app::App;
 use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, follow, verdict};
 use crate::command::hint::read::{Kept, standing};
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::output::Document;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Deliver hints now, and wait until they arrive.
 ///

@@ -5,9 +5,6 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
-use serde::Serialize;
-use shared::id::Name;
-use shared::key::Key;
 use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
 
@@ -15,11 +12,10 @@ use super::policy::{Absent, Decision, Fate, Policy};
 use crate::command::place::unknown_bucket;
 use crate::command::put::time_to_live;
 use crate::dump::sibling::Wanted;
-use crate::exit::Exit;
-use crate::output::{Column, Item};
-use crate::problem::{Problem, StateAfter};
+use crate::prelude::*;
+use crate::problem::StateAfter;
 use crate::text::{JsonBytes, preview};
-use crate::units::{count, now_ms};
+use crate::units::now_ms;
 
 /// With this ends what the cluster says of a write that it refused.
 const NOTHING_WRITTEN: &str = "; nothing was written";

@@ -10,12 +10,9 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use clap::Args;
 use dynamo_client::{Client, GetOptions, PutOptions};
-use shared::id::Name;
-use shared::key::Key;
 use tokio::task::JoinSet;
 use tokio::time::{interval, sleep_until};
 
@@ -24,17 +21,14 @@ use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, Numbered};
 use self::policy::PolicyArgs;
 use self::resume::ImportCheckpoint;
 use self::tally::Tally;
-use crate::app::App;
 use crate::command::place::{WriteArgs, unknown_bucket};
 use crate::dump::checkpoint;
 use crate::dump::flow::Meter;
 use crate::dump::line::{self, Header, Line, Record};
 use crate::dump::pace::{self, Pace};
-use crate::exit::Exit;
 use crate::output::NoItem;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::progress::{Display, Mode};
-use crate::verb::{Effect, Verb};
 
 /// Lines that are carried out at the same time, unless --concurrency says otherwise.
 const CONCURRENCY: u32 = 128;

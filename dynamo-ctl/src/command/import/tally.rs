@@ -1,9 +1,7 @@
 //! What became of all lines together: counted, told to whoever wants each of them, and remembered in the checkpoint.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
-
-use serde::Serialize;
+use std::time::Instant;
 
 use super::apply::LineResult;
 use super::policy::Fate;
@@ -11,11 +9,9 @@ use super::resume::ImportCheckpoint;
 use crate::dump::checkpoint;
 use crate::dump::flow::Level;
 use crate::dump::line::{End, Header};
-use crate::exit::Exit;
-use crate::output::{Format, Item, Output};
-use crate::problem::{Problem, Stop};
+use crate::output::Format;
+use crate::prelude::*;
 use crate::progress::Display;
-use crate::units::{bytes_for_people, count};
 
 /// Between two checkpoints.
 const BETWEEN_CHECKPOINTS: Duration = Duration::from_secs(1);
@@ -320,12 +316,7 @@ impl Tally {
             format => {
                 let items = if format.is_table() { Vec::new() } else { std::mem::take(&mut self.failures) };
                 let lines = vec![self.summary.in_words()];
-                output.document(&crate::output::Document {
-                    kind: KIND,
-                    head: self.summary.clone(),
-                    lines,
-                    items,
-                })
+                output.document(&Document { kind: KIND, head: self.summary.clone(), lines, items })
             }
         };
         match printed {

@@ -3,21 +3,14 @@
 mod heat;
 mod report;
 
-use std::time::Duration;
-
-use clap::{Args, ValueEnum};
+use clap::ValueEnum;
 use dynamo_client::census;
-use shared::id::{Name, NodeId};
 use shared::quorum::Quorum;
 use shared::wire::cluster::NodeView;
 use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::problem::{Problem, Stop};
-use crate::units::{count, duration, now_ms};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
+use crate::units::{duration, now_ms};
 
 /// How long one node may take for a page of what it remembers, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -135,7 +128,7 @@ impl Memories {
 
     fn in_words(&self) -> String {
         let nodes = count(self.nodes.len() as u64, "coordinator");
-        let seconds = crate::units::duration_for_people(self.seconds() * 1000);
+        let seconds = units::duration_for_people(self.seconds() * 1000);
         format!("{seconds} remembered by {nodes}")
     }
 }

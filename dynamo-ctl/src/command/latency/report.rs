@@ -1,13 +1,11 @@
 //! Latency as it is printed: percentiles of all requests and of their parts, and heat maps below.
 
-use serde::Serialize;
-use shared::id::NodeId;
 use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSample, Sample};
 
 use super::heat::{Heat, heat};
 use super::{By, Memories};
-use crate::output::{Column, Document, Item, Output, cell, or_dash, terminal_columns};
-use crate::problem::{Problem, Stop};
+use crate::output::terminal_columns;
+use crate::prelude::*;
 use crate::units::millis_truncated;
 
 /// How wide a heat map is where there is no terminal.
@@ -129,8 +127,8 @@ pub(super) fn print(
         Vec::new()
     };
     let head = LatencyHead {
-        from: crate::units::moment(memories.from_ms),
-        to: crate::units::moment(memories.to_ms),
+        from: units::moment(memories.from_ms),
+        to: units::moment(memories.to_ms),
         resolution_seconds: memories.resolution.seconds(),
         remembered_seconds: memories.seconds(),
         coordinators: memories.nodes.iter().map(|(node, _)| node.name.to_string()).collect(),
@@ -211,7 +209,7 @@ fn in_words(operation: &Operation, rows: &[LatencyRow]) -> Option<String> {
         "{}s: {} decides {}, {} is the slowest replica (p99 {})",
         operation.name,
         deciding.name,
-        crate::units::percent(deciding.decided_permille.unwrap_or(0)),
+        units::percent(deciding.decided_permille.unwrap_or(0)),
         slowest.name,
         millis_truncated(slowest.p99_us)
     ))
@@ -236,7 +234,7 @@ impl Item for LatencyRow {
         Column::new("P99", |row| cell(millis_truncated(row.p99_us))),
         Column::new("P99.9", |row| cell(millis_truncated(row.p999_us))),
         Column::new("MAX", |row| cell(millis_truncated(row.max_us))),
-        Column::new("DECIDED", |row| or_dash(row.decided_permille.map(crate::units::percent))),
+        Column::new("DECIDED", |row| or_dash(row.decided_permille.map(units::percent))),
     ];
 
     fn name(&self) -> String {

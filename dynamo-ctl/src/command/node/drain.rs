@@ -1,22 +1,13 @@
 //! `node drain`: a node leaves its work to others, so that it can be stopped.
 
-use std::time::Duration;
-
-use clap::Args;
-use serde::Serialize;
-use shared::id::Name;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::{NodeView, Status};
 use shared::wire::look::NodeStatus;
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::members::{Members, not_done_by, strange};
+use crate::members::{not_done_by, strange};
 use crate::output::NoItem;
 use crate::poll::Poller;
-use crate::problem::{Problem, Stop};
-use crate::units::count;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 

@@ -1,18 +1,10 @@
 //! `node list`: members, former members, and nodes that wait.
 
-use clap::Args;
-use serde::Serialize;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::node::NodeForm;
 use crate::lookup;
-use crate::members::Members;
-use crate::output::Document;
-use crate::problem::Stop;
-use crate::units::count;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// List members, and nodes that wait to join.
 ///

@@ -2,23 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use clap::Args;
 use dynamo_client::near::near;
-use shared::id::Name;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::plan::Change;
 
-use crate::app::App;
 use crate::command::plan::staging::{of_these, stage};
 use crate::consent::Confirm;
-use crate::exit::Exit;
 use crate::form::change::StagedForm;
 use crate::lookup;
-use crate::members::Members;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::text::few;
-use crate::units::count;
-use crate::verb::{Effect, Verb};
 
 /// Stage waiting nodes as new members.
 ///

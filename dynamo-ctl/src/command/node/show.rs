@@ -1,19 +1,11 @@
 //! `node show`: one node.
 
-use clap::Args;
-use shared::id::Name;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::node::NodeForm;
 use crate::lookup;
-use crate::members::Members;
-use crate::output::Item;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::text::variant_name;
-use crate::units::bytes_for_people;
-use crate::verb::{Effect, Verb};
 
 /// Show a node's status, data and staged changes.
 #[derive(Debug, Args)]

@@ -1,18 +1,13 @@
 //! `op cancel`: takes an operation back.
 
-use clap::Args;
 use shared::wire::admin::{Admin, Done};
 
-use crate::app::App;
 use crate::command::op::show::print;
-use crate::exit::Exit;
 use crate::form::operation::OperationForm;
-use crate::members::{Members, strange};
+use crate::members::strange;
 use crate::output::NoItem;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::text::variant_name;
-use crate::units::count;
-use crate::verb::{Effect, Verb};
 
 /// Cancel an operation.
 ///

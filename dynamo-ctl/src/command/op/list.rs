@@ -1,14 +1,7 @@
 //! `op list`: what is under way, and what was last.
 
-use clap::Args;
-
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::operation::OperationForm;
-use crate::members::Members;
-use crate::output::Document;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// List operations: the one under way, and the last that ended, the newest first.
 ///

@@ -1,14 +1,7 @@
 //! `op show`: one operation.
 
-use clap::Args;
-
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::operation::OperationForm;
-use crate::members::Members;
-use crate::output::Output;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Show an operation: its changes, its progress, and anything that holds it up.
 #[derive(Debug, Args)]

@@ -1,23 +1,19 @@
 //! `op wait`: watches an operation to its end, whichever node dies meanwhile.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use clap::Args;
 use shared::id::OperationId;
 use shared::wire::cluster::NodeView;
 use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState, Transfer};
 
-use crate::app::{App, Origin};
+use crate::app::Origin;
 use crate::command::op::show::print;
-use crate::exit::Exit;
 use crate::form::operation::OperationForm;
-use crate::members::Members;
 use crate::poll::Poller;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::progress::tracker::Tracker;
 use crate::progress::{Display, Mode};
-use crate::verb::{Effect, Verb};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 

@@ -2,19 +2,14 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
 use shared::id::PlanId;
 use shared::wire::cluster::ClusterView;
 use shared::wire::plan::Change;
 
-use crate::app::App;
 use crate::command::plan::file;
 use crate::command::plan::staging::{of_these, stage};
-use crate::exit::Exit;
 use crate::form::change::StagedForm;
-use crate::members::Members;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Stage the changes of a plan file.
 ///

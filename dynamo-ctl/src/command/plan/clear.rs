@@ -1,16 +1,10 @@
 //! `plan clear`: takes staged changes back.
 
-use clap::Args;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::ClusterView;
 
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::change::StagedForm;
-use crate::members::Members;
-use crate::output::Document;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Discard staged changes.
 ///

@@ -1,27 +1,21 @@
 //! `plan commit`: does what was planned.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
-use clap::Args;
-use serde::Serialize;
 use shared::id::{OperationId, PlanId};
 use shared::wire::admin::{Admin, Commit, Done};
 use shared::wire::cluster::ClusterView;
 use shared::wire::look::Liveness;
 
-use crate::app::App;
 use crate::command::op::wait::{WaitArgs, wait};
 use crate::command::plan::staging::{of_these, of_what_is_staged};
 use crate::command::plan::{file, report};
 use crate::consent::{Confirm, agreed};
-use crate::exit::Exit;
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
-use crate::members::{Members, strange};
-use crate::output::{NoItem, Output};
+use crate::members::strange;
+use crate::output::NoItem;
 use crate::poll::Poller;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Who has missed answers is heard again within this time, or called down.
 const UNTIL_HEARD: Duration = Duration::from_secs(10);

@@ -3,19 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use clap::Args;
-use serde::Serialize;
-
-use crate::app::App;
 use crate::command::plan::file;
 use crate::command::plan::staging::of_what_is_staged;
-use crate::exit::Exit;
 use crate::form::plan::PlanForm;
-use crate::members::Members;
-use crate::output::{Cell, Column, Document, Item, cell};
-use crate::problem::{Problem, Stop};
-use crate::units::count;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Show which partitions change their replicas.
 ///

@@ -4,15 +4,9 @@ use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use clap::Args;
-
-use crate::app::App;
 use crate::command::plan::staging::of_what_is_staged;
-use crate::exit::Exit;
 use crate::form::plan::PlanFile;
-use crate::members::Members;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Write the plan of what is staged to a file.
 ///

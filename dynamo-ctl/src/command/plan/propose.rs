@@ -1,18 +1,12 @@
 //! `plan propose`: ways to balance, side by side.
 
-use clap::{Args, ValueEnum};
-use serde::Serialize;
+use clap::ValueEnum;
 use shared::wire::plan::{Objective, Proposal};
 
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::change::{ChangeForm, Kind, in_words};
 use crate::form::plan::PlanFile;
-use crate::members::Members;
-use crate::output::{Column, Document, Item, cell, or_dash};
-use crate::problem::Stop;
-use crate::units::{bytes_for_people, duration_for_people, percent};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
+use crate::units::{duration_for_people, percent};
 
 /// Show ways to balance the cluster, side by side.
 ///

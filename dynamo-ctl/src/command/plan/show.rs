@@ -2,16 +2,10 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
-
-use crate::app::App;
 use crate::command::plan::file;
 use crate::command::plan::report::print;
 use crate::command::plan::staging::of_what_is_staged;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Show what the staged changes would do.
 ///

@@ -3,14 +3,11 @@
 use shared::wire::admin::{Admin, Done};
 use shared::wire::plan::Change;
 
-use crate::app::App;
 use crate::command::plan::report::print;
-use crate::exit::Exit;
 use crate::form::change::StagedForm;
 use crate::form::plan::PlanFile;
-use crate::members::{Members, strange};
-use crate::output::Document;
-use crate::problem::{Problem, Stop};
+use crate::members::strange;
+use crate::prelude::*;
 
 /// The plan of what is staged. There is none where nothing is.
 pub(super) async fn of_what_is_staged(members: &Members) -> Result<PlanFile, Problem> {

@@ -3,16 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use dynamo_client::address::is_written_well;
 use dynamo_client::{Pair, Profile};
 use dynamo_transport::{Credentials, Role};
-use shared::id::Name;
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Add a profile: a cluster's addresses, and the certificates to show there.
 ///

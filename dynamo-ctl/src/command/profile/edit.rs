@@ -1,12 +1,6 @@
 //! `profile use` and `profile remove`: small edits of the file of profiles.
 
-use clap::Args;
-use shared::id::Name;
-
-use crate::app::App;
-use crate::exit::Exit;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Make a profile the current one.
 #[derive(Debug, Args)]

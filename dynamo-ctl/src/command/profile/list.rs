@@ -1,14 +1,8 @@
 //! `profile list`.
 
-use clap::Args;
 use dynamo_client::Profile;
-use serde::Serialize;
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::output::{Column, Document, Item, cell};
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// List the profiles.
 #[derive(Debug, Args)]

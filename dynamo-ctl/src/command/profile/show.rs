@@ -1,15 +1,8 @@
 //! `profile show`.
 
-use clap::Args;
 use dynamo_client::{Pair, Profile};
-use serde::Serialize;
-use shared::id::Name;
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::output::Document;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Show one profile.
 #[derive(Debug, Args)]

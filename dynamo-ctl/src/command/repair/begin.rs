@@ -1,23 +1,18 @@
 //! Beginning a task on several nodes, and what came of it on each.
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::Name;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::NodeView;
 use shared::wire::repair::{Task, TaskKind};
 
-use crate::app::App;
 use crate::command::op::wait::WaitArgs;
 use crate::command::repair::scope::{Assignment, ScopeArgs, partly};
 use crate::command::repair::wait::wait;
-use crate::exit::Exit;
 use crate::form::repair::{ScopeForm, TaskForm};
-use crate::members::{Members, strange};
-use crate::output::{Column, Document, Item, Output, cell, or_dash};
-use crate::problem::{Problem, StateAfter, Stop};
+use crate::members::strange;
+use crate::prelude::*;
+use crate::problem::StateAfter;
 use crate::text::variant_name;
-use crate::units::{bytes_for_people, percent};
+use crate::units::percent;
 
 /// Whether to wait, and how.
 #[derive(Debug, Args)]
@@ -129,7 +124,7 @@ impl Outcome {
 pub(crate) struct TaskRow {
     node: String,
     #[serde(skip)]
-    pub(super) id: shared::id::NodeId,
+    pub(super) id: NodeId,
     pub(super) outcome: Outcome,
     #[serde(skip)]
     pub(super) task: Option<Task>,

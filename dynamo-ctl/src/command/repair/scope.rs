@@ -1,17 +1,12 @@
 //! The nodes, buckets and partitions that a repair covers.
 
-use clap::Args;
-use shared::id::{BucketId, Name};
-use shared::map::ClusterMap;
+use shared::id::BucketId;
 use shared::token::PartitionId;
 use shared::wire::cluster::{NodeView, RingView, Status};
 use shared::wire::repair::Scope;
 
 use crate::command::place::unknown_bucket;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::problem::Problem;
-use crate::units::count;
+use crate::prelude::*;
 
 /// What is to be looked at, and by whom.
 #[derive(Debug, Args)]

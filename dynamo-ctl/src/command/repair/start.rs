@@ -1,15 +1,10 @@
 //! `repair start` and `repair verify`: each starts a task on the members.
 
-use clap::Args;
-use shared::id::Name;
 use shared::wire::repair::TaskKind;
 
-use crate::app::App;
 use crate::command::repair::begin::{TaskArgs, TaskRow, begin};
 use crate::command::repair::scope::ScopeArgs;
-use crate::exit::Exit;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Compare replicas now, and copy the records that either side lacks.
 ///

@@ -1,21 +1,12 @@
 //! `repair status`: how repairs stand, and what holds up the reaping of deleted keys.
 
-use std::time::Duration;
-
-use clap::Args;
 use dynamo_client::census;
-use serde::Serialize;
 
-use crate::app::App;
 use crate::command::repair::scope::partly;
-use crate::exit::Exit;
 use crate::form::repair::{RepairForm, held_up};
-use crate::members::Members;
-use crate::output::Document;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::text::aligned;
 use crate::units::duration_for_people;
-use crate::verb::{Effect, Verb};
 
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -1,23 +1,19 @@
 //! Watching tasks to their end, each on its own node.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use shared::id::NodeId;
 use shared::wire::cluster::NodeView;
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
-use crate::app::{App, Origin};
+use crate::app::Origin;
 use crate::command::op::wait::WaitArgs;
 use crate::command::repair::begin::{Outcome, TaskRow};
-use crate::exit::Exit;
-use crate::members::Members;
 use crate::poll::Poller;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::progress::Display;
 use crate::progress::rate::Rate;
 use crate::progress::tasks::{NodeReport, TasksReport};
 use crate::text::variant_name;
-use crate::units::count;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 

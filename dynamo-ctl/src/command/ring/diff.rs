@@ -1,15 +1,11 @@
 //! `ring diff`: what changed between two versions of the ring.
 
-use clap::Args;
 use shared::wire::cluster::ClusterView;
 
-use crate::app::App;
 use crate::command::plan::diff::{Changed, document as changed_document};
 use crate::command::ring::past::{self, Lists};
-use crate::exit::Exit;
-use crate::members::{Members, name_of};
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::members::name_of;
+use crate::prelude::*;
 
 /// Show which partitions have other replicas than in an earlier version of the ring.
 ///

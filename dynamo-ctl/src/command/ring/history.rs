@@ -1,17 +1,10 @@
 //! `ring history`: how the ring came to be what it is.
 
-use clap::Args;
-use serde::Serialize;
 use shared::wire::cluster::RingChange;
 
-use crate::app::App;
-use crate::exit::Exit;
 use crate::form::change::{ChangeForm, in_words};
-use crate::members::Members;
-use crate::output::{Column, Document, Item, cell, or_dash};
-use crate::problem::Stop;
+use crate::prelude::*;
 use crate::units::moment;
-use crate::verb::{Effect, Verb};
 
 /// List every change of the ring that is remembered, the newest first.
 #[derive(Debug, Args)]

@@ -2,24 +2,16 @@
 
 use std::ffi::OsString;
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::NodeId;
-use shared::key::Key;
-use shared::map::ClusterMap;
 use shared::token::{PartitionId, Token};
 use shared::wire::cluster::{ClusterView, PartitionView, Phase, RingView};
 use shared::wire::look::Liveness;
 
-use crate::app::App;
 use crate::command::place::{Place, unknown_bucket};
-use crate::exit::Exit;
 use crate::form::node::NodeForm;
-use crate::members::{Members, name_of};
-use crate::output::{Cell, Column, Document, Format, Item, cell, or_dash};
-use crate::problem::{Problem, Stop};
+use crate::members::name_of;
+use crate::output::Format;
+use crate::prelude::*;
 use crate::text::JsonBytes;
-use crate::verb::{Effect, Verb};
 
 /// Show a key's token, partition, owners and fallbacks.
 ///

@@ -1,10 +1,8 @@
 //! The ring as it was: rebuilt from what it is and from what every change has kept of the lists before it.
 
-use shared::id::NodeId;
 use shared::wire::cluster::{ClusterView, RingView};
 
-use crate::exit::Exit;
-use crate::problem::Problem;
+use crate::prelude::*;
 
 /// So many changes nodes remember at most: where there are fewer, there never were more.
 const CHANGES_REMEMBERED: usize = 32;

@@ -1,21 +1,15 @@
 //! `ring show`: who holds how much, and what is on the move.
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::NodeId;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingView, Status};
 
-use crate::app::App;
 use crate::command::ring::strip::strip;
-use crate::exit::Exit;
 use crate::form::node::NodeForm;
-use crate::members::{Members, name_of};
-use crate::output::{Column, Document, Format, Item, Output, cell, or_dash};
-use crate::problem::Stop;
+use crate::members::name_of;
+use crate::output::Format;
+use crate::prelude::*;
 use crate::text::variant_name;
-use crate::units::{count, percent};
-use crate::verb::{Effect, Verb};
+use crate::units::percent;
 
 /// Show how many replicas each node holds, receives and gives up.
 ///

@@ -1,20 +1,12 @@
 //! `status --from`: who sees whom, and whose ring is old. Each node tells what it observes itself.
 
-use std::time::Duration;
-
 use dynamo_client::{ClientError, census};
-use serde::Serialize;
-use shared::id::{Name, NodeId};
 use shared::wire::cluster::{ClusterView, NodeView};
 use shared::wire::look::{Liveness, NodeStatus, PeerStatus};
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::output::{Column, Document, Item, Output, cell, or_dash};
-use crate::problem::Stop;
+use crate::prelude::*;
 use crate::text::aligned;
-use crate::units::{count, duration_for_people};
+use crate::units::duration_for_people;
 
 /// What stands for every member.
 const ALL: &str = "all";

@@ -1,19 +1,17 @@
 //! Addresses of the profile where no member is any more: once the others are gone, too, the tools do not find the cluster.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use dynamo_client::address::resolve;
 use dynamo_client::shell::quoted;
 use dynamo_client::{Pair, Profile};
-use shared::id::Name;
+use futures_util::future::join_all;
 use shared::wire::cluster::NodeView;
 use shared::wire::look::Liveness;
-use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::app::{App, Origin};
-use crate::members::Members;
+use crate::app::Origin;
+use crate::prelude::*;
 use crate::text::few;
 
 /// How long a name may take to be looked up, and somebody at an address that no member has to say who it is: mostly there is nobody.
@@ -26,13 +24,8 @@ const ADDRESSES_LEAST: usize = 3;
 pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
     let (name, profile) = app.profile().ok()?;
     let mut gone: Vec<(&String, Vec<SocketAddr>)> = Vec::new();
-    let mut looked_up = JoinSet::new();
-    for (place, text) in profile.addresses.iter().cloned().enumerate() {
-        looked_up.spawn(async move { (place, timeout(PATIENCE, resolve(&[text])).await) });
-    }
-    let mut looked_up = looked_up.join_all().await;
-    looked_up.sort_by_key(|(place, _)| *place);
-    for (text, (_, found)) in profile.addresses.iter().zip(looked_up) {
+    let looked_up = join_all(profile.addresses.chunks(1).map(|text| timeout(PATIENCE, resolve(text)))).await;
+    for (text, found) in profile.addresses.iter().zip(looked_up) {
         // Where no name server answers, nobody knows who is there.
         let Ok(found) = found else { continue };
         let found = found.unwrap_or_default();

@@ -1,17 +1,12 @@
 //! `transfer limit`, `pause` and `resume`: how fast data may move.
 
-use clap::Args;
-use serde::Serialize;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::TransferLimits;
 
-use crate::app::App;
-use crate::exit::Exit;
-use crate::members::{Members, strange};
-use crate::output::{NoItem, Output};
-use crate::problem::Stop;
-use crate::units::{bytes_for_people, count, size};
-use crate::verb::{Effect, Verb};
+use crate::members::strange;
+use crate::output::NoItem;
+use crate::prelude::*;
+use crate::units::size;
 
 /// Set the cluster's transfer limits with immediate effect, or show them.
 #[derive(Debug, Args)]

@@ -1,22 +1,15 @@
 //! `transfer list`: what moves at this moment.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::NodeId;
 use shared::wire::cluster::{ClusterView, NodeView};
 use shared::wire::operation::{Transfer, TransferStage};
 
-use crate::app::App;
 use crate::command::transfer::limits::{LimitsForm, line};
-use crate::exit::Exit;
-use crate::members::{Members, name_of};
-use crate::output::{Column, Document, Format, Item, Output, cell, or_dash};
-use crate::problem::{Problem, Stop};
-use crate::units::{bytes_for_people, count, duration_for_people};
-use crate::verb::{Effect, Verb};
+use crate::members::name_of;
+use crate::output::Format;
+use crate::prelude::*;
+use crate::units::duration_for_people;
 
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -1,17 +1,12 @@
 //! `upgrade finish`: raises the cluster's protocol, which rules out a downgrade.
 
-use clap::Args;
-use serde::Serialize;
 use shared::wire::admin::{Admin, Done};
 
-use crate::app::App;
 use crate::command::upgrade::running::{behind, newest, releases, spoken_by_all};
 use crate::consent::Confirm;
-use crate::exit::Exit;
-use crate::members::{Members, strange, until_known};
+use crate::members::{strange, until_known};
 use crate::output::NoItem;
-use crate::problem::{Problem, Stop};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Finish an upgrade, and enable the new release's features.
 ///

@@ -1,15 +1,7 @@
 //! `upgrade show`: who runs which release, and what an upgrade waits for.
 
-use clap::Args;
-use serde::Serialize;
-
-use crate::app::App;
 use crate::command::upgrade::running::{Running, behind, newest, releases};
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::output::{Column, Document, Item, cell, or_unknown};
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Show which release every member runs, and what an upgrade still waits for.
 ///

@@ -28,6 +28,7 @@ const LAST_WINS: &str = "last-wins";
 #[derive(Clone)]
 pub(super) struct Connections {
     client: Client,
+    profile: Box<Profile>,
     usual: Name,
     last_wins: Name,
 }
@@ -42,7 +43,7 @@ pub(super) async fn start(
     programs: &Path,
     folder: &Path,
     options: &Options,
-) -> Result<(Servers, super::Connections), Problem> {
+) -> Result<(Servers, Connections), Problem> {
     fs::create_dir_all(folder)?;
     let mut command = Command::new(programs.join("dynamo-node"));
     for (variable, _) in std::env::vars_os() {
@@ -65,7 +66,7 @@ pub(super) async fn start(
     let servers = Servers::behind(dev, pids?);
     let profile =
         Profiles::load(Some(&folder.join("dynamo/config.toml")))?.get(&format!("dev-{CLUSTER}").parse()?)?;
-    Ok((servers, super::Connections::Dynamo(connect(&profile, options).await?)))
+    Ok((servers, connect(&profile, options).await?))
 }
 
 /// Where the first node speaks the Redis protocol.
@@ -105,12 +106,16 @@ async fn connect(profile: &Profile, options: &Options) -> Result<Connections, Pr
     }
     let client =
         Client::connect_with(&profile.addresses, &profile.credentials(Plane::Client)?, settings).await?;
-    Ok(Connections { client, usual, last_wins })
+    Ok(Connections { client, profile: Box::new(profile.clone()), usual, last_wins })
 }
 
 impl Connections {
     pub(super) fn hand(&self) -> Hand {
         Hand { connections: self.clone(), seen: HashMap::new() }
+    }
+
+    pub(super) async fn hand_with_own_client(&self) -> Result<Hand, Problem> {
+        Ok(Self { client: Client::connect(&self.profile).await?, ..self.clone() }.hand())
     }
 
     fn bucket(&self, how: How) -> &Name {

@@ -40,6 +40,7 @@ pub(crate) struct System {
 enum Connections {
     Floor(floor::Connections),
     Dynamo(dynamo::Connections),
+    Unshared(dynamo::Connections),
     Etcd(etcd::Connections),
     Redis(redis::Connections),
 }
@@ -61,12 +62,18 @@ impl System {
             match choice {
                 Choice::Floor => systems.push(Self::new(report::FLOOR, floor::start(folder)?)),
                 Choice::Dynamo => {
-                    let started = dynamo::start(&programs, &folder.join("dynamo"), options).await?;
-                    systems.push(Self::new(report::STORE, started));
+                    let (servers, shared) = dynamo::start(&programs, &folder.join("dynamo"), options).await?;
+                    systems.push(Self::new(report::STORE, (servers, Connections::Dynamo(shared))));
                     if let Some(before) = &options.before {
-                        let started = dynamo::start(before, &folder.join("before"), options).await?;
-                        systems.push(Self::new(report::BEFORE, started));
+                        let (servers, shared) =
+                            dynamo::start(before, &folder.join("before"), options).await?;
+                        systems.push(Self::new(report::BEFORE, (servers, Connections::Dynamo(shared))));
                     }
+                }
+                Choice::Unshared => {
+                    let (servers, shared) =
+                        dynamo::start(&programs, &folder.join("unshared"), options).await?;
+                    systems.push(Self::new("QUIC, unshared", (servers, Connections::Unshared(shared))));
                 }
                 Choice::Resp => {
                     let folder = folder.join("resp");
@@ -198,6 +205,7 @@ impl Connections {
         match self {
             Self::Floor(connections) => connections.hand(worker).map(Hand::Floor),
             Self::Dynamo(connections) => Ok(Hand::Dynamo(connections.hand())),
+            Self::Unshared(connections) => connections.hand_with_own_client().await.map(Hand::Dynamo),
             Self::Etcd(connections) => connections.hand(worker).map(Hand::Etcd),
             Self::Redis(connections) => connections.hand().await.map(Hand::Redis),
         }

@@ -50,11 +50,34 @@ impl Forward {
         request: &Request,
         deadline: Instant,
     ) -> Result<Option<Self>, Failure> {
-        let (Caller::Client(_), Some(mut ahead)) = (caller, whom(cx, view, request)?) else {
+        let (Caller::Client(_), Some(ahead)) = (caller, whom(cx, view, request)?) else {
             return Ok(None);
         };
+        Ok(Some(Self::new(cx, caller, request, ahead, deadline)))
+    }
+
+    /// A put on its way to the owners other than this node; `None`: all of them are down.
+    pub(super) fn to_other_owners(
+        cx: &Context<'_>,
+        view: View<'_>,
+        caller: Caller,
+        request: &Request,
+        deadline: Instant,
+    ) -> Option<Self> {
+        let put = put_of(&request.verb)?;
+        let owners = reachable(view, view.placed(&Row::new(put.bucket, put.key.clone())).readers());
+        (!owners.is_empty()).then(|| Self::new(cx, caller, request, owners, deadline))
+    }
+
+    fn new(
+        cx: &Context<'_>,
+        caller: Caller,
+        request: &Request,
+        mut ahead: Vec<NodeId>,
+        deadline: Instant,
+    ) -> Self {
         ahead.reverse();
-        Ok(Some(Self {
+        Self {
             caller: Some(caller),
             request: request.clone(),
             ahead,
@@ -64,7 +87,7 @@ impl Forward {
             last_failure: None,
             next_at: cx.now.monotonic,
             deadline,
-        }))
+        }
     }
 
     /// Who waits for it, and what they can be told: a put may have been written.
@@ -150,7 +173,7 @@ impl Forward {
         let is_traced = matches!(self.request.verb, Verb::Trace(_));
         let way_back_ms = if is_traced { WAY_BACK_MAX_MS.min(left_ms / 10) } else { 0 };
         request.timeout_ms = u32::try_from(left_ms - way_back_ms).unwrap_or(u32::MAX);
-        cx.send(node, Body::Forward { op, request });
+        cx.send(node, Body::Forward { op, request: Box::new(request) });
         self.next_at = if is_traced { self.deadline } else { now.plus_ms(cx.config.forward_after_ms) };
         Step::Wait(self.next_at.min(self.deadline))
     }
@@ -179,22 +202,25 @@ fn put_of(verb: &Verb) -> Option<&client::Put> {
     }
 }
 
+/// The others among these nodes that are not down: first who answers, then who is about to be stopped, then who may have stopped already.
+fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
+    let members = view.members;
+    let mut others: Vec<NodeId> =
+        nodes.iter().copied().filter(|&node| node != members.me && members.is_not_down(node)).collect();
+    others.sort_by_key(|&node| (!members.is_up(node), members.is_draining(node)));
+    others
+}
+
 /// The nodes that may coordinate a request instead of this one, in order; `None`: this node may.
 fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
     let state = view.state();
     let me = cx.me.node;
-    let reachable = |nodes: &[NodeId]| -> Vec<NodeId> {
-        let mut reachable: Vec<NodeId> =
-            nodes.iter().copied().filter(|&node| node != me && view.members.is_not_down(node)).collect();
-        // Who answers first, then who is about to be stopped, then who may have stopped already.
-        reachable.sort_by_key(|&node| (!view.members.is_up(node), view.members.is_draining(node)));
-        reachable
-    };
     // A node that is about to be stopped leaves to the other owners what they can do.
     let relieving = |owners: &[NodeId]| -> Option<Vec<NodeId>> {
         let at_hand = |node: &NodeId| *node != me && view.members.is_at_hand(*node);
-        let others: Vec<NodeId> = owners.iter().copied().filter(at_hand).collect();
-        (view.members.is_draining(me) && !others.is_empty()).then_some(others)
+        let others =
+            view.members.is_draining(me).then(|| owners.iter().copied().filter(at_hand).collect::<Vec<_>>());
+        others.filter(|others| !others.is_empty())
     };
     match &request.verb {
         Verb::Get(asked) if view.members.is_draining(me) => {
@@ -208,7 +234,7 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
             if owners.contains(&me) {
                 return Ok(relieving(owners));
             }
-            let owners = reachable(owners);
+            let owners = reachable(view, owners);
             Ok((!owners.is_empty()).then_some(owners))
         }
         Verb::Put(asked) | Verb::Trace(Traced::Put(asked)) => {
@@ -221,7 +247,7 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
             }
             let is_any_up = list.readers.iter().any(|&owner| view.members.is_up(owner));
             if is_any_up || settings.strict {
-                return Ok(Some(reachable(&list.readers)));
+                return Ok(Some(reachable(view, &list.readers)));
             }
             // No owner answers: the first fallback mints, and that may be this node (rule P8). If it cannot, the next one does.
             let can_mint = |node: &NodeId| view.members.is_up(*node) && state.may_mint_for_others(*node);

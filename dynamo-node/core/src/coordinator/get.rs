@@ -3,7 +3,6 @@
 
 mod repair;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use shared::error::Failure;
@@ -22,6 +21,7 @@ use crate::pending::Pending;
 use crate::record::{Content, Record, RecordHash, Sibling};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
+use crate::small::{SmallMap, SmallSet};
 use crate::store::{Found, Outcome, Query, StoreFailure};
 use crate::tally::{Tally, Verdict};
 use crate::time::{Instant, Timestamp};
@@ -46,11 +46,11 @@ pub(super) struct Get {
     /// How many answered and were not allowed to count (rule P7).
     uncompared: u8,
     /// What each replica is known to hold: the hash of its record, or nothing.
-    answers: BTreeMap<NodeId, Option<RecordHash>>,
+    answers: SmallMap<NodeId, Option<RecordHash>>,
     /// Owners that have the row and cannot read it.
-    unreadable: BTreeSet<NodeId>,
+    unreadable: SmallSet<NodeId>,
     /// Owners that lost nothing and have answered, with whatever they hold.
-    witnesses: BTreeSet<NodeId>,
+    witnesses: SmallSet<NodeId>,
     /// What was held here, and is in the merge, when the others were asked.
     known: Option<RecordHash>,
     /// The merge of everything that was answered.
@@ -62,7 +62,7 @@ pub(super) struct Get {
     stopwatch: Stopwatch,
     log: Log,
     /// Who answered that the partition is placed otherwise there, and when they are asked again.
-    misplaced: BTreeSet<NodeId>,
+    misplaced: SmallSet<NodeId>,
     again_at: Option<Instant>,
     /// When the others are asked though this node's own store has not answered; `None`: they were asked.
     hedge_at: Option<Instant>,
@@ -100,16 +100,16 @@ impl Get {
             others: Vec::new(),
             tally: Tally::new(settings.quorum.r()),
             uncompared: 0,
-            answers: BTreeMap::new(),
-            unreadable: BTreeSet::new(),
-            witnesses: BTreeSet::new(),
+            answers: SmallMap::default(),
+            unreadable: SmallSet::default(),
+            witnesses: SmallSet::default(),
             known: None,
             merged: None,
             stamped: None,
             newest_stamp: 0,
             stopwatch: Stopwatch::start(cx, Kind::Get),
             log,
-            misplaced: BTreeSet::new(),
+            misplaced: SmallSet::default(),
             again_at: None,
             hedge_at: None,
             remind_at: deadline,
@@ -154,12 +154,13 @@ impl Get {
             let needed = self.tally.needed();
             return Err(Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 });
         }
-        let (own, others): (Vec<_>, Vec<_>) = asked.into_iter().partition(|target| target.node == me);
-        self.others = others;
+        let own = asked.iter().copied().find(|target| target.node == me);
+        self.others = asked;
+        self.others.retain(|target| target.node != me);
         self.remind_after_ms = cx.config.forward_after_ms;
         self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
         self.hedge_at = Some(cx.now.monotonic.plus_ms(cx.config.hedge_after_ms));
-        if let Some(own) = own.first() {
+        if let Some(own) = own {
             self.log.asked(cx.now, me, own.stands_in_for);
             let query = Query::Held { row: self.row.clone(), partition: view.partition_of(&self.row) };
             cx.query(query, Pending::Coordinator(op));
@@ -215,7 +216,7 @@ impl Get {
     fn remind(&mut self, cx: &mut Context<'_>, op: OpId) {
         self.remind_after_ms = self.remind_after_ms.saturating_mul(2);
         self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
-        let awaited: BTreeSet<NodeId> =
+        let awaited: Vec<NodeId> =
             self.others.iter().map(|target| target.node).filter(|node| self.tally.awaits(*node)).collect();
         self.read_at(cx, op, |node| awaited.contains(&node));
     }

@@ -192,6 +192,17 @@ impl Coordinator {
         }
     }
 
+    /// Has another owner coordinate a put, if one may answer.
+    pub(crate) fn relay(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
+        let forward = Forward::to_other_owners(cx, view, caller, &request, deadline_of(cx, &request));
+        let Some(mut forward) = forward.filter(|_| self.admits(cx, &request.verb)) else {
+            return self.begin(cx, view, caller, request);
+        };
+        let op = cx.ids.operation();
+        let step = forward.start(cx, view, op);
+        self.keep(cx, view, op, Operation::Forward(Box::new(forward)), step);
+    }
+
     fn admits(&self, cx: &Context<'_>, verb: &Verb) -> bool {
         let has_room = match verb {
             Verb::Get(_) => self.gets.admits(),
@@ -267,7 +278,7 @@ impl Coordinator {
             Body::Holding { op, held, standing, stamped } => {
                 (op, Event::Holding { from, held, standing, stamped })
             }
-            Body::Forwarded { op, response } => (op, Event::Forwarded { from, response: Box::new(response) }),
+            Body::Forwarded { op, response } => (op, Event::Forwarded { from, response }),
             _ => return,
         };
         self.happen(cx, view, op, event);
@@ -388,6 +399,10 @@ impl Coordinator {
     }
 }
 
+fn deadline_of(cx: &Context<'_>, request: &Request) -> Instant {
+    cx.now.monotonic.plus_ms(u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms))
+}
+
 /// Starts the machine for a request; a failure means that nothing was begun.
 fn start(
     cx: &mut Context<'_>,
@@ -396,8 +411,7 @@ fn start(
     caller: Caller,
     request: Request,
 ) -> Result<(Operation, Step), Failure> {
-    let timeout_ms = u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms);
-    let deadline = cx.now.monotonic.plus_ms(timeout_ms);
+    let deadline = deadline_of(cx, &request);
     if let Some(forward) = Forward::instead(cx, view, caller, &request, deadline)? {
         let mut forward = Box::new(forward);
         let step = forward.start(cx, view, op);

@@ -1,12 +1,11 @@
 //! Spread: who was sent a write, who has confirmed it, and where its quorum stands; for one list of replicas, or for two
 //! while the partition moves (rule P14). Sends nothing itself.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use shared::error::Failure;
 use shared::id::NodeId;
 
 use crate::ring::preference::{PreferenceList, Target};
+use crate::small::{SmallMap, SmallSet};
 use crate::tally::{Tallies, Verdict};
 use crate::view::View;
 
@@ -26,15 +25,15 @@ pub(super) struct Spread {
     pub(super) list: PreferenceList,
     tallies: Tallies,
     /// Who was sent the record, and for whom they stand in.
-    asked: BTreeMap<NodeId, Option<NodeId>>,
+    asked: SmallMap<NodeId, Option<NodeId>>,
     /// Who has confirmed, for which owner.
-    confirmed: BTreeMap<NodeId, NodeId>,
+    confirmed: SmallMap<NodeId, NodeId>,
     /// Owners that have the write, or for whom somebody keeps it.
-    covered: BTreeSet<NodeId>,
+    covered: SmallSet<NodeId>,
     /// Who answered that the partition is placed otherwise there.
-    misplaced: BTreeSet<NodeId>,
+    misplaced: SmallSet<NodeId>,
     /// Who did not take it, or could not be asked.
-    refused: BTreeSet<NodeId>,
+    refused: SmallSet<NodeId>,
 }
 
 impl Spread {
@@ -60,11 +59,11 @@ impl Spread {
             tallies: Tallies::new(&list.lists, manner.w, manner.counts_joiners),
             manner,
             list,
-            asked: BTreeMap::new(),
-            confirmed: BTreeMap::new(),
-            covered: BTreeSet::new(),
-            misplaced: BTreeSet::new(),
-            refused: BTreeSet::new(),
+            asked: SmallMap::default(),
+            confirmed: SmallMap::default(),
+            covered: SmallSet::default(),
+            misplaced: SmallSet::default(),
+            refused: SmallSet::default(),
         }
     }
 
@@ -74,14 +73,14 @@ impl Spread {
         let before = std::mem::replace(self, Self::empty(list, self.manner));
         self.covered = before.covered;
         self.refused = before.refused;
-        for (&node, &stands_in_for) in &before.asked {
+        for (&node, &stands_in_for) in before.asked.iter() {
             if !before.confirmed.contains_key(&node) && before.tallies.awaits(node) {
                 self.await_target(Target { node, stands_in_for });
             } else {
                 self.asked.insert(node, stands_in_for);
             }
         }
-        for (node, owner) in before.confirmed {
+        for (&node, &owner) in before.confirmed.iter() {
             self.tallies.count(node, owner);
             self.confirmed.insert(node, owner);
         }
@@ -147,8 +146,11 @@ impl Spread {
 
     /// For how many owners only somebody who stands in for them has confirmed.
     pub(super) fn fallbacks(&self) -> usize {
-        let owners: BTreeSet<&NodeId> = self.confirmed.values().collect();
-        owners.into_iter().filter(|owner| !self.confirmed.contains_key(owner)).count()
+        let mut owners = SmallSet::default();
+        self.confirmed
+            .values()
+            .filter(|&&owner| !self.confirmed.contains_key(&owner) && owners.insert(owner))
+            .count()
     }
 
     /// A node will not confirm.
@@ -167,7 +169,7 @@ impl Spread {
     /// Those that are to be asked again; taken out.
     pub(super) fn take_misplaced(&mut self) -> Vec<Target> {
         let misplaced = std::mem::take(&mut self.misplaced);
-        misplaced.into_iter().filter_map(|node| self.target_of(node)).collect()
+        misplaced.iter().filter_map(|&node| self.target_of(node)).collect()
     }
 
     /// Further fallbacks, one for each owner that has not confirmed and will not soon.

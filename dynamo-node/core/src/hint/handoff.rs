@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::Partitions;
+use smallvec::smallvec;
 
 use super::giving_up::GivingUp;
 use crate::context::Context;
@@ -200,7 +201,7 @@ impl Handoff {
         let leaves = view.state().is_leaving(cx.me.node);
         let (lists, targets, needed) = match route(cx, view, row, self.owner) {
             Route::Stays => return Destined::Stays,
-            Route::Home => (vec![vec![self.owner]], vec![as_owner(self.owner)], 1),
+            Route::Home => (smallvec![smallvec![self.owner]], vec![as_owner(self.owner)], 1),
             Route::PresentOwners if cx.config.flaws.forgets_hints_of_leavers => return Destined::Forgotten,
             Route::PresentOwners => {
                 let (state, list) = (view.state(), view.preference_list(row));

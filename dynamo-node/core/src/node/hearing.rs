@@ -158,7 +158,7 @@ impl Node {
                 replica::read(&mut cx, view, from, replica::Asked { op, row, epoch, known });
             }
             Body::Forward { op, request } => {
-                self.coordinator.begin(&mut cx, view, Caller::Node(from, op), request);
+                self.coordinator.begin(&mut cx, view, Caller::Node(from, op), *request);
             }
             Body::Stored { op, durability, .. } if self.hints.stored(&mut cx, view, from, op, durability) => {
             }

@@ -1,8 +1,9 @@
 //! Node: the switchboard. It routes each input to one room and decides nothing itself.
 //!
 //! What happens from outside is here; what other nodes say is `hearing`, what the store has done `completing`, what a new
-//! version of the declared state means `entering`.
+//! version of the declared state means `entering`, and what this node lacks `catching_up`.
 
+mod catching_up;
 mod completing;
 mod entering;
 mod hearing;
@@ -13,7 +14,6 @@ use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::{Boot, NodeId};
-use shared::token::PartitionId;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::client::Request;
 use shared::wire::look::Counters;
@@ -23,9 +23,8 @@ use crate::admin::conductor::Conductor;
 use crate::admin::founding::Founding;
 use crate::admission::Admission;
 use crate::anti_entropy::AntiEntropy;
-use crate::comparison::Equal;
 use crate::config::Config;
-use crate::context::Caller;
+use crate::context::{Caller, Context};
 use crate::coordinator::Coordinator;
 use crate::durable::{Durable, Farewell, Me, Recovery};
 use crate::effect::{Effect, Effects, Notice, Reply};
@@ -34,10 +33,9 @@ use crate::hint::Hints;
 use crate::ids::{CallId, Ids};
 use crate::input::Input;
 use crate::look;
-use crate::membership::caught_up::Coverage;
 use crate::membership::{CaughtUp, LivenessTable, Lives, Members, Unheard, WaitingRoom, Whereabouts};
 use crate::message::{Body, Progress};
-use crate::pending::{AfterSync, PendingTable};
+use crate::pending::PendingTable;
 use crate::reap::Reaper;
 use crate::repair::Repairs;
 use crate::retire::Retirement;
@@ -49,7 +47,6 @@ use crate::state::durable_state::DurableState;
 use crate::state::gossip::{Gossip, Known};
 use crate::state::relocation::Relocating;
 use crate::store::Ticket;
-use crate::store::TokenRange;
 use crate::time::{Instant, Now};
 use crate::transfer::Transfers;
 use crate::version::directory::ActorDirectory;
@@ -275,7 +272,8 @@ impl Node {
     /// Tells the node one thing that happened; pushes what the world must now do.
     pub fn handle(&mut self, now: Now, input: Input, effects: &mut Effects) {
         match input {
-            Input::Client(call, request) => self.client(now, Caller::Client(call), request, effects),
+            Input::Client(call, request) => self.client(now, call, request, Coordinator::begin, effects),
+            Input::Relay(call, request) => self.client(now, call, request, Coordinator::relay, effects),
             Input::Look(call, asked) => self.look(now, call, &asked, effects),
             Input::Admin(call, author, admin) => {
                 match (admin, self.declared.is_some()) {
@@ -355,14 +353,22 @@ impl Node {
         self.spun = late.map(|_| now.monotonic);
     }
 
-    fn client(&mut self, now: Now, caller: Caller, request: Request, effects: &mut Effects) {
+    fn client(
+        &mut self,
+        now: Now,
+        call: CallId,
+        request: Request,
+        begin: fn(&mut Coordinator, &mut Context<'_>, View<'_>, Caller, Request),
+        effects: &mut Effects,
+    ) {
+        let caller = Caller::Client(call);
         let mut cx = cx!(self, now, effects);
         let Some(view) = view!(self) else {
             let node = cx.name();
             let failure = if self.has_left { Failure::Left { node } } else { Failure::Waiting { node } };
             return cx.answer(caller, 0, Err(failure));
         };
-        self.coordinator.begin(&mut cx, view, caller, request);
+        begin(&mut self.coordinator, &mut cx, view, caller, request);
     }
 
     /// What an administrator wants done by this node alone.
@@ -486,111 +492,9 @@ impl Node {
         self.compare(now, effects);
     }
 
-    /// Goes on with comparisons: first those that an administrator wants.
-    fn compare(&mut self, now: Now, effects: &mut Effects) {
-        let Some(view) = view!(self) else { return };
-        let mut cx = cx!(self, now, effects);
-        for (peer, report) in self.anti_entropy.reports() {
-            self.repairs.report(view, peer, &report);
-        }
-        let is_free = |peer| self.anti_entropy.is_free(now.monotonic, view, peer);
-        for demand in self.repairs.tick(&mut cx, view, is_free) {
-            self.anti_entropy.demand(&mut cx, view, demand);
-        }
-        self.anti_entropy.tick(&mut cx, view);
-    }
-
-    /// Reads what was found damaged here from its other owners: that refills it.
-    fn refill(&mut self, now: Now, effects: &mut Effects) {
-        let refills = self.repairs.refills(now, std::mem::take(&mut self.damaged));
-        let Some(view) = view!(self).filter(|_| !refills.is_empty()) else { return };
-        let mut cx = cx!(self, now, effects);
-        for refill in refills {
-            self.coordinator.begin(&mut cx, view, Caller::Nobody, refill);
-        }
-    }
-
     fn unreachable(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         self.coordinator.unreachable(&mut cx!(self, now, effects), view, node);
-    }
-
-    /// Partitions were found equal, or made so: what that is worth is for others to say.
-    fn compared(&mut self, now: Now, equal: Vec<Equal>, effects: &mut Effects) {
-        if self.transfers.is_active() {
-            for equal in &equal {
-                self.transfers.compared(&mut cx!(self, now, effects), *equal);
-            }
-            self.move_partitions(now, effects);
-        }
-        if equal.is_empty() && !self.anti_entropy.has_reports() {
-            return;
-        }
-        let Some(view) = view!(self) else { return };
-        // An old copy that was verified, or a joiner's, is no evidence of what there is. Who knows of a later version may have given
-        // the partition up in it: it is asked again when that is known here.
-        let is_evidence = |equal: &Equal| {
-            let is_ahead = view.version_of(equal.peer) > view.state().version;
-            view.state().placed(equal.partition).readers().contains(&equal.peer) && !is_ahead
-        };
-        let evidence: Vec<Equal> = equal.into_iter().filter(is_evidence).collect();
-        for Equal { partition, peer, has_gaps, .. } in evidence {
-            let again_at = now.monotonic.plus_ms(self.config.retry_after_ms);
-            let coverage = if has_gaps { Coverage::Gaps { again_at } } else { Coverage::Whole };
-            self.members.caught_up.compared_with(partition, peer, coverage);
-        }
-        self.settle(now, effects);
-        self.compare(now, effects);
-    }
-
-    /// This node's store is too far behind others in a partition: it was brought back from a copy (rule P9). That it lacks data
-    /// has to outlive a restart before anything is touched.
-    fn behind(&mut self, now: Now, partition: PartitionId, heard: u64, effects: &mut Effects) {
-        if self.reaper.behind(partition, heard) {
-            let lacks_data = self.members.caught_up.lose(partition);
-            self.anti_entropy.forget(partition);
-            let mut cx = cx!(self, now, effects);
-            self.durable_state.change(&mut cx, |kept| kept.lacks_data |= lacks_data, AfterSync::Quarantine);
-        }
-    }
-
-    /// This node's store has lost records: in the partitions that may have held them it answers for nothing until it is refilled.
-    /// That it lacks data has to outlive a restart.
-    fn lost(&mut self, now: Now, arc: TokenRange, effects: &mut Effects) {
-        let Some(partitions) = self.declared.as_ref().map(|declared| declared.state.partitions) else {
-            return;
-        };
-        for partition in (partitions.of(arc.first).0..=partitions.of(arc.last).0).map(PartitionId) {
-            self.members.caught_up.lose(partition);
-            self.anti_entropy.forget(partition);
-        }
-        self.durable_state.change(
-            &mut cx!(self, now, effects),
-            |kept| kept.lacks_data = true,
-            AfterSync::Nothing,
-        );
-        self.compare(now, effects);
-        self.settle(now, effects);
-    }
-
-    fn settle(&mut self, now: Now, effects: &mut Effects) {
-        let Some(declared) = &self.declared else { return };
-        let Members { liveness, caught_up, .. } = &mut self.members;
-        let is_last = caught_up.settle(&declared.state, liveness.up());
-        let refilled = caught_up.take_refilled();
-        if let Some(view) = view!(self).filter(|_| !refilled.is_empty()) {
-            let mut cx = cx!(self, now, effects);
-            refilled.into_iter().for_each(|partition| Reaper::refilled(&mut cx, view, partition));
-        }
-        let mut cx = cx!(self, now, effects);
-        if is_last {
-            cx.publish(Notice::Compared);
-        }
-        // Nothing is waited for: whatever was noted at some time, this store is whole.
-        let is_noted = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
-        if is_noted && !self.members.caught_up.is_waiting() {
-            self.durable_state.change(&mut cx, |kept| kept.lacks_data = false, AfterSync::Nothing);
-        }
     }
 }
 

@@ -106,7 +106,7 @@ proptest! {
         world.take(&Step::Write { at, seen: Some(0), what });
         let resolved = world.converge();
         prop_assert_eq!(live(&resolved), BTreeSet::from([world.writes.len() as u128 - 1]));
-        let (dot, sibling) = resolved.siblings.first_key_value().unwrap();
+        let (dot, sibling) = resolved.siblings.iter().next().unwrap();
         prop_assert!(!before.clock.contains(*dot));
         let is_cut = |seen: Dot| sibling.cut.iter().any(|cut| cut.actor == seen.actor && cut.counter >= seen.counter);
         let descends = |seen: &Dot| resolved.clock.contains(*seen) || is_cut(*seen);
@@ -159,7 +159,7 @@ proptest! {
                 let expired = record.expired(from);
                 let is_first = from.0 == 0 || record.expired(Timestamp(from.0 - 1)).is_empty();
                 prop_assert!(!expired.is_empty() && is_first);
-                prop_assert!(expired.iter().all(|dot| record.siblings[dot].is_expired(from)));
+                prop_assert!(expired.iter().all(|dot| record.siblings.get(dot).unwrap().is_expired(from)));
                 let rest = record.without_siblings(&expired);
                 prop_assert!(!rest.siblings.is_empty() && rest.broken_invariant().is_none());
                 prop_assert_eq!(&merged(&rest, &record), &rest, "what went does not come back");

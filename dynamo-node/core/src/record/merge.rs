@@ -10,6 +10,7 @@ use shared::id::RequestId;
 use shared::map::ConflictPolicy;
 
 use super::{Content, Record, Sibling};
+use crate::small::SmallMap;
 use crate::version::{Dot, VectorClock};
 
 /// What a change lost on the way, to be counted.
@@ -32,11 +33,11 @@ impl Record {
     pub fn merge(&mut self, other: &Self) -> Losses {
         self.siblings
             .retain(|&dot, sibling| sibling.is_under_lww() || survives(dot, &other.clock, &other.siblings));
-        for (&dot, sibling) in &other.siblings {
-            if sibling.is_under_lww() || !self.clock.contains(dot) {
-                self.siblings.insert(dot, sibling.clone());
-            }
-        }
+        let new = other
+            .siblings
+            .iter()
+            .filter(|&(&dot, sibling)| sibling.is_under_lww() || !self.clock.contains(dot));
+        self.siblings.extend(new.map(|(&dot, sibling)| (dot, sibling.clone())));
         self.clock.merge(&other.clock);
         self.lww_floor = self.lww_floor.max(other.lww_floor);
         let superseded_overflow = self.superseded.unite(&other.superseded);
@@ -83,6 +84,9 @@ impl Record {
 
     /// Of one request's writes, the one with the smallest dot stays (rule P3).
     fn keep_first_twin(&mut self) {
+        if self.siblings.len() < 2 {
+            return;
+        }
         let mut first: BTreeMap<RequestId, Dot> = BTreeMap::new();
         self.siblings.retain(|&dot, sibling| {
             sibling.is_under_lww() || *first.entry(sibling.request).or_insert(dot) == dot
@@ -97,6 +101,6 @@ impl Sibling {
 }
 
 /// Whether a side that holds these siblings under this clock leaves a dot of ours alive.
-fn survives(dot: Dot, clock: &VectorClock, siblings: &BTreeMap<Dot, Sibling>) -> bool {
+fn survives(dot: Dot, clock: &VectorClock, siblings: &SmallMap<Dot, Sibling, 1>) -> bool {
     siblings.contains_key(&dot) || !clock.contains(dot)
 }

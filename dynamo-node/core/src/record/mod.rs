@@ -12,7 +12,6 @@ mod merge;
 mod mint;
 mod superseded;
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -22,6 +21,7 @@ use shared::map::ConflictPolicy;
 use shared::wire::conflict::Circumstances;
 use shared::wire::protocol::encode_plain;
 
+use crate::small::SmallMap;
 use crate::time::Timestamp;
 use crate::version::context::Past;
 use crate::version::{Dot, Stamp, VectorClock};
@@ -100,7 +100,7 @@ pub struct Record {
     /// What has been seen of the key's writes.
     pub clock: VectorClock,
     /// The versions that no write seen here has replaced.
-    pub siblings: BTreeMap<Dot, Sibling>,
+    pub siblings: SmallMap<Dot, Sibling, 1>,
     /// Requests whose writes were replaced, so that a late twin of one is known for what it is.
     pub superseded: Superseded,
     /// The greatest last-writer-wins version that a write which had seen it replaced: nothing at or below it returns.

@@ -22,8 +22,17 @@ pub const SUPERSEDED_MAX: usize = 64;
 /// two sets is a join.
 ///
 /// In one piece, ordered by id: every replica reads, copies and writes all of them with each put of a key that is often written.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, PartialEq, Eq, Default)]
 pub struct Superseded(Vec<(RequestId, u64)>);
+
+/// A copy has room for the id that is about to be added.
+impl Clone for Superseded {
+    fn clone(&self) -> Self {
+        let mut ids = Vec::with_capacity(self.len() + usize::from(!self.is_empty()));
+        ids.extend_from_slice(&self.0);
+        Self(ids)
+    }
+}
 
 impl Superseded {
     /// Whether a request's write was replaced.
@@ -80,7 +89,11 @@ impl Superseded {
     /// Brings the set back within its bound and says how many ids were dropped.
     pub(super) fn bound(&mut self) -> u64 {
         let excess = self.0.len().saturating_sub(SUPERSEDED_MAX);
-        if excess > 0 {
+        if excess == 1 {
+            // Each put of a key that is often written comes here.
+            let oldest = self.0.iter().enumerate().min_by_key(|(_, (_, generation))| *generation);
+            self.0.remove(oldest.map_or(0, |(at, _)| at));
+        } else if excess > 1 {
             let mut ages: Vec<(u64, RequestId)> =
                 self.0.iter().map(|&(request, age)| (age, request)).collect();
             let (_, oldest_kept, _) = ages.select_nth_unstable(excess);

@@ -98,6 +98,10 @@ impl Repairs {
     /// chance, which may be met very often.
     pub(crate) fn refills(&mut self, now: Now, met: Vec<Row>) -> Vec<Request> {
         let mut damaged = self.verifying.as_mut().map(Verifying::take_damaged).unwrap_or_default();
+        // This is asked after every input.
+        if damaged.is_empty() && met.is_empty() && self.met.is_empty() {
+            return Vec::new();
+        }
         self.met.retain(|_, asked| now.monotonic < asked.plus_ms(MET_AGAIN_MS));
         for row in met {
             if !self.met.contains_key(&row) {

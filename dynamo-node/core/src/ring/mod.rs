@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 use shared::id::NodeId;
 use shared::token::PartitionId;
 
+/// A short list of nodes, such as the owners of a partition.
+pub type Nodes = smallvec::SmallVec<[NodeId; 3]>;
+
 /// The ordered replica list of every partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Ring(Vec<Vec<NodeId>>);

@@ -7,6 +7,8 @@
 use shared::id::NodeId;
 use shared::wire::cluster::Phase;
 
+use super::Nodes;
+
 /// A partition's place in one version of the declared state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placed<'a> {
@@ -36,8 +38,8 @@ impl<'a> Placed<'a> {
     }
 
     /// Everybody who takes writes, each once, readers first.
-    pub fn holders(&self) -> Vec<NodeId> {
-        let mut holders = self.readers().to_vec();
+    pub fn holders(&self) -> Nodes {
+        let mut holders = Nodes::from(self.readers());
         for &node in self.lists().flatten() {
             if !holders.contains(&node) {
                 holders.push(node);

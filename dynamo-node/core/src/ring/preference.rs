@@ -3,9 +3,10 @@
 
 use shared::id::NodeId;
 use shared::token::PartitionId;
+use smallvec::SmallVec;
 
-use super::Ring;
 use super::phase::Placed;
+use super::{Nodes, Ring};
 
 /// Who is asked for a partition.
 ///
@@ -14,11 +15,11 @@ use super::phase::Placed;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreferenceList {
     /// The owners whom readers ask and who coordinate, in order.
-    pub readers: Vec<NodeId>,
+    pub readers: Nodes,
     /// Everybody who takes writes: the readers, and where the partition is moving, the other list too.
-    pub holders: Vec<NodeId>,
+    pub holders: Nodes,
     /// The lists of each of which a write needs W: one, or two while the partition moves (rule P14).
-    pub lists: Vec<Vec<NodeId>>,
+    pub lists: SmallVec<[Nodes; 1]>,
     /// The version in which all this last changed.
     pub epoch: u64,
     pub(crate) partition: PartitionId,
@@ -39,9 +40,9 @@ impl PreferenceList {
     /// The list of a partition, in a cluster of so many nodes.
     pub fn of(placed: &Placed<'_>, partition: PartitionId, nodes: usize) -> Self {
         Self {
-            readers: placed.readers().to_vec(),
+            readers: placed.readers().into(),
             holders: placed.holders(),
-            lists: placed.lists().map(<[NodeId]>::to_vec).collect(),
+            lists: placed.lists().map(Nodes::from).collect(),
             epoch: placed.epoch,
             partition,
             nodes,

@@ -298,7 +298,7 @@ fn send_digest(cx: &mut Context<'_>, to: NodeId, known: Known<'_>, members: &Mem
         waiting: waiting.map(|(node, newcomer, ago_ms)| (node, newcomer.clone(), ago_ms)).collect(),
         moved: members.whereabouts.moved(),
     };
-    cx.send(to, Body::Digest(digest));
+    cx.send(to, Body::Digest(Box::new(digest)));
 }
 
 /// A line that says where it branched off ours is newer than what came before the branch; nothing else is comparable.

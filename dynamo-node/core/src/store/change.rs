@@ -1,7 +1,8 @@
 //! Change: the rows that one operation writes, all in one atomic batch.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
+use blake3::hazmat::{ContextKey, HasherExt, hash_derive_key_context};
 use bytes::Bytes;
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
@@ -35,7 +36,9 @@ pub fn leaf_ends(leaf: u32) -> (Token, Token) {
 ///
 /// The row's identity is hashed along, so that two rows that swap their records do not cancel out.
 pub fn leaf_share(row: &Row, record: RecordHash) -> u128 {
-    let mut hasher = blake3::Hasher::new_derive_key("dynamo 2026 leaf: token, record hash");
+    static CONTEXT: LazyLock<ContextKey> =
+        LazyLock::new(|| hash_derive_key_context("dynamo 2026 leaf: token, record hash"));
+    let mut hasher = blake3::Hasher::new_from_context_key(&CONTEXT);
     hasher.update(&row.token().0.to_be_bytes()).update(&record.0.to_be_bytes());
     u128::from_be_bytes(*hasher.finalize().as_bytes().first_chunk().expect("a hash has 32 bytes"))
 }

@@ -3,11 +3,10 @@
 //! Each entry also says when its last write was made, as the paper has it, so that the oldest can be cut off when there are too
 //! many. Causality never looks at that time.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::{Actor, Dot};
+use crate::small::SmallMap;
 use crate::time::Timestamp;
 
 /// How two clocks stand to each other.
@@ -28,7 +27,7 @@ pub enum Order {
 /// Strictly this is a version vector, since it counts updates of one key and not events of a process; the paper's word
 /// is kept.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
-pub struct VectorClock(BTreeMap<Actor, Entry>);
+pub struct VectorClock(SmallMap<Actor, Entry>);
 
 /// How many writes of one actor have been seen, and when the last of them was made. A dot names one write, and so one time:
 /// the greater of two entries is the one with more writes.
@@ -71,8 +70,8 @@ impl VectorClock {
 
     /// Marks a write, and with it all earlier ones of its actor, as seen.
     pub fn insert(&mut self, dot: Dot, at: Timestamp) {
-        let entry = self.0.entry(dot.actor).or_default();
-        *entry = Entry { counter: dot.counter, at }.max(*entry);
+        let known = self.0.get(&dot.actor).copied().unwrap_or_default();
+        self.0.insert(dot.actor, Entry { counter: dot.counter, at }.max(known));
     }
 
     /// Forgets an actor: from now on nothing of it has been seen. Only where nothing older can arrive any more (rule P6), or

@@ -72,9 +72,8 @@ pub fn seal(secret: &Secret, token: Token, mut past: Past) -> Result<Context, No
     while past.requests.len() > REQUESTS_MAX {
         past.requests.pop_first();
     }
-    let mut bytes = encode_plain(&Sealed { format: FORMAT, token, past }).to_vec();
-    bytes.extend_from_slice(&mac(secret, &bytes));
-    Context::new(bytes)
+    let bytes = encode_plain(&Sealed { format: FORMAT, token, past });
+    Context::new([&*bytes, &mac(secret, &bytes)].concat())
 }
 
 /// Opens a context for the key it was sealed for.

@@ -39,7 +39,7 @@ fn modules_named(source: &str) -> Vec<&str> {
 fn no_module_but_node_and_look_names_another_room() {
     assert_eq!(modules_named("use crate::{reap};\n crate::hint::look()"), ["", "reap", "", "", "hint"]);
     let mut calls = Vec::new();
-    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src")).unwrap() {
+    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../src")).unwrap() {
         let path = entry.unwrap().path();
         let module = path.file_stem().unwrap().to_str().unwrap();
         let may_name =

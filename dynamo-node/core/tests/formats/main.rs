@@ -66,7 +66,7 @@ fn forms(protocol: Protocol, visit: impl FnOnce(&mut Forms)) -> String {
 }
 
 fn file(protocol: Protocol, ending: &str) -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/formats/protocol-{protocol}.{ending}"))
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("formats/protocol-{protocol}.{ending}"))
 }
 
 /// What a file says. With `UPDATE=1` that of the newest protocol, which has to be unreleased, says from now on what is true today.

@@ -64,6 +64,14 @@ pub fn nobody(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Findi
     finding
 }
 
+impl Finding {
+    /// Whether it says that this node is down, and not merely that it has not answered.
+    pub fn calls_down(&self, node: &str) -> bool {
+        self.code == Code::Down
+            && self.what.strip_prefix(node).is_some_and(|rest| rest.starts_with(" is down"))
+    }
+}
+
 fn silence(facts: &Facts, node: &NodeFacts) -> Finding {
     let (name, known) = (&node.name, &node.background);
     let (up, down) = (facts.seen_by(node.node, Liveness::Up), facts.seen_by(node.node, Liveness::Down));

@@ -1,11 +1,8 @@
 //! One difference between two values, in any format.
 
-use std::time::Duration;
-
-use serde::Serialize;
 use serde_json::Value as Json;
 
-use crate::output::{Column, Item, cell};
+use crate::prelude::*;
 
 /// How long a short answer is looked for; after that any answer will do.
 pub(super) const LOOKED_FOR_MAX: Duration = Duration::from_secs(2);

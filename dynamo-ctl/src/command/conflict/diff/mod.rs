@@ -7,25 +7,17 @@ mod text;
 
 use std::ffi::OsString;
 
-use clap::Args;
 use dynamo_client::GetOptions;
-use serde::Serialize;
 use serde_json::Value as Json;
-use shared::id::Name;
 use shared::key::Value;
 use shared::wire::client::{Got, Sibling};
 
 use super::view::{Kind, ValueFormat, structured};
-use crate::app::App;
 use crate::command::conflict::diff::difference::{Change, Difference};
 use crate::command::get::{chosen, not_found};
 use crate::command::place::{Place, Strictness};
-use crate::exit::Exit;
-use crate::output::{Document, Output};
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::text::{JsonBytes, is_fit_for_a_terminal, variant_name};
-use crate::units::count;
-use crate::verb::{Effect, Verb};
 
 /// Tell two siblings apart.
 ///

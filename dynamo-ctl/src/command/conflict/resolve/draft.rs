@@ -5,16 +5,14 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use shared::key::{VALUE_BYTES_MAX, Value};
-use shared::map::ClusterMap;
 use shared::wire::client::{Got, Sibling};
 use tempfile::NamedTempFile;
 use tokio::process::Command;
 
 use super::from::Target;
 use super::strategy::{Choice, time_left};
-use crate::exit::Exit;
 use crate::form::sibling::SiblingForm;
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::units::now_ms;
 
 /// Shortest marker; longer where a value has lines that look like one.

@@ -8,12 +8,10 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use serde::Deserialize;
-use shared::id::Name;
-use shared::key::Key;
 use shared::text::NotText;
 
 use crate::command::place::Place;
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::stdio;
 use crate::text::JsonBytes;
 

@@ -12,9 +12,8 @@ use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
-use clap::{ArgGroup, Args};
+use clap::ArgGroup;
 use dynamo_client::{Client, GetOptions, PutOptions};
 use tokio::task::JoinHandle;
 
@@ -22,15 +21,12 @@ use self::from::{ListFormat, Target};
 use self::one::Ended;
 use self::report::Report;
 use self::strategy::{Prefer, Strategy};
-use crate::app::App;
 use crate::command::conflict::resolve::one::ResolveOptions;
 use crate::command::conflict::resolve::report::Resolution;
 use crate::command::place::{Place, WriteArgs};
 use crate::consent::agreed;
-use crate::exit::Exit;
-use crate::problem::{Problem, Stop};
-use crate::units::{count, duration_or_none};
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
+use crate::units::duration_or_none;
 
 /// Replace the siblings of a key with one value.
 ///

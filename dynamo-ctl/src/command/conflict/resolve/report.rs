@@ -1,18 +1,15 @@
 //! What came of resolving: a word for one key, a line each for many.
 
-use serde::Serialize;
-use shared::id::Name;
-use shared::key::{Key, Value};
+use shared::key::Value;
 
 use super::from::Target;
 use super::one::{Ended, Made};
 use super::strategy::Strategy;
 use crate::command::conflict::view::{self, ValueFormat};
-use crate::exit::Exit;
-use crate::output::{Cell, Column, Document, Format, Item, Output, cell, or_dash, or_unknown};
-use crate::problem::{Problem, StateAfter, Stop};
+use crate::output::Format;
+use crate::prelude::*;
+use crate::problem::StateAfter;
 use crate::text::{JsonBytes, KeyEncoding, preview};
-use crate::units::{bytes_for_people, count};
 
 /// Lines of a value that people are shown of what would be written.
 const LINES_MAX: usize = 40;

@@ -1,19 +1,15 @@
 //! The strategies that make one value of siblings.
 
-use std::time::Duration;
-
 use clap::ValueEnum;
 use shared::key::Value;
-use shared::map::ClusterMap;
 use shared::wire::client::{Got, Sibling};
 
 use super::draft::{self, Draft};
 use super::from::Target;
 use super::{union, with};
 use crate::command::put::{later, time_to_live};
-use crate::exit::Exit;
 use crate::form::sibling::names;
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::units::now_ms;
 
 /// Which scalar a union takes where several stand in the same place.

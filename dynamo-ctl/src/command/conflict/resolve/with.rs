@@ -2,21 +2,16 @@
 
 use std::process::Stdio;
 
-use serde::Serialize;
 use serde_json::Value as Json;
-use shared::id::Name;
 use shared::key::{VALUE_BYTES_MAX, Value};
-use shared::map::ClusterMap;
 use shared::wire::client::{Got, Sibling};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::{ChildStdout, Command};
 
 use super::from::Target;
 use crate::command::conflict::loss::loss;
-use crate::exit::Exit;
 use crate::form::sibling::SiblingForm;
-use crate::output::{Item, Output};
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::text::JsonBytes;
 
 /// One sibling, as the command gets it.

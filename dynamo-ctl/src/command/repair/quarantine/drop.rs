@@ -2,22 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use clap::Args;
-use shared::id::{BucketId, NodeId};
-use shared::key::Key;
+use shared::id::BucketId;
 use shared::wire::admin::Admin;
 use shared::wire::cluster::NodeView;
 
-use crate::app::App;
 use crate::command::repair::quarantine::read::{Held, Quarantine};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
 use crate::consent::agreed;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::problem::{Problem, Stop};
-use crate::units::count;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// Keys that one request names at most.
 const KEYS_AT_ONCE: usize = 256;

@@ -1,17 +1,8 @@
 //! `repair quarantine list`: lists quarantined records.
 
-use clap::Args;
-use serde::Serialize;
-use shared::id::Name;
-
-use crate::app::App;
 use crate::command::repair::quarantine::read::Quarantine;
-use crate::exit::Exit;
 use crate::form::quarantine::QuarantinedForm;
-use crate::members::Members;
-use crate::output::Document;
-use crate::problem::Stop;
-use crate::verb::{Effect, Verb};
+use crate::prelude::*;
 
 /// List quarantined records.
 ///

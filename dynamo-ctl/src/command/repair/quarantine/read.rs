@@ -1,21 +1,19 @@
 //! Reads the quarantine of each node.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use shared::id::{BucketId, Name};
-use shared::key::{Key, Value};
+use futures_util::future::join_all;
+use shared::id::BucketId;
+use shared::key::Value;
 use shared::wire::cluster::NodeView;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
-use tokio::task::JoinSet;
 
-use crate::app::App;
 use crate::command::put::later;
 use crate::command::repair::quarantine::selection::Wanted;
 use crate::command::repair::scope::partly;
-use crate::members::{Members, not_done_by};
+use crate::members::not_done_by;
 use crate::pages::Pages;
-use crate::problem::Problem;
+use crate::prelude::*;
 
 /// Records of a page.
 const PAGE: u32 = 256;
@@ -60,32 +58,24 @@ impl Quarantine {
             None => members.members().cloned().collect(),
         };
         let observer = members.observer().clone().with_timeout(app.global.timeout.unwrap_or(PATIENCE));
-        let mut reading = JoinSet::new();
-        for node in nodes.iter().cloned() {
-            let observer = observer.clone();
-            reading.spawn(async move {
-                let (mut records, mut pages) = (Vec::new(), Pages::new(None));
-                while let Some(after) = pages.cursor() {
-                    match observer.quarantine(node.address, after, PAGE).await {
-                        Err(error) => {
-                            let problem = not_done_by(&node.name, error);
-                            return (node, records, Some(problem));
-                        }
-                        Ok(page) => {
-                            records.extend(page.records);
-                            pages.advance(page.next.map(Some));
-                        }
-                    }
-                }
-                (node, records, None)
-            });
-        }
-        let mut read = reading.join_all().await;
+        let reading = nodes.iter().map(async |node| {
+            let (mut records, mut pages) = (Vec::new(), Pages::new(None));
+            while let Some(after) = pages.cursor() {
+                let page = match observer.quarantine(node.address, after, PAGE).await {
+                    Ok(page) => page,
+                    Err(error) => return (node, records, Some(not_done_by(&node.name, error))),
+                };
+                records.extend(page.records);
+                pages.advance(page.next.map(Some));
+            }
+            (node, records, None)
+        });
+        let mut read = join_all(reading).await;
         read.sort_by(|(one, ..), (other, ..)| one.name.cmp(&other.name));
         let mut quarantine = Self { records: Vec::new(), silent: Vec::new(), asked: nodes.len() };
         for (node, records, problem) in read {
             quarantine.records.extend(records.into_iter().map(|record| (node.clone(), record)));
-            quarantine.silent.extend(problem.map(|problem| (node, problem)));
+            quarantine.silent.extend(problem.map(|problem| (node.clone(), problem)));
         }
         Ok(quarantine)
     }

@@ -1,15 +1,9 @@
 //! Reports the outcome for each key that was to be restored or dropped.
 
-use serde::Serialize;
-use shared::map::ClusterMap;
-
 use crate::command::repair::quarantine::read::Held;
 use crate::command::repair::scope::bucket_name;
-use crate::exit::Exit;
-use crate::output::{Column, Document, Item, Output, cell, or_dash};
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::text::{JsonBytes, preview};
-use crate::units::count;
 
 /// A key, and what came of it.
 #[derive(Debug, Serialize)]

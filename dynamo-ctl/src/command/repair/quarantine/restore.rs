@@ -1,22 +1,16 @@
 //! `repair quarantine restore`: writes quarantined values back, beside any present value.
 
-use clap::Args;
 use dynamo_client::{Client, GetOptions, PutOptions};
-use shared::id::Name;
-use shared::key::{Key, Value};
-use shared::map::{Bucket, ClusterMap, ConflictPolicy};
+use shared::key::Value;
+use shared::map::{Bucket, ConflictPolicy};
 
-use crate::app::App;
 use crate::command::put::time_to_live;
 use crate::command::repair::quarantine::drop::drop_all;
 use crate::command::repair::quarantine::read::{Held, HeldValue, Quarantine};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
-use crate::exit::Exit;
-use crate::members::Members;
-use crate::problem::{Problem, Stop};
+use crate::prelude::*;
 use crate::units::now_ms;
-use crate::verb::{Effect, Verb};
 
 /// Keys that are put back before they are forgotten where they were set aside.
 const KEYS_AT_ONCE: usize = 64;
@@ -95,7 +89,7 @@ struct Restore {
     client: Client,
     map: ClusterMap,
     dry_run: bool,
-    timeout: std::time::Duration,
+    timeout: Duration,
 }
 
 impl Restore {

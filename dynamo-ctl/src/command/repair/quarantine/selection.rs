@@ -2,14 +2,10 @@
 
 use std::ffi::OsString;
 
-use clap::Args;
-use shared::id::{BucketId, Name};
-use shared::key::Key;
-use shared::map::ClusterMap;
+use shared::id::BucketId;
 
 use crate::command::place::unknown_bucket;
-use crate::exit::Exit;
-use crate::problem::Problem;
+use crate::prelude::*;
 use crate::text::{KeyEncoding, preview};
 
 /// Which records.

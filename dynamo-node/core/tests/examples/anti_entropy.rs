@@ -1,11 +1,11 @@
 //! What it costs to compare two replicas of 100,000 keys: messages and bytes between two nodes, counted on the tests' stage.
 //!
-//! `cargo run --release -p dynamo-core --example anti_entropy`
+//! `cargo run --release -p dynamo-core-tests --example anti_entropy`
 
 #![expect(clippy::print_stdout, reason = "it is for people to read")]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "the stage is for tests")]
 
-#[path = "../tests/claims/stage/mod.rs"]
+#[path = "../claims/stage/mod.rs"]
 #[allow(dead_code, reason = "the tests use more of it")]
 mod stage;
 

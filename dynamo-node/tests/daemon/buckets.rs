@@ -1,9 +1,5 @@
 //! Buckets of real nodes: made while the cluster runs, written to with a time to live, and deleted while a member is away.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use dynamo_transport::Subject;
 use shared::error::Failure;
 use shared::id::BucketId;
@@ -13,7 +9,8 @@ use shared::wire::Plane;
 use shared::wire::admin::{Admin, AdminResult, BucketExpects, BucketPatch, Done};
 use shared::wire::client::{Answer, Keys, Put, Verb};
 use shared::wire::look::NodeStatus;
-use stage::{Caller, Stage, name};
+
+use crate::stage::{Caller, Stage, name};
 
 /// Keys in each bucket.
 const KEYS: u64 = 30;
@@ -62,7 +59,7 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
     let got = client.get(sessions, "key-0").await.unwrap();
     let session = &got.siblings[0];
     assert!(session.expires_ms.unwrap().abs_diff(session.wall_ms + 3_600_000) <= 5_000, "{session:?}");
-    let short = stage::put(sessions, "key-1", Some("gone in a moment"), None);
+    let short = crate::stage::put(sessions, "key-1", Some("gone in a moment"), None);
     let short = Put { time_to_live_ms: Some(1), context: Some(got.context), ..short };
     let foreign = client.request(Verb::Put(short.clone())).await;
     assert_eq!(foreign, Err(Failure::ContextForeign));
@@ -70,7 +67,7 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
     let written = client.request(Verb::Put(Put { context, ..short })).await;
     assert!(matches!(written, Ok(Answer::Written(_))), "{written:?}");
     while !client.get(sessions, "key-1").await.unwrap().siblings.is_empty() {
-        stage::pause().await;
+        crate::stage::pause().await;
     }
     for n in 1..=3 {
         let all = |status: &NodeStatus| status.store.records == 2 * KEYS;

@@ -9,8 +9,6 @@
 //! | `change` | the ring changes, and a member is shut out |
 //! | `rot` | disks lose, keep and bring back what they should not |
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 mod calm;
 mod change;
 mod quorums;

@@ -1,10 +1,6 @@
 //! What comes from outside and is wrong: requests, bytes, configurations, directories, addresses. Each is answered in
 //! words, and none stops a node that runs.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use std::os::unix::fs::PermissionsExt;
 use std::process::Output;
 
@@ -17,7 +13,8 @@ use shared::key::Value;
 use shared::wire::client::{Answer, Response, Verb};
 use shared::wire::look::LookResult;
 use shared::wire::{self, Plane};
-use stage::{Stage, get, key, node_subject, put};
+
+use crate::stage::{Stage, get, key, node_subject, put};
 use tokio::time::Instant;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -26,7 +23,7 @@ async fn garbage_is_answered_in_words_and_counted_and_the_node_lives_on() {
     let _one = stage.alone().await;
     let (client, observer) = (stage.client(1).await, stage.observer(1).await);
     for garbage in [&b""[..], b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", &[0x7f; 4096]] {
-        let deadline = Instant::now() + stage::PATIENCE;
+        let deadline = Instant::now() + crate::stage::PATIENCE;
         let answer = client.connection.ask(Bytes::copy_from_slice(garbage), deadline).await.unwrap();
         let response: Response = wire::decode("response", &answer).unwrap();
         assert!(matches!(response.result, Err(Failure::Malformed { .. })), "{response:?}");
@@ -179,7 +176,7 @@ fn a_certificate_that_is_no_nodes_exits_2() {
     let folder = stage.folder(1);
     let issued = stage
         .authority
-        .issue(&dynamo_transport::Subject::Admin(stage::name("alice")), stage::long())
+        .issue(&dynamo_transport::Subject::Admin(crate::stage::name("alice")), crate::stage::long())
         .unwrap();
     issued.write(&folder.join("node.crt"), &folder.join("node.key")).unwrap();
     let (code, [_, cause, _]) = refused(&stage.run(&["run", "--config", file.to_str().unwrap()]));

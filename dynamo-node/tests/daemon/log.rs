@@ -1,9 +1,5 @@
 //! Whoever keeps a node's log may be full, gone or asleep, and the node serves all the same, and stops when it is told to.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use std::fs::File;
 use std::io::{BufRead, BufReader, ErrorKind, PipeWriter, Read, Write};
 use std::process::{Command, Stdio};
@@ -11,7 +7,8 @@ use std::process::{Command, Stdio};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::Signal;
 use shared::quorum::Quorum;
-use stage::{Process, Stage};
+
+use crate::stage::{Process, Stage};
 
 /// The node serves, takes new certificates, which it logs, serves on, and stops.
 async fn lives_and_stops(stage: &Stage, mut node: Process) {
@@ -24,7 +21,7 @@ async fn lives_and_stops(stage: &Stage, mut node: Process) {
     let before = stage.observer(1).await.whoami().await.serial;
     node.signal(Signal::HUP);
     while stage.observer(1).await.whoami().await.serial == before {
-        stage::pause().await;
+        crate::stage::pause().await;
     }
     assert_eq!(client.value(bucket, "key").await.as_deref(), Some("value"));
     node.signal(Signal::TERM);

@@ -9,7 +9,7 @@ use std::process::Command;
 use dynamo_client::findings::Code;
 use dynamo_testkit::{await_until, patience::PATIENCE};
 
-use crate::stage::{LONG, Stage};
+use super::stage::{LONG, Stage};
 
 /// What is over is told for a second only.
 const NOW: &str = "recent=1s";
@@ -187,8 +187,10 @@ fn certificates(stage: &mut Stage) {
 
 /// A node of a machine whose clock is a minute ahead, and whose disk is slow.
 fn clock(stage: &mut Stage) {
-    let (source, library) =
-        (concat!(env!("CARGO_MANIFEST_DIR"), "/tests/findings/clock.c"), stage.lab.path().join("clock.so"));
+    let (source, library) = (
+        concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/doctor/clock.c"),
+        stage.lab.path().join("clock.so"),
+    );
     let compiled =
         Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
     assert!(compiled.unwrap().success(), "whatever links the nodes compiles a page of C");

@@ -1,8 +1,6 @@
 //! `dynamo-node dev` as people use it: it comes up, serves, survives what is done to its nodes, stops, and comes back
 //! with its data. Real programs, a temporary home.
 
-#![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
-
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::net::{SocketAddr, UdpSocket};

@@ -1,6 +1,6 @@
 //! What it costs to handle the record of a key: one that was written once, and one that was written again and again.
 //!
-//! By hand: `cargo run --release -p dynamo-core --example records`
+//! By hand: `cargo run --release -p dynamo-core-tests --example records`
 #![expect(clippy::print_stdout, reason = "its output is what it is for")]
 #![expect(clippy::unwrap_used, reason = "a benchmark that cannot be set up should say so loudly")]
 #![expect(

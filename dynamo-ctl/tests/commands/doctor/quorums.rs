@@ -4,7 +4,7 @@ use std::fs;
 
 use dynamo_client::findings::Code;
 
-use crate::stage::{Stage, append};
+use super::stage::{Stage, append};
 
 /// A clock holds one entry, and may be cut at once.
 const SHORT_CLOCKS: &str = "[core]\nclock_entries_max = 1\nclock_entry_age_min_ms = 1\n";

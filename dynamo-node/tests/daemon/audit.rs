@@ -1,10 +1,6 @@
 //! The audit of real nodes: what an administrator changed stands on the disk when the answer comes, who was refused is noted
 //! once and counted, and who may read it.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use dynamo_transport::{Endpoint, LinkError, Settings, Subject};
 use serde_json::Value;
 use shared::error::Failure;
@@ -13,7 +9,8 @@ use shared::wire::Plane;
 use shared::wire::admin::{Admin, AdminResult};
 use shared::wire::audit::{AuditEntry, AuditKind, Chain};
 use shared::wire::look::{Look, LookResult, Seen};
-use stage::{Caller, Stage, credentials, long, name, over};
+
+use crate::stage::{Caller, Stage, credentials, long, name, over};
 
 type Entry = AuditEntry<Value>;
 
@@ -75,7 +72,7 @@ async fn who_is_refused_is_noted_once_and_counted() {
         assert!(matches!(refused, LinkError::Refused { .. }), "{refused}");
     }
     let mallory = Subject::Admin(name("mallory"));
-    let elsewhere = credentials(&stage::authority(), &stage.authority, &mallory, long());
+    let elsewhere = credentials(&crate::stage::authority(), &stage.authority, &mallory, long());
     let expired = credentials(&stage.authority, &stage.authority, &mallory, over());
     for who in [&elsewhere, &expired] {
         let endpoint = Endpoint::dialer(who, Settings::default()).unwrap();

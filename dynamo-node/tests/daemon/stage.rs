@@ -3,9 +3,6 @@
 //! Nodes run inside the test, over real QUIC on a loopback address that no other test uses; where it is about exit
 //! codes and kill -9, the real program runs.
 
-#![allow(dead_code, reason = "each test file uses its part of the stage")]
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};

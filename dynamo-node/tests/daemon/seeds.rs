@@ -1,12 +1,9 @@
 //! Seeds: a node that no cluster knows makes itself known at them, and a member that has lost all the others finds one.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use shared::id::NodeId;
 use shared::quorum::Quorum;
-use stage::Stage;
+
+use crate::stage::Stage;
 
 fn seeds(stages: &[(&Stage, u8)]) -> String {
     let addresses: Vec<_> = stages.iter().map(|(stage, n)| format!("\"{}\"", stage.address(*n))).collect();

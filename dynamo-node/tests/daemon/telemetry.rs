@@ -1,9 +1,5 @@
 //! Telemetry of real nodes: samples for each second, gaps where a node did not run, and who may look.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use std::time::Duration;
 
 use dynamo_transport::Subject;
@@ -13,7 +9,8 @@ use shared::quorum::Quorum;
 use shared::wire::Plane;
 use shared::wire::look::{Liveness, Look, LookResult, Seen};
 use shared::wire::telemetry::{Histogram, Page, Resolution, Sample, Since, Start};
-use stage::{Caller, PATIENCE, Stage, name};
+
+use crate::stage::{Caller, PATIENCE, Stage, name};
 use tokio::time::Instant;
 
 const EVERYTHING: Since = Since { resolution: Resolution::Second, start: Start::Oldest };
@@ -45,7 +42,7 @@ impl Follower {
             let page = ask(&self.observer, self.since).await;
             self.since = page.next();
             self.samples.extend(page.unpack().unwrap());
-            stage::pause().await;
+            crate::stage::pause().await;
         }
     }
 

@@ -1,9 +1,5 @@
 //! Who is refused, in which words, and that it is counted.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use dynamo_core::message::{Body, Envelope};
 use dynamo_transport::{Authority, Credentials, Endpoint, LinkError, Settings, Subject};
 use rustix::process::Signal;
@@ -11,7 +7,8 @@ use shared::error::Failure;
 use shared::id::{Boot, ClusterId, NodeId};
 use shared::wire::look::{Look, LookResult};
 use shared::wire::{self, Plane};
-use stage::{Stage, authority, credentials, long, name, node_subject, over};
+
+use crate::stage::{Stage, authority, credentials, long, name, node_subject, over};
 
 async fn dialled(stage: &Stage, who: &Credentials, plane: Plane) -> Result<(), LinkError> {
     let endpoint = Endpoint::dialer(who, Settings::default()).unwrap();
@@ -111,7 +108,7 @@ async fn new_certificates_are_taken_over_without_a_restart_and_bad_ones_are_not(
     process.signal(Signal::HUP);
     let log = folder.join("log");
     while !std::fs::read_to_string(&log).unwrap().contains("the old ones stay") {
-        stage::pause().await;
+        crate::stage::pause().await;
     }
     assert_eq!(stage.observer(1).await.connection.identity().serial, new);
     assert!(observer.connection.is_open(), "a connection outlives a new certificate");

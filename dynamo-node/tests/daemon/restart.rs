@@ -1,15 +1,12 @@
 //! kill -9 under load, and what is there afterwards: everything that was acknowledged. And what a node does whose system gives it no files.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use std::sync::Arc;
 
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 use shared::quorum::Quorum;
 use shared::wire::client::Response;
-use stage::{Stage, request};
+
+use crate::stage::{Stage, request};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
@@ -31,7 +28,7 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
             writers.spawn(async move {
                 for n in 0.. {
                     let key = format!("round-{round}-writer-{writer}-{n}");
-                    let put = stage::put(bucket, &key, Some(&key), None);
+                    let put = crate::stage::put(bucket, &key, Some(&key), None);
                     let put = request(shared::wire::client::Verb::Put(put));
                     // The node is gone: whether this one was written is unknown, and nobody was told that it was.
                     let Ok(response) = client.try_ask::<_, Response>(&put).await else {
@@ -43,7 +40,7 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
             });
         }
         while acked.lock().await.len() < 300 {
-            stage::pause().await;
+            crate::stage::pause().await;
         }
         process.kill_9();
         // A link takes its time to notice that the other end is gone; the writers need not wait for it.
@@ -113,7 +110,7 @@ async fn a_node_ends_when_it_is_told_to_though_its_disk_does_not_answer() {
     let mut node = stage.spawn(1);
     let file = stage.folder(1).join("data/BOOT");
     while !file.exists() {
-        stage::pause().await;
+        crate::stage::pause().await;
     }
     node.kill_9();
     // Whoever opens a pipe waits until somebody opens its other end: here nobody does.
@@ -122,7 +119,7 @@ async fn a_node_ends_when_it_is_told_to_though_its_disk_does_not_answer() {
     let mut node = stage.spawn(1);
     // It hears signals from before it opens its store, and has its address then.
     while std::net::UdpSocket::bind(stage.address(1)).is_ok() {
-        stage::pause().await;
+        crate::stage::pause().await;
     }
     node.signal(Signal::TERM);
     assert_eq!(node.code().await, Some(0));
@@ -153,7 +150,7 @@ async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() 
     assert_eq!(before.current, before.maximum, "it has raised its limit as far as it may");
     for key in &keys {
         // Tables that were not read yet have to be opened.
-        if client.try_ask::<_, Response>(&request(stage::get(bucket, key))).await.is_err() {
+        if client.try_ask::<_, Response>(&request(crate::stage::get(bucket, key))).await.is_err() {
             break;
         }
     }

@@ -5,7 +5,7 @@ use std::fs;
 use dynamo_client::findings::Code;
 use dynamo_testkit::{await_until, patience::PATIENCE};
 
-use crate::stage::{LONG, Stage};
+use super::stage::{LONG, Stage};
 
 /// Comparisons come often enough for three of them to be awaited.
 const COMPARES_OFTEN: &str = "[core]\nrepair_interval_ms = 1000\n";

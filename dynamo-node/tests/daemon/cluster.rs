@@ -1,15 +1,12 @@
 //! Three daemons over real QUIC: a cluster is founded, keeps what it is told, and misses nobody.
 
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
-
-mod stage;
-
 use shared::error::Failure;
 use shared::quorum::Quorum;
 use shared::wire::admin::Done;
 use shared::wire::client::{Response, Verb};
 use shared::wire::look::Liveness;
-use stage::{Stage, put, request};
+
+use crate::stage::{Stage, put, request};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn three_nodes_become_a_cluster_that_keeps_what_it_is_told() {
@@ -79,7 +76,7 @@ async fn a_node_that_is_away_is_written_around_and_gets_its_hints_when_it_is_bac
     let mut kept = 0;
     while kept < 20 {
         kept = first.status().await.store.hints + second.status().await.store.hints;
-        stage::pause().await;
+        crate::stage::pause().await;
     }
 
     let _three = stage.start(3).await;
@@ -114,7 +111,7 @@ async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
         client.ask::<_, Response>(&lonely),
         async {
             while client.connection.asks_under_way() == 0 {
-                stage::pause().await;
+                crate::stage::pause().await;
             }
             one.stop().await
         },
@@ -123,7 +120,7 @@ async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
             loop {
                 match client.get(bucket, "key").await {
                     Err(failure @ Failure::Stopping { .. }) => break failure,
-                    _ => stage::pause().await,
+                    _ => crate::stage::pause().await,
                 }
             }
         },
@@ -158,7 +155,7 @@ async fn a_cluster_that_was_wholly_down_comes_back_by_itself() {
     let value = loop {
         match client.get(bucket, "kept").await {
             Ok(got) => break got.siblings,
-            Err(Failure::QuorumNotMet { .. } | Failure::DeadlinePassed { .. }) => stage::pause().await,
+            Err(Failure::QuorumNotMet { .. } | Failure::DeadlinePassed { .. }) => crate::stage::pause().await,
             Err(other) => panic!("{other}"),
         }
     };

@@ -7,7 +7,7 @@ use dynamo_client::findings::Code;
 use dynamo_testkit::disk::{copy_folder, damage_records, flip, spoil_behind, tables};
 use dynamo_testkit::{await_until, patience::PATIENCE};
 
-use crate::stage::{LONG, Stage};
+use super::stage::{LONG, Stage};
 
 /// What is deleted goes soon; there are tables on the disk soon; and what cannot be read is asked for a few times more.
 const LINES: &str = "[core]\nrequest_timeout_max_ms = 4000\nreap_after_ms = 4500\nreap_interval_ms = 500\nretry_after_ms = 1000\n\n\

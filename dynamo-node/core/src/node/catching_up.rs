@@ -1,0 +1,113 @@
+//! What this node has lost or may have missed, and the comparisons that make its answers count again (rule P7).
+
+use shared::token::PartitionId;
+
+use super::{Caller, Effects, Members, Node, Notice, Now, Reaper, cx, view};
+use crate::comparison::Equal;
+use crate::membership::caught_up::Coverage;
+use crate::pending::AfterSync;
+use crate::store::TokenRange;
+
+impl Node {
+    /// Goes on with comparisons: first those that an administrator wants.
+    pub(super) fn compare(&mut self, now: Now, effects: &mut Effects) {
+        let Some(view) = view!(self) else { return };
+        let mut cx = cx!(self, now, effects);
+        for (peer, report) in self.anti_entropy.reports() {
+            self.repairs.report(view, peer, &report);
+        }
+        let is_free = |peer| self.anti_entropy.is_free(now.monotonic, view, peer);
+        for demand in self.repairs.tick(&mut cx, view, is_free) {
+            self.anti_entropy.demand(&mut cx, view, demand);
+        }
+        self.anti_entropy.tick(&mut cx, view);
+    }
+
+    /// Reads what was found damaged here from its other owners: that refills it.
+    pub(super) fn refill(&mut self, now: Now, effects: &mut Effects) {
+        let refills = self.repairs.refills(now, std::mem::take(&mut self.damaged));
+        let Some(view) = view!(self).filter(|_| !refills.is_empty()) else { return };
+        let mut cx = cx!(self, now, effects);
+        for refill in refills {
+            self.coordinator.begin(&mut cx, view, Caller::Nobody, refill);
+        }
+    }
+
+    /// Partitions were found equal, or made so: what that is worth is for others to say.
+    pub(super) fn compared(&mut self, now: Now, equal: Vec<Equal>, effects: &mut Effects) {
+        if self.transfers.is_active() {
+            for equal in &equal {
+                self.transfers.compared(&mut cx!(self, now, effects), *equal);
+            }
+            self.move_partitions(now, effects);
+        }
+        if equal.is_empty() && !self.anti_entropy.has_reports() {
+            return;
+        }
+        let Some(view) = view!(self) else { return };
+        // An old copy that was verified, or a joiner's, is no evidence of what there is. Who knows of a later version may have given
+        // the partition up in it: it is asked again when that is known here.
+        let is_evidence = |equal: &Equal| {
+            let is_ahead = view.version_of(equal.peer) > view.state().version;
+            view.state().placed(equal.partition).readers().contains(&equal.peer) && !is_ahead
+        };
+        let evidence: Vec<Equal> = equal.into_iter().filter(is_evidence).collect();
+        for Equal { partition, peer, has_gaps, .. } in evidence {
+            let again_at = now.monotonic.plus_ms(self.config.retry_after_ms);
+            let coverage = if has_gaps { Coverage::Gaps { again_at } } else { Coverage::Whole };
+            self.members.caught_up.compared_with(partition, peer, coverage);
+        }
+        self.settle(now, effects);
+        self.compare(now, effects);
+    }
+
+    /// This node's store is too far behind others in a partition: it was brought back from a copy (rule P9). That it lacks data
+    /// has to outlive a restart before anything is touched.
+    pub(super) fn behind(&mut self, now: Now, partition: PartitionId, heard: u64, effects: &mut Effects) {
+        if self.reaper.behind(partition, heard) {
+            let lacks_data = self.members.caught_up.lose(partition);
+            self.anti_entropy.forget(partition);
+            let mut cx = cx!(self, now, effects);
+            self.durable_state.change(&mut cx, |kept| kept.lacks_data |= lacks_data, AfterSync::Quarantine);
+        }
+    }
+
+    /// This node's store has lost records: in the partitions that may have held them it answers for nothing until it is refilled.
+    /// That it lacks data has to outlive a restart.
+    pub(super) fn lost(&mut self, now: Now, arc: TokenRange, effects: &mut Effects) {
+        let Some(partitions) = self.declared.as_ref().map(|declared| declared.state.partitions) else {
+            return;
+        };
+        for partition in (partitions.of(arc.first).0..=partitions.of(arc.last).0).map(PartitionId) {
+            self.members.caught_up.lose(partition);
+            self.anti_entropy.forget(partition);
+        }
+        self.durable_state.change(
+            &mut cx!(self, now, effects),
+            |kept| kept.lacks_data = true,
+            AfterSync::Nothing,
+        );
+        self.compare(now, effects);
+        self.settle(now, effects);
+    }
+
+    pub(super) fn settle(&mut self, now: Now, effects: &mut Effects) {
+        let Some(declared) = &self.declared else { return };
+        let Members { liveness, caught_up, .. } = &mut self.members;
+        let is_last = caught_up.settle(&declared.state, liveness.up());
+        let refilled = caught_up.take_refilled();
+        if let Some(view) = view!(self).filter(|_| !refilled.is_empty()) {
+            let mut cx = cx!(self, now, effects);
+            refilled.into_iter().for_each(|partition| Reaper::refilled(&mut cx, view, partition));
+        }
+        let mut cx = cx!(self, now, effects);
+        if is_last {
+            cx.publish(Notice::Compared);
+        }
+        // Nothing is waited for: whatever was noted at some time, this store is whole.
+        let is_noted = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
+        if is_noted && !self.members.caught_up.is_waiting() {
+            self.durable_state.change(&mut cx, |kept| kept.lacks_data = false, AfterSync::Nothing);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! The verbs `run` and `check`.
+
+use std::io::Write;
+
+use crate::cli::{CheckArgs, RunArgs};
+use crate::pid_file::PidFile;
+use crate::shutdown::Signals;
+use crate::trouble::{Exit, Trouble};
+use crate::{Config, Daemon, telemetry};
+
+/// Runs a node until it is told to stop.
+pub fn run(args: &RunArgs) -> Result<(), Trouble> {
+    let config = Config::read(&args.config)?;
+    telemetry::start(args.log_level.as_deref(), &config.log)?;
+    let threads =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(config.threads()).enable_all().build();
+    let runtime = threads.map_err(|error| Trouble {
+        exit: Exit::Failed,
+        error: "cannot start the node's threads".into(),
+        cause: error.to_string(),
+        hint: "allow this process more threads (ulimit -u)".into(),
+    })?;
+    let pid_file = config.pid_file.clone();
+    let ended = runtime.block_on(async {
+        let mut signals = Signals::listen()?;
+        let Some(started) = signals.unless_stopped(Box::pin(Daemon::start(config))).await else {
+            return Ok(());
+        };
+        let daemon = started?;
+        // Only now, so that whoever waits for the file finds a node that listens.
+        let _pid_file = pid_file.as_deref().map(PidFile::claim).transpose()?;
+        signals.run(daemon).await
+    });
+    // Where the disk does not answer, or the store has failed, some threads may never come back.
+    runtime.shutdown_background();
+    ended
+}
+
+/// Says whether a node could start, and starts none.
+pub fn check(args: &CheckArgs) -> Result<(), Trouble> {
+    let config = Config::read(&args.config)?;
+    let credentials = Daemon::check(&config)?;
+    let identity = credentials.identity();
+    let believed = credentials.authorities().iter().map(|authority| ["  believes ", authority, "\n"]);
+    let ended = credentials.ended_authorities().iter().map(|ended| ["  believes no more ", ended, "\n"]);
+    let believed: String = believed.chain(ended).flatten().collect();
+    // A closed pipe is a quiet end.
+    let _ = write!(
+        std::io::stdout(),
+        "{} is fine: {identity} of cluster {} would listen on {} and keep its data in {}\n{believed}",
+        args.config.display(),
+        identity.cluster,
+        config.listen,
+        config.data_dir.display(),
+    );
+    Ok(())
+}
