@@ -83,6 +83,16 @@ impl Output {
         self.document_then(document, &[])
     }
 
+    /// Writes a result that has no lines above its table.
+    pub fn list<T: Item>(
+        &mut self,
+        kind: &'static str,
+        head: impl Serialize,
+        items: Vec<T>,
+    ) -> io::Result<()> {
+        self.document(&Document { kind, head, lines: Vec::new(), items })
+    }
+
     /// Writes a result, and for people some lines below its table.
     pub fn document_then<H: Serialize, T: Item>(
         &mut self,

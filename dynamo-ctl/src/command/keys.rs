@@ -177,7 +177,7 @@ impl Keys {
             return Ok(output.flush()?);
         }
         let head = Listing { bucket: self.place.bucket.to_string(), partitions_missing: missing.count };
-        output.document(&Document { kind: "keys", head, lines: Vec::new(), items })?;
+        output.list("keys", head, items)?;
         // From a place in another order nobody can go on.
         if is_limited && !is_sorted {
             self.say_more(output, last.as_ref());

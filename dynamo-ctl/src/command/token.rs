@@ -96,7 +96,7 @@ impl Verb for TokenList {
         let mut items: Vec<TokenRow> =
             tokens(&Members::find(app).await?).await?.into_iter().map(row).collect();
         items.sort_by(|one, other| one.name.cmp(&other.name));
-        app.output.document(&Document { kind: "tokens", head: (), lines: Vec::new(), items })?;
+        app.output.list("tokens", (), items)?;
         Ok(Exit::Ok)
     }
 }

@@ -159,7 +159,7 @@ fn each_row_is_written_before_the_next_one_is_made() {
         let (mut output, ..) = captured(Some(format), false);
         output.out = Box::new(Watched { made: Arc::clone(&made), seen: Arc::clone(&seen) });
         let items = (0..5).map(|_| Counted(Arc::clone(&made))).collect();
-        output.document(&Document { kind: "basket", head: (), lines: Vec::new(), items }).unwrap();
+        output.list("basket", (), items).unwrap();
         let mut seen = seen.lock().unwrap().clone();
         seen.dedup();
         let last: Vec<usize> = (made.load(Relaxed) - 4..=made.load(Relaxed)).collect();
@@ -294,7 +294,7 @@ fn rows_of_different_fields_share_their_columns() {
     }
     let (mut output, out, _) = captured(Some(Format::Csv), false);
     let items = vec![Node { name: "n1", hints: None }, Node { name: "n2", hints: Some(3) }];
-    output.document(&Document { kind: "nodes", head: (), lines: Vec::new(), items }).unwrap();
+    output.list("nodes", (), items).unwrap();
     assert_eq!(out.text(), "hints,kind,name,schema\n,node,n1,1\n3,node,n2,1\n");
 }
 

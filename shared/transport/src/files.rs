@@ -3,7 +3,7 @@
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::Path;
 
 use shared::text;
@@ -51,6 +51,10 @@ pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
         _ => {}
     }
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(beside)?;
+    if let Ok(old) = fs::symlink_metadata(path) {
+        // A key that root renews has to stay readable for its node. Others may not give files away, and keep theirs.
+        _ = fchown(&file, Some(old.uid()), Some(old.gid()));
+    }
     file.write_all(contents.as_bytes())?;
     file.sync_all()?;
     take_place(beside, path)
@@ -75,6 +79,19 @@ pub(crate) fn exposed(path: &Path) -> io::Result<Option<u32>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_file_that_is_replaced_keeps_its_owner() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("node.key");
+        write(&path, "old", 0o600).unwrap();
+        // Only root can, and only root could take it away.
+        _ = std::os::unix::fs::chown(&path, Some(4321), Some(4321));
+        let before = fs::metadata(&path).unwrap();
+        write(&path, "new", 0o600).unwrap();
+        let after = fs::metadata(&path).unwrap();
+        assert_eq!((after.uid(), after.gid(), after.mode()), (before.uid(), before.gid(), before.mode()));
+    }
 
     #[test]
     fn a_file_that_is_too_long_or_has_no_end_is_refused_in_words() {

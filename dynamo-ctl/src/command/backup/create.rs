@@ -117,12 +117,7 @@ impl Verb for BackupCreate {
         drop(copier);
         manifest.ended_ms = now_ms();
         folder.save(&manifest, true)?;
-        app.output.document(&Document {
-            kind: "backups",
-            head: (),
-            lines: Vec::new(),
-            items: vec![BackupRow::new(&manifest, "taken")],
-        })?;
+        app.output.list("backups", (), vec![BackupRow::new(&manifest, "taken")])?;
         Ok(Exit::Ok)
     }
 }

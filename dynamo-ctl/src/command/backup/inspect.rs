@@ -83,7 +83,7 @@ fn report(app: &mut App, folder: &Folder, ids: Vec<String>, verifies: bool) -> R
             }
         }
     }
-    app.output.document(&Document { kind: "backups", head: (), lines: Vec::new(), items })?;
+    app.output.list("backups", (), items)?;
     let last = problems.pop();
     problems.iter().for_each(|problem| app.output.note(&problem.error));
     last.map_or(Ok(Exit::Ok), |problem| Err(problem.into()))

@@ -111,7 +111,7 @@ impl Verb for BackupPrune {
             .iter()
             .map(|backup| BackupRow::new(backup, if stays(&backup) { "kept" } else { gone }))
             .collect();
-        app.output.document(&Document { kind: "backups", head: (), lines: Vec::new(), items })?;
+        app.output.list("backups", (), items)?;
         Ok(Exit::Ok)
     }
 }

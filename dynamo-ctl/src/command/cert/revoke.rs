@@ -220,7 +220,7 @@ impl Verb for CertListRevoked {
         if items.is_empty() {
             app.output.note("no certificate is revoked");
         }
-        app.output.document(&Document { kind: "revoked", head: (), lines: Vec::new(), items })?;
+        app.output.list("revoked", (), items)?;
         Ok(Exit::Ok)
     }
 }

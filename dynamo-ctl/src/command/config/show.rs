@@ -71,7 +71,7 @@ impl Verb for ConfigShow {
             origin: self.origin.then_some(Origin::File),
         });
         items.extend(thresholds);
-        app.output.document(&Document { kind: "config", head: (), lines: Vec::new(), items })?;
+        app.output.list("config", (), items)?;
         Ok(Exit::Ok)
     }
 }

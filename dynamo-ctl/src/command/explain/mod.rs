@@ -35,7 +35,7 @@ impl Verb for Explain {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let Some(code) = &self.code else {
             let items: Vec<Explained> = all().map(|entry| Explained::new(&entry)).collect();
-            app.output.document(&Document { kind: "codes", head: (), lines: Vec::new(), items })?;
+            app.output.list("codes", (), items)?;
             return Ok(Exit::Ok);
         };
         let wanted = code.trim().trim_start_matches("exit-");

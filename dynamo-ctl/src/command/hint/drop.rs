@@ -61,7 +61,7 @@ impl Verb for HintDrop {
         }
         let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "are not given up yet") };
         let head = DeliveryHead::of(&lines, self.dry_run);
-        app.output.document(&Document { kind: "hints-dropped", head, lines: Vec::new(), items: lines })?;
+        app.output.list("hints-dropped", head, lines)?;
         match (judged, kept.missing()) {
             (Ok(exit), None) => Ok(exit),
             (Err(problem), _) => {

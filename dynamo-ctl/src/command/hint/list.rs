@@ -46,7 +46,7 @@ impl Verb for HintList {
             hints: items.iter().map(|line| line.hints).sum(),
             silent: kept.silent.iter().map(|(node, _)| node.name.to_string()).collect(),
         };
-        app.output.document(&Document { kind: "hints", head, lines: Vec::new(), items })?;
+        app.output.list("hints", head, items)?;
         kept.missing().map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
     }
 }

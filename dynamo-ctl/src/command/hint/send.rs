@@ -65,7 +65,7 @@ impl Verb for HintSend {
         }
         let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "are still on their way") };
         let head = DeliveryHead::of(&lines, self.dry_run);
-        app.output.document(&Document { kind: "hints-sent", head, lines: Vec::new(), items: lines })?;
+        app.output.list("hints-sent", head, lines)?;
         match (judged, kept.missing()) {
             (Ok(exit), None) => Ok(exit),
             (Err(problem), _) | (Ok(_), Some(problem)) => Err(problem.into()),

@@ -24,7 +24,7 @@ impl Verb for OpList {
         if items.is_empty() {
             app.output.note("there is no operation");
         }
-        app.output.document(&Document { kind: "operations", head: (), lines: Vec::new(), items })?;
+        app.output.list("operations", (), items)?;
         Ok(Exit::Ok)
     }
 }

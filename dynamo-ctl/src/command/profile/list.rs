@@ -27,7 +27,7 @@ impl Verb for ProfileList {
         if items.is_empty() {
             app.output.note(&format!("there are no profiles in {}", profiles.path().display()));
         }
-        app.output.document(&Document { kind: "profiles", head: (), lines: Vec::new(), items })?;
+        app.output.list("profiles", (), items)?;
         Ok(Exit::Ok)
     }
 }

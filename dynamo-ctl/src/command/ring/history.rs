@@ -18,7 +18,7 @@ impl Verb for RingHistory {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let items: Vec<Version> = members.view.history.iter().map(Version::from).collect();
-        app.output.document(&Document { kind: "ring-history", head: (), lines: Vec::new(), items })?;
+        app.output.list("ring-history", (), items)?;
         Ok(Exit::Ok)
     }
 }

@@ -153,7 +153,7 @@ fn print(output: &mut Output, head: DiffHead, differences: Vec<Difference>) -> R
         lines.extend(differences.into_iter().flat_map(|difference| difference.lines));
         return Ok(output.fact("conflict-diff", head, lines, "")?);
     }
-    Ok(output.document(&Document { kind: "conflict-diff", head, lines: Vec::new(), items: differences })?)
+    Ok(output.list("conflict-diff", head, differences)?)
 }
 
 fn title(head: &DiffHead, differences: &[Difference]) -> String {

@@ -34,12 +34,7 @@ impl Verb for QuarantineList {
             app.output.note("nothing is set aside");
         }
         let silent = quarantine.silent.iter().map(|(node, _)| node.name.to_string()).collect();
-        app.output.document(&Document {
-            kind: "quarantine",
-            head: QuarantineHead { silent },
-            lines: Vec::new(),
-            items,
-        })?;
+        app.output.list("quarantine", QuarantineHead { silent }, items)?;
         quarantine.missing().map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
     }
 }

@@ -83,7 +83,7 @@ pub(super) fn print(
 ) -> Result<Exit, Stop> {
     let failed = items.iter().filter(|line| line.outcome == Outcome::Failed).count();
     let problem = problem(&items, failed).or(missing);
-    output.document(&Document { kind, head: OutcomesHead { dry_run, failed }, lines: Vec::new(), items })?;
+    output.list(kind, OutcomesHead { dry_run, failed }, items)?;
     problem.map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
 }
 
