@@ -17,11 +17,9 @@ const SEEDS_MAX: u64 = 250;
 
 /// Mutants that few seeds catch, with one that does: the search begins there.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 73),
-    (Mutant::IgnoresBallots, 51),
+    (Mutant::IgnoresAccepted, 114),
     (Mutant::RestoresUnnoticed, 13),
     (Mutant::AbsenceAlwaysCounts, 8),
-    (Mutant::ForgetsHintsOfLeavers, 8),
     (Mutant::UnknownSaidToBeRefused, 7),
     (Mutant::MinterOutlivesForgetting, 7),
     (Mutant::ReapsOnATimer, 6),
