@@ -117,7 +117,8 @@ fn load(stage: &mut Stage) {
         key.shows("`hot:0` in bucket ")
     }));
     // A range is hot only beside others that are asked for in the same seconds.
-    let uneven = "bench --prefix cold: --keys 250 --no-fill --distribution zipf --count 1200 --warm-up 0s --reads 100";
+    let uneven =
+        "bench --prefix cold: --keys 250 --no-fill --distribution zipf --count 1200 --warm-up 0s --reads 100";
     let range = stage.find_by(Code::HotRange, None, &rates, |stage| _ = stage.expect(0, uneven));
     assert!(range.shows("operations a second") && range.shows("its first owners: "), "{range:?}");
     stage.expect(0, &range.command);
