@@ -91,3 +91,10 @@ fn a_put_does_not_count_a_copy_that_was_refilled_without_it() {
     let report = run_seed(93_000_308);
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// Two owners were drained, and passed every put on to the third, whose disk was full.
+#[test]
+fn a_drained_owner_coordinates_when_no_other_has_room() {
+    let report = run_seed(95_000_377);
+    assert!(report.violations.is_empty(), "{report}");
+}

@@ -125,6 +125,9 @@ impl Forward {
         if is_current && response.result.is_err() {
             self.current = None;
         }
+        if matches!(response.result, Err(Failure::Full { .. })) && self.is_last_resort(view) {
+            self.ahead.push(cx.me.node);
+        }
         match response.result {
             Err(failure) if failure.is_worth_retrying() && !self.ahead.is_empty() => {
                 self.note(failure);
@@ -144,6 +147,17 @@ impl Forward {
                 Step::Done
             }
         }
+    }
+
+    /// Whether this node is a drained owner with nobody left to ask. It then coordinates the put after all.
+    fn is_last_resort(&self, view: View<'_>) -> bool {
+        let me = view.members.me;
+        let owns =
+            |put: &client::Put| view.placed(&Row::new(put.bucket, put.key.clone())).readers().contains(&me);
+        self.ahead.is_empty()
+            && !self.asked.contains(&me)
+            && view.members.is_draining(me)
+            && put_of(&self.request.verb).is_some_and(owns)
     }
 
     fn note(&mut self, failure: Failure) {
