@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 use dynamo_core::message::Envelope;
 use dynamo_transport::{Connection, Endpoint, LinkError};
 use shared::id::{Boot, NodeId};
+use shared::order::InsertAll;
 use shared::wire::Plane;
 use shared::wire::protocol::encode_for;
 use tokio::sync::mpsc::UnboundedSender;
@@ -122,7 +123,7 @@ impl Peers {
             peer.is_member = members.contains_key(node);
         }
         let linked = self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node);
-        self.seeds.tell(&Reached { is_member: true, linked: linked.collect() });
+        self.seeds.tell(&Reached { is_member: true, linked: linked.insert_all() });
     }
 
     /// Sends if it can.

@@ -20,6 +20,7 @@ use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time;
 use dynamo_transport::{Endpoint, Responder};
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::wire::admin::{Admin, AdminResult};
 use shared::wire::look::{Look, LookResult, NodeStatus, Seen};
 use shared::wire::operation::Transfer;
@@ -475,7 +476,7 @@ impl Runtime {
         self.reception.state_version.store(declared.state.version, Relaxed);
         self.monitor.adopted(self.clocks.now(), |node| declared.state.members.contains_key(&node));
         self.reception.declared.send_replace(Some(Arc::clone(declared)));
-        self.endpoint.revoke(declared.state.revoked.keys().cloned().collect());
+        self.endpoint.revoke(declared.state.revoked.keys().cloned().insert_all());
         if declared.state.revoked.contains_key(&self.endpoint.serial()) {
             tracing::error!(
                 "the certificate of this node was revoked: nobody speaks to it; give it another one"

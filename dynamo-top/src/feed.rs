@@ -14,6 +14,7 @@ use std::time::Duration;
 use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::{ClientError, Observer, Profile, Settings};
 use shared::error::Failure;
+use shared::order::InsertAll;
 use shared::wire::Plane;
 use shared::wire::look::{Look, Seen};
 use tokio::task::JoinSet;
@@ -84,7 +85,7 @@ impl Feed {
         let owing: BTreeSet<_> = [Topic::Seconds, Topic::Status]
             .into_iter()
             .flat_map(|topic| self.schedule.owing(topic))
-            .collect();
+            .insert_all();
         owing.into_iter().collect()
     }
 

@@ -33,6 +33,7 @@ use crate::app::App;
 use crate::baseline::Baseline;
 use crate::op_kind::OpKind;
 use crate::pane::Pane;
+use shared::order::InsertAll;
 
 pub use axis::Axis;
 pub use events::EventRow;
@@ -115,7 +116,7 @@ impl Model {
             reads: percentiles(&self.reads),
             writes: percentiles(&self.writes),
             ranges_per_s: self.ring.ranges.iter().map(|range| range.ops_per_s).collect(),
-            nodes: nodes.collect(),
+            nodes: nodes.insert_all(),
         }
     }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use shared::id::NodeId;
 use shared::map::ClusterMap;
+use shared::order::InsertAll;
 use shared::wire::cluster::{ClusterView, RingView, Status};
 use shared::wire::look::Seen;
 use shared::wire::telemetry::{Page, Resolution, Sample};
@@ -49,7 +50,7 @@ pub struct World {
 impl World {
     /// Nothing is known but whom to ask.
     pub fn new(addresses: &[SocketAddr]) -> Self {
-        let sources = addresses.iter().map(|address| (*address, Source::default())).collect();
+        let sources = addresses.iter().map(|address| (*address, Source::default())).insert_all();
         Self { sources, ..Self::default() }
     }
 
@@ -120,7 +121,7 @@ impl World {
                 source.answered(None);
                 source.siblings.hear(&page);
                 let ranges = self.sources.values().flat_map(|source| source.siblings.ranges());
-                self.siblings.tell(at_ms, &ranges.collect());
+                self.siblings.tell(at_ms, &ranges.insert_all());
             }
             Ok(_) => source.answered(None),
             Err(trouble) => source.is_silent(trouble),
@@ -260,7 +261,7 @@ impl World {
             let heard_ms = self.history.last_heard_ms(*node, at_ms)?;
             Some((*node, at_ms.saturating_sub(heard_ms)))
         };
-        let ages_ms: BTreeMap<NodeId, u64> = self.history.nodes().iter().filter_map(age).collect();
+        let ages_ms: BTreeMap<NodeId, u64> = self.history.nodes().iter().filter_map(age).insert_all();
         let is_up =
             |node: &NodeId| ages_ms.get(node).is_some_and(|age| *age < crate::freshness::DOWN_AFTER_MS);
         let (samples, answered) = sums

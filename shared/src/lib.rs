@@ -11,6 +11,7 @@
 //! | [`error`] | what a caller may be told went wrong, and whether asking again helps |
 //! | [`text`] | what people saved in files, whatever the editor made of it |
 //! | [`quantity`] | lengths of time and numbers of bytes, as people type them |
+//! | [`order`] | sorting that is compiled once |
 //! | [`map`] | the cluster as a client needs it: members, replica lists, buckets |
 //! | [`wire`] | the conversations: frames, client, admin, status |
 //!
@@ -23,6 +24,7 @@ pub mod id;
 pub mod key;
 pub mod level;
 pub mod map;
+pub mod order;
 pub mod quantity;
 pub mod quorum;
 pub mod text;

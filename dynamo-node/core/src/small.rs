@@ -1,5 +1,7 @@
-//! An ordered map and set that hold their first few entries without allocating. A request keeps a dozen sets of three nodes, and most
-//! records have one sibling; a `BTreeMap` allocates room for eleven.
+//! An ordered map and set for few entries, such as one for each node, kept in a sorted vector.
+//!
+//! A `BTreeMap` allocates room for eleven entries where a request has three, and each kind of it takes a second to compile. It is still the
+//! one to use for rows and partitions: inserting and removing take linear time here.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -8,9 +10,14 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use smallvec::SmallVec;
 
+use shared::order::Order;
+
 /// A map with `INLINE` entries in place. It iterates, compares and is encoded as a `BTreeMap` is.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct SmallMap<K, V, const INLINE: usize = 3>(SmallVec<[(K, V); INLINE]>);
+pub struct SmallMap<K, V, const INLINE: usize = 0>(SmallVec<[(K, V); INLINE]>);
+
+type Iter<'a, K, V> = std::iter::Map<std::slice::Iter<'a, (K, V)>, fn(&(K, V)) -> (&K, &V)>;
+type IterMut<'a, K, V> = std::iter::Map<std::slice::IterMut<'a, (K, V)>, fn(&mut (K, V)) -> (&K, &mut V)>;
 
 impl<K, V, const INLINE: usize> Default for SmallMap<K, V, INLINE> {
     fn default() -> Self {
@@ -19,6 +26,11 @@ impl<K, V, const INLINE: usize> Default for SmallMap<K, V, INLINE> {
 }
 
 impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
+    /// An empty one.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
     /// The number of entries.
     pub fn len(&self) -> usize {
         self.0.len()
@@ -30,8 +42,13 @@ impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
     }
 
     /// The entries, by ascending key.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> + Clone {
+    pub fn iter(&self) -> Iter<'_, K, V> {
         self.0.iter().map(|(key, value)| (key, value))
+    }
+
+    /// The same, to be changed.
+    pub fn iter_mut(&mut self) -> IterMut<'_, K, V> {
+        self.0.iter_mut().map(|(key, value)| (key, value))
     }
 
     /// The keys, ascending.
@@ -76,6 +93,23 @@ impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
         }
     }
 
+    /// The value of a key, which is made first if there is none.
+    pub fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
+        let at = self.position(&key).unwrap_or_else(|at| {
+            self.0.insert(at, (key, make()));
+            at
+        });
+        &mut self.0.get_mut(at).expect("it was found or put there").1
+    }
+
+    /// The same, with the default value.
+    pub fn get_or_default(&mut self, key: K) -> &mut V
+    where
+        V: Default,
+    {
+        self.get_or_insert_with(key, V::default)
+    }
+
     /// Takes an entry out.
     pub fn remove(&mut self, key: &K) -> Option<V> {
         Some(self.0.remove(self.position(key).ok()?).1)
@@ -86,7 +120,8 @@ impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
         self.0.retain(|(key, value)| is_wanted(key, value));
     }
 
-    pub(crate) fn clear(&mut self) {
+    /// Removes all entries.
+    pub fn clear(&mut self) {
         self.0.clear();
     }
 
@@ -98,7 +133,7 @@ impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
     fn sort(&mut self) {
         if !self.0.is_sorted_by(|left, right| left.0 < right.0) {
             self.0.reverse();
-            self.0.sort_by(|left, right| left.0.cmp(&right.0));
+            self.0.order_by(|left, right| left.0.cmp(&right.0));
             self.0.dedup_by(|left, right| left.0 == right.0);
         }
     }
@@ -106,7 +141,9 @@ impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
 
 impl<K: Ord, V, const INLINE: usize> Extend<(K, V)> for SmallMap<K, V, INLINE> {
     fn extend<I: IntoIterator<Item = (K, V)>>(&mut self, entries: I) {
-        self.0.extend(entries);
+        for entry in entries {
+            self.0.push(entry);
+        }
         self.sort();
     }
 }
@@ -116,6 +153,47 @@ impl<K: Ord, V, const INLINE: usize> FromIterator<(K, V)> for SmallMap<K, V, INL
         let mut map = Self::default();
         map.extend(entries);
         map
+    }
+}
+
+impl<K: Ord, V, const INLINE: usize, const N: usize> From<[(K, V); N]> for SmallMap<K, V, INLINE> {
+    fn from(entries: [(K, V); N]) -> Self {
+        entries.into_iter().collect()
+    }
+}
+
+impl<K: Ord, V, const INLINE: usize> std::ops::Index<&K> for SmallMap<K, V, INLINE> {
+    type Output = V;
+
+    fn index(&self, key: &K) -> &V {
+        self.get(key).expect("the key has an entry")
+    }
+}
+
+impl<K, V, const INLINE: usize> IntoIterator for SmallMap<K, V, INLINE> {
+    type Item = (K, V);
+    type IntoIter = smallvec::IntoIter<[(K, V); INLINE]>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.into_iter()
+    }
+}
+
+impl<'a, K: Ord, V, const INLINE: usize> IntoIterator for &'a SmallMap<K, V, INLINE> {
+    type Item = (&'a K, &'a V);
+    type IntoIter = Iter<'a, K, V>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.iter()
+    }
+}
+
+impl<'a, K: Ord, V, const INLINE: usize> IntoIterator for &'a mut SmallMap<K, V, INLINE> {
+    type Item = (&'a K, &'a mut V);
+    type IntoIter = IterMut<'a, K, V>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.iter_mut()
     }
 }
 
@@ -162,7 +240,7 @@ impl<'de, K: Ord + Deserialize<'de>, V: Deserialize<'de>, const INLINE: usize> V
 
 /// A set with three members in place.
 #[derive(Debug, Clone)]
-pub(crate) struct SmallSet<T: Ord>(SmallMap<T, ()>);
+pub(crate) struct SmallSet<T: Ord>(SmallMap<T, (), 3>);
 
 impl<T: Ord> Default for SmallSet<T> {
     fn default() -> Self {

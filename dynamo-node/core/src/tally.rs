@@ -92,7 +92,7 @@ impl Tally {
 struct OwnerTally {
     needed: u8,
     /// Whose answer is awaited, and for which owner.
-    awaited: SmallMap<NodeId, NodeId>,
+    awaited: SmallMap<NodeId, NodeId, 3>,
     /// Owners for whom somebody has answered.
     counted: SmallSet<NodeId>,
 }

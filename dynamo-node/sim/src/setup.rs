@@ -147,7 +147,7 @@ impl Setup {
             strict: self.strict,
             durability: Durability::Synced,
             value_bytes_max: 1 << 20,
-            buckets,
+            buckets: buckets.into_iter().collect(),
         };
         Declared { state: state.into(), secret: Secret(rng.draw_seed()) }
     }

@@ -12,6 +12,7 @@ use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
 use fjall::{AbstractTree, PersistMode};
 use lsm_tree::{AnyTree, Config, SequenceNumberCounter, Table};
+use shared::order::InsertAll;
 
 use super::blocks::{self, Suspect, Unreadable};
 use super::config::StoreConfig;
@@ -67,7 +68,7 @@ fn met_first(tree: &AnyTree, is_objects: bool) -> Suspect {
     Suspect::Tables(if is_objects {
         due()
     } else {
-        tree.current_version().iter_tables().map(Table::id).collect()
+        tree.current_version().iter_tables().map(Table::id).insert_all()
     })
 }
 

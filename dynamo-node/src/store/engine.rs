@@ -19,6 +19,7 @@ use fjall::compaction::Leveled;
 use fjall::{AbstractTree, Database, Keyspace, KeyspaceCreateOptions, PersistMode, SeqNo, Slice};
 use lsm_tree::compaction::{Choice, CompactionStrategy};
 use lsm_tree::{AnyTree, Table, TableId};
+use shared::order::InsertAll;
 use shared::wire::look::CompactionStatus;
 
 use super::before::{self, LostBefore};
@@ -226,7 +227,7 @@ impl Engine {
     /// All tables of a keyspace, if they are small enough to be merged at once.
     pub(super) fn whole(&self, space: Space) -> Option<Due> {
         let tree = self.tree(space);
-        let tables = tree.current_version().iter_tables().map(Table::id).collect();
+        let tables = tree.current_version().iter_tables().map(Table::id).insert_all();
         Some(Due { tables, bytes: tree.disk_space() }).filter(|due| due.bytes <= WHOLE_BYTES_MAX)
     }
 
@@ -295,7 +296,7 @@ impl Engine {
             let keyspace = self.space(space);
             let _nobody_writes = keyspace.tree.get_flush_lock();
             let used: BTreeSet<TableId> =
-                keyspace.tree.current_version().iter_tables().map(Table::id).collect();
+                keyspace.tree.current_version().iter_tables().map(Table::id).insert_all();
             for table in tables.filter(|table| !used.contains(table)) {
                 match std::fs::remove_file(keyspace.path().join("tables").join(table.to_string())) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
@@ -349,7 +350,7 @@ fn due(tree: &AnyTree, strategy: &Leveled) -> Option<Due> {
         Choice::Merge(input) => {
             let taken = version.iter_tables().filter(|table| input.table_ids.contains(&table.id()));
             let bytes = taken.map(|table| table.metadata.file_size).sum();
-            Some(Due { tables: input.table_ids.into_iter().collect(), bytes })
+            Some(Due { tables: input.table_ids.into_iter().insert_all(), bytes })
         }
     }
 }

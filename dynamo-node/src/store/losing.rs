@@ -9,6 +9,7 @@ use dynamo_core::durable::Kept;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
 use fjall::Slice;
+use shared::order::InsertAll;
 use shared::wire::telemetry::range_of;
 
 use super::blocks::{Suspect, Unreadable};
@@ -54,7 +55,7 @@ pub(super) fn lose(
     commit: impl Fn(Rows) -> fjall::Result<()>,
 ) -> fjall::Result<BTreeMap<u32, u128>> {
     let zero = leaves.iter().map(|&leaf| survey::leaf_row(leaf, 0));
-    commit(zero.chain(lacking.map(kept_row)).collect())?;
+    commit(zero.chain(lacking.map(kept_row)).insert_all())?;
     for (block, stand_in) in blocks {
         block.overwrite(engine.tree(Space::Objects), stand_in)?;
     }
@@ -81,7 +82,7 @@ impl Inner {
         }
         let touched = blocks.iter().map(|(block, _)| arc_of(block));
         let touched = touched.flat_map(|arc| leaf_of(arc.first)..=leaf_of(arc.last));
-        let leaves: BTreeSet<u32> = touched.filter(|&leaf| self.leaves.get(leaf) != 0).collect();
+        let leaves: BTreeSet<u32> = touched.filter(|&leaf| self.leaves.get(leaf) != 0).insert_all();
         for &leaf in &leaves {
             self.leaves.add(leaf, 0_u128.wrapping_sub(self.leaves.get(leaf)));
         }
@@ -105,7 +106,7 @@ impl Inner {
 
     /// Counts anew how much there is where objects were lost, unless it is too much to be read now, and how many conflicts.
     fn recount(&self, arcs: impl Iterator<Item = TokenRange>) -> fjall::Result<()> {
-        let ranges: BTreeSet<u8> = arcs.flat_map(|arc| range_of(arc.first)..=range_of(arc.last)).collect();
+        let ranges: BTreeSet<u8> = arcs.flat_map(|arc| range_of(arc.first)..=range_of(arc.last)).insert_all();
         if ranges.is_empty() {
             return Ok(());
         }
@@ -129,6 +130,6 @@ impl Inner {
         let sizes = self.sizes.by_range();
         let rows = (0..).zip(sizes.chunks(RANGES_A_ROW).map(form::encode_ranges));
         rows.map(|(row, sizes)| ((Space::Index, layout::ranges_key(row).into()), Some(sizes.into())))
-            .collect()
+            .insert_all()
     }
 }

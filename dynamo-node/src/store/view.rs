@@ -11,6 +11,7 @@ use dynamo_core::row::Row;
 use dynamo_core::store::{Damaged, HintBody, Hinted, QuarantineEntry, ReapEpoch, Span, StoreView, Stored};
 use fjall::Slice;
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
@@ -49,7 +50,7 @@ impl Inner {
         last: Token,
     ) -> impl Iterator<Item = RwLockReadGuard<'_, Overlay>> {
         let lanes = (eighth_of(first)..=eighth_of(last)).map(|eighth| eighth % self.overlays.len());
-        let lanes: BTreeSet<usize> = lanes.collect();
+        let lanes: BTreeSet<usize> = lanes.insert_all();
         let overlays = lanes.into_iter().filter_map(|lane| self.overlays.get(lane));
         overlays.map(|overlay| overlay.read().unwrap_or_else(PoisonError::into_inner))
     }
@@ -195,7 +196,7 @@ impl<'a> LaneView<'a> {
 
     fn hints(&self, owner: NodeId, stretch: &Stretch<'_>, limit: usize) -> Result<Hinted, Damaged> {
         let overlaid = self.inner.overlaid_hints(owner, stretch);
-        let overlaid = overlaid.into_iter().map(|(row, last)| (row, last.map(Some))).collect();
+        let overlaid = overlaid.into_iter().map(|(row, last)| (row, last.map(Some))).insert_all();
         // Whoever reads a damaged one by itself counts it.
         self.inner.list(stretch, overlaid, limit, |_, value| Ok(form::decode_hint(value).ok()))
     }
@@ -244,7 +245,7 @@ impl StoreView for LaneView<'_> {
         let stretch = Stretch::objects(first, last, after);
         let overlaid = self.inner.overlaid(&stretch, |overlay| &overlay.objects);
         let records = overlaid.into_iter().map(|(row, last)| (row, last.map(|object| object.record)));
-        self.inner.list(&stretch, records.collect(), limit, |_, value| form::decode_record(value))
+        self.inner.list(&stretch, records.insert_all(), limit, |_, value| form::decode_record(value))
     }
 
     fn stored(
@@ -284,7 +285,7 @@ impl StoreView for LaneView<'_> {
         let stretch = Stretch::objects(first, last, after);
         let overlaid = self.inner.overlaid(&stretch, |overlay| &overlay.objects);
         let hashes = overlaid.into_iter().map(|(row, last)| (row, last.map(|object| object.hash)));
-        self.inner.list(&stretch, hashes.collect(), limit, |_, value| form::decode_hash(value))
+        self.inner.list(&stretch, hashes.insert_all(), limit, |_, value| form::decode_hash(value))
     }
 
     fn leaf(&self, leaf: u32) -> u128 {

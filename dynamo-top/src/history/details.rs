@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::wire::telemetry::{Histogram, Packed, Resolution, Sample};
 
 use crate::answers::{Answered, Answers};
@@ -149,7 +150,7 @@ fn sums<'a>(samples: impl IntoIterator<Item = &'a (NodeId, Kept)>) -> Sums {
             None => _ = sums.insert(*node, (sample, vec![kept.answers.clone()])),
         }
     }
-    sums.into_iter().map(|(node, (sum, answers))| (node, (sum, Answered::of(answers)))).collect()
+    sums.into_iter().map(|(node, (sum, answers))| (node, (sum, Answered::of(answers)))).insert_all()
 }
 
 impl Kept {

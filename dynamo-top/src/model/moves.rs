@@ -1,6 +1,7 @@
 //! Moves: what is staged, the operation under way, and its transfers.
 
 use serde::Serialize;
+use shared::order::Order;
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 
 use crate::event_log::changes;
@@ -95,7 +96,7 @@ impl Moves {
             .flat_map(|state| &state.transfers)
             .map(|transfer| TransferRow::of(scene, transfer))
             .collect();
-        transfers.sort_by_key(|transfer| (transfer.stage == "queued", transfer.partition));
+        transfers.order_by_key(|transfer| (transfer.stage == "queued", transfer.partition));
         let rates: Vec<f64> = scene
             .live()
             .map(|sample| per_second(sample.counters.transferred_bytes, sample.seconds))

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use dynamo_client::findings::Finding;
 use dynamo_client::health::is_cut_off;
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, RingView, Status};
 use shared::wire::look::{Liveness, NodeStatus};
@@ -231,7 +232,7 @@ fn siblings(app: &App, moment: &Moment) -> BTreeSet<u8> {
     };
     if app.clock.mode() == Mode::Live {
         let sources = app.world.sources.values().filter(|source| source.node.is_some_and(has_any));
-        return sources.flat_map(|source| source.siblings.ranges()).collect();
+        return sources.flat_map(|source| source.siblings.ranges()).insert_all();
     }
     let had_any = moment.samples.keys().any(|node| has_any(*node));
     had_any.then(|| app.world.siblings.at(heard_ms(app))).flatten().unwrap_or_default()

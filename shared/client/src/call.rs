@@ -13,6 +13,7 @@ use std::time::Duration;
 use dynamo_transport::{Connection, LinkError, Pool};
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
+use shared::order::Order;
 use shared::wire::Plane;
 use shared::wire::client::{Answer, Request, Response, Verb};
 use shared::wire::protocol::{TooOld, decode_from, encode_for};
@@ -130,7 +131,7 @@ impl Messenger {
     /// The same candidates, those that failed lately last.
     fn in_order(&self, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
         let now = Instant::now();
-        candidates.sort_by_key(|candidate| self.memory.avoids(candidate.address, now));
+        candidates.order_by_key(|candidate| self.memory.avoids(candidate.address, now));
         candidates
     }
 }

@@ -63,7 +63,7 @@ impl Verb for BackupCreate {
             return Err(unknown_bucket(&map, name).into());
         }
         let folder = Folder::open_to_write(&self.folder)?;
-        let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
+        let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().insert_all());
         let mut manifest = begin(
             &folder,
             &map,

@@ -59,7 +59,7 @@ impl Rules {
             // 1970 began on a Thursday.
             .chain(last_of_each(self.weekly, |at_ms| ((at_ms / DAY_MS + 3) / 7).to_string()))
             .chain(last_of_each(self.monthly, |at_ms| moment(at_ms).chars().take("2026-12".len()).collect()))
-            .collect()
+            .insert_all()
     }
 }
 
@@ -81,7 +81,7 @@ impl Verb for BackupPrune {
             |backup: &&Manifest| kept.get(&backup.scope).is_some_and(|kept| kept.contains(&backup.began_ms));
         let (staying, going): (Vec<_>, Vec<_>) = all.iter().partition(stays);
         if !self.dry_run {
-            let needed: BTreeSet<_> = staying.iter().flat_map(|backup| backup.layers()).collect();
+            let needed: BTreeSet<_> = staying.iter().flat_map(|backup| backup.layers()).insert_all();
             needed.iter().try_for_each(|layer| folder.check(layer))?;
             let question =
                 format!("remove {}, and keep {}?", count(going.len() as u64, "backup"), staying.len());
@@ -95,7 +95,7 @@ impl Verb for BackupPrune {
                 .flat_map(Manifest::layers)
                 .chain(needed)
                 .map(|layer| layer.hash.as_str())
-                .collect();
+                .insert_all();
             let is_unused = |name: &&String| {
                 name.starts_with(".tmp")
                     || name.strip_suffix(".jsonl.gz").is_some_and(|hash| !needed.contains(hash))

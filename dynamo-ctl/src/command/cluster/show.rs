@@ -133,7 +133,7 @@ fn document(map: &ClusterMap, view: &ClusterView) -> Document<Declared, MemberRo
             partitions_owned: map.replicas.iter().filter(|owners| owners.contains(node)).count(),
         })
         .collect();
-    items.sort_by(|one, other| one.name.cmp(&other.name));
+    items.order_by(|one, other| one.name.cmp(&other.name));
     let head = Declared {
         cluster: map.name.to_string(),
         id: map.cluster.to_string(),

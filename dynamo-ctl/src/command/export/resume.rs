@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use shared::id::{ClusterId, Name};
 use shared::key::Key;
+use shared::order::InsertAll;
 
 use super::job::{Job, What};
 use crate::dump::line::Header;
@@ -55,7 +56,7 @@ struct Position {
 impl ExportCheckpoint {
     /// At the beginning.
     pub(super) fn new(cluster: ClusterId, header: Header, file: Option<PathBuf>) -> Self {
-        let buckets = header.buckets.iter().map(|bucket| (bucket.clone(), Position::default())).collect();
+        let buckets = header.buckets.iter().map(|bucket| (bucket.clone(), Position::default())).insert_all();
         Self {
             schema: SCHEMA,
             kind: Kind::ExportCheckpoint,

@@ -79,7 +79,7 @@ impl Verb for Latency {
             let known = self.node.iter().map(|name| members.member(name).cloned());
             known.collect::<Result<_, Problem>>()?
         };
-        nodes.sort_by(|one, other| one.name.cmp(&other.name));
+        nodes.order_by(|one, other| one.name.cmp(&other.name));
         let resolution = if self.since <= SECONDS_KEPT { Resolution::Second } else { Resolution::Ten };
         let to_ms = now_ms();
         let from_ms = to_ms.saturating_sub(u64::try_from(self.since.as_millis()).unwrap_or(u64::MAX));

@@ -265,7 +265,7 @@ fn is_known(zone: &Name, view: &ClusterView) -> Result<(), Problem> {
         Change::Zone { zone, .. } | Change::Join { zone: Some(zone), .. } => Some(zone),
         _ => None,
     });
-    let known: BTreeSet<&Name> = members.map(|node| &node.zone).chain(staged).collect();
+    let known: BTreeSet<&Name> = members.map(|node| &node.zone).chain(staged).insert_all();
     if known.contains(zone) {
         return Ok(());
     }

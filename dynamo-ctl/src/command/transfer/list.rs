@@ -39,14 +39,14 @@ impl Verb for TransferList {
                 Err(error) => silent.push(error.cause().unwrap_or_else(|| format!("{address}: {error}"))),
             }
         }
-        transfers.sort_by_key(|transfer| (transfer.target, transfer.partition));
+        transfers.order_by_key(|transfer| (transfer.target, transfer.partition));
         let is_busy = |node: &NodeView| transfers.iter().any(|transfer| transfer.target == node.node);
         let statuses = members.statuses_of(PATIENCE, is_busy).await;
         let shares = statuses.into_iter().filter_map(|(_, status)| {
             let status = status.ok()?;
             Some((status.whoami.node, status.background_percent?))
         });
-        print(&mut app.output, &members.view, &transfers, &shares.collect())?;
+        print(&mut app.output, &members.view, &transfers, &shares.insert_all())?;
         match silent.first() {
             None => Ok(Exit::Ok),
             Some(first) => {

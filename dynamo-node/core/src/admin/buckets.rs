@@ -138,7 +138,6 @@ fn patched(bucket: Bucket, patch: &BucketPatch) -> Bucket {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
 
     use shared::id::ClusterId;
     use shared::level::Durability;
@@ -160,7 +159,7 @@ mod tests {
             cluster: ClusterId(1),
             name: name("c"),
             lineage: 1,
-            members: BTreeMap::new(),
+            members: crate::small::SmallMap::new(),
             partitions: Partitions::new(8).unwrap(),
             ring: Ring::new(vec![Vec::new(); 8]),
             quorum: Quorum::DEFAULT,

@@ -4,14 +4,16 @@
 //! It asks those that take part how far they are, and puts the steps that are due to the vote. It keeps nothing: if it dies,
 //! the next one asks anew.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 
 use crate::context::Context;
 use crate::message::{Body, Progress, Transfer};
+use crate::small::SmallMap;
 use crate::state::transition::{Facts, Remainder};
 use crate::state::{ClusterState, Status};
 use crate::time::Instant;
@@ -27,7 +29,7 @@ const STEP_MS: u64 = 100;
 #[derive(Debug, Default)]
 pub(crate) struct Conductor {
     /// With the version that they had stored when they said it.
-    reports: BTreeMap<NodeId, (u64, Progress)>,
+    reports: SmallMap<NodeId, (u64, Progress)>,
     asked: Option<Instant>,
     stepped: Option<Instant>,
 }
@@ -103,7 +105,7 @@ impl Conductor {
             .flat_map(|(&node, (_, progress))| progress.filled.iter().map(move |filled| (node, filled)))
             .filter(|(_, (partition, epoch))| state.placed(*partition).epoch == *epoch)
             .map(|(node, (partition, _))| (node, *partition))
-            .collect();
+            .insert_all();
         let remainder = |node: NodeId, since: u64| {
             let is_leaving = state.is_leaving(node);
             let report = self.reports.get(&node).filter(|(version, _)| *version >= since);
@@ -145,7 +147,7 @@ fn taking_part(state: &ClusterState) -> BTreeSet<NodeId> {
     let Some(transition) = &state.transition else { return BTreeSet::new() };
     let joint = transition.moves.values().filter(|moving| moving.phase == Phase::Joint);
     let filling = joint.flat_map(|moving| moving.next.iter().copied());
-    filling.chain(transition.dropping.keys().copied()).collect()
+    filling.chain(transition.dropping.keys().copied()).insert_all()
 }
 
 /// Those without whom it cannot go on, and who are down.

@@ -4,6 +4,7 @@
 //! few spans, and what it finds is walked to the end before the next few are opened.
 
 use crate::store::Span;
+use shared::order::Order;
 
 /// How many spans one step opens: 256 sums fill some 5 KiB.
 const OPENED_AT_ONCE: usize = 16;
@@ -62,7 +63,7 @@ impl Descent {
         let children: Vec<(Span, u128)> = children(under).zip(own.iter().copied()).collect();
         // From the last to the first, so that the first is next.
         let mut places: Vec<u16> = places.to_vec();
-        places.sort_unstable();
+        places.order();
         places.dedup();
         for place in places.into_iter().rev() {
             if let Some(&(span, own)) = children.get(usize::from(place)) {

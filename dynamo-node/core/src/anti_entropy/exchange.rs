@@ -3,7 +3,7 @@
 //! It need not catch the two sides equal at one instant: it is enough that everything the peer held when it was asked
 //! is held here, synced.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use shared::id::{BucketId, NodeId};
@@ -18,6 +18,7 @@ use crate::message::{Body, Compare};
 use crate::pending::{ExchangeStep, Pending};
 use crate::record::Record;
 use crate::row::Row;
+use crate::small::SmallMap;
 use crate::store::{Found, OpKind, Query, Span};
 use crate::time::Instant;
 use crate::view::View;
@@ -53,7 +54,7 @@ pub(super) struct Exchange {
     pub(super) op: OpId,
     stage: ExchangeState,
     /// This node's roots when they were read, and where its partitions stood.
-    own: BTreeMap<PartitionId, (u128, u64)>,
+    own: SmallMap<PartitionId, (u128, u64)>,
     /// Partitions that differ; the first is being compared.
     differing: VecDeque<PartitionId>,
     /// Those that differed, the ended ones among them.
@@ -111,7 +112,7 @@ impl Exchange {
             id,
             op: id,
             stage: ExchangeState::Roots { partitions },
-            own: BTreeMap::new(),
+            own: SmallMap::new(),
             differing: VecDeque::new(),
             differed: Vec::new(),
             descent: Descent::default(),

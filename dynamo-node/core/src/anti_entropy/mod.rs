@@ -15,10 +15,10 @@ mod exchange;
 mod schedule;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use shared::id::NodeId;
 use shared::level::Durability;
+use shared::order::Order;
 use shared::token::PartitionId;
 use shared::wire::repair::{Comparison, Round};
 
@@ -28,6 +28,7 @@ use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Compare};
 use crate::pending::{ExchangeStep, Pending};
+use crate::small::SmallMap;
 use crate::store::{Outcome, StoreFailure, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
@@ -38,14 +39,14 @@ use schedule::Schedule;
 /// All comparisons under way: with each peer at most one for the start, and one for repair.
 #[derive(Debug, Default)]
 pub(crate) struct AntiEntropy {
-    exchanges: BTreeMap<OpId, Exchange>,
+    exchanges: SmallMap<OpId, Exchange>,
     schedule: Schedule,
     /// For how long to wait for each peer.
     backoff: Backoff,
     /// What was taken in by transfers, and not yet reported.
     taken: Vec<(NodeId, PartitionId, Purpose, Course)>,
     /// What became of demands, and is not yet reported.
-    reports: BTreeMap<NodeId, Report>,
+    reports: SmallMap<NodeId, Report>,
 }
 
 impl AntiEntropy {
@@ -109,7 +110,7 @@ impl AntiEntropy {
     }
 
     /// What became of demands since the last call, by peer.
-    pub(crate) fn reports(&mut self) -> BTreeMap<NodeId, Report> {
+    pub(crate) fn reports(&mut self) -> SmallMap<NodeId, Report> {
         std::mem::take(&mut self.reports)
     }
 
@@ -121,7 +122,7 @@ impl AntiEntropy {
     /// The comparisons that are under way, the oldest first.
     pub(crate) fn under_way(&self, now: Instant) -> Vec<Comparison> {
         let mut all: Vec<Comparison> = self.exchanges.values().map(|exchange| exchange.show(now)).collect();
-        all.sort_by_key(|comparison| Reverse(comparison.age_ms));
+        all.order_by_key(|comparison| Reverse(comparison.age_ms));
         all
     }
 
@@ -309,7 +310,7 @@ impl AntiEntropy {
             let course = exchange.take_course();
             cx.counters.repaired_records += course.records;
             if purpose == Purpose::Demanded {
-                self.reports.entry(peer).or_default().note(&compared, course);
+                self.reports.get_or_default(peer).note(&compared, course);
             } else {
                 self.schedule.went_on(peer, purpose, &compared, course);
             }
@@ -344,7 +345,7 @@ impl AntiEntropy {
             self.schedule.gave_up(not_before, exchange.peer, exchange.purpose, exchange.left());
         }
         if exchange.purpose == Purpose::Demanded {
-            self.reports.entry(exchange.peer).or_default().given_up += 1;
+            self.reports.get_or_default(exchange.peer).given_up += 1;
         }
     }
 }

@@ -4,15 +4,17 @@
 //! at once with a peer that has returned. Partitions that a peer has found to differ go before. Those that this node is still
 //! catching up in wait: it is comparing them anyway.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::repair::Round;
 
 use crate::comparison::{Compared, Course, Purpose, Verdict};
 use crate::context::Context;
 use crate::message::Standing;
+use crate::small::SmallMap;
 use crate::time::Instant;
 use crate::view::View;
 
@@ -22,7 +24,7 @@ const TRIES_MAX: u32 = 3;
 /// Whose turn it is, for each peer.
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
-    turns: BTreeMap<NodeId, Turn>,
+    turns: SmallMap<NodeId, Turn>,
 }
 
 /// One peer.
@@ -53,7 +55,7 @@ struct Gone {
 impl Schedule {
     /// A peer is back: its round is due.
     pub(super) fn hurry(&mut self, peer: NodeId) {
-        let turn = self.turns.entry(peer).or_default();
+        let turn = self.turns.get_or_default(peer);
         turn.next = None;
         turn.not_before = None;
     }
@@ -61,7 +63,7 @@ impl Schedule {
     /// A peer has found these to differ.
     pub(super) fn invite(&mut self, view: View<'_>, me: NodeId, peer: NodeId, partitions: Vec<PartitionId>) {
         let shared = partitions.into_iter().filter(|&partition| is_shared(view, partition, me, peer));
-        self.turns.entry(peer).or_default().invited.extend(shared);
+        self.turns.get_or_default(peer).invited.extend(shared);
     }
 
     /// Whether nothing has to rest.
@@ -80,10 +82,10 @@ impl Schedule {
     ) -> Option<(Purpose, Vec<PartitionId>)> {
         let (now, me) = (cx.now.monotonic, cx.me.node);
         self.turns.retain(|peer, _| view.state().members.contains_key(peer));
-        let turn = self.turns.entry(peer).or_default();
+        let turn = self.turns.get_or_default(peer);
         if turn.next.is_none_or(|next| now >= next) {
             turn.next = Some(now.plus_ms(jittered(cx)));
-            turn.begin(shared(view, me, peer).collect());
+            turn.begin(shared(view, me, peer).insert_all());
         }
         for (purpose, partitions) in
             [(Purpose::Invited, &mut turn.invited), (Purpose::Scheduled, &mut turn.ahead)]

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
+use shared::order::Order;
 use shared::wire::client::{self, Request, Response, Verb};
 use shared::wire::trace::Traced;
 
@@ -221,7 +222,7 @@ fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     let members = view.members;
     let mut others: Vec<NodeId> =
         nodes.iter().copied().filter(|&node| node != members.me && members.is_not_down(node)).collect();
-    others.sort_by_key(|&node| (!members.is_up(node), members.is_draining(node)));
+    others.order_by_key(|&node| (!members.is_up(node), members.is_draining(node)));
     others
 }
 

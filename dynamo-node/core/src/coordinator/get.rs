@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::NodeId;
+use shared::order::Order;
 use shared::wire::client::{self, Answer, ClockEntry, Got};
 
 use super::settings::{Own, Settings};
@@ -46,7 +47,7 @@ pub(super) struct Get {
     /// How many answered and were not allowed to count (rule P7).
     uncompared: u8,
     /// What each replica is known to hold: the hash of its record, or nothing.
-    answers: SmallMap<NodeId, Option<RecordHash>>,
+    answers: SmallMap<NodeId, Option<RecordHash>, 3>,
     /// Owners that have the row and cannot read it.
     unreadable: SmallSet<NodeId>,
     /// Owners that lost nothing and have answered, with whatever they hold.
@@ -432,7 +433,7 @@ impl Get {
         let mut siblings: Vec<client::Sibling> =
             live.map(|(&dot, sibling)| shown(sibling, view.entry(dot, sibling.stamp.wall))).collect();
         // People count them: one that is new is not to stand before those that they have seen.
-        siblings.sort_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
+        siblings.order_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
         let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
         let sealed = context::seal(&view.declared.secret, self.row.token(), record.past());
         let replicas = self.tally.reached();

@@ -25,9 +25,9 @@ pub(super) struct Spread {
     pub(super) list: PreferenceList,
     tallies: Tallies,
     /// Who was sent the record, and for whom they stand in.
-    asked: SmallMap<NodeId, Option<NodeId>>,
+    asked: SmallMap<NodeId, Option<NodeId>, 3>,
     /// Who has confirmed, for which owner.
-    confirmed: SmallMap<NodeId, NodeId>,
+    confirmed: SmallMap<NodeId, NodeId, 3>,
     /// Owners that have the write, or for whom somebody keeps it.
     covered: SmallSet<NodeId>,
     /// Who answered that the partition is placed otherwise there.
@@ -73,14 +73,14 @@ impl Spread {
         let before = std::mem::replace(self, Self::empty(list, self.manner));
         self.covered = before.covered;
         self.refused = before.refused;
-        for (&node, &stands_in_for) in before.asked.iter() {
+        for (&node, &stands_in_for) in &before.asked {
             if !before.confirmed.contains_key(&node) && before.tallies.awaits(node) {
                 self.await_target(Target { node, stands_in_for });
             } else {
                 self.asked.insert(node, stands_in_for);
             }
         }
-        for (&node, &owner) in before.confirmed.iter() {
+        for (&node, &owner) in &before.confirmed {
             self.tallies.count(node, owner);
             self.confirmed.insert(node, owner);
         }

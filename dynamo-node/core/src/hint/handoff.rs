@@ -4,7 +4,7 @@
 //! owners instead, and is forgotten after W of them have synced it (rule P8). Who leaves has others stand in for owners that are
 //! away, as whoever coordinates a write does.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shared::id::NodeId;
 use shared::level::Durability;
@@ -19,6 +19,7 @@ use crate::pending::{HandoffStep, Pending};
 use crate::record::RecordHash;
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
+use crate::small::SmallMap;
 use crate::store::query::Hint;
 use crate::store::{OpKind, Query};
 use crate::tally::{Tallies, Verdict};
@@ -32,7 +33,7 @@ struct Delivery {
     hash: RecordHash,
     tallies: Tallies,
     /// Who was sent it to keep it for another, and for whom.
-    wards: BTreeMap<NodeId, NodeId>,
+    wards: SmallMap<NodeId, NodeId>,
     is_rerouted: bool,
 }
 
@@ -66,7 +67,7 @@ pub(super) struct Handoff {
     /// Read on after this row: a queue that is taken from its front keeps a cursor, or it walks over its own deletions.
     cursor: Option<Row>,
     /// Sent, not yet confirmed.
-    sent: BTreeMap<OpId, Delivery>,
+    sent: SmallMap<OpId, Delivery>,
     /// How many bytes the records of the last page have.
     pub(super) bytes_sent: u64,
     /// Confirmed, or not to be read, and not yet forgotten.
@@ -100,7 +101,7 @@ impl Handoff {
             owner,
             partitions,
             cursor: None,
-            sent: BTreeMap::new(),
+            sent: SmallMap::new(),
             bytes_sent: 0,
             forgetting: BTreeSet::new(),
             unreadable: BTreeSet::new(),

@@ -8,10 +8,11 @@ mod giving_up;
 mod handoff;
 mod task;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shared::id::NodeId;
 use shared::level::Durability;
+use shared::order::InsertAll;
 
 use crate::backoff::Backoff;
 use crate::context::Context;
@@ -19,6 +20,7 @@ use crate::effect::Notice;
 use crate::ids::OpId;
 use crate::message::Body;
 use crate::pending::{HandoffStep, Pending};
+use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::store::{Found, Outcome, Query};
 use crate::time::{Instant, Now};
@@ -32,18 +34,18 @@ use handoff::Handoff;
 pub(crate) struct Hints {
     /// Owners for whom something is, or may be, kept here.
     owed: BTreeSet<NodeId>,
-    handoffs: BTreeMap<NodeId, Handoff>,
+    handoffs: SmallMap<NodeId, Handoff>,
     /// For how long to wait for each owner to confirm.
     backoff: Backoff,
     /// Members that want to hear when nothing is kept for them any more.
     asked: BTreeSet<NodeId>,
     /// With which ring, and how many deleted buckets, everything kept for an owner was last looked through.
-    looked_through: BTreeMap<NodeId, (u64, usize)>,
+    looked_through: SmallMap<NodeId, (u64, usize)>,
     /// How much is kept here, by a look that was begun after the state in force came into it; `None`: not looked yet, or more was
     /// kept since.
     count: Option<u64>,
     /// How much of what is kept for each owner nobody could take when it was last looked through, if this node is to go.
-    untaken: BTreeMap<NodeId, u64>,
+    untaken: SmallMap<NodeId, u64>,
     /// How many hints this node had ever begun to keep when the look was begun.
     begun_by_then: u64,
     /// Whether the look that is under way was begun before that.
@@ -51,9 +53,9 @@ pub(crate) struct Hints {
     looked_at: Option<Instant>,
     is_looking: bool,
     /// Since when something has been kept for whom, without a break; and whether it was there at the start.
-    kept_since: BTreeMap<NodeId, (Instant, bool)>,
+    kept_since: SmallMap<NodeId, (Instant, bool)>,
     /// What administrators have had given up, for each owner the last time.
-    given_up: BTreeMap<NodeId, GivingUp>,
+    given_up: SmallMap<NodeId, GivingUp>,
     has_looked: bool,
 }
 
@@ -250,7 +252,7 @@ impl Hints {
 
     fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, owners: &[(NodeId, u64)]) {
         self.is_looking = false;
-        self.owed = owners.iter().map(|&(owner, _)| owner).collect();
+        self.owed = owners.iter().map(|&(owner, _)| owner).insert_all();
         self.note_since(cx.now.monotonic);
         self.count = (!self.is_old_look).then(|| owners.iter().map(|&(_, count)| count).sum());
         self.is_old_look = false;

@@ -8,9 +8,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use crate::message::Standing;
+use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -24,7 +26,7 @@ pub(crate) enum Coverage {
 }
 
 /// The owners that a partition was compared with.
-type Comparisons = BTreeMap<NodeId, Coverage>;
+type Comparisons = SmallMap<NodeId, Coverage>;
 
 /// What a start has learned of what it may have missed.
 #[derive(Debug, Default)]
@@ -48,8 +50,8 @@ impl CaughtUp {
     /// Begins a start on a declared state: nothing is compared yet.
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.lost_data = lost_data;
-        self.answered = state.answered_by(me).collect();
-        self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).collect();
+        self.answered = state.answered_by(me).insert_all();
+        self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).insert_all();
         // The others may say only now that the store is a copy, when part of it is set aside already.
         self.lost.retain(|partition| self.answered.contains(partition));
         self.hintless.clear();
@@ -86,7 +88,7 @@ impl CaughtUp {
         me: NodeId,
         is_filled: impl Fn(PartitionId) -> bool,
     ) {
-        let answered: BTreeSet<PartitionId> = state.answered_by(me).collect();
+        let answered: BTreeSet<PartitionId> = state.answered_by(me).insert_all();
         self.waiting.retain(|partition, _| answered.contains(partition));
         for (&partition, compared) in &mut self.waiting {
             // A former owner gets no writes any more: having been compared with it says nothing.
@@ -152,7 +154,7 @@ impl CaughtUp {
     /// A partition was compared with another owner, and everything that came of it is synced.
     pub(crate) fn compared_with(&mut self, partition: PartitionId, peer: NodeId, coverage: Coverage) {
         if let Some(compared) = self.waiting.get_mut(&partition) {
-            let known = compared.entry(peer).or_insert(coverage);
+            let known = compared.get_or_insert_with(peer, || coverage);
             if *known != Coverage::Whole {
                 *known = coverage;
             }

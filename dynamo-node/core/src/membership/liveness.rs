@@ -5,9 +5,8 @@
 //! needs to be probed all the time. A silence counts only while this node itself was awake: one that was frozen must not
 //! call the others down. A node that flaps has to answer for a while before it is called up again.
 
-use std::collections::BTreeMap;
-
 use shared::id::{Boot, NodeId};
+use shared::order::{InsertAll, Order};
 use shared::wire::look::Liveness;
 
 use super::patience::Patience;
@@ -15,6 +14,7 @@ use crate::config::Config;
 use crate::context::Context;
 use crate::effect::Notice;
 use crate::message::Body;
+use crate::small::SmallMap;
 use crate::state::Edition;
 use crate::time::Instant;
 
@@ -55,7 +55,7 @@ struct Observed {
 /// How this node observes each of the others.
 #[derive(Debug, Default)]
 pub(crate) struct LivenessTable {
-    peers: BTreeMap<NodeId, Observed>,
+    peers: SmallMap<NodeId, Observed>,
     looked: Option<Instant>,
 }
 
@@ -72,10 +72,10 @@ pub(crate) struct Seen {
 impl LivenessTable {
     /// Observes exactly these nodes from now on. A new one is suspect until it is heard.
     pub(crate) fn watch(&mut self, nodes: impl Iterator<Item = NodeId>, now: Instant) {
-        let nodes: std::collections::BTreeSet<NodeId> = nodes.collect();
+        let nodes: std::collections::BTreeSet<NodeId> = nodes.insert_all();
         self.peers.retain(|node, _| nodes.contains(node));
         for node in nodes {
-            self.peers.entry(node).or_insert(Observed {
+            self.peers.get_or_insert_with(node, || Observed {
                 heard: now,
                 asked: Some(now),
                 pinged: Instant(0),
@@ -200,7 +200,7 @@ impl LivenessTable {
             .filter(|(_, peer)| now.since_ms(last(peer)) >= interval_ms)
             .map(|(&node, peer)| (last(peer), node))
             .collect();
-        due.sort_unstable();
+        due.order();
         for (_, node) in due.into_iter().take(cx.config.probes_max) {
             if let Some(peer) = self.peers.get_mut(&node) {
                 peer.probe(node, cx);

@@ -40,6 +40,7 @@ use crate::reap::Reaper;
 use crate::repair::Repairs;
 use crate::retire::Retirement;
 use crate::row::Row;
+use crate::small::SmallMap;
 use crate::state::Declared;
 use crate::state::consensus::memory::Naming;
 use crate::state::consensus::{Base, acceptor};
@@ -151,8 +152,8 @@ impl Node {
             waiting: WaitingRoom::default(),
             unheard: Unheard::default(),
             lives: Lives::new(durable.kept.as_ref().map(|kept| kept.lives.clone()).unwrap_or_default()),
-            loads: BTreeMap::new(),
-            programs: BTreeMap::new(),
+            loads: SmallMap::new(),
+            programs: SmallMap::new(),
             whereabouts: Whereabouts::default(),
             draining_since: None,
         };

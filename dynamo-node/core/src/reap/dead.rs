@@ -15,6 +15,7 @@ use crate::row::Row;
 use crate::store::Reaped;
 use crate::store::query::Reapable;
 use crate::time::Instant;
+use shared::order::InsertAll;
 
 /// What is known of a partition.
 #[derive(Debug, Default)]
@@ -66,7 +67,7 @@ impl Dead {
             is_behind && next.as_ref().is_none_or(|next| row <= next)
         };
         let mut before: BTreeMap<Row, (RecordHash, Instant)> =
-            self.since.extract_if(.., |row, _| is_looked_at(row)).collect();
+            self.since.extract_if(.., |row, _| is_looked_at(row)).insert_all();
         let mut ripe = Vec::new();
         for reapable in rows {
             let seen = match before.entry(reapable.row.clone()) {

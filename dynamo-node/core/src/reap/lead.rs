@@ -15,6 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use crate::context::Context;
@@ -22,6 +23,7 @@ use crate::ids::OpId;
 use crate::message::{Body, Reap};
 use crate::pending::{Pending, ReapStep};
 use crate::row::Row;
+use crate::small::SmallMap;
 use crate::store::query::Reapable;
 use crate::store::{Query, Reaped};
 use crate::time::Instant;
@@ -60,7 +62,7 @@ pub(super) struct Lead {
     /// Who has still to answer.
     awaited: BTreeSet<NodeId>,
     /// Where members stand, as far as they have said.
-    stands: BTreeMap<NodeId, u64>,
+    stands: SmallMap<NodeId, u64>,
     asked_at: Instant,
     asked: u32,
     obstacle: Option<(NodeId, &'static str)>,
@@ -85,7 +87,7 @@ impl Lead {
             placement: view.state().placed(partition).epoch,
             rows: Vec::new(),
             awaited: BTreeSet::new(),
-            stands: BTreeMap::new(),
+            stands: SmallMap::new(),
             asked_at: cx.now.monotonic,
             asked: 0,
             obstacle: None,
@@ -171,7 +173,7 @@ impl Lead {
                     self.stage = LeadState::Over;
                     return;
                 }
-                let mut theirs: BTreeMap<Row, Reaped> = rows.into_iter().collect();
+                let mut theirs: BTreeMap<Row, Reaped> = rows.into_iter().insert_all();
                 let ours = std::mem::take(&mut self.rows).into_iter();
                 self.rows = ours
                     .filter_map(|ours| {
@@ -221,10 +223,10 @@ impl Lead {
         self.awaited = match next {
             LeadState::Find | LeadState::Over => BTreeSet::new(),
             LeadState::Gather(_) | LeadState::Raise(_) | LeadState::Confirm(_) => {
-                state.members.keys().copied().collect()
+                state.members.keys().copied().insert_all()
             }
             LeadState::Agree(_) | LeadState::Go(_) => {
-                state.placed(self.partition).readers().iter().copied().collect()
+                state.placed(self.partition).readers().iter().copied().insert_all()
             }
         };
         self.op = cx.ids.operation();

@@ -17,12 +17,14 @@ mod quarantine;
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::repair::{HeldUp, Reaping};
 
 use crate::context::Context;
 use crate::message::Reap;
 use crate::pending::{Pending, ReapStep};
+use crate::small::SmallMap;
 use crate::store::{Effected, Found, Outcome, Raised, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
@@ -35,14 +37,14 @@ use quarantine::Quarantining;
 /// Everything that this node leads, and what it sets aside.
 #[derive(Debug, Default)]
 pub(crate) struct Reaper {
-    leads: BTreeMap<PartitionId, Lead>,
+    leads: SmallMap<PartitionId, Lead>,
     /// Partitions that are looked at in this round, the next one last.
     ahead: Vec<PartitionId>,
     /// When the next round begins.
     next_round: Option<Instant>,
     /// What waits in each partition that this node leads.
     dead: BTreeMap<PartitionId, Dead>,
-    held_up: BTreeMap<Option<NodeId>, String>,
+    held_up: SmallMap<Option<NodeId>, String>,
     held_back: HeldBack,
     quarantining: Quarantining,
 }
@@ -90,7 +92,7 @@ impl Reaper {
         let oldest = self.dead.values().filter_map(Dead::oldest).min();
         let held_back = self.held_back.obstacles().map(|(node, reason)| (*node, reason));
         let held_up: BTreeMap<Option<NodeId>, &String> =
-            held_back.chain(self.held_up.iter().map(|(&node, reason)| (node, reason))).collect();
+            held_back.chain(self.held_up.iter().map(|(&node, reason)| (node, reason))).insert_all();
         let held_up = held_up.into_iter().filter(|_| waiting > 0);
         Reaping {
             waiting,

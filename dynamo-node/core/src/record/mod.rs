@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use shared::id::RequestId;
 use shared::key::Value;
 use shared::map::ConflictPolicy;
+use shared::order::InsertAll;
 use shared::wire::conflict::Circumstances;
 use shared::wire::protocol::encode_plain;
 
@@ -147,7 +148,7 @@ impl Record {
         Past {
             clock: self.clock.clone(),
             stamp: siblings().map(|(_, sibling)| sibling.stamp).max(),
-            requests: siblings().map(|(_, sibling)| sibling.request).collect(),
+            requests: siblings().map(|(_, sibling)| sibling.request).insert_all(),
             superseded: self.superseded.clone(),
             lww: siblings()
                 .find(|(_, sibling)| sibling.is_under_lww())

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 
 use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
+use shared::order::Order;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::client::{Get, Request, Verb};
 use shared::wire::repair::{Scope, Task, TaskKind};
@@ -24,6 +25,7 @@ use crate::effect::Reply;
 use crate::ids::CallId;
 use crate::pending::RepairStep;
 use crate::row::Row;
+use crate::small::SmallMap;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::{Instant, Now, Timestamp};
 use crate::view::View;
@@ -40,7 +42,7 @@ const MET_AGAIN_MS: u64 = 3_000;
 pub(crate) struct Repairs {
     comparing: Option<Comparing>,
     verifying: Option<Verifying>,
-    forgetting: BTreeMap<CallId, Forgetting>,
+    forgetting: SmallMap<CallId, Forgetting>,
     /// Damaged rows that were met by chance, and when their other owners were last asked for them.
     met: BTreeMap<Row, Instant>,
     /// Counts verifications.
@@ -117,7 +119,7 @@ impl Repairs {
         let comparing = self.comparing.as_ref().map(Comparing::task);
         let verifying = self.verifying.as_ref().map(Verifying::task);
         let mut tasks: Vec<Task> = comparing.into_iter().chain(verifying).cloned().collect();
-        tasks.sort_by_key(|task| std::cmp::Reverse(task.started_ms));
+        tasks.order_by_key(|task| std::cmp::Reverse(task.started_ms));
         tasks
     }
 

@@ -50,7 +50,6 @@ impl ClusterState {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
 
     use shared::id::ClusterId;
     use shared::level::Durability;
@@ -73,7 +72,7 @@ mod tests {
             cluster: ClusterId(1),
             name: "c".parse().unwrap(),
             lineage: 1,
-            members: BTreeMap::new(),
+            members: crate::small::SmallMap::new(),
             partitions,
             ring: Ring::new(vec![Vec::new(); 8]),
             quorum: Quorum::new(quorum.0, quorum.1, quorum.2).unwrap(),

@@ -5,6 +5,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
@@ -14,6 +15,7 @@ use super::types::{QuarantineEntry, ReapEpoch};
 use super::view::{Damaged, HintBody, Hinted, StoreView, Stored};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
+use crate::small::SmallMap;
 
 /// Everything that a store holds but what a node keeps of itself.
 #[derive(Debug, Clone, Default)]
@@ -21,7 +23,7 @@ pub struct MemoryStore {
     /// Objects by row.
     pub objects: BTreeMap<Row, Arc<Record>>,
     /// What is kept for absent owners.
-    pub hints: BTreeMap<NodeId, BTreeMap<Row, HintBody>>,
+    pub hints: SmallMap<NodeId, BTreeMap<Row, HintBody>>,
     /// The conflict index.
     pub conflicts: BTreeMap<Row, ConflictNote>,
     /// The index of what could be reaped.
@@ -90,7 +92,7 @@ impl MemoryStore {
             Change::QuarantineEntry { row, entry } => set(&mut self.quarantined, row, entry.as_ref()),
             Change::Hint { owner, row, body: Some(body), .. } => {
                 self.damaged_hints.remove(&(*owner, row.clone()));
-                self.hints.entry(*owner).or_default().insert(row.clone(), body.clone());
+                self.hints.get_or_default(*owner).insert(row.clone(), body.clone());
             }
             Change::Hint { owner, row, body: None, .. } => self.forget_hint(*owner, row),
         }
@@ -128,7 +130,7 @@ impl MemoryStore {
     /// The leaves that are not zero, as they are kept.
     pub fn leaves(&self) -> BTreeMap<u32, u128> {
         let values = self.leaves.values.iter().filter(|(_, value)| **value != 0);
-        values.map(|(&leaf, &value)| (leaf, value)).collect()
+        values.map(|(&leaf, &value)| (leaf, value)).insert_all()
     }
 
     /// The leaves that are not zero, by looking at every object.
@@ -144,12 +146,12 @@ impl MemoryStore {
     /// The conflict index, by looking at every object.
     pub fn conflicts_by_objects(&self) -> BTreeMap<Row, ConflictNote> {
         let noted = self.objects.iter().filter_map(|(row, record)| Some((row.clone(), record.conflict()?)));
-        noted.collect()
+        noted.insert_all()
     }
 
     /// The index of what could be reaped, by looking at every object.
     pub fn garbage_by_objects(&self) -> BTreeMap<Row, Garbage> {
-        self.objects.iter().filter_map(|(row, record)| Some((row.clone(), record.garbage()?))).collect()
+        self.objects.iter().filter_map(|(row, record)| Some((row.clone(), record.garbage()?))).insert_all()
     }
 
     /// The rows of an arc, damaged ones among them, after a row.

@@ -4,7 +4,7 @@
 //! after enough of them refuse requests of the old phase: a comparison that began before could miss a write that only old
 //! owners were asked for.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shared::id::NodeId;
 use shared::token::PartitionId;
@@ -12,6 +12,7 @@ use shared::wire::operation::TransferStage;
 
 use crate::comparison::{Course, Purpose, Want};
 use crate::ring::phase::Placed;
+use crate::small::SmallMap;
 use crate::time::Instant;
 use crate::view::View;
 
@@ -24,9 +25,9 @@ pub(super) struct Fill {
     pub(super) epoch: u64,
     /// Old owners that this node was compared with since the fence.
     compared: BTreeSet<NodeId>,
-    tried: BTreeMap<NodeId, Instant>,
+    tried: SmallMap<NodeId, Instant>,
     /// Old owners that did not send all that they list, and how many records of it, when they were last tried.
-    unreadable: BTreeMap<NodeId, u64>,
+    unreadable: SmallMap<NodeId, u64>,
     pub(super) is_whole: bool,
     pub(super) source: Option<NodeId>,
     pub(super) taken: Course,
@@ -48,8 +49,8 @@ impl Fill {
         Self {
             epoch,
             compared: BTreeSet::new(),
-            tried: BTreeMap::new(),
-            unreadable: BTreeMap::new(),
+            tried: SmallMap::new(),
+            unreadable: SmallMap::new(),
             is_whole: false,
             source: None,
             taken: Course::default(),

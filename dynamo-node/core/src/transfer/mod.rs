@@ -11,6 +11,7 @@ mod pace;
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
+use shared::order::Order;
 use shared::token::PartitionId;
 use shared::wire::operation::{Transfer as Shown, TransferStage};
 
@@ -354,7 +355,7 @@ impl Transfers {
             }
         }
         // While another owner is down, a peer asks for all its copies at once. They take turns, or retries would bury it.
-        waiting.sort_by_key(|(tried, _)| **tried);
+        waiting.order_by_key(|(tried, _)| **tried);
         let mut wants = Vec::new();
         for (tried, want) in waiting {
             let busy = busy.entry(want.peer).or_default();

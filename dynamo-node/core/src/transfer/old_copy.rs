@@ -1,7 +1,7 @@
 //! Old copy: what lies here of a partition that others hold by now. It goes last (rule P14): all its owners compare
 //! themselves with it once more first, since a write may have reached no other old owner but this one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shared::id::NodeId;
 use shared::token::PartitionId;
@@ -12,6 +12,7 @@ use crate::message::{Body, Transfer};
 use crate::pending::Pending;
 use crate::ring::phase::Placed;
 use crate::row::Row;
+use crate::small::SmallMap;
 use crate::store::{StoreOp, Sweep, Swept};
 use crate::time::Instant;
 use crate::view::View;
@@ -23,7 +24,7 @@ const ASK_AGAIN_MS: u64 = 1_000;
 #[derive(Debug)]
 pub(super) struct OldCopy {
     epoch: u64,
-    asked: BTreeMap<OpId, NodeId>,
+    asked: SmallMap<OpId, NodeId>,
     asked_at: Option<Instant>,
     verified: BTreeSet<NodeId>,
     pub(super) stage: CopyState,
@@ -47,7 +48,7 @@ impl OldCopy {
     pub(super) fn new(epoch: u64, now: Instant) -> Self {
         Self {
             epoch,
-            asked: BTreeMap::new(),
+            asked: SmallMap::new(),
             asked_at: None,
             verified: BTreeSet::new(),
             stage: CopyState::Verifying,

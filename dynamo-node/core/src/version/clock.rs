@@ -27,7 +27,7 @@ pub enum Order {
 /// Strictly this is a version vector, since it counts updates of one key and not events of a process; the paper's word
 /// is kept.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
-pub struct VectorClock(SmallMap<Actor, Entry>);
+pub struct VectorClock(SmallMap<Actor, Entry, 3>);
 
 /// How many writes of one actor have been seen, and when the last of them was made. A dot names one write, and so one time:
 /// the greater of two entries is the one with more writes.

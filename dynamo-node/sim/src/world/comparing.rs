@@ -11,6 +11,7 @@ use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::version::VectorClock;
 use shared::id::NodeId;
+use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use super::World;
@@ -39,7 +40,7 @@ impl World {
 
     /// A machine has set a part of its store aside: nobody can learn that from it any more, either.
     pub(super) fn write_down_less(&mut self, position: usize) {
-        let left: BTreeSet<Row> = self.machine(position).disk.live.objects.keys().cloned().collect();
+        let left: BTreeSet<Row> = self.machine(position).disk.live.objects.keys().cloned().insert_all();
         for machine in &mut self.machines {
             for (_, held) in machine.held_by_others.iter_mut().filter(|(other, _)| *other == position) {
                 held.retain(|row, _| left.contains(row));
@@ -49,7 +50,7 @@ impl World {
 
     fn clocks_at(&self, position: usize) -> Snapshot {
         let objects = &self.machine(position).disk.durable.objects;
-        objects.iter().map(|(row, record)| (row.clone(), record.clock.clone())).collect()
+        objects.iter().map(|(row, record)| (row.clone(), record.clock.clone())).insert_all()
     }
 
     /// A node says that it was compared in all partitions that it owns.

@@ -26,6 +26,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::json;
 use shared::error::Failure;
 use shared::id::Name;
+use shared::order::Order;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use self::form::{Page, Problem, page, with_header};
@@ -177,7 +178,7 @@ async fn route(backend: Arc<Backend>, caller: Caller, request: Request<Incoming>
 fn buckets(backend: &Backend, caller: &Caller) -> Result<Page, Problem> {
     let state = &backend.declared()?.state;
     let mut seen: Vec<_> = state.buckets.values().filter(|bucket| caller.sees(state, &bucket.name)).collect();
-    seen.sort_by_key(|bucket| &bucket.name);
+    seen.order_by_key(|bucket| &bucket.name);
     let buckets: Vec<_> = seen
         .iter()
         .map(|bucket| json!({ "name": bucket.name, "conflict_policy": bucket.conflict_policy }))

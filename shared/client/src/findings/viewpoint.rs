@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use dynamo_transport::authority::Believed;
 use dynamo_transport::{Identity, files};
 use shared::id::{Name, NodeId};
+use shared::order::InsertAll;
 use shared::wire::vitals::CertificateSummary;
 
 use super::facts::{AuthorityFacts, CertificateFacts};
@@ -117,5 +118,5 @@ fn issued() -> BTreeMap<NodeId, (PathBuf, CertificateSummary)> {
         let identity = identity(file.is_file().then_some(&file)?)?;
         Some((identity.node?, (file, summary(&identity))))
     });
-    found.collect()
+    found.insert_all()
 }

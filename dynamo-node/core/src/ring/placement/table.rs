@@ -13,13 +13,21 @@ impl<T: Copy + Default> Table<T> {
 
     /// The value there.
     pub(super) fn at(&self, index: usize) -> T {
-        assert!(!cfg!(test) || index < self.0.len(), "{index} is beyond {}", self.0.len());
+        assert!(
+            !cfg!(any(test, feature = "assertions")) || index < self.0.len(),
+            "{index} is beyond {}",
+            self.0.len()
+        );
         self.0.get(index).copied().unwrap_or_default()
     }
 
     /// Another value there.
     pub(super) fn set(&mut self, index: usize, value: T) {
-        assert!(!cfg!(test) || index < self.0.len(), "{index} is beyond {}", self.0.len());
+        assert!(
+            !cfg!(any(test, feature = "assertions")) || index < self.0.len(),
+            "{index} is beyond {}",
+            self.0.len()
+        );
         if let Some(old) = self.0.get_mut(index) {
             *old = value;
         }

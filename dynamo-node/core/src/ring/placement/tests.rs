@@ -48,7 +48,7 @@ fn equal_nodes_hold_equal_shares() {
 fn a_zone_holds_one_replica_of_each_partition_however_heavy_it_is() {
     let members = [candidate(1, 1, 9), candidate(2, 1, 1), candidate(3, 2, 1), candidate(4, 3, 1)];
     let placement = rearrange(&Ring::new(vec![Vec::new(); 1000]), &members, 2).unwrap();
-    let ideal: Vec<u64> = placement.ideal_millireplicas.into_values().collect();
+    let ideal: Vec<u64> = placement.ideal_millireplicas.values().copied().collect();
     assert_eq!(ideal, [900_000, 100_000, 500_000, 500_000]);
 }
 
@@ -56,7 +56,7 @@ fn a_zone_holds_one_replica_of_each_partition_however_heavy_it_is() {
 fn where_zones_are_few_each_holds_one_replica_of_each_partition_at_least() {
     let members = [candidate(1, 1, 1), candidate(2, 2, 4), candidate(3, 2, 4), candidate(4, 2, 8)];
     let placement = rearrange(&Ring::new(vec![Vec::new(); 1000]), &members, 3).unwrap();
-    let ideal: Vec<u64> = placement.ideal_millireplicas.into_values().collect();
+    let ideal: Vec<u64> = placement.ideal_millireplicas.values().copied().collect();
     assert_eq!(ideal, [1_000_000, 500_000, 500_000, 1_000_000]);
 }
 
@@ -89,7 +89,7 @@ fn a_limit_is_spent_on_the_emptiest() {
     let placement = rearrange_at_most(&before, &equal_nodes(10, 10), 3, 25).unwrap();
     assert_eq!(placement.replicas_moved, 25);
     assert_eq!(loads(&placement.ring)[&NodeId(10)], 25);
-    let most = loads(&placement.ring).into_values().max();
+    let most = loads(&placement.ring).values().copied().max();
     assert_eq!(most, Some(83), "of 85 or 86 each, the fullest gave");
 }
 

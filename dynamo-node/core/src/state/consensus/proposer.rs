@@ -3,8 +3,6 @@
 //! One proposal at a time in a node. Who wanted it is told what came of it: that it was decided, that another version was,
 //! or that no majority answered.
 
-use std::collections::BTreeMap;
-
 use shared::id::NodeId;
 
 use super::memory::Electorate;
@@ -12,6 +10,7 @@ use super::{Answer, Ballot, Base, Consensus};
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::Body;
+use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -55,9 +54,9 @@ pub(crate) struct Proposer {
 #[derive(Debug)]
 enum ProposerState {
     /// Promises, with what each had accepted.
-    Preparing { promises: BTreeMap<NodeId, Promise> },
+    Preparing { promises: SmallMap<NodeId, Promise> },
     /// Votes for this version, and whether who gave them is forgetful.
-    Accepting { state: Box<ClusterState>, accepted: BTreeMap<NodeId, bool> },
+    Accepting { state: Box<ClusterState>, accepted: SmallMap<NodeId, bool> },
     /// Outbid; begun again at the next waking.
     BackingOff,
 }
@@ -171,7 +170,7 @@ impl Proposer {
     fn prepare(&mut self, cx: &mut Context<'_>, above: u64) {
         self.op = cx.ids.operation();
         self.ballot.round = above.saturating_add(1);
-        self.stage = ProposerState::Preparing { promises: BTreeMap::new() };
+        self.stage = ProposerState::Preparing { promises: SmallMap::new() };
         self.pause_ms = AGAIN_MS;
         self.say(cx);
     }
@@ -188,7 +187,7 @@ impl Proposer {
             Some((_, found)) if !cx.config.flaws.ignores_accepted => found.clone(),
             _ => self.wanted.clone(),
         };
-        self.stage = ProposerState::Accepting { state, accepted: BTreeMap::new() };
+        self.stage = ProposerState::Accepting { state, accepted: SmallMap::new() };
         self.say(cx);
     }
 

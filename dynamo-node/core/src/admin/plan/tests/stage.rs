@@ -1,6 +1,5 @@
 //! A small cluster on paper: `n1` to `nX`, each in a zone of its own unless told otherwise, all up, evenly laid out.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use shared::id::{ClusterId, Name, NodeId, OperationId};
@@ -12,16 +11,17 @@ use shared::wire::plan::{Change, Plan, Share};
 use super::super::{Ground, Newcomer, Observed, Target, make};
 use crate::membership::load::Load;
 use crate::ring::Ring;
+use crate::small::SmallMap;
 use crate::state::{Member, Status};
 
 #[derive(Debug, Clone)]
 pub(super) struct Stage {
     pub(super) quorum: Quorum,
     pub(super) ring: Ring,
-    pub(super) members: BTreeMap<NodeId, Member>,
-    pub(super) left: BTreeMap<NodeId, Name>,
-    pub(super) waiting: BTreeMap<NodeId, Newcomer>,
-    pub(super) observed: BTreeMap<NodeId, Observed>,
+    pub(super) members: SmallMap<NodeId, Member>,
+    pub(super) left: SmallMap<NodeId, Name>,
+    pub(super) waiting: SmallMap<NodeId, Newcomer>,
+    pub(super) observed: SmallMap<NodeId, Observed>,
     pub(super) limits: TransferLimits,
     pub(super) moving: Option<OperationId>,
 }
@@ -49,8 +49,8 @@ impl Stage {
             quorum: Quorum::new(quorum.0, quorum.1, quorum.2).unwrap(),
             ring: Ring::new((0..partitions).map(list).collect()),
             members: (1..=nodes).map(member).collect(),
-            left: BTreeMap::new(),
-            waiting: BTreeMap::new(),
+            left: SmallMap::new(),
+            waiting: SmallMap::new(),
             observed: (1..=nodes).map(|node| (NodeId(node), observed)).collect(),
             limits: TransferLimits { bytes_per_second: 0, partitions_at_once: 4, is_paused: false },
             moving: None,
@@ -71,7 +71,8 @@ impl Stage {
     }
 
     pub(super) fn seen(mut self, node: u64, liveness: Liveness) -> Self {
-        self.observed.entry(NodeId(node)).or_insert(Observed { liveness, load: None }).liveness = liveness;
+        self.observed.get_or_insert_with(NodeId(node), || Observed { liveness, load: None }).liveness =
+            liveness;
         self
     }
 
@@ -82,7 +83,7 @@ impl Stage {
     pub(super) fn reports(mut self, node: u64, stored_bytes: u64, free_bytes: u64) -> Self {
         let unseen = Observed { liveness: Liveness::Up, load: None };
         let load = Some(Load { stored_bytes, free_bytes });
-        self.observed.entry(NodeId(node)).or_insert(unseen).load = load;
+        self.observed.get_or_insert_with(NodeId(node), || unseen).load = load;
         self
     }
 
