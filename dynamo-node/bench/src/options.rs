@@ -93,6 +93,9 @@ pub(crate) struct Options {
     /// After each cell, offer so many percent of the throughput that it reached, whether answers come or not: 200 is overload.
     #[arg(long = "offer", value_name = "PERCENT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) offers: Vec<u32>,
+    /// Keep the servers on these processors, as taskset names them. Start the benchmark on the others, so that it can overload them.
+    #[arg(long, value_name = "LIST")]
+    pub(crate) server_cpus: Option<String>,
     /// Freeze the last server of each system in the second half of each turn.
     #[arg(long)]
     pub(crate) freeze: bool,

@@ -96,6 +96,9 @@ impl System {
                 }
             }
         }
+        if let Some(cpus) = &options.server_cpus {
+            systems.iter().try_for_each(|system| system.servers.pin(cpus))?;
+        }
         Ok(systems)
     }
 

@@ -30,6 +30,20 @@ impl Servers {
         Self { children, processes }
     }
 
+    /// Keeps all their threads on these processors.
+    pub(super) fn pin(&self, cpus: &str) -> Result<(), Problem> {
+        for process in &self.processes {
+            let ran = Command::new("taskset").args(["-acp", cpus, &process.to_string()]).output();
+            let ran = ran.map_err(|error| format!("--server-cpus needs taskset: {error}"))?;
+            if !ran.status.success() {
+                return Err(
+                    format!("--server-cpus {cpus}: {}", String::from_utf8_lossy(&ran.stderr).trim()).into()
+                );
+            }
+        }
+        Ok(())
+    }
+
     /// A child has started them, and ends them.
     pub(super) fn behind(child: Child, processes: Vec<u32>) -> Self {
         Self { children: vec![child], processes }
