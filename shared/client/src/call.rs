@@ -5,9 +5,12 @@
 //! because every attempt carries the same request id, which nodes recognise (rule P3). Nothing is asked after the
 //! deadline, and no node is told that it has longer.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
+use std::future::poll_fn;
 use std::net::SocketAddr;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use dynamo_transport::{Connection, LinkError, Pool};
@@ -18,7 +21,7 @@ use shared::wire::Plane;
 use shared::wire::client::{Answer, Request, Response, Verb};
 use shared::wire::protocol::{TooOld, decode_from, encode_for};
 use shared::wire::trace::Traced;
-use tokio::task::{Id, JoinSet};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
@@ -96,19 +99,23 @@ impl Messenger {
         let now = Instant::now();
         let late_after = is_read.then(|| self.gets.late_after(&asking.candidates)).flatten();
         let mut hedge_at = late_after.map(|late_after| now + late_after).filter(|at| *at < deadline);
+        let mut timer = pin!(sleep_until(deadline));
         loop {
+            let late_at = hedge_at.unwrap_or(deadline);
+            let next_at = Some(asking.next_at).filter(|at| *at < late_at && asking.wants_another());
+            timer.as_mut().reset(next_at.unwrap_or(late_at));
             let step = tokio::select! {
                 biased;
-                Some(ended) = asking.under_way.join_next_with_id() => asking.ended(ended),
-                () = sleep_until(asking.next_at), if asking.wants_another() => {
-                    asking.ask_another();
-                    None
-                }
-                () = sleep_until(hedge_at.unwrap_or(deadline)) => {
-                    if hedge_at.take().is_none() {
+                (listening, went) = poll_fn(|cx| asking.poll_attempts(cx)) => asking.ended(listening, went),
+                () = &mut timer => {
+                    if next_at.is_some() {
+                        asking.ask_another();
+                    } else if hedge_at.take().is_some() {
+                        asking.hedge();
+                    } else {
+                        asking.note_silence(Instant::now());
                         return Err(asking.give_up());
                     }
-                    asking.hedge();
                     None
                 }
             };
@@ -152,10 +159,9 @@ struct Asking<'a> {
     reached: bool,
     /// Who could not even be dialled: asking again would only wait for the same handshake again.
     unreachable: BTreeSet<SocketAddr>,
-    /// The attempt that began last.
-    latest: Option<Id>,
-    under_way: JoinSet<Result<Response, Trouble>>,
-    listened_to: BTreeMap<Id, Listening>,
+    /// Who was asked last.
+    latest: Option<SocketAddr>,
+    listened_to: Vec<Listening>,
     in_vain: Vec<Attempt>,
     /// Whether somebody who was asked has not said that nothing was changed.
     maybe_done: bool,
@@ -166,6 +172,7 @@ struct Asking<'a> {
 /// An attempt that has not ended.
 struct Listening {
     candidate: Candidate,
+    response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>>,
     since: Instant,
     /// How long it may take before the next is asked as well.
     patience: Patience,
@@ -201,7 +208,7 @@ impl Listening {
     }
 }
 
-type Ended = Result<(Id, Result<Response, Trouble>), tokio::task::JoinError>;
+type Ended = Result<Response, Trouble>;
 
 impl<'a> Asking<'a> {
     fn new(messenger: &'a Messenger, call: &'a Call, candidates: Vec<Candidate>, deadline: Instant) -> Self {
@@ -216,8 +223,7 @@ impl<'a> Asking<'a> {
             reached: false,
             unreachable: BTreeSet::new(),
             latest: None,
-            under_way: JoinSet::new(),
-            listened_to: BTreeMap::new(),
+            listened_to: Vec::new(),
             in_vain: Vec::new(),
             maybe_done: false,
             overloaded: None,
@@ -239,9 +245,8 @@ impl<'a> Asking<'a> {
     /// Who can be asked again: neither those who could not be dialled, nor those who are still listened to.
     fn to_ask_again(&self) -> impl Iterator<Item = &Candidate> {
         self.candidates.iter().filter(|candidate| {
-            let is_listened_to = || {
-                self.listened_to.values().any(|listening| listening.candidate.address == candidate.address)
-            };
+            let is_listened_to =
+                || self.listened_to.iter().any(|listening| listening.candidate.address == candidate.address);
             !self.unreachable.contains(&candidate.address) && !is_listened_to()
         })
     }
@@ -252,8 +257,11 @@ impl<'a> Asking<'a> {
     fn ask_another(&mut self) {
         let now = Instant::now();
         let (latest, between_rounds) = (self.latest, self.ahead.is_empty());
-        let awaited = self.listened_to.iter_mut().filter(|(id, _)| between_rounds || Some(**id) == latest);
-        let patience_ends = awaited.map(|(_, listening)| listening.patience_ends(now)).max();
+        let awaited = self
+            .listened_to
+            .iter_mut()
+            .filter(|listening| between_rounds || Some(listening.candidate.address) == latest);
+        let patience_ends = awaited.map(|listening| listening.patience_ends(now)).max();
         if let Some(ends) = patience_ends.filter(|ends| *ends > now) {
             self.next_at = ends;
             return;
@@ -263,16 +271,25 @@ impl<'a> Asking<'a> {
         let patience = self.messenger.settings.patience(self.deadline.saturating_duration_since(now));
         self.next_at = now + patience.to_dial.min(patience.in_silence);
         let sent = Arc::<OnceLock<Sent>>::default();
-        let attempt = attempt(
-            self.messenger.pool.clone(),
-            self.call.clone(),
-            candidate.clone(),
-            self.deadline,
-            Arc::clone(&sent),
-        );
-        let id = self.under_way.spawn(attempt).id();
-        self.latest = Some(id);
-        self.listened_to.insert(id, Listening { candidate, since: now, patience, sent, heard: None });
+        let (pool, call, address) = (&self.messenger.pool, self.call.clone(), candidate.address);
+        let response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>> = match pool
+            .standing(address, Plane::Client)
+        {
+            Some(connection) => Box::pin(attempt(connection, call, self.deadline, Arc::clone(&sent))),
+            None => Box::pin(dial_and_attempt(pool.clone(), address, call, self.deadline, Arc::clone(&sent))),
+        };
+        self.latest = Some(address);
+        self.listened_to.push(Listening { candidate, response, since: now, patience, sent, heard: None });
+    }
+
+    /// Drives the attempts, and takes out one that has ended.
+    fn poll_attempts(&mut self, cx: &mut Context<'_>) -> Poll<(Listening, Ended)> {
+        for (at, listening) in self.listened_to.iter_mut().enumerate() {
+            if let Poll::Ready(went) = listening.response.as_mut().poll(cx) {
+                return Poll::Ready((self.listened_to.remove(at), went));
+            }
+        }
+        Poll::Pending
     }
 
     /// The first node is late with a read: patience with it ends now.
@@ -281,7 +298,7 @@ impl<'a> Asking<'a> {
         if is_first && !self.ahead.is_empty() && self.messenger.gets.take_hedge() {
             let none =
                 Patience { to_dial: Duration::ZERO, in_silence: Duration::ZERO, to_answer: Duration::ZERO };
-            self.listened_to.values_mut().for_each(|listening| listening.patience = none);
+            self.listened_to.iter_mut().for_each(|listening| listening.patience = none);
             self.ask_another();
         }
     }
@@ -310,7 +327,7 @@ impl<'a> Asking<'a> {
     /// Whoever is silent by now is asked later next time.
     fn note_silence(&mut self, now: Instant) {
         let messenger = self.messenger;
-        for listening in self.listened_to.values_mut() {
+        for listening in &mut self.listened_to {
             let address = listening.candidate.address;
             if listening.patience_ends(now) <= now && !messenger.memory.avoids(address, now) {
                 messenger.memory.failed(address, now, &messenger.settings);
@@ -319,13 +336,7 @@ impl<'a> Asking<'a> {
     }
 
     /// Judges an attempt that ended: `Some` if the call ends with it.
-    fn ended(&mut self, ended: Ended) -> Option<Result<Brought, ClientError>> {
-        let (id, went) = match ended {
-            Ok(ended) => ended,
-            // An attempt does not panic and nobody aborts it; if it did, whether it was done is unknown.
-            Err(error) => (error.id(), Err(Trouble::Strange(error.to_string()))),
-        };
-        let listening = self.listened_to.remove(&id)?;
+    fn ended(&mut self, listening: Listening, went: Ended) -> Option<Result<Brought, ClientError>> {
         let sent = listening.is_sent();
         let candidate = listening.candidate;
         self.reached |= sent;
@@ -365,14 +376,14 @@ impl<'a> Asking<'a> {
     }
 
     fn is_over(&self) -> bool {
-        self.under_way.is_empty() && !self.wants_another()
+        self.listened_to.is_empty() && !self.wants_another()
     }
 
     /// Nobody did it: what that means.
     fn give_up(&mut self) -> ClientError {
         let mut maybe_done = self.maybe_done;
         let mut reached = false;
-        for (_, listening) in std::mem::take(&mut self.listened_to) {
+        for listening in std::mem::take(&mut self.listened_to) {
             let sent = listening.is_sent();
             maybe_done |= sent;
             reached |= sent;
@@ -410,16 +421,26 @@ pub(crate) fn surely_not_done(error: &LinkError) -> bool {
     !matches!(error, LinkError::Closed { .. } | LinkError::Malformed { .. } | LinkError::Deadline { .. })
 }
 
-/// Asks one node, to the end of the call.
-async fn attempt(
+/// In a task of its own, so that the request leaves even if its caller is busy with something else by then.
+async fn dial_and_attempt(
     pool: Pool,
+    address: SocketAddr,
     call: Call,
-    candidate: Candidate,
     deadline: Instant,
     sent: Arc<OnceLock<Sent>>,
-) -> Result<Response, Trouble> {
-    let connection =
-        pool.connection(candidate.address, Plane::Client, deadline).await.map_err(Trouble::Link)?;
+) -> Ended {
+    // The task ends when the set is dropped.
+    let mut task = JoinSet::new();
+    task.spawn(async move {
+        let connection = pool.connection(address, Plane::Client, deadline).await.map_err(Trouble::Link)?;
+        attempt(connection, call, deadline, sent).await
+    });
+    let ended = task.join_next().await.expect("one was spawned");
+    ended.unwrap_or_else(|error| Err(Trouble::Strange(error.to_string())))
+}
+
+/// Asks one node, and waits until it answers or the link is lost.
+async fn attempt(connection: Connection, call: Call, deadline: Instant, sent: Arc<OnceLock<Sent>>) -> Ended {
     let left = deadline.saturating_duration_since(Instant::now());
     let given = left.saturating_sub(WAY_BACK_MAX.min(left / 10));
     let request = Request {
@@ -432,7 +453,7 @@ async fn attempt(
     let request = encode_for(protocol, &request).map_err(too_old)?;
     let heard = connection.packets_heard();
     sent.get_or_init(|| Sent { connection: connection.clone(), at: Instant::now(), heard });
-    let answer = connection.ask(request, deadline).await.map_err(Trouble::Link)?;
+    let answer = connection.ask_without_deadline(request).await.map_err(Trouble::Link)?;
     decode_from(protocol, "response", &answer).map_err(|error| Trouble::Strange(error.to_string()))
 }
 

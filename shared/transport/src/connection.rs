@@ -18,6 +18,7 @@ use crate::error::LinkError;
 use crate::identity::Identity;
 use crate::incoming::Incoming;
 use crate::link::Link;
+use crate::stream::BATCH_BYTES;
 
 /// In the last so-many-th part of its life a connection should no longer be given out.
 const LAST_PART_OF_LIFE: u32 = 100;
@@ -62,21 +63,19 @@ impl Connection {
     /// Asks are answered in any order. Dropping the future, or the passing of the deadline, frees its slot; whether
     /// the other end carries it out is then unknown. A payload over 64 KiB goes by the bulk stream.
     pub async fn ask(&self, payload: Bytes, deadline: Instant) -> Result<Bytes, LinkError> {
+        let addr = self.link().peer.addr;
+        timeout_at(deadline, self.ask_without_deadline(payload))
+            .await
+            .unwrap_or(Err(LinkError::Deadline { addr }))
+    }
+
+    /// The same, for a caller that has a timer of its own.
+    pub async fn ask_without_deadline(&self, payload: Bytes) -> Result<Bytes, LinkError> {
         let link = self.link();
         let mut slip = link.pending.register().ok_or_else(|| link.end())?;
-        let answered = async {
-            match link.try_send(Kind::Ask, slip.correlation, payload.clone()) {
-                Err(LinkError::Full { .. }) => link.send(Kind::Ask, slip.correlation, payload).await?,
-                other => other?,
-            }
-            (&mut slip.outcome).await.map_err(|_| link.end())
-        };
-        match timeout_at(deadline, answered).await {
-            Ok(Ok(Ok(answer))) => Ok(answer),
-            Ok(Ok(Err(reason))) => Err(LinkError::Declined { addr: link.peer.addr, reason }),
-            Ok(Err(error)) => Err(error),
-            Err(_) => Err(LinkError::Deadline { addr: link.peer.addr }),
-        }
+        link.send(Kind::Ask, slip.correlation, payload).await?;
+        let outcome = (&mut slip.outcome).await.map_err(|_| link.end())?;
+        outcome.map_err(|reason| LinkError::Declined { addr: link.peer.addr, reason })
     }
 
     /// Queues a message that wants no answer; never waits. [`LinkError::Full`] leaves nothing queued.
@@ -101,6 +100,11 @@ impl Connection {
     /// What is not taken is not lost: the other end waits.
     pub async fn next_incoming(&self) -> Option<Incoming> {
         self.link().inbox.pop().await
+    }
+
+    /// The same for all that wait, up to some tens of KiB, which are appended. `false` once the connection is over.
+    pub async fn take_incoming(&self, batch: &mut Vec<Incoming>) -> bool {
+        self.link().inbox.take(batch, BATCH_BYTES).await
     }
 
     /// Who is at the other end.

@@ -155,9 +155,12 @@ impl Link {
         self.bulk.room().await;
         let permits = 1 + frame.payload.len() / ASK_BYTES_PER_PERMIT;
         let permits = u32::try_from(permits).unwrap_or(u32::MAX).min(self.in_flight_max);
-        let Ok(permit) = Arc::clone(&self.in_flight).acquire_many_owned(permits).await else {
-            return false;
+        // Waiting would end this task's turn after some asks. The rest would queue unread, where no overload is noticed.
+        let permit = match Arc::clone(&self.in_flight).try_acquire_many_owned(permits) {
+            Ok(permit) => Ok(permit),
+            Err(_) => Arc::clone(&self.in_flight).acquire_many_owned(permits).await,
         };
+        let Ok(permit) = permit else { return false };
         let responder = Responder::new(Arc::clone(self), frame.correlation, permit);
         self.inbox.push(Incoming::Ask { payload: frame.payload, responder }).await.is_ok()
     }

@@ -37,6 +37,17 @@ enum Place {
     Failed { error: LinkError, failures: u32, retry_at: Instant },
 }
 
+impl Place {
+    fn usable(&self) -> Option<Connection> {
+        match self {
+            Self::Live(connection) if connection.is_open() && !connection.is_ageing() => {
+                Some(connection.clone())
+            }
+            _ => None,
+        }
+    }
+}
+
 /// What a caller does next.
 enum Step {
     Use(Connection),
@@ -83,6 +94,11 @@ impl Pool {
         }
     }
 
+    /// The connection to an address, if one stands.
+    pub fn standing(&self, addr: SocketAddr, plane: Plane) -> Option<Connection> {
+        self.lock().get(&(addr, plane)).and_then(Place::usable)
+    }
+
     /// Asks over the pooled connection.
     pub async fn ask(
         &self,
@@ -106,10 +122,10 @@ impl Pool {
 
     fn step(&self, key: (SocketAddr, Plane)) -> Step {
         let mut places = self.lock();
+        if let Some(connection) = places.get(&key).and_then(Place::usable) {
+            return Step::Use(connection);
+        }
         let failures = match places.get(&key) {
-            Some(Place::Live(connection)) if connection.is_open() && !connection.is_ageing() => {
-                return Step::Use(connection.clone());
-            }
             Some(Place::Dialling { decided, .. }) => return Step::Await(decided.clone()),
             Some(Place::Failed { error, retry_at, .. }) if *retry_at > Instant::now() => {
                 return Step::Pause { until: *retry_at, error: error.clone() };

@@ -121,6 +121,14 @@ impl<T: Weigh> Queue<T> {
         }
     }
 
+    /// Adds what has come since, until `out` holds this many bytes.
+    pub(crate) fn take_more(&self, out: &mut Vec<T>, bytes_max: usize) {
+        let room = bytes_max.saturating_sub(out.iter().map(Weigh::bytes).sum());
+        let mut state = self.lock();
+        state.move_some(out, room);
+        self.made_room(&mut state);
+    }
+
     /// The next message; `None` once the queue is closed and empty.
     pub(crate) async fn pop(&self) -> Option<T> {
         loop {

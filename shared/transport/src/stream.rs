@@ -6,6 +6,7 @@
 
 use std::array;
 use std::sync::Arc;
+use std::task::Poll;
 
 use bytes::{Bytes, BytesMut};
 use quinn::{ConnectionError, ReadError, ReadExactError, RecvStream, SendStream, WriteError};
@@ -23,8 +24,8 @@ const WELCOME: u8 = b'W';
 /// quinn sends from streams of higher priority first; 0 is where every stream starts.
 const BULK_PRIORITY: i32 = -1;
 
-/// What is written at once, bytes, unless one frame alone is longer.
-const BATCH_BYTES: usize = 64 * 1024;
+/// What is written or handed on at once, bytes, unless one frame alone is longer.
+pub(crate) const BATCH_BYTES: usize = 64 * 1024;
 
 /// From here on a payload is written as it is instead of being copied behind its header, bytes.
 const COPY_BYTES_MAX: usize = 8 * 1024;
@@ -144,6 +145,8 @@ async fn write(link: Arc<Link>, lane: Lane, mut stream: SendStream) {
     let mut frames = Vec::new();
     let mut batch = Batch::default();
     while queue.take(&mut frames, BATCH_BYTES).await {
+        let_others_run().await;
+        queue.take_more(&mut frames, BATCH_BYTES);
         if frames.iter().any(|outgoing| batch.add(outgoing).is_err()) {
             link.close(Close::Done, "a message was too long to be written");
             return;
@@ -161,6 +164,20 @@ async fn write(link: Arc<Link>, lane: Lane, mut stream: SendStream) {
             }
         }
     }
+}
+
+/// Goes to the end of the scheduler's queue. A task that was just woken runs next, and would write each frame by itself while the tasks
+/// behind it have more. `yield_now` would also ask the system for events.
+async fn let_others_run() {
+    let mut has_waited = false;
+    std::future::poll_fn(|cx| {
+        if std::mem::replace(&mut has_waited, true) {
+            return Poll::Ready(());
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
 }
 
 /// Frames on their way into one write.
