@@ -19,13 +19,13 @@ use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSend
 use crate::audit::Asked;
 use crate::store::Completion;
 
-/// Most inputs that are told to the core before its effects are performed.
+/// Most entries of the queues that are told to the core before its effects are performed.
 pub(crate) const BATCH_MAX: usize = 256;
 
-/// Envelopes of other nodes that wait for the core.
-const SAID_MAX: usize = 4096;
+/// Batches of envelopes of other nodes that wait for the core.
+const SAID_MAX: usize = 1024;
 
-/// Requests that wait for the core. How many may be under way inside it is its own limit.
+/// Batches of requests that wait for the core. How many may be under way inside it is its own limit.
 const CALLS_MAX: usize = 1024;
 
 /// One thing that happened, and where its answer goes.
@@ -42,9 +42,9 @@ pub(crate) enum Happened {
     /// At the address of a seed that node answers.
     Found { node: NodeId, address: SocketAddr },
     /// Another node says something; it was checked that it says it in its own name, and to this node.
-    Said(Envelope),
+    Said(Vec<Envelope>),
     /// Somebody asks.
-    Asked(Ask, ReplyTo),
+    Asked(Vec<(Ask, ReplyTo)>),
     /// The node shows another certificate from now on.
     Renewed(CertificateSummary),
     /// The node is about to stop, and leaves its work to others.

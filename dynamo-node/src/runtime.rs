@@ -161,6 +161,8 @@ impl Runtime {
         let now = self.clocks.now();
         self.monitor.awake(now);
         self.note_loss(now);
+        self.store.pace_merges(self.node.background_percent());
+        self.node.handle(now, Input::Merging(self.store.is_merging()), &mut self.effects);
         if let Some(second) = self.recorder.roll(now) {
             if let Some(asked) = self.monitor.crowding.next(self.store.status().conflicts) {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
@@ -188,22 +190,14 @@ impl Runtime {
                     }
                     continue;
                 }
-                Happened::Said(envelope) => {
-                    self.peers.heard(envelope.from, envelope.boot);
-                    self.monitor.heard(now, envelope.from, envelope.boot);
-                    if let Body::Machine(machine) = envelope.body {
-                        if let Some(news) = self.monitor.described(envelope.from, *machine) {
-                            self.auditor.note(format!("{} {news}", self.name_of(envelope.from)));
-                        }
-                        continue;
-                    }
-                    Input::Peer(envelope)
-                }
-                Happened::Asked(Ask::Look(Look::Telemetry(since)), ReplyTo::Link(responder)) => {
-                    self.archiver.answer(since, responder);
+                Happened::Said(envelopes) => {
+                    envelopes.into_iter().for_each(|envelope| self.hear(now, envelope));
                     continue;
                 }
-                Happened::Asked(ask, responder) => self.call(ask, responder),
+                Happened::Asked(asks) => {
+                    asks.into_iter().for_each(|(ask, responder)| self.ask(now, ask, responder));
+                    continue;
+                }
                 Happened::Linked { node, connection } => {
                     if !self.peers.linked(node, connection) {
                         continue;
@@ -247,6 +241,29 @@ impl Runtime {
             self.node.handle(now, input, &mut self.effects);
         }
         None
+    }
+
+    fn hear(&mut self, now: time::Now, envelope: Envelope) {
+        self.peers.heard(envelope.from, envelope.boot);
+        self.monitor.heard(now, envelope.from, envelope.boot);
+        let Body::Machine(machine) = envelope.body else {
+            return self.node.handle(now, Input::Peer(envelope), &mut self.effects);
+        };
+        if let Some(news) = self.monitor.described(envelope.from, *machine) {
+            self.auditor.note(format!("{} {news}", self.name_of(envelope.from)));
+        }
+    }
+
+    fn ask(&mut self, now: time::Now, ask: Ask, responder: ReplyTo) {
+        match (ask, responder) {
+            (Ask::Look(Look::Telemetry(since)), ReplyTo::Link(responder)) => {
+                self.archiver.answer(since, responder);
+            }
+            (ask, responder) => {
+                let input = self.call(ask, responder);
+                self.node.handle(now, input, &mut self.effects);
+            }
+        }
     }
 
     /// A refill may be over within a second, so this is looked at more often.

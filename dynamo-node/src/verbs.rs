@@ -2,6 +2,8 @@
 
 use std::io::Write;
 
+use tokio::runtime::Builder;
+
 use crate::cli::{CheckArgs, RunArgs};
 use crate::pid_file::PidFile;
 use crate::shutdown::Signals;
@@ -12,8 +14,11 @@ use crate::{Config, Daemon, telemetry};
 pub fn run(args: &RunArgs) -> Result<(), Trouble> {
     let config = Config::read(&args.config)?;
     telemetry::start(args.log_level.as_deref(), &config.log)?;
-    let threads =
-        tokio::runtime::Builder::new_multi_thread().worker_threads(config.threads()).enable_all().build();
+    // The scheduler for one thread runs tasks in the order in which they woke, so that what arrived together is handled together.
+    let threads = match config.threads() {
+        1 => Builder::new_current_thread().enable_all().build(),
+        threads => Builder::new_multi_thread().worker_threads(threads).enable_all().build(),
+    };
     let runtime = threads.map_err(|error| Trouble {
         exit: Exit::Failed,
         error: "cannot start the node's threads".into(),

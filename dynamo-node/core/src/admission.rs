@@ -43,6 +43,8 @@ pub(crate) struct Admission {
     waiting: VecDeque<Waiting>,
     /// Background work that the store has at this moment.
     under_way: BTreeSet<Ticket>,
+    /// Whether the store merges tables at this moment. It keeps to the share by itself.
+    pub(crate) is_merging: bool,
     /// The read whose turn it is, and since when.
     turn: Option<(Ticket, Instant)>,
     /// When the pause after the last turn ends.
@@ -67,6 +69,7 @@ impl Default for Admission {
             share: WHOLE,
             waiting: VecDeque::new(),
             under_way: BTreeSet::new(),
+            is_merging: false,
             turn: None,
             pause_until: Instant::default(),
             judged: Instant::default(),
@@ -106,7 +109,7 @@ impl Admission {
     pub(crate) fn answered(&mut self, now: Instant, asked: Instant) {
         let took_us = now.0.saturating_sub(asked.0);
         self.always.add(took_us);
-        if self.under_way.is_empty() {
+        if self.under_way.is_empty() && !self.is_merging {
             self.undisturbed.add(took_us);
         }
     }

@@ -41,6 +41,8 @@ pub enum Input {
     Unlinked(NodeId),
     /// What the store holds, and what room it has; told now and then.
     Load(Load),
+    /// The store begins or ceases to work on merging its tables.
+    Merging(bool),
     /// Time has passed.
     Tick,
 }

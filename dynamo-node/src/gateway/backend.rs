@@ -268,7 +268,7 @@ impl Backend {
         let (reply, replied) = oneshot::channel();
         let Reception { is_stopping, doors, name, .. } = &*self.reception;
         if is_stopping.load(Relaxed)
-            || doors.calls.send(Happened::Asked(ask, ReplyTo::Gateway(reply))).await.is_err()
+            || doors.calls.send(Happened::Asked(vec![(ask, ReplyTo::Gateway(reply))])).await.is_err()
         {
             return Err(Failure::Stopping { node: name.to_string() });
         }

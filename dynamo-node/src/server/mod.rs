@@ -152,38 +152,40 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
     into_wanted: impl Fn(T) -> Result<Wanted, Failure>,
     refusal: impl Fn(Failure) -> A,
 ) {
-    while let Some(incoming) = connection.next_incoming().await {
-        let Incoming::Ask { payload, responder } = incoming else {
-            let reason = "on this plane everything wants an answer";
-            reception.refused(connection, "send a message", "malformed", reason);
-            connection.close(reason);
-            return;
-        };
-        let ask = match reception.read(connection.protocol(), what, &payload).and_then(&into_wanted) {
-            Ok(Wanted::Ask(ask)) => Ok(ask),
-            Ok(Wanted::Change(author, admin)) => {
-                let caller = Caller::new(Some(connection.identity()), connection.remote_addr());
-                reception.write_down(&caller, author, admin).await
-            }
-            Ok(Wanted::Audit { after, limit }) => {
-                tokio::spawn(look::show_audit(reception.auditor.clone(), after, limit, responder));
-                continue;
-            }
-            Err(failure) => Err(failure),
-        };
-        match ask {
-            Ok(ask) => {
-                if reception.doors.calls.send(Happened::Asked(ask, ReplyTo::Link(responder))).await.is_err() {
-                    return;
+    let (mut batch, mut is_open) = (Vec::new(), true);
+    while is_open && connection.take_incoming(&mut batch).await {
+        let mut asks = Vec::with_capacity(batch.len());
+        for incoming in batch.drain(..) {
+            let Incoming::Ask { payload, responder } = incoming else {
+                let reason = "on this plane everything wants an answer";
+                reception.refused(connection, "send a message", "malformed", reason);
+                connection.close(reason);
+                is_open = false;
+                break;
+            };
+            let ask = match reception.read(connection.protocol(), what, &payload).and_then(&into_wanted) {
+                Ok(Wanted::Ask(ask)) => Ok(ask),
+                Ok(Wanted::Change(author, admin)) => {
+                    let caller = Caller::new(Some(connection.identity()), connection.remote_addr());
+                    reception.write_down(&caller, author, admin).await
                 }
-            }
-            Err(failure) => {
-                tracing::debug!(caller = %connection.identity(), %failure, "refused");
-                if matches!(failure, Failure::Malformed { .. } | Failure::NotAuthorised { .. }) {
-                    reception.refused(connection, what, failure.code(), &failure.to_string());
+                Ok(Wanted::Audit { after, limit }) => {
+                    tokio::spawn(look::show_audit(reception.auditor.clone(), after, limit, responder));
+                    continue;
                 }
-                answer(responder, &refusal(failure));
+                Err(failure) => Err(failure),
+            };
+            match ask {
+                Ok(ask) => asks.push((ask, ReplyTo::Link(responder))),
+                Err(failure) => {
+                    tracing::debug!(caller = %connection.identity(), %failure, "refused");
+                    if matches!(failure, Failure::Malformed { .. } | Failure::NotAuthorised { .. }) {
+                        reception.refused(connection, what, failure.code(), &failure.to_string());
+                    }
+                    answer(responder, &refusal(failure));
+                }
             }
         }
+        is_open &= reception.doors.calls.send(Happened::Asked(asks)).await.is_ok();
     }
 }

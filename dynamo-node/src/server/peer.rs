@@ -21,24 +21,28 @@ pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     if reception.doors.done.send(Happened::Called(caller)).is_err() {
         return;
     }
-    while let Some(incoming) = connection.next_incoming().await {
-        let payload = match incoming {
-            Incoming::Tell(payload) => payload,
-            Incoming::Ask { responder, .. } => {
-                let reason = "nodes tell each other, they do not ask";
-                reception.refused(connection, "ask as a node", "malformed", reason);
-                responder.refuse(reason);
-                continue;
-            }
-        };
-        let said = read(connection.protocol(), &payload, caller, reception.node);
-        match said.and_then(|envelope| named(envelope, &connection.identity().name)) {
-            Ok(envelope) => {
-                if reception.doors.said.send(Happened::Said(envelope)).await.is_err() {
-                    return;
+    let mut batch = Vec::new();
+    while connection.take_incoming(&mut batch).await {
+        let mut envelopes = Vec::with_capacity(batch.len());
+        let checked: Result<(), String> = batch.drain(..).try_for_each(|incoming| {
+            match incoming {
+                Incoming::Tell(payload) => {
+                    let envelope = read(connection.protocol(), &payload, caller, reception.node)?;
+                    envelopes.push(named(envelope, &connection.identity().name)?);
+                }
+                Incoming::Ask { responder, .. } => {
+                    let reason = "nodes tell each other, they do not ask";
+                    reception.refused(connection, "ask as a node", "malformed", reason);
+                    responder.refuse(reason);
                 }
             }
-            Err(reason) => return cut_off(connection, reception, &reason),
+            Ok(())
+        });
+        if reception.doors.said.send(Happened::Said(envelopes)).await.is_err() {
+            return;
+        }
+        if let Err(reason) = checked {
+            return cut_off(connection, reception, &reason);
         }
     }
 }

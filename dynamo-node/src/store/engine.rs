@@ -25,6 +25,7 @@ use shared::wire::look::CompactionStatus;
 use super::before::{self, LostBefore};
 use super::config::StoreConfig;
 use super::layout::Space;
+use super::pace::{Pace, Pacer};
 use super::{files, heard};
 
 /// How many threads flush and compact. With one, or two on two cores, the pool was seen to halt.
@@ -51,6 +52,7 @@ pub(super) struct Engine {
     /// In the order of [`Space::ALL`].
     keyspaces: [Keyspace; 3],
     merges: Merges,
+    pub(super) pace: Arc<Pace>,
     /// What was lost before the workers began.
     lost_before: Option<LostBefore>,
 }
@@ -125,14 +127,17 @@ impl Engine {
 
     /// Opens it with so many workers; without any nothing is written but the journal.
     pub(super) fn try_open(path: &Path, config: &StoreConfig, workers: usize) -> fjall::Result<Self> {
+        let pace = Arc::<Pace>::default();
+        let pacer = Arc::new(Pacer(Arc::clone(&pace)));
         let builder = Database::builder(path)
+            .with_compaction_filter_factories(Arc::new(move |_| Some(pacer.clone())))
             .cache_size((config.cache_bytes - config.recent_bytes()).max(CACHE_BYTES_MIN))
             .worker_threads_unchecked(workers);
         let database = builder.max_cached_files(Some(files::cached_max())).open()?;
         let options = || KeyspaceCreateOptions::default().max_memtable_size(u64::MAX);
         let [objects, hints, index] = Space::ALL.map(|space| database.keyspace(space.name(), options));
         let keyspaces = [objects?, hints?, index?];
-        Ok(Self { keyspaces, database, merges: Merges::default(), lost_before: None })
+        Ok(Self { keyspaces, database, merges: Merges::default(), pace, lost_before: None })
     }
 
     /// A keyspace.
@@ -234,7 +239,8 @@ impl Engine {
     /// Merges all tables of a keyspace, so that removals meet what they remove and both are gone. Meanwhile nobody else can merge any,
     /// so that of a large store the newest level would fill up until writes stop.
     pub(super) fn merge_whole(&self, space: Space) -> fjall::Result<()> {
-        self.run_merge(space, |tree| tree.major_compact(TABLE_BYTES, SeqNo::MAX)).map(|_| ())
+        self.run_merge(space, |tree| self.pace.hurry(|| tree.major_compact(TABLE_BYTES, SeqNo::MAX)))
+            .map(|_| ())
     }
 
     /// What [`Self::merge_some_down`] would take.
@@ -286,10 +292,7 @@ impl Engine {
             }
         }
         let mut leftovers = self.merges.leftovers.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_quiet = self.merges.running.load(Relaxed) == 0
-            && self.database.active_compactions() == 0
-            && self.keyspaces.iter().all(|keyspace| keyspace.sealed_memtable_count() == 0);
-        if leftovers.is_empty() || !is_quiet {
+        if leftovers.is_empty() || self.is_writing_tables() {
             return Ok(());
         }
         for (space, tables) in leftovers.drain(..) {
@@ -305,6 +308,13 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    /// Whether a memtable or a merge is on its way to the disk.
+    fn is_writing_tables(&self) -> bool {
+        self.merges.running.load(Relaxed) > 0
+            || self.database.active_compactions() > 0
+            || self.keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() > 0)
     }
 
     /// What goes on behind the writes.

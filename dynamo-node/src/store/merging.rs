@@ -128,6 +128,13 @@ impl Inner {
         LEVEL0_TABLES_MAX - u8::from(self.tally.is_disk_full.load(Relaxed))
     }
 
+    /// How much of the time merges need, in percent: all of it when six tables too many lie at the top.
+    pub(super) fn merges_need_percent(&self) -> u8 {
+        let tables = Space::ALL.map(|space| self.engine.level0_tables(space)).into_iter().max();
+        let too_many = tables.unwrap_or(0).saturating_sub(LEVEL0_TABLES_MAX.into());
+        u8::try_from((too_many * 100 / 6).min(100)).unwrap_or(100)
+    }
+
     /// Whether a further memtable may be written. The engine's workers look for something to merge then, and should find nothing, or no
     /// more than is merged here. Where a merge of theirs might find no room, they must not find anything: that would end the engine.
     pub(super) fn may_seal(&self) -> bool {

@@ -38,6 +38,7 @@ mod mending;
 mod merging;
 mod open;
 mod overlay;
+mod pace;
 mod poison;
 mod recent;
 mod reclaim;
@@ -227,6 +228,16 @@ impl Store {
         (self.inner.tally.syncs.load(Relaxed), self.inner.tally.syncs_us.load(Relaxed))
     }
 
+    /// Lets merges of tables have so much of the time, in percent. They take more where they fall behind.
+    pub fn pace_merges(&self, percent: u8) {
+        self.inner.engine.pace.grant(percent);
+    }
+
+    /// Whether tables are being merged at this very moment.
+    pub fn is_merging(&self) -> bool {
+        self.inner.engine.pace.is_working()
+    }
+
     /// How many rows could not be read since the start.
     pub fn damaged_records(&self) -> u64 {
         self.inner.tally.damaged.load(Relaxed)
@@ -245,6 +256,7 @@ impl Store {
 
 impl Drop for Store {
     fn drop(&mut self) {
+        self.pace_merges(100);
         self.lanes.clear();
         for thread in self.threads.drain(..) {
             // A thread that panicked was told as `Poisoned`.

@@ -103,6 +103,7 @@ fn start(inner: &Arc<Inner>, sizes: Box<[RangeSize; RANGES]>) -> io::Result<Stor
         sync_interval: Duration::from_millis(inner.config.sync_interval_ms),
         unsynced_since: None,
         bytes_since_upkeep: 0,
+        shared_sync: Duration::ZERO,
     };
     store.threads.push(spawn(inner, "store-writer".to_owned(), move || writer.work())?);
     let (to_reclaim, closing) = sync_channel(1);

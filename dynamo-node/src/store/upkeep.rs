@@ -58,7 +58,7 @@ impl Upkeep {
     fn watch(&self) {
         let mut progress = Progress { seen: (0, 0), since: Instant::now() };
         let (mut looked, mut removed_bytes) = (Instant::now(), 0);
-        let mut wait = INTERVAL;
+        let (mut wait, mut full_bytes) = (INTERVAL, self.draw_full_bytes());
         loop {
             if self.wakes.recv_timeout(wait) == Err(RecvTimeoutError::Disconnected) {
                 return;
@@ -67,7 +67,9 @@ impl Upkeep {
             if is_time {
                 self.notice_removals(&mut removed_bytes);
             }
-            let sealed = self.seal(is_time);
+            let sealed = self.seal(is_time, &mut full_bytes);
+            // A memtable that cannot be sealed waits for merges, and soon the writes do.
+            self.inner.engine.pace.need(if sealed { self.inner.merges_need_percent() } else { 100 });
             self.inner.merging.wake();
             if is_time {
                 looked = Instant::now();
@@ -92,13 +94,20 @@ impl Upkeep {
         *before = removed;
     }
 
+    /// When the next memtable is full: between half of the limit and all of it. Replicas take the same writes; with the same size
+    /// all of them would flush at once, and no quorum could pass the slow one by.
+    fn draw_full_bytes(&self) -> u64 {
+        let most = self.inner.config.memtable_bytes;
+        most - getrandom::u64().unwrap_or(0) % (most / 2 + 1)
+    }
+
     /// Seals memtables if they are full; `false`: they are, and it has to wait.
     ///
     /// After a sweep they are sealed however full they are, since what was removed takes its space until its removal
     /// reaches the tables; but not each time, so that sweeping many small partitions makes no table for each.
-    fn seal(&self, is_time: bool) -> bool {
+    fn seal(&self, is_time: bool, full_bytes: &mut u64) -> bool {
         let inner = &self.inner;
-        let is_full = inner.engine.memtable_bytes() >= inner.config.memtable_bytes;
+        let is_full = inner.engine.memtable_bytes() >= *full_bytes;
         let is_wanted = is_time && inner.wants_seal.load(Relaxed);
         if (!is_full && !is_wanted) || !inner.has_room() {
             return true;
@@ -106,6 +115,7 @@ impl Upkeep {
         if !inner.may_seal() {
             return false;
         }
+        *full_bytes = self.draw_full_bytes();
         // Before they are sealed: a sweep that ends meanwhile asks anew.
         inner.wants_seal.store(false, Relaxed);
         inner.tally.removed_bytes.store(0, Relaxed);

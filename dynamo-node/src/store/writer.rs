@@ -37,6 +37,12 @@ const BATCH_OPS_MAX: usize = 1_024;
 /// Most bytes in a batch, but for the last operation's: a batch is written and synced in a few milliseconds.
 const BATCH_BYTES_MAX: usize = 4 * 1024 * 1024;
 
+/// Batches of this size are worth a delay. Fewer writes are no load, and more have paid for their sync.
+const DELAYED_OPS: std::ops::Range<u64> = 6..64;
+
+/// The longest delay of a commit. On a slow disk, writes gather during the sync itself.
+const DELAY_MAX: Duration = Duration::from_millis(2);
+
 /// How soon it is looked again whether the disk has caught up.
 const FLUSH_WAIT: Duration = Duration::from_millis(2);
 
@@ -58,6 +64,8 @@ pub(super) struct Writer {
     /// When the oldest commit was made that is not synced.
     pub(super) unsynced_since: Option<Instant>,
     pub(super) bytes_since_upkeep: u64,
+    /// How long the last batch took, if several writes shared its sync.
+    pub(super) shared_sync: Duration,
 }
 
 /// What goes to the journal at once.
@@ -93,6 +101,7 @@ impl Writer {
         loop {
             match self.next() {
                 Ok(jobs) => {
+                    self.delay_commit();
                     let batch = self.collect(jobs);
                     self.write(batch)?;
                 }
@@ -110,6 +119,14 @@ impl Writer {
         match self.unsynced_since {
             Some(since) => self.jobs.recv_timeout(self.sync_interval.saturating_sub(since.elapsed())),
             None => self.jobs.recv().map_err(|_| RecvTimeoutError::Disconnected),
+        }
+    }
+
+    /// Under load, waits for more writes to share the next sync, for as long as the last one took.
+    fn delay_commit(&mut self) {
+        let delay = std::mem::take(&mut self.shared_sync).min(DELAY_MAX);
+        if self.inner.tally.unwritten.load(Relaxed) < DELAYED_OPS.end {
+            std::thread::sleep(delay);
         }
     }
 
@@ -148,6 +165,9 @@ impl Writer {
                 let took_us = u64::try_from(began.elapsed().as_micros()).unwrap_or(0);
                 self.inner.tally.syncs_us.fetch_add(took_us, Relaxed);
                 self.inner.tally.syncs.fetch_add(1, Relaxed);
+                if jobs >= DELAYED_OPS.start {
+                    self.shared_sync = began.elapsed();
+                }
             }
             self.unsynced_since =
                 if wants_sync { None } else { self.unsynced_since.or(Some(Instant::now())) };

@@ -93,3 +93,15 @@ fn whoever_waits_gets_a_turn_before_long() {
     scene.now = scene.now.plus_ms(LONGEST_MS);
     assert_eq!(scene.admitted().len(), 3);
 }
+
+#[test]
+fn merges_that_slow_requests_down_get_the_least_share() {
+    let Scene { mut admission, mut now, .. } = Scene::new();
+    for ms in 0..20_000 {
+        now = now.plus_ms(1);
+        admission.is_merging = ms % 10 == 0;
+        admission.answered(now, Instant(now.0 - if admission.is_merging { 8_000 } else { 1_000 }));
+        admission.judge(now);
+    }
+    assert_eq!(admission.share, LEAST);
+}

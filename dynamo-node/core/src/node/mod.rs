@@ -232,6 +232,11 @@ impl Node {
         self.members.caught_up.lacks_data()
     }
 
+    /// How much of the time background work may have, in percent.
+    pub fn background_percent(&self) -> u8 {
+        self.admission.percent()
+    }
+
     /// When the node next wants to be told the time: always later than it was told last.
     pub fn deadline(&self) -> Option<Instant> {
         let wanted = self.wanted_deadline().map(|(wanted, _)| wanted);
@@ -320,6 +325,7 @@ impl Node {
             Input::Load(load) => {
                 self.members.loads.insert(self.me.node, load);
             }
+            Input::Merging(is_merging) => self.admission.is_merging = is_merging,
             Input::Tick => {
                 self.tick(now, effects);
                 self.admit(now, effects);

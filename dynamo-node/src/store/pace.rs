@@ -1,0 +1,118 @@
+//! Pace: how much of the time merges of tables may take (Dynamo §6.5).
+//!
+//! They have the share that the core gives to all background work, and more as tables pile up: writes stop if merges fall behind. The
+//! engine shows each row of a merge to a filter. Ours keeps every row, and pauses between them.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use lsm_tree::compaction::filter::{CompactionFilter, Context, Factory, ItemAccessor, Verdict};
+
+/// How long a merge works between two pauses.
+const SLICE: Duration = Duration::from_millis(1);
+
+/// The longest pause: a slice that waited for the disk has taken nobody's time.
+const PAUSE_MAX: Duration = Duration::from_millis(50);
+
+/// What all merges of a store go by.
+pub(super) struct Pace {
+    granted_percent: AtomicU8,
+    needed_percent: AtomicU8,
+    hurrying: AtomicUsize,
+    working: AtomicUsize,
+}
+
+impl Default for Pace {
+    fn default() -> Self {
+        Self { granted_percent: 100.into(), needed_percent: 0.into(), hurrying: 0.into(), working: 0.into() }
+    }
+}
+
+impl Pace {
+    /// Requests leave so much of the time.
+    pub(super) fn grant(&self, percent: u8) {
+        self.granted_percent.store(percent, Relaxed);
+    }
+
+    /// Merges need so much to keep up.
+    pub(super) fn need(&self, percent: u8) {
+        self.needed_percent.store(percent, Relaxed);
+    }
+
+    /// No merge pauses while this runs.
+    pub(super) fn hurry<T>(&self, run: impl FnOnce() -> T) -> T {
+        self.hurrying.fetch_add(1, Relaxed);
+        let result = run();
+        self.hurrying.fetch_sub(1, Relaxed);
+        result
+    }
+
+    /// Whether a merge is between two pauses.
+    pub(super) fn is_working(&self) -> bool {
+        self.working.load(Relaxed) > 0
+    }
+
+    fn pause_after(&self, worked: Duration) -> Duration {
+        if self.hurrying.load(Relaxed) > 0 {
+            return Duration::ZERO;
+        }
+        let percent = self.granted_percent.load(Relaxed).max(self.needed_percent.load(Relaxed));
+        let percent = u32::from(percent.clamp(1, 100));
+        (worked * (100 - percent) / percent).min(PAUSE_MAX)
+    }
+}
+
+/// Gives each merge its filter.
+pub(super) struct Pacer(pub(super) Arc<Pace>);
+
+impl Factory for Pacer {
+    fn name(&self) -> &'static str {
+        "pace"
+    }
+
+    fn make_filter(&self, _: &Context) -> Box<dyn CompactionFilter> {
+        self.0.working.fetch_add(1, Relaxed);
+        Box::new(PacedMerge { pace: Arc::clone(&self.0), resumed: Instant::now() })
+    }
+}
+
+struct PacedMerge {
+    pace: Arc<Pace>,
+    resumed: Instant,
+}
+
+impl CompactionFilter for PacedMerge {
+    fn filter_item(&mut self, _: ItemAccessor<'_>, _: &Context) -> lsm_tree::Result<Verdict> {
+        let worked = self.resumed.elapsed();
+        if worked >= SLICE {
+            self.pace.working.fetch_sub(1, Relaxed);
+            std::thread::sleep(self.pace.pause_after(worked));
+            self.pace.working.fetch_add(1, Relaxed);
+            self.resumed = Instant::now();
+        }
+        Ok(Verdict::Keep)
+    }
+}
+
+impl Drop for PacedMerge {
+    fn drop(&mut self) {
+        self.pace.working.fetch_sub(1, Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn merges_take_what_is_granted_unless_they_need_more() {
+        let pace = Pace::default();
+        assert_eq!(pace.pause_after(SLICE), Duration::ZERO);
+        pace.grant(10);
+        assert_eq!(pace.pause_after(SLICE), SLICE * 9);
+        assert_eq!(pace.hurry(|| pace.pause_after(SLICE)), Duration::ZERO);
+        pace.need(50);
+        assert_eq!(pace.pause_after(SLICE), SLICE);
+    }
+}
