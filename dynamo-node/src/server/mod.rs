@@ -186,6 +186,7 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
                 }
             }
         }
-        is_open &= reception.doors.calls.send(Happened::Asked(asks)).await.is_ok();
+        // A node that stops has no runtime any more, and its refusals still need the link.
+        is_open &= asks.is_empty() || reception.doors.calls.send(Happened::Asked(asks)).await.is_ok();
     }
 }
