@@ -1,8 +1,10 @@
 //! Clocks: the machine's two, as the core is told them. The only place that reads either for it.
 
+use std::pin::Pin;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use dynamo_core::time::{self, Now, Timestamp};
+use tokio::time::Sleep;
 
 /// Both clocks.
 #[derive(Debug, Clone, Copy)]
@@ -25,5 +27,33 @@ impl Clocks {
     /// When the monotonic clock will show that.
     pub(crate) fn at(self, instant: time::Instant) -> tokio::time::Instant {
         (self.start + Duration::from_micros(instant.0)).into()
+    }
+}
+
+/// A timer that rings no later than it was told to. One that rings early costs a waking; setting it each time would cost more.
+pub(crate) struct Alarm {
+    sleep: Pin<Box<Sleep>>,
+    is_set: bool,
+}
+
+impl Alarm {
+    pub(crate) fn new() -> Self {
+        Self { sleep: Box::pin(tokio::time::sleep(Duration::ZERO)), is_set: false }
+    }
+
+    pub(crate) fn set(&mut self, deadline: tokio::time::Instant) {
+        if !self.is_set || self.sleep.is_elapsed() || deadline < self.sleep.deadline() {
+            self.sleep.as_mut().reset(deadline);
+            self.is_set = true;
+        }
+    }
+
+    /// Waits until it rings; for ever if it is not set.
+    pub(crate) async fn rings(&mut self) {
+        if !self.is_set {
+            return std::future::pending().await;
+        }
+        self.sleep.as_mut().await;
+        self.is_set = false;
     }
 }

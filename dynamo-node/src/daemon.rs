@@ -3,14 +3,17 @@
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use dynamo_client::findings::viewpoint::summary;
 use dynamo_core::durable::Me;
 use dynamo_core::effect::Effects;
+use dynamo_core::entropy::Entropy;
+use dynamo_core::ids::ShardCount;
 use dynamo_core::node::Node;
+use dynamo_core::time::Instant;
 use dynamo_transport::{Clock, Credentials, CredentialsError, Endpoint, Identity, LinkError, Role, Settings};
 use shared::id::{Name, NodeId};
 use shared::wire::cluster::Program;
@@ -23,10 +26,10 @@ use crate::clocks::Clocks;
 use crate::config::{Config, Tls};
 use crate::gateway::Gateway;
 use crate::http::Http;
-use crate::inbox::{self, Doors, Happened, Inbox};
+use crate::inbox::{self, Doors, Happened};
 use crate::peers::Peers;
 use crate::rehearsal;
-use crate::runtime::{Ended, Runtime};
+use crate::runtime::{Ended, Runtime, Worker};
 use crate::server::{self, Reception};
 use crate::store::{OpenError, Opened, Store, files};
 use crate::telemetry::{Archive, Archiver, Asker, Recorder};
@@ -204,7 +207,7 @@ impl Daemon {
                 _ => error.into(),
             }
         })?;
-        let (doors, inbox) = inbox::doors();
+        let (doors, inboxes) = inbox::doors(ShardCount::up_to(config.threads()));
         let opened = open(&config, &identity, node, doors.clone()).await?;
         let address = config.advertise.unwrap_or(endpoint.local_addr());
         let me = Me {
@@ -230,7 +233,7 @@ impl Daemon {
         tokio::spawn(certificate::watch(watched, Clock::system()));
         let audit = open_audit(&config, &opened).await?;
         let reception = Arc::new(Reception::new(node, identity.name.clone(), doors, audit.auditor()));
-        let runtime = assemble(&config, me, opened, &endpoint, &reception, inbox)?;
+        let runtime = assemble(&config, me, opened, &endpoint, &reception)?;
         let http = match config.http.listen {
             Some(listen) => Some(start_http(listen, runtime.archiver.asker()).await?),
             None => None,
@@ -246,7 +249,7 @@ impl Daemon {
             shown,
             accepting: tokio::spawn(server::accept(endpoint.clone(), Arc::clone(&reception))),
             noting: tokio::spawn(server::strangers::note(endpoint.clone(), audit.auditor())),
-            runtime: tokio::spawn(runtime.run()),
+            runtime: tokio::spawn(runtime.run(inboxes)),
             audit: Some(audit),
             http,
             endpoint,
@@ -357,8 +360,7 @@ async fn open(
     doors: Doors,
 ) -> Result<Opened, StartError> {
     let (dir, settings, cluster) = (config.data_dir.clone(), config.store.clone(), identity.cluster);
-    // The runtime is gone: nobody waits for completions any more.
-    let complete = Box::new(move |completions| drop(doors.done.send(Happened::Completed(completions))));
+    let complete = Box::new(move |completions| doors.complete(completions));
     Ok(blocking(move || Store::open(&dir, cluster, node, settings, complete)).await??)
 }
 
@@ -375,7 +377,6 @@ fn assemble(
     Opened { store, durable }: Opened,
     endpoint: &Endpoint,
     reception: &Arc<Reception>,
-    inbox: Inbox,
 ) -> Result<Runtime, StartError> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed)?;
@@ -386,7 +387,10 @@ fn assemble(
     let archiver = archiver.map_err(|error| StartError::Interrupted(error.to_string()))?;
     let monitor =
         Monitor::new(machine::describe(config, endpoint.identity()), durable.recovery, durable.boot);
-    let node = Node::new(clocks.now(), me, config.core.clone(), durable, seed, &mut effects);
+    let (shards, now, mut seeds) = (reception.doors.shards, clocks.now(), Entropy::new(seed));
+    let core = dynamo_core::config::Config { shards, ..config.core.clone() };
+    let node = Node::new(now, me, core, durable, seeds.draw_block(), &mut effects);
+    let workers = shards.ids().map(|id| Mutex::new(Worker::new(id, now, seeds.draw_block())));
     // Before anybody asks: what is written down of a request tells the version that it found.
     reception.state_version.store(node.declared().map_or(0, |declared| declared.state.version), Relaxed);
     Ok(Runtime {
@@ -396,15 +400,16 @@ fn assemble(
         endpoint: endpoint.clone(),
         reception: Arc::clone(reception),
         clocks,
-        inbox,
+        workers: workers.collect(),
         effects,
         waiting: HashMap::new(),
         calls: 0,
-        recorder: Recorder::new(clocks.now()),
+        recorder: Recorder::new(now),
         archiver,
         transfers: Vec::new(),
         auditor: reception.auditor.clone(),
         audited: HashMap::new(),
+        load_at: Instant::default(),
         stop_by: None,
         described: monitor.machine.clone(),
         monitor: Box::new(monitor),
@@ -501,7 +506,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let mut daemon = Daemon::start(config(home.path())).await.unwrap();
         let poisoned = Completion::Poisoned("the disk is gone".into());
-        daemon.reception.doors.done.send(Happened::Completed(vec![poisoned])).unwrap();
+        daemon.reception.doors.complete(vec![poisoned]);
         let fault = daemon.failed().await;
         assert_eq!(fault, Fault::Store("the disk is gone".into()));
         let trouble = Trouble::from(fault);
@@ -514,7 +519,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let daemon = Daemon::start(config(home.path())).await.unwrap();
         let poisoned = Completion::Poisoned("the disk is gone".into());
-        daemon.reception.doors.done.send(Happened::Completed(vec![poisoned])).unwrap();
+        daemon.reception.doors.complete(vec![poisoned]);
         assert_eq!(daemon.stop().await, Err(Fault::Store("the disk is gone".into())));
     }
 }

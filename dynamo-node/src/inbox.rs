@@ -2,21 +2,28 @@
 //!
 //! Three queues, so that what is under way is never kept waiting by what is new: the store's completions and the links
 //! (unbounded: each answers something that was asked), other nodes' envelopes and callers' requests (both bounded: who
-//! sends too much is not read from).
+//! sends too much is not read from). The node has such an inbox, and so has each shard.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
+use dynamo_core::effect::Reply;
+use dynamo_core::ids::{ShardCount, ShardId};
+use dynamo_core::input::{shard_of_body, shard_of_request};
 use dynamo_core::message::Envelope;
 use dynamo_transport::{Connection, Responder};
+use serde::Serialize;
 use shared::id::NodeId;
 use shared::wire::admin::Admin;
 use shared::wire::client::Request;
 use shared::wire::look::Look;
 use shared::wire::plan::Author;
+use shared::wire::protocol::encode_for;
 use shared::wire::vitals::CertificateSummary;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 
 use crate::audit::Asked;
+use crate::completions::Completions;
 use crate::store::Completion;
 
 /// Most entries of the queues that are told to the core before its effects are performed.
@@ -31,8 +38,8 @@ const CALLS_MAX: usize = 1024;
 /// One thing that happened, and where its answer goes.
 #[derive(Debug)]
 pub(crate) enum Happened {
-    /// The store has done something, or not; as many as it told at once.
-    Completed(Vec<Completion>),
+    /// The store has completions for the node.
+    Woken,
     /// A dial has succeeded.
     Linked { node: NodeId, connection: Connection },
     /// That connection is lost.
@@ -43,8 +50,8 @@ pub(crate) enum Happened {
     Found { node: NodeId, address: SocketAddr },
     /// Another node says something; it was checked that it says it in its own name, and to this node.
     Said(Vec<Envelope>),
-    /// Somebody asks.
-    Asked(Vec<(Ask, ReplyTo)>),
+    /// An onlooker or an administrator asks.
+    Asked(Box<(Ask, ReplyTo)>),
     /// The node shows another certificate from now on.
     Renewed(CertificateSummary),
     /// The node is about to stop, and leaves its work to others.
@@ -53,60 +60,187 @@ pub(crate) enum Happened {
     Stop,
 }
 
+/// One thing that happened to a shard.
+#[derive(Debug)]
+pub(crate) enum ForShard {
+    /// The store has completions for it, or the node has changed when it is due.
+    Woken,
+    /// As [`Happened::Said`].
+    Said(Vec<Envelope>),
+    /// Clients ask.
+    Asked(Vec<ClientAsk>),
+}
+
+/// A request of a client.
+#[derive(Debug)]
+pub(crate) struct ClientAsk {
+    pub(crate) request: Request,
+    /// Whether it is a put that the store here has refused.
+    pub(crate) is_relayed: bool,
+    pub(crate) to: ReplyTo,
+}
+
 /// Who waits for an answer.
 #[derive(Debug)]
 pub(crate) enum ReplyTo {
     /// A caller over QUIC.
     Link(Responder),
     /// A task of this process.
-    Gateway(tokio::sync::oneshot::Sender<dynamo_core::effect::Reply>),
+    Gateway(tokio::sync::oneshot::Sender<Reply>),
 }
 
-/// What is asked, by plane.
+impl ReplyTo {
+    pub(crate) fn send(self, reply: Reply) {
+        match (self, reply) {
+            (Self::Link(responder), Reply::Client(response)) => answer(responder, &response),
+            (Self::Link(responder), Reply::Look(result)) => answer(responder, &result),
+            (Self::Link(responder), Reply::Admin(result)) => answer(responder, &result),
+            (Self::Gateway(task), reply) => drop(task.send(reply)),
+        }
+    }
+}
+
+/// Answers in the protocol of whoever asked.
+pub(crate) fn answer<T: Serialize>(responder: Responder, answer: &T) {
+    match encode_for(responder.protocol(), answer) {
+        Ok(payload) => responder.answer(payload),
+        Err(too_old) => responder.refuse(&too_old.to_string()),
+    }
+}
+
+/// What the node itself is asked, by plane.
 #[derive(Debug)]
 pub(crate) enum Ask {
-    Client(Request),
-    /// A put that the store here has refused.
-    Relay(Request),
     Look(Look),
     /// It is written down already.
     Admin(Box<(Author, Admin, Asked)>),
 }
 
+/// The three queues of an inbox, from outside.
+#[derive(Debug)]
+struct Senders<T> {
+    done: UnboundedSender<T>,
+    said: Sender<T>,
+    calls: Sender<T>,
+}
+
 /// Where things that happened are handed in. Cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct Doors {
-    /// For what answers something that was asked for.
+    /// For what answers something that the node has asked for.
     pub(crate) done: UnboundedSender<Happened>,
-    /// For what other nodes say.
-    pub(crate) said: Sender<Happened>,
-    /// For what callers ask.
-    pub(crate) calls: Sender<Happened>,
+    pub(crate) shards: ShardCount,
+    pub(crate) completions: Arc<Completions>,
+    of_node: Arc<Senders<Happened>>,
+    of_shards: Arc<[Senders<ForShard>]>,
 }
+
+/// The runtime has ended.
+#[derive(Debug)]
+pub(crate) struct Closed;
 
 /// The other side of the [`Doors`].
 #[derive(Debug)]
-pub(crate) struct Inbox {
-    done: UnboundedReceiver<Happened>,
-    said: Receiver<Happened>,
-    calls: Receiver<Happened>,
+pub(crate) struct Inboxes {
+    pub(crate) node: Inbox,
+    pub(crate) shards: Vec<(ShardId, Inbox<ForShard>)>,
 }
 
-pub(crate) fn doors() -> (Doors, Inbox) {
+/// What waits for one task.
+#[derive(Debug)]
+pub(crate) struct Inbox<T = Happened> {
+    done: UnboundedReceiver<T>,
+    said: Receiver<T>,
+    calls: Receiver<T>,
+}
+
+pub(crate) fn doors(shards: ShardCount) -> (Doors, Inboxes) {
+    let (of_node, node) = queues();
+    let (of_shards, inboxes): (Vec<_>, Vec<_>) = shards.ids().map(|_| queues()).unzip();
+    let doors = Doors {
+        done: of_node.done.clone(),
+        shards,
+        completions: Arc::new(Completions::new(shards)),
+        of_node: Arc::new(of_node),
+        of_shards: of_shards.into(),
+    };
+    (doors, Inboxes { node, shards: shards.ids().zip(inboxes).collect() })
+}
+
+fn queues<T>() -> (Senders<T>, Inbox<T>) {
     let (done, done_inbox) = mpsc::unbounded_channel();
     let (said, said_inbox) = mpsc::channel(SAID_MAX);
     let (calls, calls_inbox) = mpsc::channel(CALLS_MAX);
-    (Doors { done, said, calls }, Inbox { done: done_inbox, said: said_inbox, calls: calls_inbox })
+    (Senders { done, said, calls }, Inbox { done: done_inbox, said: said_inbox, calls: calls_inbox })
 }
 
-impl Inbox {
-    /// Whether no request waits.
-    pub(crate) fn has_no_calls(&self) -> bool {
-        self.calls.is_empty()
+impl Doors {
+    /// The store has done something. Never waits.
+    pub(crate) fn complete(&self, told: Vec<Completion>) {
+        self.completions.add(told, |shard| match shard {
+            Some(shard) => self.wake_shard(shard),
+            // The runtime is gone: nobody waits for completions any more.
+            None => drop(self.done.send(Happened::Woken)),
+        });
     }
 
+    pub(crate) fn wake_shard(&self, shard: ShardId) {
+        if let Some(senders) = self.of_shards.get(shard.index()) {
+            _ = senders.done.send(ForShard::Woken);
+        }
+    }
+
+    /// Hands in what another node says; waits for room.
+    pub(crate) async fn say(&self, envelopes: Vec<Envelope>) -> Result<(), Closed> {
+        for (shard, envelopes) in sorted(envelopes, |envelope| shard_of_body(&envelope.body, self.shards)) {
+            match shard.and_then(|shard| self.of_shards.get(shard.index())) {
+                Some(senders) => senders.said.send(ForShard::Said(envelopes)).await.map_err(|_| Closed)?,
+                None => self.of_node.said.send(Happened::Said(envelopes)).await.map_err(|_| Closed)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Hands in requests of clients; waits for room.
+    pub(crate) async fn request(&self, asks: Vec<ClientAsk>) -> Result<(), Closed> {
+        for (shard, asks) in sorted(asks, |ask| shard_of_request(&ask.request, self.shards)) {
+            let senders = self.of_shards.get(shard.index()).ok_or(Closed)?;
+            senders.calls.send(ForShard::Asked(asks)).await.map_err(|_| Closed)?;
+        }
+        Ok(())
+    }
+
+    /// Hands in what the node itself is asked; waits for room.
+    pub(crate) async fn ask(&self, ask: Ask, to: ReplyTo) -> Result<(), Closed> {
+        self.of_node.calls.send(Happened::Asked(Box::new((ask, to)))).await.map_err(|_| Closed)
+    }
+
+    /// Whether no request waits.
+    pub(crate) fn has_no_calls(&self) -> bool {
+        let mut rooms = self.of_shards.iter().map(|senders| senders.calls.capacity());
+        self.of_node.calls.capacity() == CALLS_MAX && rooms.all(|room| room == CALLS_MAX)
+    }
+}
+
+/// In groups, each in its order. Where all belong to one, nothing is moved.
+fn sorted<T, K: PartialEq>(mut items: Vec<T>, group_of: impl Fn(&T) -> K) -> Vec<(K, Vec<T>)> {
+    let Some(first) = items.first().map(&group_of) else { return Vec::new() };
+    let same = items.iter().skip(1).take_while(|item| group_of(item) == first).count();
+    let rest = items.split_off(1 + same);
+    let mut groups = vec![(first, items)];
+    for item in rest {
+        let group = group_of(&item);
+        match groups.iter_mut().find(|(known, _)| *known == group) {
+            Some((_, items)) => items.push(item),
+            None => groups.push((group, vec![item])),
+        }
+    }
+    groups
+}
+
+impl<T> Inbox<T> {
     /// Waits for the first thing that happened. `None` once nobody can hand anything in.
-    pub(crate) async fn first(&mut self) -> Option<Happened> {
+    pub(crate) async fn first(&mut self) -> Option<T> {
         tokio::select! {
             biased;
             happened = self.done.recv() => happened,
@@ -116,7 +250,7 @@ impl Inbox {
     }
 
     /// Takes what else is there. Each queue has its turn, so that none starves.
-    pub(crate) fn rest(&mut self, batch: &mut Vec<Happened>) {
+    pub(crate) fn rest(&mut self, batch: &mut Vec<T>) {
         while batch.len() < BATCH_MAX {
             let before = batch.len();
             batch.extend(self.done.try_recv().ok());

@@ -4,8 +4,9 @@
 //! |---|---|
 //! | [`cli`], [`verbs`] | the command line |
 //! | [`config`] | a TOML file made into settings, or into words that name the line |
-//! | `runtime` | the one task that owns the core: inputs in, effects out |
+//! | `runtime` | the tasks that own the core and its shards: inputs in, effects out |
 //! | `inbox` | everything that happens, on its way to the runtime |
+//! | `completions` | what the store has done, in its order |
 //! | `clocks` | the machine's two |
 //! | `certificate` | until when the node's own is valid |
 //! | `peers` | a connection to every other node, kept up |
@@ -30,6 +31,7 @@ mod audit;
 mod certificate;
 pub mod cli;
 mod clocks;
+mod completions;
 pub mod config;
 pub mod dev;
 pub mod gateway;

@@ -11,7 +11,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use dynamo_core::message::Envelope;
@@ -44,7 +45,7 @@ pub(crate) struct Peers {
     endpoint: Endpoint,
     happened: UnboundedSender<Happened>,
     table: BTreeMap<NodeId, Peer>,
-    dropped: u64,
+    dropped: AtomicU64,
     seeds: Seeds,
 }
 
@@ -62,7 +63,7 @@ struct Peer {
 #[derive(Debug)]
 enum Link {
     /// None has stood yet.
-    Early(VecDeque<Envelope>),
+    Early(Mutex<VecDeque<Envelope>>),
     Up(Connection),
     Lost,
 }
@@ -89,7 +90,7 @@ impl Peers {
         seeds: &[Seed],
     ) -> Self {
         let seeds = Seeds::seek(seeds, me, own, &endpoint, &happened);
-        Self { me, endpoint, happened, table: BTreeMap::new(), dropped: 0, seeds }
+        Self { me, endpoint, happened, table: BTreeMap::new(), dropped: AtomicU64::new(0), seeds }
     }
 
     /// Learns where a node can be reached.
@@ -127,16 +128,18 @@ impl Peers {
     }
 
     /// Sends if it can.
-    pub(crate) fn send(&mut self, envelope: &Envelope) {
-        let taken = match self.table.get_mut(&envelope.to).map(|peer| &mut peer.link) {
+    pub(crate) fn send(&self, envelope: &Envelope) {
+        let taken = match self.table.get(&envelope.to).map(|peer| &peer.link) {
             Some(Link::Up(connection)) => tell(connection, envelope),
-            Some(Link::Early(kept)) if kept.len() < EARLY_MAX => {
-                kept.push_back(envelope.clone());
-                true
+            Some(Link::Early(kept)) => {
+                let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+                (kept.len() < EARLY_MAX).then(|| kept.push_back(envelope.clone())).is_some()
             }
-            Some(Link::Early(_) | Link::Lost) | None => false,
+            Some(Link::Lost) | None => false,
         };
-        self.dropped += u64::from(!taken);
+        if !taken {
+            self.dropped.fetch_add(1, Relaxed);
+        }
     }
 
     /// The nodes to which a link stands.
@@ -153,15 +156,15 @@ impl Peers {
 
     /// How many envelopes were not sent.
     pub(crate) fn dropped(&self) -> u64 {
-        self.dropped
+        self.dropped.load(Relaxed)
     }
 
     /// A dial has succeeded. `false` if nobody wants the link any more.
     pub(crate) fn linked(&mut self, node: NodeId, connection: Connection) -> bool {
         let Some(peer) = self.table.get_mut(&node) else { return false };
         if let Link::Early(kept) = &mut peer.link {
-            for envelope in kept.drain(..) {
-                self.dropped += u64::from(!tell(&connection, &envelope));
+            for envelope in kept.get_mut().unwrap_or_else(PoisonError::into_inner).drain(..) {
+                *self.dropped.get_mut() += u64::from(!tell(&connection, &envelope));
             }
         }
         peer.link = Link::Up(connection);
@@ -214,7 +217,7 @@ impl Peers {
             complained: String::new(),
         };
         let dialer = tokio::spawn(dialer.keep()).abort_handle();
-        let link = Link::Early(VecDeque::new());
+        let link = Link::Early(Mutex::default());
         Peer { address, nudge, dialer, link, is_member: false, boot: Boot::default() }
     }
 }

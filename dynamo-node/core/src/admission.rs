@@ -43,8 +43,6 @@ pub(crate) struct Admission {
     waiting: VecDeque<Waiting>,
     /// Background work that the store has at this moment.
     under_way: BTreeSet<Ticket>,
-    /// Whether the store merges tables at this moment. It keeps to the share by itself.
-    pub(crate) is_merging: bool,
     /// The read whose turn it is, and since when.
     turn: Option<(Ticket, Instant)>,
     /// When the pause after the last turn ends.
@@ -69,7 +67,6 @@ impl Default for Admission {
             share: WHOLE,
             waiting: VecDeque::new(),
             under_way: BTreeSet::new(),
-            is_merging: false,
             turn: None,
             pause_until: Instant::default(),
             judged: Instant::default(),
@@ -105,11 +102,15 @@ impl Admission {
         }
     }
 
-    /// The store has answered a request that was made at this moment.
-    pub(crate) fn answered(&mut self, now: Instant, asked: Instant) {
-        let took_us = now.0.saturating_sub(asked.0);
+    /// Whether the store has background work of the node at this moment.
+    pub(crate) fn is_under_way(&self) -> bool {
+        !self.under_way.is_empty()
+    }
+
+    /// The store has answered a request after so long, beside background work or not.
+    pub(crate) fn answered(&mut self, took_us: u64, is_disturbed: bool) {
         self.always.add(took_us);
-        if self.under_way.is_empty() && !self.is_merging {
+        if !is_disturbed {
             self.undisturbed.add(took_us);
         }
     }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::flaws::Flaws;
+use crate::ids::ShardCount;
 
 /// How a node behaves in time. Nothing here changes what is promised, only how soon and at what cost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,6 +116,9 @@ pub struct Config {
     ///
     /// Default 1,024: their hashes fill a message of some tens of KiB.
     pub reap_rows: usize,
+    /// Into how many shards gets and puts are split. The daemon takes one for each of its threads.
+    #[serde(skip)]
+    pub shards: ShardCount,
     /// Rules that are broken on purpose, in the simulator alone.
     #[serde(skip)]
     pub flaws: Flaws,
@@ -149,7 +153,15 @@ impl Default for Config {
             reap_interval_ms: 30_000,
             reap_after_ms: 600_000,
             reap_rows: 1_024,
+            shards: ShardCount::ONE,
             flaws: Flaws::default(),
         }
+    }
+}
+
+impl Config {
+    /// Each shard's part of [`Self::operations_max`].
+    pub(crate) fn shard_operations_max(&self) -> usize {
+        self.operations_max.div_ceil(self.shards.get())
     }
 }

@@ -32,6 +32,14 @@ pub(crate) enum Caller {
     Nobody,
 }
 
+/// Where work goes that no request waits for.
+pub(crate) enum Background<'a> {
+    /// In the node's own turn: it waits for its share of the store.
+    Admitted(&'a mut Admission),
+    /// In a shard's turn: the node is told of it, and hears of its completions.
+    HandedOver(&'a mut Vec<(Ticket, Pending)>),
+}
+
 /// What a room has at hand.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
@@ -45,7 +53,7 @@ pub(crate) struct Context<'a> {
     pub(crate) ids: &'a mut Ids,
     pub(crate) entropy: &'a mut Entropy,
     pub(crate) pending: &'a mut PendingTable,
-    pub(crate) admission: &'a mut Admission,
+    pub(crate) background: Background<'a>,
     pub(crate) counters: &'a mut Counters,
     pub(crate) effects: &'a mut Effects,
     /// What this node says to itself: heard when the input is dealt with.
@@ -70,8 +78,8 @@ impl Context<'_> {
         let is_background = pending.is_background();
         let value_bytes = if let StoreOp::Lane(op) = &op { op.kind.value_bytes() } else { 0 };
         let ticket = self.ticket(pending, value_bytes);
-        if is_background {
-            self.admission.begins(ticket);
+        if is_background && let Background::Admitted(admission) = &mut self.background {
+            admission.begins(ticket);
         }
         self.effects.push(Effect::Store(ticket, op));
     }
@@ -79,14 +87,24 @@ impl Context<'_> {
     /// Gives a read to the store. If no client waits for it, and it reads rows, it waits for its turn.
     pub(crate) fn query(&mut self, query: Query, pending: Pending) {
         let is_short = matches!(query, Query::Roots { .. } | Query::Sums { .. } | Query::HintedOwners);
-        if is_short || !pending.is_background() {
-            return self.store(StoreOp::Query(query), pending);
+        match &mut self.background {
+            Background::Admitted(admission) if pending.is_background() && !is_short => {
+                let ticket = self.ids.ticket();
+                self.pending.insert(ticket, pending, self.now.monotonic, 0);
+                admission.ask(self.now.monotonic, ticket, query);
+            }
+            _ => self.store(StoreOp::Query(query), pending),
         }
-        let ticket = self.ticket(pending, 0);
-        self.admission.ask(self.now.monotonic, ticket, query);
     }
 
     fn ticket(&mut self, pending: Pending, value_bytes: usize) -> Ticket {
+        if !pending.is_of_shard()
+            && let Background::HandedOver(handed_over) = &mut self.background
+        {
+            let ticket = self.ids.ticket_for_node();
+            handed_over.push((ticket, pending));
+            return ticket;
+        }
         let ticket = self.ids.ticket();
         self.pending.insert(ticket, pending, self.now.monotonic, value_bytes);
         ticket

@@ -1,12 +1,78 @@
-//! Names for what is under way: tickets of the store, operations between nodes.
+//! Names for what is under way: tickets of the store, operations between nodes. A name tells which shard waits for it.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use shared::token::Token;
+
+/// How many shards a node has: from 1 to 8, since the smallest ring has eight partitions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ShardCount(u8);
+
+impl ShardCount {
+    /// Everything runs in one.
+    pub const ONE: Self = Self(1);
+
+    const MAX: u8 = 8;
+
+    /// As many as are wanted, as far as there can be.
+    pub fn up_to(wanted: usize) -> Self {
+        Self(u8::try_from(wanted).unwrap_or(Self::MAX).clamp(1, Self::MAX))
+    }
+
+    /// How many.
+    pub fn get(self) -> usize {
+        self.0.into()
+    }
+
+    /// All of them.
+    pub fn ids(self) -> impl Iterator<Item = ShardId> {
+        (0..self.0).map(ShardId)
+    }
+
+    /// The shard of a token, by its leading three bits: a partition is never split.
+    pub fn of(self, token: Token) -> ShardId {
+        let [leading, ..] = token.0.to_be_bytes();
+        ShardId((leading >> 5) % self.0)
+    }
+
+    /// The shard that gave out a name, if this node has it.
+    fn giver_of(self, name: u64) -> Option<ShardId> {
+        let giver = u8::try_from(name % GIVERS).ok()?.checked_sub(1)?;
+        (giver < self.0).then_some(ShardId(giver))
+    }
+}
+
+impl Default for ShardCount {
+    fn default() -> Self {
+        Self::ONE
+    }
+}
+
+/// One shard of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct ShardId(u8);
+
+impl ShardId {
+    /// Its place among them, from zero.
+    pub fn index(self) -> usize {
+        self.0.into()
+    }
+}
+
+/// A name is a count times this, plus who gave it out: 0 for the node, 1 to 8 for a shard, 9 to 16 for a shard on behalf of the node.
+const GIVERS: u64 = 32;
 
 /// Names one operation of the store until its completions have come. Never reused within a start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
+
+impl Ticket {
+    /// The shard that waits for it; `None`: the node does.
+    pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
+        shards.giver_of(self.0)
+    }
+}
 
 /// One operation of one coordinator, named so that an answer to an earlier life of that node is not counted (rule P2).
 ///
@@ -17,6 +83,13 @@ pub struct OpId {
     pub life: u64,
     /// Which of its operations.
     pub sequence: u64,
+}
+
+impl OpId {
+    /// The shard that runs it, if it is one of this node's; `None`: another room does.
+    pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
+        shards.giver_of(self.sequence)
+    }
 }
 
 impl fmt::Debug for OpId {
@@ -43,6 +116,12 @@ impl Ids {
         Self { life, operations: 0, tickets: 0 }
     }
 
+    /// The same for a shard.
+    pub(crate) fn of_shard(life: u64, shard: ShardId) -> Self {
+        let giver = u64::from(shard.0) + 1;
+        Self { life, operations: giver, tickets: giver }
+    }
+
     /// The bits of this start.
     pub fn life(&self) -> u64 {
         self.life
@@ -50,13 +129,18 @@ impl Ids {
 
     /// A new operation.
     pub fn operation(&mut self) -> OpId {
-        self.operations += 1;
+        self.operations += GIVERS;
         OpId { life: self.life, sequence: self.operations }
     }
 
     /// A new ticket.
     pub fn ticket(&mut self) -> Ticket {
-        self.tickets += 1;
+        self.tickets += GIVERS;
         Ticket(self.tickets)
+    }
+
+    /// A shard's new ticket for work that the node waits for.
+    pub(crate) fn ticket_for_node(&mut self) -> Ticket {
+        Ticket(self.ticket().0 + u64::from(ShardCount::MAX))
     }
 }

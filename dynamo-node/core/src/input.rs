@@ -2,14 +2,16 @@
 
 use shared::id::NodeId;
 use shared::level::Durability;
+use shared::token::Token;
 use shared::wire::admin::Admin;
-use shared::wire::client::Request;
+use shared::wire::client::{Request, Verb};
 use shared::wire::look::Look;
 use shared::wire::plan::Author;
+use shared::wire::trace::Traced;
 
-use crate::ids::CallId;
+use crate::ids::{CallId, ShardCount, ShardId};
 use crate::membership::load::Load;
-use crate::message::Envelope;
+use crate::message::{Body, Envelope};
 use crate::store::TokenRange;
 use crate::store::{Outcome, StoreFailure, Ticket};
 
@@ -45,4 +47,42 @@ pub enum Input {
     Merging(bool),
     /// Time has passed.
     Tick,
+}
+
+impl Input {
+    /// The shard that handles it; `None`: the node does.
+    pub fn shard(&self, shards: ShardCount) -> Option<ShardId> {
+        match self {
+            Self::Client(_, request) | Self::Relay(_, request) => Some(shard_of_request(request, shards)),
+            Self::Peer(envelope) => shard_of_body(&envelope.body, shards),
+            Self::Applied(ticket, _) | Self::Synced(ticket, _) => ticket.shard(shards),
+            _ => None,
+        }
+    }
+}
+
+/// The shard that coordinates a request: that of its key, and the first where it has none.
+pub fn shard_of_request(request: &Request, shards: ShardCount) -> ShardId {
+    match &request.verb {
+        _ if shards == ShardCount::ONE => ShardId::default(),
+        Verb::Get(get) | Verb::Trace(Traced::Get(get)) => shards.of(Token::of(get.bucket, &get.key)),
+        Verb::Put(put) | Verb::Trace(Traced::Put(put)) => shards.of(Token::of(put.bucket, &put.key)),
+        Verb::Keys(_) | Verb::Listing(_) | Verb::Map { .. } => ShardId::default(),
+    }
+}
+
+/// The shard that a message is for; `None`: it is for another room.
+pub fn shard_of_body(body: &Body, shards: ShardCount) -> Option<ShardId> {
+    match body {
+        Body::Replicate(asked) => Some(shards.of(asked.row.token())),
+        Body::Read { row, .. } => Some(shards.of(row.token())),
+        Body::Forward { request, .. } => Some(shard_of_request(request, shards)),
+        Body::Stored { op, .. }
+        | Body::NotStored { op, .. }
+        | Body::Misplaced { op }
+        | Body::Outdated { op, .. }
+        | Body::Holding { op, .. }
+        | Body::Forwarded { op, .. } => op.shard(shards),
+        _ => None,
+    }
 }

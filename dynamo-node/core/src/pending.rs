@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use shared::token::PartitionId;
 
+use crate::config::Config;
 use crate::ids::{CallId, OpId};
 use crate::store::Ticket;
 use crate::time::Instant;
@@ -51,6 +52,11 @@ pub(crate) enum Pending {
 }
 
 impl Pending {
+    /// Whether a shard waits for it.
+    pub(crate) fn is_of_shard(&self) -> bool {
+        matches!(self, Self::Coordinator(_) | Self::Replica(_))
+    }
+
     /// Whether no client waits for it.
     pub(crate) fn is_background(&self) -> bool {
         matches!(self, Self::Handoff(_) | Self::Exchange(_))
@@ -96,9 +102,9 @@ impl PendingTable {
         self.value_bytes = self.entries.values().map(|entry| entry.value_bytes).sum();
     }
 
-    /// Whether the store is so far behind that one more write would only take memory.
-    pub(crate) fn is_backlogged(&self, operations_max: usize) -> bool {
-        self.value_bytes >= BACKLOG_BYTES_MAX
-            || (self.value_bytes > 0 && self.entries.len() >= operations_max)
+    /// Whether the store is so far behind with this shard that one more write would only take memory.
+    pub(crate) fn is_backlogged(&self, config: &Config) -> bool {
+        self.value_bytes >= BACKLOG_BYTES_MAX / config.shards.get()
+            || (self.value_bytes > 0 && self.entries.len() >= config.shard_operations_max())
     }
 }

@@ -30,7 +30,7 @@ pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Re
         cx.counters.misplaced_requests += 1;
         return cx.send(from, Body::Misplaced { op });
     }
-    if cx.pending.is_backlogged(cx.config.operations_max) {
+    if cx.pending.is_backlogged(cx.config) {
         let reason = format!("the disk of {} is too far behind", cx.me.name);
         return cx.send(from, Body::NotStored { op, reason });
     }

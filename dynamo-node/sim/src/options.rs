@@ -1,5 +1,7 @@
 //! Options: what a seed stands for: the cluster, its clients, and the misfortunes that are switched on.
 
+use dynamo_core::ids::ShardCount;
+
 use crate::administrators::Government;
 use crate::fault::Class;
 use crate::manners::Manners;
@@ -66,6 +68,13 @@ impl Options {
             // Rounds of comparisons in small messages, every second, would be more than a slow node can do.
             options.setup.config.compare_window = 16;
         }
+        // By the seed itself, too.
+        options.setup.config.shards = ShardCount::up_to(match seed % 9 {
+            0..=2 => 1,
+            3..=4 => 2,
+            5..=6 => 3,
+            _ => 8,
+        });
         let quorum = options.setup.quorum;
         if quorum.w() == 1 {
             // What one disk has confirmed is lost with it.

@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep};
 use super::config::GatewayConfig;
 use super::queue::Queue;
 use crate::audit::{Caller, Refusal};
-use crate::inbox::{Ask, Happened, ReplyTo};
+use crate::inbox::{ClientAsk, Closed, ReplyTo};
 use crate::server::Reception;
 
 /// How long a request may take, with its retries.
@@ -161,7 +161,8 @@ impl Backend {
             let author =
                 Author { name: format!("the gateway of {}", self.reception.name), serial: String::new() };
             let caller = Caller { known: Some((author.name.clone(), String::new())), from };
-            match self.ask(self.reception.write_down(&caller, author, admin).await?).await? {
+            let ask = self.reception.write_down(&caller, author, admin).await?;
+            match self.ask(|to| self.reception.doors.ask(ask, to)).await? {
                 Reply::Admin(Err(lost @ Failure::NoMajority { .. })) => {
                     return Err(Failure::Refused {
                         reason: format!("the bucket {name} cannot be created now: {lost}"),
@@ -232,8 +233,9 @@ impl Backend {
             };
             let timeout_ms =
                 u32::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u32::MAX);
-            let ask = if is_relayed { Ask::Relay } else { Ask::Client };
-            let result = match self.ask(ask(Request { id, sent_ms, timeout_ms, verb: verb.clone() })).await {
+            let request = Request { id, sent_ms, timeout_ms, verb: verb.clone() };
+            let hand_in = |to| self.reception.doors.request(vec![ClientAsk { request, is_relayed, to }]);
+            let result = match self.ask(hand_in).await {
                 Ok(Reply::Client(response)) => response.result,
                 Ok(_) => Err(strange()),
                 Err(failure) => Err(failure),
@@ -264,11 +266,14 @@ impl Backend {
         }
     }
 
-    async fn ask(&self, ask: Ask) -> Result<Reply, Failure> {
+    async fn ask<F>(&self, hand_in: impl FnOnce(ReplyTo) -> F) -> Result<Reply, Failure>
+    where
+        F: Future<Output = Result<(), Closed>>,
+    {
         let (reply, replied) = oneshot::channel();
-        let Reception { is_stopping, doors, name, .. } = &*self.reception;
+        let Reception { is_stopping, name, .. } = &*self.reception;
         if is_stopping.load(Relaxed)
-            || doors.calls.send(Happened::Asked(vec![(ask, ReplyTo::Gateway(reply))])).await.is_err()
+            || hand_in(ReplyTo::Gateway(reply)).await.is_err()
         {
             return Err(Failure::Stopping { node: name.to_string() });
         }

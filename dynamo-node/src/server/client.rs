@@ -9,13 +9,12 @@ use shared::error::Failure;
 use shared::wire::client::Response;
 
 use super::{Reception, Wanted, converse};
-use crate::inbox::Ask;
 
 pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     let refusal = |failure: Failure| {
         let state_version = reception.state_version.load(Relaxed);
         Response { state_version, is_draining: false, result: Err(failure), retry_after_ms: None }
     };
-    let into_wanted = |request| Ok(Wanted::Ask(Ask::Client(request)));
+    let into_wanted = |request| Ok(Wanted::Request(request));
     converse(connection, reception, "request", into_wanted, refusal).await;
 }

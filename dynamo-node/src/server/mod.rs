@@ -15,19 +15,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use dynamo_core::state::Declared;
-use dynamo_transport::{Accepted, Connection, Counters, Endpoint, Incoming, Responder};
+use dynamo_transport::{Accepted, Connection, Counters, Endpoint, Incoming};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use shared::error::Failure;
 use shared::id::{Name, NodeId};
 use shared::wire::admin::Admin;
+use shared::wire::client::Request;
 use shared::wire::plan::Author;
-use shared::wire::protocol::{decode_from, encode_for};
+use shared::wire::protocol::decode_from;
 use shared::wire::{Plane, Protocol};
 use tokio::sync::watch;
 
 use crate::audit::{Auditor, Caller, Refusal};
-use crate::inbox::{Ask, Doors, Happened, ReplyTo};
+use crate::inbox::{Ask, ClientAsk, Doors, ReplyTo, answer};
 
 /// What every conversation needs to know of its node.
 #[derive(Debug)]
@@ -96,14 +97,6 @@ impl Reception {
     }
 }
 
-/// Answers in the protocol of whoever asked.
-pub(crate) fn answer<T: Serialize>(responder: Responder, answer: &T) {
-    match encode_for(responder.protocol(), answer) {
-        Ok(payload) => responder.answer(payload),
-        Err(too_old) => responder.refuse(&too_old.to_string()),
-    }
-}
-
 /// How many callers the transport has turned away.
 pub(crate) fn refused_connections(seen: &Counters) -> u64 {
     seen.refused_no_certificate
@@ -135,7 +128,9 @@ pub(crate) async fn accept(endpoint: Endpoint, reception: Arc<Reception>) {
 
 /// What a caller wants.
 enum Wanted {
-    /// Something that the core answers.
+    /// Something that a shard answers.
+    Request(Request),
+    /// Something that the node answers.
     Ask(Ask),
     /// The same, and it is to be written down first.
     Change(Author, Admin),
@@ -164,6 +159,10 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
                 break;
             };
             let ask = match reception.read(connection.protocol(), what, &payload).and_then(&into_wanted) {
+                Ok(Wanted::Request(request)) => {
+                    asks.push(ClientAsk { request, is_relayed: false, to: ReplyTo::Link(responder) });
+                    continue;
+                }
                 Ok(Wanted::Ask(ask)) => Ok(ask),
                 Ok(Wanted::Change(author, admin)) => {
                     let caller = Caller::new(Some(connection.identity()), connection.remote_addr());
@@ -176,7 +175,7 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
                 Err(failure) => Err(failure),
             };
             match ask {
-                Ok(ask) => asks.push((ask, ReplyTo::Link(responder))),
+                Ok(ask) => is_open &= reception.doors.ask(ask, ReplyTo::Link(responder)).await.is_ok(),
                 Err(failure) => {
                     tracing::debug!(caller = %connection.identity(), %failure, "refused");
                     if matches!(failure, Failure::Malformed { .. } | Failure::NotAuthorised { .. }) {
@@ -187,6 +186,6 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
             }
         }
         // A node that stops has no runtime any more, and its refusals still need the link.
-        is_open &= asks.is_empty() || reception.doors.calls.send(Happened::Asked(asks)).await.is_ok();
+        is_open &= reception.doors.request(asks).await.is_ok();
     }
 }

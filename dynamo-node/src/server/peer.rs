@@ -38,7 +38,7 @@ pub(super) async fn serve(connection: &Connection, reception: &Reception) {
             }
             Ok(())
         });
-        if reception.doors.said.send(Happened::Said(envelopes)).await.is_err() {
+        if reception.doors.say(envelopes).await.is_err() {
             return;
         }
         if let Err(reason) = checked {

@@ -10,7 +10,7 @@ use shared::wire::look::{LookResult, Seen};
 use shared::wire::telemetry::Since;
 use tokio::sync::oneshot;
 
-use crate::server::answer;
+use crate::inbox::answer;
 
 use super::archive::Archive;
 use super::recorder::Second;

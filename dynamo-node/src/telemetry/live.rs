@@ -29,6 +29,14 @@ impl Times {
         self.0.get_or_insert_with(empty).saturating_record(after_us.clamp(1, LONGEST_US));
     }
 
+    fn add(&mut self, other: Self) {
+        match (&mut self.0, other.0) {
+            (Some(ours), Some(theirs)) => ours.add(theirs).expect("both have the same bounds"),
+            (ours @ None, theirs) => *ours = theirs,
+            (Some(_), None) => {}
+        }
+    }
+
     fn into_sample(self) -> Histogram {
         let Some(counted) = self.0 else { return Histogram::default() };
         let upper_us = |bound| u32::try_from(bound).unwrap_or(u32::MAX);
@@ -81,6 +89,18 @@ impl Operation {
         self.in_vain.record(after_us);
     }
 
+    fn add(&mut self, other: Self) {
+        let Self { done, failed, unknown, bytes, latencies, in_vain, ranks } = other;
+        self.done += done;
+        self.failed += failed;
+        self.unknown += unknown;
+        self.bytes += bytes;
+        self.latencies.add(latencies);
+        self.in_vain.add(in_vain);
+        self.ranks.resize_with(ranks.len().max(self.ranks.len()), Times::default);
+        self.ranks.iter_mut().zip(ranks).for_each(|(ours, theirs)| ours.add(theirs));
+    }
+
     fn into_sample(self) -> OperationSample {
         OperationSample {
             done: self.done,
@@ -101,6 +121,11 @@ struct Answers {
 }
 
 impl Answers {
+    fn add(&mut self, other: Self) {
+        self.times.add(other.times);
+        self.decided += other.decided;
+    }
+
     fn into_sample(self) -> AnswerSample {
         AnswerSample { latencies: self.times.into_sample(), decided: self.decided }
     }
@@ -176,6 +201,27 @@ impl Live {
         };
         *operations += 1;
         *moved_bytes += bytes;
+    }
+
+    /// Adds what was counted elsewhere.
+    pub(super) fn add(&mut self, other: Self) {
+        self.gets.add(other.gets);
+        self.puts.add(other.puts);
+        self.peers_left_out += other.peers_left_out;
+        for Peer { node, gets, puts } in other.peers {
+            if let Some(peer) = self.peer(node) {
+                peer.gets.add(gets);
+                peer.puts.add(puts);
+            } else {
+                self.peers_left_out += [gets, puts].iter().flat_map(|answers| &answers.times.0).map(Hdr::len).sum::<u64>();
+            }
+        }
+        for (ours, theirs) in self.ranges.iter_mut().zip(other.ranges.iter()) {
+            ours.gets += theirs.gets;
+            ours.puts += theirs.puts;
+            ours.read_bytes += theirs.read_bytes;
+            ours.written_bytes += theirs.written_bytes;
+        }
     }
 
     fn peer(&mut self, node: NodeId) -> Option<&mut Peer> {

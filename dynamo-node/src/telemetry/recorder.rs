@@ -15,11 +15,14 @@
 //! | a second's end, for the runtime | 11 us |
 //! | a second's end, in the thread of the archive | 550 us |
 
+use std::cmp::Reverse;
+
 use dynamo_core::measure::Measure;
 use dynamo_core::time::{Instant, Now};
+use shared::order::Order;
 use shared::wire::telemetry::Sample;
 
-use super::hottest::Hottest;
+use super::hottest::{Hottest, SHOWN};
 use super::live::Live;
 
 const SECOND_US: u64 = 1_000_000;
@@ -101,6 +104,15 @@ impl Recorder {
 }
 
 impl Second {
+    /// Adds what another recorder has counted of other keys.
+    pub(crate) fn add(&mut self, other: Self) {
+        self.live.add(other.live);
+        let hottest = &mut self.sample.hottest;
+        hottest.extend(other.sample.hottest);
+        hottest.order_by_key(|key| (Reverse(key.per_kilosecond), key.token));
+        hottest.truncate(SHOWN);
+    }
+
     /// As a sample that does not say how things stand.
     pub(super) fn into_sample(mut self) -> Sample {
         self.live.fill(&mut self.sample);
@@ -157,6 +169,23 @@ pub(super) mod tests {
         let second = recorder.roll(at_ms(2_000)).unwrap().into_sample();
         assert_eq!((second.sequence, second.wall_ms, second.gap_seconds), (2, WALL_MS + 1_000, 0));
         assert_eq!((second.puts.count(), second.peers), (0, Vec::new()));
+    }
+
+    #[test]
+    fn two_recorders_add_up_to_what_one_would_have_counted() {
+        let [mut whole, mut one, mut other] = [(); 3].map(|()| Recorder::new(at_ms(0)));
+        for number in 0..60_u8 {
+            let part = if number % 3 == 0 { &mut one } else { &mut other };
+            let (after_us, node) = (u64::from(number) * 50, NodeId((number % 4).into()));
+            let counted = Measure::Counted { kind: Kind::Get, node, rank: number % 3, decided: true, after_us };
+            for measure in [answered(&format!("key {}", number % 9), after_us), counted] {
+                whole.measure(&measure);
+                part.measure(&measure);
+            }
+        }
+        let [whole, mut one, other] = [whole, one, other].map(|mut recorder| recorder.roll(at_ms(1_000)).unwrap());
+        one.add(other);
+        assert_eq!(one.into_sample(), whole.into_sample());
     }
 
     #[test]

@@ -100,7 +100,9 @@ impl Monitor {
     /// Another node has spoken.
     pub(crate) fn heard(&mut self, now: Now, node: NodeId, boot: Boot) {
         let other = self.others.entry(node).or_default();
-        let from_ms = std::mem::replace(&mut other.heard_ms, ms(now));
+        let from_ms = other.heard_ms;
+        // Workers tell later, and one after the other.
+        other.heard_ms = from_ms.max(ms(now));
         if std::mem::replace(&mut other.boot, boot) != boot && other.machine.is_some() {
             other.gap_ms.get_or_insert((from_ms, ms(now)));
         }

@@ -44,7 +44,7 @@ impl Scene {
                 self.pages += 1;
             }
             let took_us = if reading.is_some() { disturbed_us } else { 1_000 };
-            (0..2).for_each(|_| self.admission.answered(self.now, Instant(self.now.0 - took_us)));
+            (0..2).for_each(|_| self.admission.answered(took_us, self.admission.is_under_way()));
             if reading.is_none() && self.admission.waiting.is_empty() {
                 self.ask();
             }
@@ -99,8 +99,8 @@ fn merges_that_slow_requests_down_get_the_least_share() {
     let Scene { mut admission, mut now, .. } = Scene::new();
     for ms in 0..20_000 {
         now = now.plus_ms(1);
-        admission.is_merging = ms % 10 == 0;
-        admission.answered(now, Instant(now.0 - if admission.is_merging { 8_000 } else { 1_000 }));
+        let is_merging = ms % 10 == 0;
+        admission.answered(if is_merging { 8_000 } else { 1_000 }, is_merging);
         admission.judge(now);
     }
     assert_eq!(admission.share, LEAST);

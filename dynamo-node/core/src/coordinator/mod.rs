@@ -206,10 +206,10 @@ impl Coordinator {
     fn admits(&self, cx: &Context<'_>, verb: &Verb) -> bool {
         let has_room = match verb {
             Verb::Get(_) => self.gets.admits(),
-            Verb::Put(_) => self.puts.admits() && !cx.pending.is_backlogged(cx.config.operations_max),
+            Verb::Put(_) => self.puts.admits() && !cx.pending.is_backlogged(cx.config),
             _ => true,
         };
-        has_room && self.operations.len() < cx.config.operations_max
+        has_room && self.operations.len() < cx.config.shard_operations_max()
     }
 
     fn limiter(&mut self, kind: Kind) -> &mut Limiter {

@@ -154,6 +154,21 @@ impl LivenessTable {
         peer.heard(node, cx)
     }
 
+    /// Whether hearing this of a node changes nothing but when it was last heard.
+    pub(crate) fn is_known(&self, node: NodeId, boot: Boot, edition: Option<Edition>, is_draining: bool) -> bool {
+        self.peers.get(&node).is_some_and(|peer| {
+            let is_calm = peer.liveness == Liveness::Up && peer.asked.is_none();
+            is_calm && (peer.boot, peer.edition, peer.is_draining) == (boot, edition, is_draining)
+        })
+    }
+
+    /// A node was heard then, with nothing new.
+    pub(crate) fn heard_again(&mut self, node: NodeId, at: Instant) {
+        if let Some(peer) = self.peers.get_mut(&node) {
+            peer.heard = peer.heard.max(at);
+        }
+    }
+
     /// A link was lost: the node is suspected at once, and asked at once.
     pub(crate) fn unlinked(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if let Some(peer) = self.peers.get_mut(&node)

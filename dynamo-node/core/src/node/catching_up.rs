@@ -4,6 +4,7 @@ use shared::token::PartitionId;
 
 use super::{Caller, Effects, Members, Node, Notice, Now, Reaper, cx, view};
 use crate::comparison::Equal;
+use crate::input::shard_of_request;
 use crate::membership::caught_up::Coverage;
 use crate::pending::AfterSync;
 use crate::store::TokenRange;
@@ -26,10 +27,14 @@ impl Node {
     /// Reads what was found damaged here from its other owners: that refills it.
     pub(super) fn refill(&mut self, now: Now, effects: &mut Effects) {
         let refills = self.repairs.refills(now, std::mem::take(&mut self.damaged));
-        let Some(view) = view!(self).filter(|_| !refills.is_empty()) else { return };
-        let mut cx = cx!(self, now, effects);
         for refill in refills {
-            self.coordinator.begin(&mut cx, view, Caller::Nobody, refill);
+            self.in_shard(shard_of_request(&refill, self.config.shards), now, effects, |mut turn| {
+                turn.run(|coordinator, cx, view| {
+                    if let Some(view) = view {
+                        coordinator.begin(cx, view, Caller::Nobody, refill);
+                    }
+                });
+            });
         }
     }
 

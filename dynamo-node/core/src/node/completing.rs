@@ -5,7 +5,7 @@ use shared::wire::look::Seen;
 
 use super::{Effects, Failure, Node, Notice, Now, Reaper, Reply, Ticket, cx, look, view};
 use crate::message::Body;
-use crate::pending::{AfterSync, Pending, ReplicaStep};
+use crate::pending::{AfterSync, Pending};
 use crate::state::consensus::Consensus;
 use crate::store::{Found, Outcome, StoreFailure};
 
@@ -17,16 +17,9 @@ impl Node {
         }
         let pending = if is_read { self.ended(now, ticket) } else { self.pending.get_mut(ticket).cloned() };
         let (Some(pending), Some(view)) = (pending, view!(self)) else { return };
+        let background_percent = self.admission.percent();
         let mut cx = cx!(self, now, effects);
         match (pending, outcome) {
-            (Pending::Coordinator(op), outcome) => {
-                // A put may have left a hint here that a look came before.
-                if !is_read && view.state().is_leaving(cx.me.node) {
-                    self.hints.recount();
-                }
-                self.coordinator.applied(&mut cx, view, op, outcome);
-            }
-            (Pending::Replica(step), outcome) => crate::replica::applied(&mut cx, view, &step, outcome),
             (Pending::Handoff(step), outcome) => self.hints.applied(&mut cx, view, step, outcome),
             (Pending::Exchange(step), outcome) => {
                 let equal = self.anti_entropy.applied(&mut cx, view, step, outcome);
@@ -60,7 +53,8 @@ impl Node {
                 let rest = look::Rest {
                     started: self.started,
                     reaping,
-                    coordinating: self.coordinator.under_way(),
+                    background_percent,
+                    coordinating: self.shards.iter().map(|shard| shard.coordinator.under_way()).sum(),
                     comparisons: self.anti_entropy.under_way(now.monotonic),
                 };
                 look::status(&mut cx, view, call, &hints, rest);
@@ -77,8 +71,6 @@ impl Node {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         match pending {
-            Pending::Coordinator(op) => self.coordinator.synced(&mut cx, view, op, durability),
-            Pending::Replica(step) => crate::replica::synced(&mut cx, &step, durability),
             Pending::Handoff(step) => self.hints.synced(&mut cx, view, &step, durability),
             Pending::Exchange(step) => {
                 let equal = self.anti_entropy.synced(&mut cx, view, &step, durability);
@@ -92,26 +84,30 @@ impl Node {
     }
 
     pub(super) fn failed(&mut self, now: Now, ticket: Ticket, failure: StoreFailure, effects: &mut Effects) {
-        let Some(pending) = self.ended(now, ticket) else { return };
-        let mut cx = cx!(self, now, effects);
-        cx.counters.damaged_records += u64::from(matches!(failure, StoreFailure::Damaged(_)));
+        let is_damaged = matches!(failure, StoreFailure::Damaged(_));
         let behind = match failure {
             StoreFailure::Behind { partition, heard, .. } => Some((partition, heard)),
             _ => None,
         };
+        let mut was_awaited = false;
+        if let Some(shard) = ticket.shard(self.config.shards) {
+            self.in_shard(shard, now, effects, |mut turn| was_awaited = turn.failed(ticket, failure));
+        } else if let Some(pending) = self.ended(now, ticket) {
+            was_awaited = true;
+            self.tell_failure(now, pending, &failure, effects);
+        }
+        self.counters.damaged_records += u64::from(was_awaited && is_damaged);
+        if let Some((partition, heard)) = behind.filter(|_| was_awaited) {
+            self.behind(now, partition, heard, effects);
+        }
+    }
+
+    fn tell_failure(&mut self, now: Now, pending: Pending, failure: &StoreFailure, effects: &mut Effects) {
+        let mut cx = cx!(self, now, effects);
         match (pending, view!(self)) {
-            (Pending::Coordinator(op), Some(view)) => self.coordinator.failed(&mut cx, view, op, failure),
-            (Pending::Replica(step), view) => {
-                if let (ReplicaStep::Read { row, .. }, StoreFailure::Damaged(_), Some(view)) =
-                    (&step, &failure, view)
-                {
-                    self.coordinator.damaged(&mut cx, view, row);
-                }
-                crate::replica::failed(&mut cx, &step, &failure);
-            }
             (Pending::Handoff(step), _) => self.hints.failed(now, &step),
             (Pending::Exchange(step), Some(view)) => {
-                let equal = self.anti_entropy.failed(&mut cx, view, step, &failure);
+                let equal = self.anti_entropy.failed(&mut cx, view, step, failure);
                 self.compared(now, equal, effects);
             }
             (Pending::Sweep(partition), Some(view)) => {
@@ -120,7 +116,7 @@ impl Node {
             (Pending::Reap(step), Some(_)) => self.reaper.failed(&step),
             (Pending::Retire(step), Some(_)) => self.retirement.failed(&cx, step),
             (Pending::Leftovers(_), Some(view)) => self.transfers.not_found(&mut cx, view),
-            (Pending::Repair(step), view) => self.repairs.failed(&mut cx, view, &step, &failure),
+            (Pending::Repair(step), view) => self.repairs.failed(&mut cx, view, &step, failure),
             (Pending::Page(page), _) => {
                 let failure = Failure::StoreFailed { node: cx.name(), reason: failure.to_string() };
                 cx.reply(page.call(), Reply::Look(Err(failure)));
@@ -135,19 +131,12 @@ impl Node {
             }
             _ => {}
         }
-        if let Some((partition, heard)) = behind {
-            self.behind(now, partition, heard, effects);
-        }
     }
 
     /// The store is done with something. Says for which room it was.
     fn ended(&mut self, now: Now, ticket: Ticket) -> Option<Pending> {
         self.admission.ended(now.monotonic, ticket);
-        let (pending, at) = self.pending.remove(ticket)?;
-        if matches!(pending, Pending::Coordinator(_) | Pending::Replica(_)) {
-            self.admission.answered(now.monotonic, at);
-        }
-        Some(pending)
+        self.pending.remove(ticket).map(|(pending, _)| pending)
     }
 
     /// What was to be kept is kept, and may be told.

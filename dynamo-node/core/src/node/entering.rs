@@ -2,7 +2,7 @@
 //! more.
 
 use super::{
-    Agenda, AntiEntropy, Arc, CaughtUp, Conductor, Declared, Effects, Hints, LivenessTable, Node, Notice,
+    Agenda, AntiEntropy, Arc, CaughtUp, Conductor, Coordinator, Declared, Effects, Hints, LivenessTable, Node, Notice,
     Now, Reaper, Repairs, Retirement, Transfers, base_of, cx, view,
 };
 use crate::durable::{Farewell, Kept};
@@ -114,9 +114,9 @@ impl Node {
         self.retirement.moved(&mut cx, view);
         if before.is_some() {
             self.hints.moved(&mut cx);
-            self.coordinator.moved(&mut cx, view);
+            self.tell_coordinators(now, effects, &Coordinator::moved);
         }
-        self.agenda.entered(&mut cx, base);
+        self.agenda.entered(&mut cx!(self, now, effects), base);
     }
 
     /// This node is a member no more, and remembers that. Who left serves nothing from now on; who was dismissed waits
@@ -127,11 +127,11 @@ impl Node {
         self.pending.retain(|pending| !adopts(pending));
         let mut cx = cx!(self, now, effects);
         self.durable_state.change(&mut cx, |kept| kept.farewell = Some(how), AfterSync::Nothing);
-        self.coordinator.abandon(&mut cx);
+        self.tell_coordinators(now, effects, &|coordinator, cx, _| coordinator.abandon(cx));
         match how {
             Farewell::Left => {
                 self.has_left = true;
-                cx.publish(Notice::Left);
+                cx!(self, now, effects).publish(Notice::Left);
             }
             Farewell::Dismissed { .. } => {
                 self.declared = None;
@@ -149,6 +149,7 @@ impl Node {
                 self.repairs = Repairs::default();
                 self.transfers = Transfers::default();
                 self.pending.retain(|pending| matches!(pending, Pending::Keep(_)));
+                self.shards.iter_mut().for_each(|shard| shard.pending.retain(|_| false));
                 cx!(self, now, effects).publish(Notice::Dismissed);
                 // All members learn at once that it waits: an administrator may ask any of them to let it in.
                 self.gossip.hurry();

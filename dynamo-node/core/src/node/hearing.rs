@@ -3,11 +3,11 @@
 use shared::id::{Boot, NodeId};
 use shared::token::PartitionId;
 
-use super::{Arc, Body, Caller, Declared, Effects, Known, Node, Notice, Now, cx, known, progress, view};
+use super::{Arc, Body, Declared, Effects, Known, Node, Notice, Now, cx, known, progress, view};
 use crate::durable::{Farewell, Kept};
+use crate::input::shard_of_body;
 use crate::message::{Delta, Digest, Envelope, Founding as FoundingSaid, Progress, Transfer};
 use crate::pending::{AfterSync, Origin};
-use crate::replica;
 use crate::state::consensus::{Consensus, acceptor, memory};
 use crate::state::gossip;
 use crate::view::View;
@@ -153,13 +153,6 @@ impl Node {
         let Some(view) = view!(self).filter(is_member) else { return };
         let mut cx = cx!(self, now, effects);
         match body {
-            Body::Replicate(asked) => replica::take(&mut cx, view, from, asked),
-            Body::Read { op, row, epoch, known } => {
-                replica::read(&mut cx, view, from, replica::Asked { op, row, epoch, known });
-            }
-            Body::Forward { op, request } => {
-                self.coordinator.begin(&mut cx, view, Caller::Node(from, op), *request);
-            }
             Body::Stored { op, durability, .. } if self.hints.stored(&mut cx, view, from, op, durability) => {
             }
             Body::Outdated { op, raised } if self.hints.outdated(&mut cx, view, op, raised) => {}
@@ -182,7 +175,11 @@ impl Node {
             Body::Consensus(said) => self.hear_vote(now, from, said, effects),
             Body::Transfer(said) => self.hear_transfer(now, from, said, effects),
             Body::Reap(said) => self.reaper.hear(&mut cx, view, from, said),
-            body => self.coordinator.hear(&mut cx, view, from, body),
+            body => {
+                if let Some(shard) = shard_of_body(&body, self.config.shards) {
+                    self.in_shard(shard, now, effects, |mut turn| turn.hear(from, body));
+                }
+            }
         }
     }
 
@@ -222,7 +219,7 @@ impl Node {
             Transfer::Ask => {
                 let begun = cx.counters.hints_kept;
                 let memory = self.durable_state.submitted().and_then(|kept| kept.memory);
-                let progress = progress(&self.transfers, &self.hints, &self.coordinator, view, begun);
+                let progress = progress(&self.transfers, &self.hints, &self.shards, view, begun);
                 let progress = Progress { memory, ..progress };
                 cx.send(from, Body::Transfer(Transfer::Progress(progress)));
             }

@@ -1,12 +1,13 @@
 //! Node: the switchboard. It routes each input to one room and decides nothing itself.
 //!
 //! What happens from outside is here; what other nodes say is `hearing`, what the store has done `completing`, what a new
-//! version of the declared state means `entering`, and what this node lacks `catching_up`.
+//! version of the declared state means `entering`, and what this node lacks `catching_up`. Gets and puts run in a [`Shard`].
 
 mod catching_up;
 mod completing;
 mod entering;
 mod hearing;
+mod shard;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -15,7 +16,6 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::{Boot, NodeId};
 use shared::wire::admin::{Admin, Done};
-use shared::wire::client::Request;
 use shared::wire::look::Counters;
 
 use crate::admin::agenda::{Agenda, base_of};
@@ -53,6 +53,8 @@ use crate::transfer::Transfers;
 use crate::version::directory::ActorDirectory;
 use crate::view::View;
 
+pub use shard::Shard;
+
 /// A node that spins is told the time so often and no more, in milliseconds.
 const SPINNING_MS: u64 = 10;
 
@@ -85,7 +87,8 @@ pub struct Node {
     founding: Founding,
     agenda: Agenda,
     conductor: Conductor,
-    coordinator: Coordinator,
+    /// Empty while they are lent.
+    shards: Vec<Shard>,
     hints: Hints,
     anti_entropy: AntiEntropy,
     reaper: Reaper,
@@ -107,7 +110,7 @@ macro_rules! cx {
             ids: &mut $node.ids,
             entropy: &mut $node.entropy,
             pending: &mut $node.pending,
-            admission: &mut $node.admission,
+            background: $crate::context::Background::Admitted(&mut $node.admission),
             counters: &mut $node.counters,
             effects: $effects,
             own: &mut $node.own,
@@ -143,6 +146,7 @@ impl Node {
     ) -> Self {
         let mut entropy = Entropy::new(seed);
         let ids = Ids::new(entropy.draw_u64());
+        let shards = config.shards.ids().map(|id| Shard::new(ids.life(), id)).collect();
         let mut actors = ActorDirectory::default();
         durable.actors.iter().for_each(|&actor| actors.learn(me.node, actor));
         let members = Members {
@@ -183,7 +187,7 @@ impl Node {
             founding: Founding::default(),
             agenda: Agenda::default(),
             conductor: Conductor::default(),
-            coordinator: Coordinator::default(),
+            shards,
             hints: Hints::default(),
             anti_entropy: AntiEntropy::default(),
             reaper: Reaper::default(),
@@ -252,7 +256,7 @@ impl Node {
         let gossip = self.gossip.deadline(self.config.gossip_interval_ms).filter(|_| !self.has_left);
         let always = [
             (gossip, "gossip"),
-            (self.coordinator.deadline(), "coordinator"),
+            (self.shards.iter().filter_map(Shard::deadline).min(), "coordinator"),
             (self.founding.deadline(), "founding"),
             (self.admission.deadline(self.longest_wait_ms()), "admission"),
         ];
@@ -277,9 +281,23 @@ impl Node {
 
     /// Tells the node one thing that happened; pushes what the world must now do.
     pub fn handle(&mut self, now: Now, input: Input, effects: &mut Effects) {
+        let left = self.offer_to_shard(now, input, effects);
+        if left.is_none() && !self.shards.iter().any(Shard::has_news) {
+            return;
+        }
+        self.take_reports(now);
+        if let Some(input) = left {
+            self.route(now, input, effects);
+        }
+        self.refill(now, effects);
+        self.hear_oneself(now, effects);
+        self.admit(now, effects);
+    }
+
+    fn route(&mut self, now: Now, input: Input, effects: &mut Effects) {
         match input {
-            Input::Client(call, request) => self.client(now, call, request, Coordinator::begin, effects),
-            Input::Relay(call, request) => self.client(now, call, request, Coordinator::relay, effects),
+            // A shard never hands these back.
+            Input::Client(..) | Input::Relay(..) => {}
             Input::Look(call, asked) => self.look(now, call, &asked, effects),
             Input::Admin(call, author, admin) => {
                 match (admin, self.declared.is_some()) {
@@ -325,16 +343,13 @@ impl Node {
             Input::Load(load) => {
                 self.members.loads.insert(self.me.node, load);
             }
-            Input::Merging(is_merging) => self.admission.is_merging = is_merging,
+            Input::Merging(is_merging) => self.shards.iter_mut().for_each(|shard| shard.is_merging = is_merging),
             Input::Tick => {
                 self.tick(now, effects);
                 self.admit(now, effects);
                 self.notice_spinning(now, effects);
             }
         }
-        self.refill(now, effects);
-        self.hear_oneself(now, effects);
-        self.admit(now, effects);
     }
 
     /// Lets background work go on whose turn it is.
@@ -358,24 +373,6 @@ impl Node {
             effects.push(Effect::Publish(Notice::Defect(what)));
         }
         self.spun = late.map(|_| now.monotonic);
-    }
-
-    fn client(
-        &mut self,
-        now: Now,
-        call: CallId,
-        request: Request,
-        begin: fn(&mut Coordinator, &mut Context<'_>, View<'_>, Caller, Request),
-        effects: &mut Effects,
-    ) {
-        let caller = Caller::Client(call);
-        let mut cx = cx!(self, now, effects);
-        let Some(view) = view!(self) else {
-            let node = cx.name();
-            let failure = if self.has_left { Failure::Left { node } } else { Failure::Waiting { node } };
-            return cx.answer(caller, 0, Err(failure));
-        };
-        begin(&mut self.coordinator, &mut cx, view, caller, request);
     }
 
     /// What an administrator wants done by this node alone.
@@ -427,9 +424,9 @@ impl Node {
         if let Some(declared) = &self.declared {
             self.members.ask_epochs(&mut cx!(self, now, effects), &declared.state);
         }
+        self.tell_coordinators(now, effects, &Coordinator::tick);
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
-        self.coordinator.tick(&mut cx, view);
         self.hints.tick(&mut cx, view);
         self.reaper.tick(&mut cx, view);
         self.retirement.tick(&mut cx, view);
@@ -455,7 +452,7 @@ impl Node {
         self.agenda.tick(&mut cx, view, above);
         if self.agenda.is_free() {
             let begun = cx.counters.hints_kept;
-            let own = || progress(&self.transfers, &self.hints, &self.coordinator, view, begun);
+            let own = || progress(&self.transfers, &self.hints, &self.shards, view, begun);
             if let Some(next) = self.conductor.tick(&mut cx, view, own) {
                 self.agenda.step(&mut cx, view, above, next, "the ring cannot move on");
             } else if let Some(next) = self.naming.tick(&mut cx, &mut self.durable_state, view) {
@@ -500,8 +497,7 @@ impl Node {
     }
 
     fn unreachable(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
-        let Some(view) = view!(self) else { return };
-        self.coordinator.unreachable(&mut cx!(self, now, effects), view, node);
+        self.tell_coordinators(now, effects, &|coordinator, cx, view| coordinator.unreachable(cx, view, node));
     }
 }
 
@@ -509,11 +505,12 @@ impl Node {
 fn progress(
     transfers: &Transfers,
     hints: &Hints,
-    coordinator: &Coordinator,
+    shards: &[Shard],
     view: View<'_>,
     begun: u64,
 ) -> Progress {
-    let left = hints.count(begun).map_or(1, |count| count + coordinator.puts_under_way() as u64);
+    let puts = || shards.iter().map(|shard| shard.coordinator.puts_under_way() as u64).sum::<u64>();
+    let left = hints.count(begun).map_or(1, |count| count + puts());
     let progress = transfers.progress(view, left);
     Progress { stalled: progress.stalled.or_else(|| hints.held_up(view, begun)), ..progress }
 }

@@ -1,41 +1,49 @@
-//! The runtime: one task that owns the core, tells it what happened, and performs what it asks for.
+//! The runtime: tells the core what happened, and performs what it asks for.
 //!
-//! At each waking all that is there, up to a limit, is told to the core before anything is performed, so that effects
-//! leave together.
+//! Each shard of the core has a task (`worker`), and the rest of the node has one more. Workers run side by side. The node's task has
+//! everything to itself for each of its turns, which are few and short. At each waking all that is there, up to a limit, is told to the
+//! core before anything is performed, so that effects leave together.
 //!
 //! Deliberately absent: any decision of the protocol. What is decided here is only order and patience.
 
+mod showing;
+mod worker;
+
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use dynamo_core::effect::{Effect, Effects, Notice, Reply};
+use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
+use dynamo_core::measure::Measure;
 use dynamo_core::membership::load::Load;
 use dynamo_core::message::{Body, Envelope};
 use dynamo_core::node::Node;
-use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time;
-use dynamo_transport::{Endpoint, Responder};
+use dynamo_transport::Endpoint;
 use shared::id::NodeId;
 use shared::order::InsertAll;
 use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::look::{Look, LookResult, NodeStatus, Seen};
+use shared::wire::look::{Look, Seen};
 use shared::wire::operation::Transfer;
 use shared::wire::plan::Author;
-use shared::wire::telemetry::StoredRange;
 use shared::wire::vitals::{LastWords, Machine};
+use tokio::sync::RwLock;
+use tokio::task::JoinSet;
 
 use crate::audit::{Asked, Auditor};
-use crate::clocks::Clocks;
-use crate::inbox::{Ask, BATCH_MAX, Happened, Inbox, ReplyTo};
+use crate::clocks::{Alarm, Clocks};
+use crate::inbox::{Ask, BATCH_MAX, Happened, Inbox, Inboxes, ReplyTo};
 use crate::peers::Peers;
-use crate::server::{self, Reception, answer};
-use crate::store::{Completion, RangeSize, Store};
-use crate::telemetry::{Archiver, Observed, Recorder};
+use crate::server::Reception;
+use crate::store::Store;
+use crate::telemetry::{Archiver, Recorder};
 use crate::vitals::Monitor;
+
+pub(crate) use worker::Worker;
+use worker::StoreWork;
 
 /// How long requests that are under way may go on when the node is told to stop.
 const FINISH_WITHIN: Duration = Duration::from_secs(5);
@@ -67,12 +75,14 @@ pub(crate) struct Runtime {
     pub(crate) endpoint: Endpoint,
     pub(crate) reception: Arc<Reception>,
     pub(crate) clocks: Clocks,
-    pub(crate) inbox: Inbox,
+    /// One for each shard. Only its own task locks it, so nobody ever waits there.
+    pub(crate) workers: Vec<Mutex<Worker>>,
     /// What the core wants to have done; from the start, what it wanted when it was made.
     pub(crate) effects: Effects,
-    /// Calls under way.
+    /// Calls of onlookers and administrators under way.
     pub(crate) waiting: HashMap<CallId, ReplyTo>,
     pub(crate) calls: u64,
+    /// Ends each second. The workers count.
     pub(crate) recorder: Recorder,
     pub(crate) archiver: Archiver,
     /// As they were at the end of the last second.
@@ -83,87 +93,91 @@ pub(crate) struct Runtime {
     pub(crate) monitor: Box<Monitor>,
     /// What the others were last told of this machine.
     pub(crate) described: Machine,
+    /// When the core is next told what the store holds.
+    pub(crate) load_at: time::Instant,
     /// Until when what is under way may be finished; `None`: nobody has said stop.
     pub(crate) stop_by: Option<tokio::time::Instant>,
 }
 
 impl Runtime {
     /// Until it is told to stop, or the store fails. Hands back the store, to be closed.
-    pub(crate) async fn run(mut self) -> (Ended, Store) {
-        let ended = self.serve().await;
+    pub(crate) async fn run(mut self, inboxes: Inboxes) -> (Ended, Store) {
+        self.adopt();
+        self.perform();
+        self.lend_shards();
+        let (runtime, mut workers) = (Arc::new(RwLock::new(self)), JoinSet::new());
+        for (shard, inbox) in inboxes.shards {
+            workers.spawn(worker::work(Arc::clone(&runtime), shard, inbox));
+        }
+        let ended = tokio::select! {
+            biased;
+            ended = serve(&runtime, inboxes.node) => ended,
+            Some(Err(died)) = workers.join_next() => std::panic::resume_unwind(Box::new(died.to_string())),
+        };
+        workers.shutdown().await;
+        let mut runtime = Arc::into_inner(runtime).expect("the workers have ended").into_inner();
         if let Ended::Poisoned(reason) = &ended {
-            self.monitor.machine.last_words = Some(LastWords::Failed(reason.clone()));
-            self.describe();
+            runtime.monitor.machine.last_words = Some(LastWords::Failed(reason.clone()));
+            runtime.describe();
         }
         // The links end with the runtime, and its last words are still on them.
         tokio::time::sleep(Duration::from_millis(50)).await;
-        (ended, self.store)
+        (ended, runtime.store)
     }
 
-    async fn serve(&mut self) -> Ended {
-        let mut batch = Vec::with_capacity(BATCH_MAX);
-        let alarm = tokio::time::sleep_until(self.clocks.at(time::Instant::default()));
-        let second = tokio::time::sleep_until(self.clocks.at(self.recorder.rolls_at()));
-        tokio::pin!(alarm, second);
-        self.adopt();
-        let mut load_at = self.tell_load(time::Instant::default());
+    /// One turn of the node, with its shards.
+    fn take_turn(&mut self, batch: &mut Vec<Happened>) -> Option<Ended> {
+        let mut shards = Vec::with_capacity(self.workers.len());
+        for worker in self.workers.iter_mut().map(worker_of) {
+            shards.extend(worker.shard.take());
+            worker.heard.drain(..).for_each(|(node, boot, at)| self.monitor.heard(at, node, boot));
+        }
+        self.node.return_shards(shards);
+        if let Some(ended) = self.take(batch) {
+            return Some(ended);
+        }
         self.perform();
-        loop {
-            let deadline = self.node.deadline().map_or(load_at, |deadline| deadline.min(load_at));
-            let deadline = self.clocks.at(deadline);
-            // An alarm that was set earlier than it needs to be costs one waking; setting it each time costs more.
-            if alarm.is_elapsed() || deadline < alarm.deadline() {
-                alarm.as_mut().reset(deadline);
+        self.lend_shards();
+        let is_idle = || self.calls_under_way() == 0 && self.reception.doors.has_no_calls();
+        (self.stop_by.is_some() && is_idle()).then_some(Ended::Stopped)
+    }
+
+    fn lend_shards(&mut self) {
+        let workers = self.workers.iter_mut().map(worker_of);
+        for (worker, shard) in workers.zip(self.node.lend_shards()) {
+            if shard.deadline().is_some_and(|deadline| worker.wakes_at.is_none_or(|at| deadline < at)) {
+                self.reception.doors.wake_shard(worker.id);
             }
-            if second.is_elapsed() {
-                second.as_mut().reset(self.clocks.at(self.recorder.rolls_at()));
-            }
-            tokio::select! {
-                biased;
-                happened = self.inbox.first() => match happened {
-                    Some(happened) => batch.push(happened),
-                    None => return Ended::Stopped,
-                },
-                () = &mut alarm, if !alarm.is_elapsed() => {}
-                () = &mut second => {}
-                () = patience(self.stop_by) => return Ended::Stopped,
-            }
-            self.inbox.rest(&mut batch);
-            let is_full = batch.len() >= BATCH_MAX;
-            load_at = self.tell_load(load_at);
-            if let Some(ended) = self.take(&mut batch) {
-                return ended;
-            }
-            self.perform();
-            if self.stop_by.is_some() && self.waiting.is_empty() && self.inbox.has_no_calls() {
-                return Ended::Stopped;
-            }
-            if is_full {
-                tokio::task::yield_now().await;
-            }
+            worker.shard = Some(shard);
         }
     }
 
-    /// Tells the core what the store holds and what room it has, if it is time; says when it is the next time.
-    fn tell_load(&mut self, at: time::Instant) -> time::Instant {
-        let now = self.clocks.now();
-        if now.monotonic < at {
-            return at;
+    fn calls_under_way(&self) -> usize {
+        self.waiting.len() + self.workers.iter().map(|worker| worker::lock(worker).calls.len()).sum::<usize>()
+    }
+
+    /// Tells the core what the store holds and what room it has, if it is time.
+    fn tell_load(&mut self, now: time::Now) {
+        if now.monotonic < self.load_at {
+            return;
         }
         let store = self.store.status();
         let load = Load { stored_bytes: store.stored_bytes, free_bytes: store.disk_free_bytes };
         self.node.handle(now, Input::Load(load), &mut self.effects);
-        now.monotonic.plus_ms(LOAD_EVERY_MS)
+        self.load_at = now.monotonic.plus_ms(LOAD_EVERY_MS);
     }
 
     /// Tells the core what happened.
     fn take(&mut self, batch: &mut Vec<Happened>) -> Option<Ended> {
         let now = self.clocks.now();
+        self.tell_load(now);
         self.monitor.awake(now);
         self.note_loss(now);
         self.store.pace_merges(self.node.background_percent());
         self.node.handle(now, Input::Merging(self.store.is_merging()), &mut self.effects);
-        if let Some(second) = self.recorder.roll(now) {
+        if let Some(mut second) = self.recorder.roll(now) {
+            let workers = self.workers.iter_mut().map(worker_of);
+            workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
             if let Some(asked) = self.monitor.crowding.next(self.store.status().conflicts) {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
             }
@@ -175,27 +189,21 @@ impl Runtime {
         if self.node.deadline().is_some_and(|deadline| deadline <= now.monotonic) {
             self.node.handle(now, Input::Tick, &mut self.effects);
         }
+        for completion in self.reception.doors.completions.take_all().into_iter().flatten() {
+            match completion.into_input() {
+                Ok(input) => self.node.handle(now, input, &mut self.effects),
+                Err(reason) => return Some(Ended::Poisoned(reason)),
+            }
+        }
         for happened in batch.drain(..) {
             let input = match happened {
-                Happened::Completed(completions) => {
-                    for completion in completions {
-                        let input = match completion {
-                            Completion::Applied(ticket, outcome) => Input::Applied(ticket, outcome),
-                            Completion::Synced(ticket, durability) => Input::Synced(ticket, durability),
-                            Completion::Failed(ticket, failure) => Input::Failed(ticket, failure),
-                            Completion::Lost(arc) => Input::Lost(arc),
-                            Completion::Poisoned(reason) => return Some(Ended::Poisoned(reason)),
-                        };
-                        self.node.handle(now, input, &mut self.effects);
-                    }
-                    continue;
-                }
+                Happened::Woken => continue,
                 Happened::Said(envelopes) => {
                     envelopes.into_iter().for_each(|envelope| self.hear(now, envelope));
                     continue;
                 }
-                Happened::Asked(asks) => {
-                    asks.into_iter().for_each(|(ask, responder)| self.ask(now, ask, responder));
+                Happened::Asked(asked) => {
+                    self.ask(now, asked.0, asked.1);
                     continue;
                 }
                 Happened::Linked { node, connection } => {
@@ -293,11 +301,6 @@ impl Runtime {
         let call = CallId(self.calls);
         self.waiting.insert(call, responder);
         match ask {
-            Ask::Client(request) => {
-                tracing::trace!(call = call.0, request = %request.id, "a request is taken on");
-                Input::Client(call, request)
-            }
-            Ask::Relay(request) => Input::Relay(call, request),
             Ask::Look(look) => Input::Look(call, look),
             Ask::Admin(change) => {
                 let (author, admin, asked) = *change;
@@ -307,49 +310,35 @@ impl Runtime {
         }
     }
 
-    /// Does what the core asked for. What it asked the store and is told at once it hears at once, and what it asks for then is done, too.
+    /// Does what the core asked for. What the store can tell at once the core hears at once, and what it asks for then is done, too.
     fn perform(&mut self) {
-        loop {
-            let found = self.perform_once();
-            if found.is_empty() {
-                return;
+        let (mut effects, mut work) = (std::mem::take(&mut self.effects), StoreWork::default());
+        while !effects.is_empty() {
+            for effect in effects.drain() {
+                match effect {
+                    Effect::Introduce(node, address) => self.peers.meet(node, address),
+                    Effect::Send(envelope) => self.peers.send(&envelope),
+                    Effect::Store(ticket, op) => work.add(&self.store, ticket, op),
+                    Effect::Reply(call, reply) => self.reply(call, reply),
+                    Effect::Publish(notice) => self.publish(&notice),
+                    Effect::Measure(measure) => self.measure(&measure),
+                }
             }
             let now = self.clocks.now();
-            for (ticket, found) in found {
-                self.node.handle(now, Input::Applied(ticket, Outcome::Query(found)), &mut self.effects);
-            }
-        }
-    }
-
-    /// Does what there is to be done in its order, and what is the store's after that, together.
-    fn perform_once(&mut self) -> Vec<(Ticket, Found)> {
-        let mut effects = std::mem::take(&mut self.effects);
-        let (mut ops, mut found) = (Vec::new(), Vec::new());
-        for effect in effects.drain() {
-            match effect {
-                Effect::Introduce(node, address) => self.peers.meet(node, address),
-                Effect::Send(envelope) => self.peers.send(&envelope),
-                Effect::Store(ticket, op) => match self.glance(&op) {
-                    Some(told) => found.push((ticket, told)),
-                    None => ops.push((ticket, op)),
-                },
-                Effect::Reply(call, reply) => self.reply(call, reply),
-                Effect::Publish(notice) => self.publish(&notice),
-                Effect::Measure(measure) => self.recorder.measure(&measure),
-            }
-        }
-        if !ops.is_empty() {
-            self.store.submit(ops);
+            work.submit(&self.store).for_each(|input| self.node.handle(now, input, &mut effects));
         }
         // Its room is kept for the next time.
         self.effects = effects;
-        found
     }
 
-    fn glance(&self, op: &StoreOp) -> Option<Found> {
-        match op {
-            StoreOp::Query(query) => self.store.glance(query),
-            _ => None,
+    /// A key is counted by one worker only.
+    fn measure(&mut self, measure: &Measure) {
+        let index = match measure {
+            Measure::Answered { token, .. } => self.reception.doors.shards.of(*token).index(),
+            Measure::Counted { .. } => 0,
+        };
+        if let Some(worker) = self.workers.get_mut(index) {
+            worker_of(worker).recorder.measure(measure);
         }
     }
 
@@ -363,22 +352,21 @@ impl Runtime {
                 self.monitor.crowding.read(self.node.declared().map(|declared| (*page, &declared.state)));
             }
             (OWN_CONFLICTS, _) => self.monitor.crowding.read(None),
+            (call, Reply::Client(response)) => {
+                if let Some(worker) = self.workers.get_mut(Worker::index_of(call)) {
+                    worker_of(worker).reply(call, response);
+                }
+            }
             (call, reply) => self.reply_to_caller(call, reply),
         }
     }
 
     fn reply_to_caller(&mut self, call: CallId, reply: Reply) {
         let Some(to) = self.waiting.remove(&call) else { return };
-        if let Reply::Client(response) = &reply
-            && let Err(failure) = &response.result
-        {
-            tracing::debug!(call = call.0, code = failure.code(), %failure, "a request has failed");
-        }
         match (reply, to) {
             (Reply::Admin(result), to) => self.tell_administrator(call, &result, to),
-            (Reply::Client(response), ReplyTo::Link(responder)) => answer(responder, &response),
             (Reply::Look(result), ReplyTo::Link(responder)) => self.show(result, responder),
-            (reply, ReplyTo::Gateway(task)) => drop(task.send(reply)),
+            (reply, to) => to.send(reply),
         }
     }
 
@@ -387,104 +375,7 @@ impl Runtime {
         tracing::info!(?result, "an administrator's request is answered");
         let Some(asked) = self.audited.remove(&call) else { return };
         let (told, version) = (result.clone(), self.reception.state_version.load(Relaxed));
-        self.auditor.answered(asked, result, version, move || match to {
-            ReplyTo::Link(responder) => answer(responder, &told),
-            ReplyTo::Gateway(task) => drop(task.send(Reply::Admin(told))),
-        });
-    }
-
-    /// Fills in what only the daemon knows.
-    fn show(&self, mut result: LookResult, responder: Responder) {
-        match &mut result {
-            Ok(Seen::Whoami(whoami)) => {
-                whoami.serial = Some(self.endpoint.serial());
-            }
-            Ok(Seen::Status(status)) => {
-                self.fill_in(status);
-                status.vitals = Some(Box::new(self.monitor.vitals(self.clocks.now(), status)));
-            }
-            Ok(Seen::Hints(view)) => {
-                let bytes = self.store.hint_bytes_by_owner();
-                for kept in &mut view.kept {
-                    kept.bytes = bytes.get(&kept.owner).copied();
-                }
-            }
-            Ok(Seen::Repair(status)) => status.quarantined = self.store.status().quarantined,
-            Ok(_) | Err(_) => {}
-        }
-        answer(responder, &result);
-    }
-
-    fn fill_in(&self, status: &mut NodeStatus) {
-        status.whoami.serial = Some(self.endpoint.serial());
-        let seen = self.endpoint.counters();
-        status.counters.refused_connections = server::refused_connections(&seen);
-        status.counters.malformed_frames = seen.malformed_frames;
-        status.counters.refused_requests += self.reception.refused_requests.load(Relaxed);
-        let damaged = &mut status.counters.damaged_records;
-        *damaged = self.store.damaged_records().max(*damaged);
-        status.store = self.store.status();
-    }
-
-    /// What is stored of each range of the ring that holds anything.
-    fn stored(&self) -> Vec<StoredRange> {
-        let sizes = (0..=u8::MAX).zip(self.store.bytes_by_range());
-        let held = sizes.filter(|(_, size)| size.records > 0);
-        held.map(|(range, RangeSize { records, bytes })| StoredRange { range, records, bytes }).collect()
-    }
-
-    /// Completes the last second's sample with how things stand; `None`: there is no cluster yet.
-    fn observe(&mut self, status: Option<NodeStatus>) {
-        let observed = status.map(|mut status| {
-            self.fill_in(&mut status);
-            self.monitor.observe(self.clocks.now(), &status, self.store.syncs());
-            self.describe();
-            Observed {
-                ring_version: self.node.declared().map_or(0, |declared| declared.state.ring_version),
-                status,
-                transfers: std::mem::take(&mut self.transfers),
-                calls_under_way: self.waiting.len(),
-                envelopes_dropped: self.peers.dropped(),
-                resident_bytes: None,
-                stored: self.stored(),
-            }
-        });
-        self.archiver.complete(self.clocks.now().monotonic, observed);
-    }
-
-    fn publish(&mut self, notice: &Notice) {
-        match notice {
-            Notice::Adopted { version } => {
-                self.adopt();
-                let transition = self.node.declared().and_then(|declared| declared.state.transition.as_ref());
-                let operation = transition.map(|transition| tracing::field::display(transition.operation));
-                tracing::info!(version, operation, "a cluster state is in force");
-            }
-            Notice::Forked { node } => {
-                tracing::error!(peer = %self.name_of(*node), "it has a cluster state of another line than ours");
-            }
-            Notice::Liveness { node, liveness } => {
-                tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "liveness");
-            }
-            Notice::Compared => tracing::info!("every partition held here has been compared"),
-            Notice::HandoffDone { node } => {
-                tracing::info!(peer = %self.name_of(*node), "all hints for it are delivered");
-            }
-            Notice::Left => {
-                tracing::warn!("this node is no member of its cluster any more: it serves nothing; stop it");
-            }
-            Notice::Dismissed => {
-                tracing::info!("the operation that was to admit this node was taken back: it waits again");
-            }
-            Notice::Draining { is_draining: true } => {
-                tracing::info!(
-                    "this node leaves its work to others, until it is told otherwise or started again"
-                );
-            }
-            Notice::Draining { is_draining: false } => tracing::info!("this node does its share again"),
-            Notice::Warning(words) => tracing::warn!("{words}"),
-            Notice::Defect(words) => tracing::error!("a defect of this program, please report it: {words}"),
-        }
+        self.auditor.answered(asked, result, version, move || to.send(Reply::Admin(told)));
     }
 
     /// Takes addresses and version from the state in force, if there is one.
@@ -508,6 +399,40 @@ impl Runtime {
             .and_then(|members| members.get(&node))
             .map_or_else(|| node.to_string(), |member| member.name.to_string())
     }
+}
+
+/// The node's own task.
+async fn serve(runtime: &RwLock<Runtime>, mut inbox: Inbox) -> Ended {
+    let (mut batch, mut alarm) = (Vec::with_capacity(BATCH_MAX), Alarm::new());
+    loop {
+        let is_full = batch.len() >= BATCH_MAX;
+        let stop_by = {
+            let mut runtime = runtime.write().await;
+            if let Some(ended) = runtime.take_turn(&mut batch) {
+                return ended;
+            }
+            let own = runtime.load_at.min(runtime.recorder.rolls_at());
+            alarm.set(runtime.clocks.at(runtime.node.deadline().map_or(own, |deadline| deadline.min(own))));
+            runtime.stop_by
+        };
+        if is_full {
+            tokio::task::yield_now().await;
+        }
+        tokio::select! {
+            biased;
+            () = patience(stop_by) => return Ended::Stopped,
+            happened = inbox.first() => match happened {
+                Some(happened) => batch.push(happened),
+                None => return Ended::Stopped,
+            },
+            () = alarm.rings() => {}
+        }
+        inbox.rest(&mut batch);
+    }
+}
+
+fn worker_of(worker: &mut Mutex<Worker>) -> &mut Worker {
+    worker.get_mut().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Waits until then; for ever if nobody has said when.

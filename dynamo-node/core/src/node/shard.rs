@@ -1,0 +1,308 @@
+//! Shard: the gets and puts of some partitions. Each shard can run on a thread of its own.
+//!
+//! A shard changes only itself, and reads the rest of the node. It notes what the node has to learn in a report, which the node takes
+//! before it does anything else. So shards that run side by side, between two turns of the node, do what they would do one after the
+//! other.
+
+use std::collections::VecDeque;
+
+use shared::id::NodeId;
+use shared::level::Durability;
+use shared::wire::look::Counters;
+
+use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
+use crate::context::Background;
+use crate::entropy::Entropy;
+use crate::ids::{Ids, ShardId, Ticket};
+use crate::input::Input;
+use crate::message::{Body, Envelope};
+use crate::pending::{Pending, PendingTable, ReplicaStep};
+use crate::replica;
+use crate::row::Row;
+use crate::small::SmallMap;
+use crate::store::{Outcome, StoreFailure};
+use crate::time::Instant;
+use crate::view::View;
+
+/// The operations under way for some partitions.
+#[derive(Debug)]
+pub struct Shard {
+    pub(super) coordinator: Coordinator,
+    pub(super) pending: PendingTable,
+    /// Whether the store merges tables at this moment. It keeps to the share of background work by itself.
+    pub(super) is_merging: bool,
+    ids: Ids,
+    own: VecDeque<Body>,
+    report: Report,
+}
+
+/// What the node has not heard yet.
+#[derive(Debug, Default)]
+struct Report {
+    is_new: bool,
+    counters: Counters,
+    damaged: Vec<Row>,
+    /// Work of the store whose completions go to other rooms.
+    handed_over: Vec<(Ticket, Pending)>,
+    /// When each member was last heard.
+    heard: SmallMap<NodeId, Instant>,
+    /// How long the store took for each request, in microseconds, and whether background work was under way.
+    latencies: Vec<(u64, bool)>,
+    /// Whether a put may have left a hint that the last count missed.
+    recounts_hints: bool,
+}
+
+impl Shard {
+    pub(super) fn new(life: u64, id: ShardId) -> Self {
+        Self {
+            coordinator: Coordinator::default(),
+            pending: PendingTable::default(),
+            is_merging: false,
+            ids: Ids::of_shard(life, id),
+            own: VecDeque::new(),
+            report: Report::default(),
+        }
+    }
+
+    /// When it next wants an [`Input::Tick`].
+    pub fn deadline(&self) -> Option<Instant> {
+        self.coordinator.deadline()
+    }
+
+    /// Whether the node has to act on its report, and should be given a turn.
+    pub fn has_news(&self) -> bool {
+        !self.report.damaged.is_empty()
+    }
+
+    /// Handles an input that [`Input::shard`] names this shard for, a tick, or news of merging. An input that changes more than the shard is handed back
+    /// untouched, for [`Node::handle`].
+    pub fn handle(
+        &mut self,
+        node: &Node,
+        entropy: &mut Entropy,
+        now: Now,
+        input: Input,
+        effects: &mut Effects,
+    ) -> Option<Input> {
+        let mut turn = Turn { shard: self, node, entropy, now, effects };
+        match input {
+            Input::Client(call, request) => turn.run(|coordinator, cx, view| match view {
+                Some(view) => coordinator.begin(cx, view, Caller::Client(call), request),
+                None => node.refuse(cx, Caller::Client(call)),
+            }),
+            Input::Relay(call, request) => turn.run(|coordinator, cx, view| match view {
+                Some(view) => coordinator.relay(cx, view, Caller::Client(call), request),
+                None => node.refuse(cx, Caller::Client(call)),
+            }),
+            Input::Peer(envelope) if node.is_routine(&envelope) => {
+                let Envelope { from, body, .. } = envelope;
+                turn.shard.report.heard.insert(from, now.monotonic);
+                turn.hear(from, body);
+            }
+            Input::Applied(ticket, outcome) => turn.applied(ticket, outcome),
+            Input::Synced(ticket, durability) => turn.synced(ticket, durability),
+            Input::Tick => turn.run(|coordinator, cx, view| {
+                if let Some(view) = view {
+                    coordinator.tick(cx, view);
+                }
+            }),
+            Input::Merging(is_merging) => turn.shard.is_merging = is_merging,
+            input => return Some(input),
+        }
+        None
+    }
+}
+
+/// A shard at work.
+pub(super) struct Turn<'a> {
+    shard: &'a mut Shard,
+    node: &'a Node,
+    entropy: &'a mut Entropy,
+    now: Now,
+    effects: &'a mut Effects,
+}
+
+impl Turn<'_> {
+    /// Lets the coordinator or the replica act, and then hears what they said to this node itself.
+    #[inline]
+    pub(super) fn run(&mut self, act: impl FnOnce(&mut Coordinator, &mut Context<'_>, Option<View<'_>>)) {
+        let (Shard { coordinator, pending, ids, own, report, .. }, node) = (&mut *self.shard, self.node);
+        report.is_new = true;
+        let mut cx = Context {
+            now: self.now,
+            me: &node.me,
+            boot: node.boot,
+            edition: node.base.map(|base| base.edition),
+            is_draining: node.members.draining_since.is_some(),
+            config: &node.config,
+            ids,
+            entropy: self.entropy,
+            pending,
+            background: Background::HandedOver(&mut report.handed_over),
+            counters: &mut report.counters,
+            effects: self.effects,
+            own,
+            damaged: &mut report.damaged,
+        };
+        let view = view!(node);
+        act(coordinator, &mut cx, view);
+        while let (Some(body), Some(view)) = (cx.own.pop_front(), view) {
+            hear(coordinator, &mut cx, view, node.me.node, body);
+        }
+    }
+
+    /// A member says something of a row, or to an operation of this shard.
+    pub(super) fn hear(&mut self, from: NodeId, body: Body) {
+        self.run(|coordinator, cx, view| {
+            if let Some(view) = view {
+                hear(coordinator, cx, view, from, body);
+            }
+        });
+    }
+
+    fn applied(&mut self, ticket: Ticket, outcome: Outcome) {
+        let is_read = matches!(outcome, Outcome::Query(_));
+        let pending = if is_read { self.ended(ticket) } else { self.shard.pending.get_mut(ticket).cloned() };
+        let node = self.node;
+        // A put may have left a hint here that a look came before.
+        self.shard.report.recounts_hints |= !is_read
+            && matches!(pending, Some(Pending::Coordinator(_)))
+            && view!(node).is_some_and(|view| view.state().is_leaving(node.me.node));
+        self.run(|coordinator, cx, view| match (pending, view) {
+            (Some(Pending::Coordinator(op)), Some(view)) => coordinator.applied(cx, view, op, outcome),
+            (Some(Pending::Replica(step)), Some(view)) => replica::applied(cx, view, &step, outcome),
+            _ => {}
+        });
+    }
+
+    fn synced(&mut self, ticket: Ticket, durability: Durability) {
+        let pending = self.ended(ticket);
+        self.run(|coordinator, cx, view| match (pending, view) {
+            (Some(Pending::Coordinator(op)), Some(view)) => coordinator.synced(cx, view, op, durability),
+            (Some(Pending::Replica(step)), Some(_)) => replica::synced(cx, &step, durability),
+            _ => {}
+        });
+    }
+
+    /// The store has failed something. Says whether anybody waited for it.
+    pub(super) fn failed(&mut self, ticket: Ticket, failure: StoreFailure) -> bool {
+        let Some(pending) = self.ended(ticket) else { return false };
+        self.run(|coordinator, cx, view| match (pending, view) {
+            (Pending::Coordinator(op), Some(view)) => coordinator.failed(cx, view, op, failure),
+            (Pending::Replica(step), view) => {
+                if let (ReplicaStep::Read { row, .. }, StoreFailure::Damaged(_), Some(view)) = (&step, &failure, view) {
+                    coordinator.damaged(cx, view, row);
+                }
+                replica::failed(cx, &step, &failure);
+            }
+            _ => {}
+        });
+        true
+    }
+
+    /// The store is done with something. Says who has waited for it.
+    fn ended(&mut self, ticket: Ticket) -> Option<Pending> {
+        let (pending, since) = self.shard.pending.remove(ticket)?;
+        let took_us = self.now.monotonic.0.saturating_sub(since.0);
+        let is_disturbed = self.shard.is_merging || self.node.admission.is_under_way();
+        self.shard.report.latencies.push((took_us, is_disturbed));
+        Some(pending)
+    }
+}
+
+fn hear(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
+    match body {
+        Body::Replicate(asked) => replica::take(cx, view, from, asked),
+        Body::Read { op, row, epoch, known } => {
+            replica::read(cx, view, from, replica::Asked { op, row, epoch, known });
+        }
+        Body::Forward { op, request } => coordinator.begin(cx, view, Caller::Node(from, op), *request),
+        body => coordinator.hear(cx, view, from, body),
+    }
+}
+
+impl Node {
+    /// Takes the shards out, to be run beside each other. They have to be back before the node handles anything.
+    pub fn lend_shards(&mut self) -> Vec<Shard> {
+        std::mem::take(&mut self.shards)
+    }
+
+    /// Takes back what [`Self::lend_shards`] gave, in the same order.
+    pub fn return_shards(&mut self, shards: Vec<Shard>) {
+        assert_eq!(shards.len(), self.config.shards.get(), "every shard comes back");
+        self.shards = shards;
+    }
+
+    /// Gives an input to its shard; hands it back if it is none's, or changes more.
+    pub(super) fn offer_to_shard(&mut self, now: Now, input: Input, effects: &mut Effects) -> Option<Input> {
+        let Some(id) = input.shard(self.config.shards) else { return Some(input) };
+        let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
+        let left = match shards.get_mut(id.index()) {
+            Some(shard) => shard.handle(self, &mut entropy, now, input, effects),
+            None => Some(input),
+        };
+        (self.shards, self.entropy) = (shards, entropy);
+        left
+    }
+
+    /// Gives one shard a turn within the node's own.
+    pub(super) fn in_shard(&mut self, id: ShardId, now: Now, effects: &mut Effects, work: impl FnOnce(Turn<'_>)) {
+        let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
+        if let Some(shard) = shards.get_mut(id.index()) {
+            work(Turn { shard, node: self, entropy: &mut entropy, now, effects });
+        }
+        (self.shards, self.entropy) = (shards, entropy);
+        self.take_reports(now);
+    }
+
+    /// Tells the operations of every shard, if this node is a member.
+    pub(super) fn tell_coordinators(
+        &mut self,
+        now: Now,
+        effects: &mut Effects,
+        tell: &dyn Fn(&mut Coordinator, &mut Context<'_>, View<'_>),
+    ) {
+        for id in self.config.shards.ids() {
+            self.in_shard(id, now, effects, |mut turn| {
+                turn.run(|coordinator, cx, view| view.into_iter().for_each(|view| tell(coordinator, cx, view)));
+            });
+        }
+    }
+
+    /// Learns what the shards did since the last time.
+    pub(super) fn take_reports(&mut self, now: Now) {
+        for report in self.shards.iter_mut().map(|shard| &mut shard.report).filter(|report| report.is_new) {
+            let Report { is_new, counters, damaged, handed_over, heard, latencies, recounts_hints } = report;
+            *is_new = false;
+            self.counters = self.counters.plus(&std::mem::take(counters));
+            self.damaged.append(damaged);
+            for (ticket, pending) in handed_over.drain(..) {
+                if pending.is_background() {
+                    self.admission.begins(ticket);
+                }
+                self.pending.insert(ticket, pending, now.monotonic, 0);
+            }
+            heard.iter().for_each(|(&node, &at)| self.members.liveness.heard_again(node, at));
+            heard.clear();
+            latencies.drain(..).for_each(|(took_us, is_disturbed)| self.admission.answered(took_us, is_disturbed));
+            if std::mem::take(recounts_hints) {
+                self.hints.recount();
+            }
+        }
+    }
+
+    /// Whether an envelope tells nothing new of its sender, who is a member that is up and has the state that is in force here.
+    fn is_routine(&self, envelope: &Envelope) -> bool {
+        let Envelope { from, boot, to, edition, is_draining, .. } = *envelope;
+        to == self.me.node
+            && !self.has_left
+            && self.base.is_some_and(|base| edition == Some(base.edition))
+            && self.members.liveness.is_known(from, boot, edition, is_draining)
+    }
+
+    /// Answers a client of a node that is no member.
+    fn refuse(&self, cx: &mut Context<'_>, caller: Caller) {
+        let node = cx.name();
+        cx.answer(caller, 0, Err(if self.has_left { Failure::Left { node } } else { Failure::Waiting { node } }));
+    }
+}

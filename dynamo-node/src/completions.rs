@@ -1,0 +1,116 @@
+//! Completions: what the store has done, on its way to the shards and the node, in the order in which it was told.
+//!
+//! The core relies on that order. A loss comes before whatever was read without the lost rows, and a read before the refill that followed
+//! it. Shards do not depend on each other, so only a completion for the node holds others up: everything after it waits for the node's
+//! turn, too.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use dynamo_core::ids::{ShardCount, ShardId};
+
+use crate::store::Completion;
+
+/// Completions as they were told together.
+type Batches = Vec<Vec<Completion>>;
+
+/// The queues of a node.
+#[derive(Debug)]
+pub(crate) struct Completions {
+    shards: ShardCount,
+    queues: Mutex<Queues>,
+}
+
+#[derive(Debug)]
+struct Queues {
+    of_shards: Vec<Batches>,
+    /// Told after all that the shards have.
+    of_node: Batches,
+}
+
+impl Completions {
+    pub(crate) fn new(shards: ShardCount) -> Self {
+        let queues = Queues { of_shards: vec![Vec::new(); shards.get()], of_node: Vec::new() };
+        Self { shards, queues: Mutex::new(queues) }
+    }
+
+    /// Queues them, and wakes whoever had none: a shard, or with `None` the node.
+    pub(crate) fn add(&self, told: Vec<Completion>, wake: impl Fn(Option<ShardId>)) {
+        let shard_of = |completion: &Completion| completion.shard(self.shards);
+        let Some(first) = told.first().map(shard_of) else { return };
+        let is_for_node = told.iter().any(|completion| shard_of(completion).is_none());
+        let is_mixed = told.iter().any(|completion| shard_of(completion) != first);
+        let mut queues = self.lock();
+        let is_for_node = is_for_node || !queues.of_node.is_empty();
+        let mut woken = Vec::new();
+        let mut push = |shard: Option<ShardId>, batch: Vec<Completion>| {
+            let Queues { of_shards, of_node } = &mut *queues;
+            let queue = shard.and_then(|shard| of_shards.get_mut(shard.index())).unwrap_or(of_node);
+            woken.extend(queue.is_empty().then_some(shard));
+            queue.push(batch);
+        };
+        if is_for_node || !is_mixed {
+            push(first.filter(|_| !is_for_node), told);
+        } else {
+            let mut sorted = vec![Vec::new(); self.shards.get()];
+            for completion in told {
+                let batch = shard_of(&completion).and_then(|shard| sorted.get_mut(shard.index()));
+                batch.expect("each is for a shard of this node").push(completion);
+            }
+            let sorted = self.shards.ids().zip(sorted).filter(|(_, batch)| !batch.is_empty());
+            sorted.for_each(|(shard, batch)| push(Some(shard), batch));
+        }
+        drop(queues);
+        woken.into_iter().for_each(wake);
+    }
+
+    /// What a shard may handle by itself. It has to do so before the node has its next turn.
+    pub(crate) fn take(&self, shard: ShardId) -> Batches {
+        self.lock().of_shards.get_mut(shard.index()).map(std::mem::take).unwrap_or_default()
+    }
+
+    /// All there are, for a turn of the node.
+    pub(crate) fn take_all(&self) -> Batches {
+        let Queues { of_shards, of_node } = &mut *self.lock();
+        of_shards.iter_mut().chain([of_node]).flat_map(std::mem::take).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Queues> {
+        // Nothing in here panics halfway through a change.
+        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use dynamo_core::store::{Ticket, TokenRange};
+    use shared::level::Durability;
+    use shared::token::Token;
+
+    use super::*;
+
+    /// A completion for one of two shards, told from others by its number.
+    fn synced(shard: ShardId, number: usize) -> Completion {
+        let tickets = (0..).map(Ticket).filter(|ticket| ticket.shard(ShardCount::up_to(2)) == Some(shard));
+        Completion::Synced(tickets.into_iter().nth(number).unwrap(), Durability::Synced)
+    }
+
+    #[test]
+    fn no_shard_hears_anything_before_a_loss_that_was_told_earlier() {
+        let shards = ShardCount::up_to(2);
+        let [one, other] = shards.ids().collect::<Vec<_>>()[..] else { panic!("there are two") };
+        let (completions, woken) = (Completions::new(shards), RefCell::new(Vec::new()));
+        let add = |told| completions.add(told, |who| woken.borrow_mut().push(who));
+        let lost = Completion::Lost(TokenRange { first: Token(0), last: Token(9) });
+        add(vec![synced(one, 0), synced(other, 0), synced(one, 1)]);
+        add(vec![lost.clone()]);
+        add(vec![synced(one, 2)]);
+        assert_eq!(woken.take(), [Some(one), Some(other), None]);
+        assert_eq!(completions.take(one).concat(), [synced(one, 0), synced(one, 1)]);
+        assert_eq!(completions.take_all().concat(), [synced(other, 0), lost, synced(one, 2)]);
+
+        add(vec![synced(one, 3)]);
+        assert_eq!((woken.take(), completions.take(one).concat()), (vec![Some(one)], vec![synced(one, 3)]));
+    }
+}

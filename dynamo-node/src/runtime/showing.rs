@@ -1,0 +1,116 @@
+//! What the runtime shows of the node: answers to onlookers, the sample of each second, lines of the log.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use dynamo_core::effect::Notice;
+use dynamo_transport::Responder;
+use shared::wire::look::{LookResult, NodeStatus, Seen};
+use shared::wire::telemetry::StoredRange;
+
+use super::Runtime;
+use crate::inbox::answer;
+use crate::server;
+use crate::store::RangeSize;
+use crate::telemetry::Observed;
+
+impl Runtime {
+    /// Fills in what only the daemon knows.
+    pub(super) fn show(&self, mut result: LookResult, responder: Responder) {
+        match &mut result {
+            Ok(Seen::Whoami(whoami)) => {
+                whoami.serial = Some(self.endpoint.serial());
+            }
+            Ok(Seen::Status(status)) => {
+                self.fill_in(status);
+                status.vitals = Some(Box::new(self.monitor.vitals(self.clocks.now(), status)));
+            }
+            Ok(Seen::Hints(view)) => {
+                let bytes = self.store.hint_bytes_by_owner();
+                for kept in &mut view.kept {
+                    kept.bytes = bytes.get(&kept.owner).copied();
+                }
+            }
+            Ok(Seen::Repair(status)) => status.quarantined = self.store.status().quarantined,
+            Ok(_) | Err(_) => {}
+        }
+        answer(responder, &result);
+    }
+
+    fn fill_in(&self, status: &mut NodeStatus) {
+        status.whoami.serial = Some(self.endpoint.serial());
+        let seen = self.endpoint.counters();
+        status.counters.refused_connections = server::refused_connections(&seen);
+        status.counters.malformed_frames = seen.malformed_frames;
+        status.counters.refused_requests += self.reception.refused_requests.load(Relaxed);
+        let damaged = &mut status.counters.damaged_records;
+        *damaged = self.store.damaged_records().max(*damaged);
+        status.store = self.store.status();
+    }
+
+    /// What is stored of each range of the ring that holds anything.
+    fn stored(&self) -> Vec<StoredRange> {
+        let sizes = (0..=u8::MAX).zip(self.store.bytes_by_range());
+        let held = sizes.filter(|(_, size)| size.records > 0);
+        held.map(|(range, RangeSize { records, bytes })| StoredRange { range, records, bytes }).collect()
+    }
+
+    /// Completes the last second's sample with how things stand; `None`: there is no cluster yet.
+    pub(super) fn observe(&mut self, status: Option<NodeStatus>) {
+        let observed = status.map(|mut status| {
+            self.fill_in(&mut status);
+            self.monitor.observe(self.clocks.now(), &status, self.store.syncs());
+            self.describe();
+            Observed {
+                ring_version: self.node.declared().map_or(0, |declared| declared.state.ring_version),
+                status,
+                transfers: std::mem::take(&mut self.transfers),
+                calls_under_way: self.calls_under_way(),
+                envelopes_dropped: self.peers.dropped(),
+                resident_bytes: None,
+                stored: self.stored(),
+            }
+        });
+        self.archiver.complete(self.clocks.now().monotonic, observed);
+    }
+
+    pub(super) fn publish(&mut self, notice: &Notice) {
+        if matches!(notice, Notice::Adopted { .. }) {
+            self.adopt();
+        }
+        self.log(notice);
+    }
+
+    pub(super) fn log(&self, notice: &Notice) {
+        match notice {
+            Notice::Adopted { version } => {
+                let transition = self.node.declared().and_then(|declared| declared.state.transition.as_ref());
+                let operation = transition.map(|transition| tracing::field::display(transition.operation));
+                tracing::info!(version, operation, "a cluster state is in force");
+            }
+            Notice::Forked { node } => {
+                tracing::error!(peer = %self.name_of(*node), "it has a cluster state of another line than ours");
+            }
+            Notice::Liveness { node, liveness } => {
+                tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "liveness");
+            }
+            Notice::Compared => tracing::info!("every partition held here has been compared"),
+            Notice::HandoffDone { node } => {
+                tracing::info!(peer = %self.name_of(*node), "all hints for it are delivered");
+            }
+            Notice::Left => {
+                tracing::warn!("this node is no member of its cluster any more: it serves nothing; stop it");
+            }
+            Notice::Dismissed => {
+                tracing::info!("the operation that was to admit this node was taken back: it waits again");
+            }
+            Notice::Draining { is_draining: true } => {
+                tracing::info!(
+                    "this node leaves its work to others, until it is told otherwise or started again"
+                );
+            }
+            Notice::Draining { is_draining: false } => tracing::info!("this node does its share again"),
+            Notice::Warning(words) => tracing::warn!("{words}"),
+            Notice::Defect(words) => tracing::error!("a defect of this program, please report it: {words}"),
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! Worker: the task of one shard. It takes the requests, messages and completions of the shard's partitions, and sends what comes of them.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use dynamo_core::effect::{Effect, Effects, Reply};
+use dynamo_core::entropy::Entropy;
+use dynamo_core::ids::{CallId, ShardId};
+use dynamo_core::input::Input;
+use dynamo_core::message::Envelope;
+use dynamo_core::node::Shard;
+use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
+use dynamo_core::time::{Instant, Now};
+use rustc_hash::FxHashMap;
+use shared::id::{Boot, NodeId};
+use shared::wire::client::Response;
+use tokio::sync::RwLock;
+
+use super::Runtime;
+use crate::clocks::Alarm;
+use crate::inbox::{BATCH_MAX, ClientAsk, ForShard, Happened, Inbox, ReplyTo};
+use crate::store::Store;
+use crate::telemetry::Recorder;
+use crate::telemetry::recorder::Second;
+
+/// The number of a call is a count times this, plus the place of its worker.
+const CALLS_APART: usize = 8;
+
+/// What belongs to one shard.
+pub(crate) struct Worker {
+    pub(super) id: ShardId,
+    /// `None` during a turn of the node.
+    pub(super) shard: Option<Shard>,
+    /// When its task wakes at the latest.
+    pub(super) wakes_at: Option<Instant>,
+    /// Requests under way.
+    pub(super) calls: FxHashMap<CallId, ReplyTo>,
+    /// Who was heard since the node's last turn, and when last.
+    pub(super) heard: Vec<(NodeId, Boot, Now)>,
+    pub(super) recorder: Recorder,
+    /// A second that is over, until the node takes it.
+    ended: Option<Second>,
+    last_call: CallId,
+    entropy: Entropy,
+    effects: Effects,
+    store_work: StoreWork,
+}
+
+/// Works until it is aborted.
+pub(super) async fn work(runtime: Arc<RwLock<Runtime>>, id: ShardId, mut inbox: Inbox<ForShard>) {
+    let (mut batch, mut alarm) = (Vec::with_capacity(BATCH_MAX), Alarm::new());
+    loop {
+        tokio::select! {
+            biased;
+            happened = inbox.first() => match happened {
+                Some(happened) => batch.push(happened),
+                None => return,
+            },
+            () = alarm.rings() => {}
+        }
+        let runtime = runtime.read().await;
+        inbox.rest(&mut batch);
+        let is_full = batch.len() >= BATCH_MAX;
+        let wakes_at = runtime.workers.get(id.index()).and_then(|worker| lock(worker).take_turn(&runtime, &mut batch));
+        if let Some(wakes_at) = wakes_at {
+            alarm.set(runtime.clocks.at(wakes_at));
+        }
+        drop(runtime);
+        if is_full {
+            tokio::task::yield_now().await;
+        }
+    }
+}
+
+/// A worker that panics ends the node, so nobody sees what it left half done.
+pub(super) fn lock(worker: &Mutex<Worker>) -> MutexGuard<'_, Worker> {
+    worker.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Worker {
+    /// One that has no shard yet. `seed` is 256 random bits.
+    pub(crate) fn new(id: ShardId, now: Now, seed: [u8; 32]) -> Self {
+        Self {
+            id,
+            shard: None,
+            wakes_at: None,
+            calls: FxHashMap::default(),
+            heard: Vec::new(),
+            recorder: Recorder::new(now),
+            ended: None,
+            last_call: CallId(id.index() as u64),
+            entropy: Entropy::new(seed),
+            effects: Effects::default(),
+            store_work: StoreWork::default(),
+        }
+    }
+
+    /// The place of the worker that took a request on.
+    pub(super) fn index_of(call: CallId) -> usize {
+        usize::try_from(call.0 % CALLS_APART as u64).unwrap_or_default()
+    }
+
+    /// What was counted up to the second that runs now.
+    pub(super) fn take_second(&mut self, now: Now) -> Option<Second> {
+        self.roll(now);
+        self.ended.take()
+    }
+
+    fn roll(&mut self, now: Now) {
+        if self.ended.is_none() {
+            self.ended = self.recorder.roll(now);
+        }
+    }
+
+    /// Tells the shard what happened, and performs what it asks for. Says when it wants the next turn.
+    fn take_turn(&mut self, runtime: &Runtime, batch: &mut Vec<ForShard>) -> Option<Instant> {
+        let (now, doors) = (runtime.clocks.now(), &runtime.reception.doors);
+        self.roll(now);
+        self.tell(runtime, now, Input::Merging(runtime.store.is_merging()));
+        if self.shard.as_ref()?.deadline().is_some_and(|deadline| deadline <= now.monotonic) {
+            self.tell(runtime, now, Input::Tick);
+        }
+        for completion in doors.completions.take(self.id).into_iter().flatten() {
+            if let Ok(input) = completion.into_input() {
+                self.tell(runtime, now, input);
+            }
+        }
+        let mut with_news = Vec::new();
+        for happened in batch.drain(..) {
+            match happened {
+                ForShard::Woken => {}
+                ForShard::Said(envelopes) => {
+                    with_news.extend(envelopes.into_iter().filter_map(|envelope| self.hear(runtime, now, envelope)));
+                }
+                ForShard::Asked(asks) => {
+                    for ask in asks {
+                        let input = self.call(ask);
+                        self.tell(runtime, now, input);
+                    }
+                }
+            }
+        }
+        self.perform(runtime, now);
+        let shard = self.shard.as_ref()?;
+        if !with_news.is_empty() || shard.has_news() || runtime.stop_by.is_some() {
+            // A node that has ended has no use for them.
+            _ = doors.done.send(Happened::Said(with_news));
+        }
+        self.wakes_at = shard.deadline();
+        self.wakes_at
+    }
+
+    fn tell(&mut self, runtime: &Runtime, now: Now, input: Input) -> Option<Input> {
+        self.shard.as_mut()?.handle(&runtime.node, &mut self.entropy, now, input, &mut self.effects)
+    }
+
+    /// Hands back an envelope that has news of its sender: those are for the node.
+    fn hear(&mut self, runtime: &Runtime, now: Now, envelope: Envelope) -> Option<Envelope> {
+        let heard = (envelope.from, envelope.boot, now);
+        if let Some(Input::Peer(envelope)) = self.tell(runtime, now, Input::Peer(envelope)) {
+            return Some(envelope);
+        }
+        match self.heard.iter_mut().find(|(node, ..)| *node == heard.0) {
+            Some(known) => *known = heard,
+            None => self.heard.push(heard),
+        }
+        None
+    }
+
+    fn call(&mut self, ClientAsk { request, is_relayed, to }: ClientAsk) -> Input {
+        self.last_call.0 += CALLS_APART as u64;
+        let call = self.last_call;
+        tracing::trace!(call = call.0, request = %request.id, "a request is taken on");
+        self.calls.insert(call, to);
+        if is_relayed { Input::Relay(call, request) } else { Input::Client(call, request) }
+    }
+
+    fn perform(&mut self, runtime: &Runtime, now: Now) {
+        let mut work = std::mem::take(&mut self.store_work);
+        while !self.effects.is_empty() {
+            let mut effects = std::mem::take(&mut self.effects);
+            for effect in effects.drain() {
+                match effect {
+                    Effect::Send(envelope) => runtime.peers.send(&envelope),
+                    Effect::Store(ticket, op) => work.add(&runtime.store, ticket, op),
+                    Effect::Reply(call, Reply::Client(response)) => self.reply(call, response),
+                    Effect::Measure(measure) => self.recorder.measure(&measure),
+                    Effect::Publish(notice) => runtime.log(&notice),
+                    Effect::Reply(..) | Effect::Introduce(..) => tracing::error!(?effect, "no shard should ask for this"),
+                }
+            }
+            // Its room is kept for the next time.
+            self.effects = effects;
+            for input in work.submit(&runtime.store) {
+                self.tell(runtime, now, input);
+            }
+        }
+        self.store_work = work;
+    }
+
+    /// Answers a client.
+    pub(super) fn reply(&mut self, call: CallId, response: Response) {
+        if let Err(failure) = &response.result {
+            tracing::debug!(call = call.0, code = failure.code(), %failure, "a request has failed");
+        }
+        if let Some(to) = self.calls.remove(&call) {
+            to.send(Reply::Client(response));
+        }
+    }
+}
+
+/// What one turn has for the store, gathered so that each lane is woken once.
+#[derive(Default)]
+pub(super) struct StoreWork {
+    ops: Vec<(Ticket, StoreOp)>,
+    found: Vec<(Ticket, Found)>,
+}
+
+impl StoreWork {
+    pub(super) fn add(&mut self, store: &Store, ticket: Ticket, op: StoreOp) {
+        let found = if let StoreOp::Query(query) = &op { store.glance(query) } else { None };
+        match found {
+            Some(found) => self.found.push((ticket, found)),
+            None => self.ops.push((ticket, op)),
+        }
+    }
+
+    /// Gives the store what needs a lane, and hands out what it could tell at once.
+    pub(super) fn submit(&mut self, store: &Store) -> impl Iterator<Item = Input> + use<'_> {
+        if !self.ops.is_empty() {
+            store.submit(self.ops.drain(..));
+        }
+        self.found.drain(..).map(|(ticket, found)| Input::Applied(ticket, Outcome::Query(found)))
+    }
+}
