@@ -22,31 +22,39 @@ pub(crate) struct Completions {
 
 #[derive(Debug)]
 struct Queues {
-    of_shards: Vec<Batches>,
+    of_shards: Vec<Queue>,
     /// Told after all that the shards have.
-    of_node: Batches,
+    of_node: Queue,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Queue {
+    batches: Batches,
+    is_woken: bool,
 }
 
 impl Completions {
     pub(crate) fn new(shards: ShardCount) -> Self {
-        let queues = Queues { of_shards: vec![Vec::new(); shards.get()], of_node: Vec::new() };
+        let queues = Queues { of_shards: vec![Queue::default(); shards.get()], of_node: Queue::default() };
         Self { shards, queues: Mutex::new(queues) }
     }
 
-    /// Queues them, and wakes whoever had none: a shard, or with `None` the node.
+    /// Queues them, and wakes whoever has to act on them: a shard, or with `None` the node.
     pub(crate) fn add(&self, told: Vec<Completion>, wake: impl Fn(Option<ShardId>)) {
         let shard_of = |completion: &Completion| completion.shard(self.shards);
         let Some(first) = told.first().map(shard_of) else { return };
         let is_for_node = told.iter().any(|completion| shard_of(completion).is_none());
         let is_mixed = told.iter().any(|completion| shard_of(completion) != first);
         let mut queues = self.lock();
-        let is_for_node = is_for_node || !queues.of_node.is_empty();
+        let is_for_node = is_for_node || !queues.of_node.batches.is_empty();
         let mut woken = Vec::new();
         let mut push = |shard: Option<ShardId>, batch: Vec<Completion>| {
             let Queues { of_shards, of_node } = &mut *queues;
             let queue = shard.and_then(|shard| of_shards.get_mut(shard.index())).unwrap_or(of_node);
-            woken.extend(queue.is_empty().then_some(shard));
-            queue.push(batch);
+            let is_urgent = shard.is_none() || !batch.iter().all(Completion::can_wait_for_sync);
+            woken.extend((is_urgent && !queue.is_woken).then_some(shard));
+            queue.is_woken |= is_urgent;
+            queue.batches.push(batch);
         };
         if is_for_node || !is_mixed {
             push(first.filter(|_| !is_for_node), told);
@@ -65,13 +73,13 @@ impl Completions {
 
     /// What a shard may handle by itself. It has to do so before the node has its next turn.
     pub(crate) fn take(&self, shard: ShardId) -> Batches {
-        self.lock().of_shards.get_mut(shard.index()).map(std::mem::take).unwrap_or_default()
+        self.lock().of_shards.get_mut(shard.index()).map(std::mem::take).unwrap_or_default().batches
     }
 
     /// All there are, for a turn of the node.
     pub(crate) fn take_all(&self) -> Batches {
         let Queues { of_shards, of_node } = &mut *self.lock();
-        of_shards.iter_mut().chain([of_node]).flat_map(std::mem::take).collect()
+        of_shards.iter_mut().chain([of_node]).flat_map(|queue| std::mem::take(queue).batches).collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, Queues> {

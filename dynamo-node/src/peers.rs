@@ -16,11 +16,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use dynamo_core::message::Envelope;
-use dynamo_transport::{Connection, Endpoint, LinkError};
+use dynamo_transport::{Connection, Endpoint, LinkError, Tells};
 use shared::id::{Boot, NodeId};
 use shared::order::InsertAll;
 use shared::wire::Plane;
-use shared::wire::protocol::encode_for;
+use shared::wire::protocol::{encode_for, encode_onto};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
@@ -48,6 +48,10 @@ pub(crate) struct Peers {
     dropped: AtomicU64,
     seeds: Seeds,
 }
+
+/// What one turn says to other nodes, gathered for each of them.
+#[derive(Debug, Default)]
+pub(crate) struct Outbox(Vec<(NodeId, Tells)>);
 
 #[derive(Debug)]
 struct Peer {
@@ -142,6 +146,39 @@ impl Peers {
         }
     }
 
+    /// The same, together with the rest of a turn: at [`Self::flush`] at the latest.
+    pub(crate) fn gather(&self, envelope: &Envelope, outbox: &mut Outbox) {
+        let Some(connection) = self.connection(envelope.to) else { return self.send(envelope) };
+        let tells = outbox.of(envelope.to);
+        let is_taken = match tells.add(|frames| encode_onto(connection.protocol(), envelope, frames)) {
+            Ok(Some(long)) => connection.try_tell(long).is_ok(),
+            added => added.is_ok(),
+        };
+        if !is_taken {
+            self.dropped.fetch_add(1, Relaxed);
+        }
+        if tells.is_full() {
+            self.flush(outbox);
+        }
+    }
+
+    /// Sends what was gathered.
+    pub(crate) fn flush(&self, outbox: &mut Outbox) {
+        for (node, tells) in outbox.0.iter_mut().take_while(|(_, tells)| tells.count() > 0) {
+            if self.connection(*node).is_none_or(|connection| connection.try_tell_all(tells).is_err()) {
+                self.dropped.fetch_add(tells.count(), Relaxed);
+            }
+            tells.clear();
+        }
+    }
+
+    fn connection(&self, node: NodeId) -> Option<&Connection> {
+        match &self.table.get(&node)?.link {
+            Link::Up(connection) => Some(connection),
+            Link::Early(_) | Link::Lost => None,
+        }
+    }
+
     /// The nodes to which a link stands.
     pub(crate) fn linked_nodes(&self) -> Vec<NodeId> {
         self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node).collect()
@@ -149,7 +186,7 @@ impl Peers {
 
     /// Sends what nobody misses if it does not go: an older release does not take it.
     pub(crate) fn offer(&self, envelope: &Envelope) {
-        if let Some(Link::Up(connection)) = self.table.get(&envelope.to).map(|peer| &peer.link) {
+        if let Some(connection) = self.connection(envelope.to) {
             tell(connection, envelope);
         }
     }
@@ -219,6 +256,20 @@ impl Peers {
         let dialer = tokio::spawn(dialer.keep()).abort_handle();
         let link = Link::Early(Mutex::default());
         Peer { address, nudge, dialer, link, is_member: false, boot: Boot::default() }
+    }
+}
+
+impl Outbox {
+    /// Those in use come first. The room of the others is taken for any node, so that there are no more than one turn needs.
+    fn of(&mut self, to: NodeId) -> &mut Tells {
+        let place = self.0.iter().position(|(node, tells)| *node == to || tells.count() == 0);
+        let place = place.unwrap_or_else(|| {
+            self.0.push((to, Tells::default()));
+            self.0.len() - 1
+        });
+        let (node, tells) = self.0.get_mut(place).expect("it was found or put there");
+        *node = to;
+        tells
     }
 }
 

@@ -6,7 +6,9 @@
 use std::fmt;
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use byteview::ByteView;
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Longest key, in bytes. The storage engine fails at 64 KiB; a key is a name and has no need to come near.
 pub const KEY_BYTES_MAX: usize = 4 * 1024;
@@ -26,18 +28,21 @@ pub struct KeyLength {
 }
 
 /// The name of a value in its bucket: 1 to [`KEY_BYTES_MAX`] bytes of any kind.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "Bytes", into = "Bytes")]
-pub struct Key(Bytes);
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Key(ByteView);
 
 impl Key {
     /// A key of these bytes.
     pub fn new(bytes: impl Into<Bytes>) -> Result<Self, KeyLength> {
-        let bytes = bytes.into();
+        Self::copy_of(&bytes.into())
+    }
+
+    /// The same of borrowed bytes. A short key takes no memory of its own, and a long one is shared by its clones.
+    pub fn copy_of(bytes: &[u8]) -> Result<Self, KeyLength> {
         if bytes.is_empty() || bytes.len() > KEY_BYTES_MAX {
             return Err(KeyLength { bytes: bytes.len() });
         }
-        Ok(Self(bytes))
+        Ok(Self(ByteView::new(bytes)))
     }
 
     /// The bytes.
@@ -56,13 +61,48 @@ impl TryFrom<Bytes> for Key {
 
 impl From<Key> for Bytes {
     fn from(key: Key) -> Self {
-        key.0
+        Self::copy_from_slice(&key.0)
+    }
+}
+
+impl Serialize for Key {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Key {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_byte_buf(KeyBytes)
+    }
+}
+
+/// Takes what `Bytes` takes: bytes, text, or a list of numbers.
+struct KeyBytes;
+
+impl<'de> Visitor<'de> for KeyBytes {
+    type Value = Key;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("byte array")
+    }
+
+    fn visit_bytes<E: serde::de::Error>(self, bytes: &[u8]) -> Result<Key, E> {
+        Key::copy_of(bytes).map_err(E::custom)
+    }
+
+    fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Key, E> {
+        self.visit_bytes(text.as_bytes())
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Key, A::Error> {
+        self.visit_bytes(&Vec::deserialize(serde::de::value::SeqAccessDeserializer::new(list))?)
     }
 }
 
 impl fmt::Debug for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(&self.0, f)
+        fmt::Debug::fmt(&Bytes::copy_from_slice(&self.0), f)
     }
 }
 

@@ -68,6 +68,16 @@ const GIVERS: u64 = 32;
 pub struct Ticket(pub u64);
 
 impl Ticket {
+    /// The how-manieth of its giver it is.
+    pub(crate) fn number(self) -> u64 {
+        self.0 / GIVERS
+    }
+
+    /// Whether any shard waits for it.
+    pub(crate) fn is_of_shard(self) -> bool {
+        self.shard(ShardCount(ShardCount::MAX)).is_some()
+    }
+
     /// The shard that waits for it; `None`: the node does.
     pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
         shards.giver_of(self.0)
@@ -89,6 +99,11 @@ impl OpId {
     /// The shard that runs it, if it is one of this node's; `None`: another room does.
     pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
         shards.giver_of(self.sequence)
+    }
+
+    /// The how-manieth of its giver it is.
+    pub(crate) fn number(self) -> u64 {
+        self.sequence / GIVERS
     }
 }
 

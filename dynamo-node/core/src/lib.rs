@@ -31,6 +31,7 @@ pub mod entropy;
 pub mod flaws;
 mod hint;
 pub mod ids;
+mod in_flight;
 pub mod input;
 mod look;
 pub mod measure;

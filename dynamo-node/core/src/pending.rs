@@ -8,6 +8,7 @@ use shared::token::PartitionId;
 
 use crate::config::Config;
 use crate::ids::{CallId, OpId};
+use crate::in_flight::InFlight;
 use crate::store::Ticket;
 use crate::time::Instant;
 
@@ -73,7 +74,9 @@ struct Entry {
 /// Everything that the store has not finished.
 #[derive(Debug, Default)]
 pub(crate) struct PendingTable {
-    entries: BTreeMap<Ticket, Entry>,
+    /// What requests wait for. One shard has given out all these tickets.
+    of_requests: InFlight<Entry>,
+    others: BTreeMap<Ticket, Entry>,
     value_bytes: usize,
 }
 
@@ -81,30 +84,44 @@ impl PendingTable {
     /// The store is given work that holds so many bytes of values in memory.
     pub(crate) fn insert(&mut self, ticket: Ticket, pending: Pending, since: Instant, value_bytes: usize) {
         self.value_bytes += value_bytes;
-        self.entries.insert(ticket, Entry { pending, since, value_bytes });
+        let entry = Entry { pending, since, value_bytes };
+        if ticket.is_of_shard() {
+            self.of_requests.insert(ticket.number(), entry);
+        } else {
+            self.others.insert(ticket, entry);
+        }
     }
 
     /// Who waits for a ticket.
     pub(crate) fn get_mut(&mut self, ticket: Ticket) -> Option<&mut Pending> {
-        self.entries.get_mut(&ticket).map(|entry| &mut entry.pending)
+        let entry = if ticket.is_of_shard() {
+            self.of_requests.get_mut(ticket.number())
+        } else {
+            self.others.get_mut(&ticket)
+        };
+        entry.map(|entry| &mut entry.pending)
     }
 
     /// The store has finished: who has waited, and since when.
     pub(crate) fn remove(&mut self, ticket: Ticket) -> Option<(Pending, Instant)> {
-        let entry = self.entries.remove(&ticket)?;
+        let entry = if ticket.is_of_shard() {
+            self.of_requests.remove(ticket.number())
+        } else {
+            self.others.remove(&ticket)
+        }?;
         self.value_bytes -= entry.value_bytes;
         Some((entry.pending, entry.since))
     }
 
-    /// Forgets work whose completion nobody is to hear of.
+    /// Forgets work of the node whose completion nobody is to hear of.
     pub(crate) fn retain(&mut self, is_awaited: impl Fn(&Pending) -> bool) {
-        self.entries.retain(|_, entry| is_awaited(&entry.pending));
-        self.value_bytes = self.entries.values().map(|entry| entry.value_bytes).sum();
+        self.others.retain(|_, entry| is_awaited(&entry.pending));
+        self.value_bytes = self.others.values().map(|entry| entry.value_bytes).sum();
     }
 
     /// Whether the store is so far behind with this shard that one more write would only take memory.
     pub(crate) fn is_backlogged(&self, config: &Config) -> bool {
         self.value_bytes >= BACKLOG_BYTES_MAX / config.shards.get()
-            || (self.value_bytes > 0 && self.entries.len() >= config.shard_operations_max())
+            || (self.value_bytes > 0 && self.of_requests.len() >= config.shard_operations_max())
     }
 }

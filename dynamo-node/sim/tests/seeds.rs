@@ -2,6 +2,7 @@
 
 use std::thread;
 
+use dynamo_core::ids::ShardCount;
 use dynamo_sim::options::Options;
 use dynamo_sim::run::{Report, run};
 use dynamo_sim::sometimes::Sometimes;
@@ -12,6 +13,13 @@ const THREADS: u8 = 2;
 
 fn run_seed(seed: u64) -> Report {
     run(Options::of_seed(seed), Trace::default())
+}
+
+/// A run that found a violation, with the one shard that it had then.
+fn assert_clean(mut options: Options) {
+    options.setup.config.shards = ShardCount::ONE;
+    let report = run(options, Trace::default());
+    assert!(report.violations.is_empty(), "{report}");
 }
 
 #[test]
@@ -50,51 +58,44 @@ fn a_seed_run_twice_is_the_same_run() {
 /// answered with a digest at most once in a while to the same node; the rounds of gossip do the rest.
 #[test]
 fn who_is_slow_to_keep_a_state_is_not_told_of_it_in_an_avalanche() {
-    let report = run_seed(206);
-    assert!(report.violations.is_empty(), "{report}");
+    assert_clean(Options::of_seed(206));
 }
 
 /// Two of three decided a version and both lost their disks before the third heard of it. All three agree on another one.
 #[test]
 fn a_version_that_no_disk_has_any_more_is_decided_anew() {
-    let report = run_seed(86_007_141);
-    assert!(report.violations.is_empty(), "{report}");
+    assert_clean(Options::of_seed(86_007_141));
 }
 
 /// A wiped owner was compared with both old owners. Then the partition was handed over to a new one, which had a write that nobody
 /// was told of.
 #[test]
 fn a_comparison_with_the_old_owners_counts_after_a_handover() {
-    let report = run_seed(87_001_031);
-    assert!(report.violations.is_empty(), "{report}");
+    assert_clean(Options::of_seed(87_001_031));
 }
 
 /// A report of a joiner's earlier admission arrived late and named its old memory. Its vote did not count, just when another voter
 /// was lost.
 #[test]
 fn a_late_report_does_not_take_a_joiner_s_vote_away() {
-    let report = run_seed(91_007_043);
-    assert!(report.violations.is_empty(), "{report}");
+    assert_clean(Options::of_seed(91_007_043));
 }
 
 /// While an owner was down, a joiner whose join was cancelled asked the others to verify all its copies. They tried all at once, and
 /// their retries buried it for good.
 #[test]
 fn owners_do_not_bury_a_node_that_gives_up_many_copies() {
-    let report = run(Options::of_seed(92_501_267).rougher(), Trace::default());
-    assert!(report.violations.is_empty(), "{report}");
+    assert_clean(Options::of_seed(92_501_267).rougher());
 }
 
 /// A coordinator's copy was damaged and refilled before its put had reached the others. The put still counted that copy.
 #[test]
 fn a_put_does_not_count_a_copy_that_was_refilled_without_it() {
-    let report = run_seed(93_000_308);
-    assert!(report.violations.is_empty(), "{report}");
+    assert_clean(Options::of_seed(93_000_308));
 }
 
 /// Two owners were drained, and passed every put on to the third, whose disk was full.
 #[test]
 fn a_drained_owner_coordinates_when_no_other_has_room() {
-    let report = run_seed(95_000_377);
-    assert!(report.violations.is_empty(), "{report}");
+    assert_clean(Options::of_seed(95_000_377));
 }

@@ -272,9 +272,7 @@ impl Backend {
     {
         let (reply, replied) = oneshot::channel();
         let Reception { is_stopping, name, .. } = &*self.reception;
-        if is_stopping.load(Relaxed)
-            || hand_in(ReplyTo::Gateway(reply)).await.is_err()
-        {
+        if is_stopping.load(Relaxed) || hand_in(ReplyTo::Gateway(reply)).await.is_err() {
             return Err(Failure::Stopping { node: name.to_string() });
         }
         replied.await.map_err(|_| Failure::OutcomeUnknown { needed: 1, reached: 0 })

@@ -42,8 +42,8 @@ use crate::store::Store;
 use crate::telemetry::{Archiver, Recorder};
 use crate::vitals::Monitor;
 
-pub(crate) use worker::Worker;
 use worker::StoreWork;
+pub(crate) use worker::Worker;
 
 /// How long requests that are under way may go on when the node is told to stop.
 const FINISH_WITHIN: Duration = Duration::from_secs(5);

@@ -10,7 +10,7 @@ use dynamo_core::message::Envelope;
 use dynamo_core::node::Shard;
 use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time::{Instant, Now};
-use rustc_hash::FxHashMap;
+use foldhash::HashMap;
 use shared::id::{Boot, NodeId};
 use shared::wire::client::Response;
 use tokio::sync::RwLock;
@@ -18,6 +18,7 @@ use tokio::sync::RwLock;
 use super::Runtime;
 use crate::clocks::Alarm;
 use crate::inbox::{BATCH_MAX, ClientAsk, ForShard, Happened, Inbox, ReplyTo};
+use crate::peers::Outbox;
 use crate::store::Store;
 use crate::telemetry::Recorder;
 use crate::telemetry::recorder::Second;
@@ -33,7 +34,7 @@ pub(crate) struct Worker {
     /// When its task wakes at the latest.
     pub(super) wakes_at: Option<Instant>,
     /// Requests under way.
-    pub(super) calls: FxHashMap<CallId, ReplyTo>,
+    pub(super) calls: HashMap<CallId, ReplyTo>,
     /// Who was heard since the node's last turn, and when last.
     pub(super) heard: Vec<(NodeId, Boot, Now)>,
     pub(super) recorder: Recorder,
@@ -43,6 +44,7 @@ pub(crate) struct Worker {
     entropy: Entropy,
     effects: Effects,
     store_work: StoreWork,
+    outbox: Outbox,
 }
 
 /// Works until it is aborted.
@@ -60,7 +62,8 @@ pub(super) async fn work(runtime: Arc<RwLock<Runtime>>, id: ShardId, mut inbox: 
         let runtime = runtime.read().await;
         inbox.rest(&mut batch);
         let is_full = batch.len() >= BATCH_MAX;
-        let wakes_at = runtime.workers.get(id.index()).and_then(|worker| lock(worker).take_turn(&runtime, &mut batch));
+        let wakes_at =
+            runtime.workers.get(id.index()).and_then(|worker| lock(worker).take_turn(&runtime, &mut batch));
         if let Some(wakes_at) = wakes_at {
             alarm.set(runtime.clocks.at(wakes_at));
         }
@@ -83,7 +86,7 @@ impl Worker {
             id,
             shard: None,
             wakes_at: None,
-            calls: FxHashMap::default(),
+            calls: HashMap::default(),
             heard: Vec::new(),
             recorder: Recorder::new(now),
             ended: None,
@@ -91,6 +94,7 @@ impl Worker {
             entropy: Entropy::new(seed),
             effects: Effects::default(),
             store_work: StoreWork::default(),
+            outbox: Outbox::default(),
         }
     }
 
@@ -129,7 +133,9 @@ impl Worker {
             match happened {
                 ForShard::Woken => {}
                 ForShard::Said(envelopes) => {
-                    with_news.extend(envelopes.into_iter().filter_map(|envelope| self.hear(runtime, now, envelope)));
+                    with_news.extend(
+                        envelopes.into_iter().filter_map(|envelope| self.hear(runtime, now, envelope)),
+                    );
                 }
                 ForShard::Asked(asks) => {
                     for ask in asks {
@@ -180,12 +186,14 @@ impl Worker {
             let mut effects = std::mem::take(&mut self.effects);
             for effect in effects.drain() {
                 match effect {
-                    Effect::Send(envelope) => runtime.peers.send(&envelope),
+                    Effect::Send(envelope) => runtime.peers.gather(&envelope, &mut self.outbox),
                     Effect::Store(ticket, op) => work.add(&runtime.store, ticket, op),
                     Effect::Reply(call, Reply::Client(response)) => self.reply(call, response),
                     Effect::Measure(measure) => self.recorder.measure(&measure),
                     Effect::Publish(notice) => runtime.log(&notice),
-                    Effect::Reply(..) | Effect::Introduce(..) => tracing::error!(?effect, "no shard should ask for this"),
+                    Effect::Reply(..) | Effect::Introduce(..) => {
+                        tracing::error!(?effect, "no shard should ask for this")
+                    }
                 }
             }
             // Its room is kept for the next time.
@@ -195,6 +203,7 @@ impl Worker {
             }
         }
         self.store_work = work;
+        runtime.peers.flush(&mut self.outbox);
     }
 
     /// Answers a client.

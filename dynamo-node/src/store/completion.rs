@@ -31,6 +31,11 @@ impl Completion {
         }
     }
 
+    /// Whether it is not worth a waking: nothing new was minted that others wait for, and its sync is told soon.
+    pub(crate) fn can_wait_for_sync(&self) -> bool {
+        matches!(self, Self::Applied(_, Outcome::Lane(effected)) if effected.minted.is_none())
+    }
+
     /// As the core is told it, or why the store is of no more use.
     pub(crate) fn into_input(self) -> Result<Input, String> {
         match self {

@@ -5,10 +5,12 @@
 
 use std::sync::Arc;
 
+use byteview::ByteView;
 use dynamo_core::durable::Kept;
 use dynamo_core::record::{Garbage, Record, RecordHash};
 use dynamo_core::store::{Damaged, HintBody, QuarantineEntry, ReapEpoch};
 use dynamo_core::version::Actor;
+use fjall::Slice;
 use shared::wire::Protocol;
 use shared::wire::conflict::ConflictNote;
 use shared::wire::protocol::{decode_from, decode_plain, encode_oldest, encode_plain};
@@ -27,22 +29,21 @@ pub(super) fn record_bytes(row_bytes: usize) -> u64 {
 /// A hint as a row.
 pub(super) fn encode_hint(body: &HintBody) -> Vec<u8> {
     match body {
-        HintBody::Full(record) => {
-            let canonical = record.to_canonical_bytes();
-            hashed(RecordHash::of_bytes(&canonical), &canonical)
-        }
+        HintBody::Full(record) => encode_hashed(&record.to_canonical_bytes()),
         HintBody::Mark => vec![MARK_FORMAT],
     }
 }
 
 /// Any bytes under their own hash, as a record is stored.
 pub(super) fn encode_hashed(bytes: &[u8]) -> Vec<u8> {
-    hashed(RecordHash::of_bytes(bytes), bytes)
+    hashed(RecordHash::of_bytes(bytes), bytes).to_vec()
 }
 
 /// Bytes under their hash, as a row.
-pub(super) fn hashed(hash: RecordHash, bytes: &[u8]) -> Vec<u8> {
-    [&[RECORD_FORMAT], hash.0.to_be_bytes().as_slice(), bytes].concat()
+pub(super) fn hashed(hash: RecordHash, bytes: &[u8]) -> Slice {
+    let mut front = [RECORD_FORMAT; 1 + HASH_BYTES];
+    front.split_at_mut(1).1.copy_from_slice(&hash.0.to_be_bytes());
+    ByteView::fused(&front, bytes).into()
 }
 
 /// The record of a row, if it is the one that was stored.

@@ -46,14 +46,12 @@ pub(super) enum Task {
 /// A lane's own things.
 pub(super) struct Lane {
     pub(super) inner: Arc<Inner>,
-    pub(super) number: usize,
     pub(super) tasks: Receiver<Vec<Task>>,
     pub(super) writer: Sender<Vec<Job>>,
     pub(super) minters: Minters,
-    /// Counts what it was given that may change something.
-    pub(super) generation: u64,
     /// What came of tasks, and what is to be written of them, until it is handed on.
     pub(super) told: Vec<Completion>,
+    pub(super) staged: Staged,
     pub(super) jobs: Vec<Job>,
     /// How often objects were lost when its minters were last dropped for that.
     pub(super) losses: u64,
@@ -157,6 +155,7 @@ impl Lane {
             }
             Task::Keep(ticket, mut kept) => {
                 inner.mending.keep(&mut kept);
+                self.close_staged();
                 self.jobs.push(Job::Keep(ticket, kept));
             }
         }
@@ -170,17 +169,16 @@ impl Lane {
         durability: Durability,
         run: impl FnOnce(&LaneView<'_>, &mut Minters) -> Done,
     ) {
-        self.generation += 1;
+        self.staged.generation += 1;
         let view = LaneView::new(&self.inner);
         match run(&view, &mut self.minters) {
             Ok((outcome, changes)) => {
-                let mut staged = Staged::new(self.number, self.generation, ticket, durability);
-                staged.ends_sweep = outcome.as_ref().is_some_and(ends_sweep);
-                let staged = self.inner.stage(staged, changes, &view.into_met());
+                self.staged.waiting.push((ticket, durability));
+                self.staged.ends_sweep |= outcome.as_ref().is_some_and(ends_sweep);
+                self.inner.stage(&mut self.staged, changes, &view.into_met());
                 if let Some(outcome) = outcome {
                     self.told.push(Completion::Applied(ticket, outcome));
                 }
-                self.jobs.push(Job::Write(staged));
             }
             Err(failure) => self.fail(ticket, failure),
         }
@@ -197,16 +195,25 @@ impl Lane {
         self.told.push(Completion::Failed(ticket, failure));
     }
 
+    /// Makes a job of what was staged so far.
+    fn close_staged(&mut self) {
+        if !self.staged.waiting.is_empty() {
+            let next = Staged::new(self.staged.lane, self.staged.generation);
+            self.jobs.push(Job::Write(std::mem::replace(&mut self.staged, next)));
+        }
+    }
+
     /// Tells what came of tasks, then has it written: nobody hears that something is synced before hearing that it is applied.
     fn hand_on(&mut self) {
         if !self.told.is_empty() {
             (self.inner.complete)(std::mem::take(&mut self.told));
         }
+        self.close_staged();
         if self.jobs.is_empty() {
             return;
         }
         let jobs = std::mem::take(&mut self.jobs);
-        self.inner.tally.unwritten.fetch_add(jobs.len() as u64, Relaxed);
+        self.inner.tally.unwritten.fetch_add(jobs.iter().map(Job::operations).sum(), Relaxed);
         if let Err(SendError(jobs)) = self.writer.send(jobs) {
             // The writer has failed, told so itself, and the process is about to leave.
             let failed = |job| match job {

@@ -18,9 +18,10 @@
 
 use std::ops::Bound;
 
-use bytes::Bytes;
+use byteview::ByteView;
 use dynamo_core::row::Row;
 use dynamo_core::store::Damaged;
+use fjall::Slice;
 use shared::id::{BucketId, NodeId};
 use shared::key::Key;
 use shared::token::PartitionId;
@@ -61,6 +62,15 @@ pub(super) const KEPT: &[u8] = b"mkept";
 /// The key of an object, and the tail of a hint's.
 pub(super) fn row_key(row: &Row) -> Vec<u8> {
     key_after(&[], row)
+}
+
+/// The same as the engine keeps it, without a copy in between.
+pub(super) fn row_slice(row: &Row) -> Slice {
+    let mut front = [0; 24];
+    let (token, bucket) = front.split_at_mut(16);
+    token.copy_from_slice(&row.token().0.to_be_bytes());
+    bucket.copy_from_slice(&row.bucket().0.to_be_bytes());
+    ByteView::fused(&front, row.key().as_bytes()).into()
 }
 
 /// The key of a hint.
@@ -121,8 +131,7 @@ pub(super) fn parse_row_key(bytes: &[u8]) -> Result<Row, Damaged> {
     let parse = || {
         let (token, rest) = bytes.split_first_chunk()?;
         let (bucket, key) = rest.split_first_chunk()?;
-        let row =
-            Row::new(BucketId(u64::from_be_bytes(*bucket)), Key::new(Bytes::copy_from_slice(key)).ok()?);
+        let row = Row::new(BucketId(u64::from_be_bytes(*bucket)), Key::copy_of(key).ok()?);
         (row.token().0 == u128::from_be_bytes(*token)).then_some(row)
     };
     parse().ok_or_else(|| Damaged(format!("a key of {} bytes names no row", bytes.len())))

@@ -28,6 +28,7 @@ use super::reclaim::Reclaim;
 use super::recovery::Recovered;
 use super::reserve::Reserve;
 use super::sizes::{RangeSize, Sizes};
+use super::staged::Staged;
 use super::tree::RUNS;
 use super::upkeep::{Upkeep, free_bytes};
 use super::writer::Writer;
@@ -91,7 +92,8 @@ fn start(inner: &Arc<Inner>, sizes: Box<[RangeSize; RANGES]>) -> io::Result<Stor
         let (to_lane, tasks) = channel();
         let (inner, writer) = (Arc::clone(inner), to_writer.clone());
         let (minters, told, jobs) = (Minters::new(), Vec::new(), Vec::new());
-        let lane = Lane { inner, number, tasks, writer, minters, generation: 0, told, jobs, losses: 0 };
+        let lane =
+            Lane { inner, tasks, writer, minters, told, staged: Staged::new(number, 0), jobs, losses: 0 };
         store.lanes.push(to_lane);
         store.threads.push(spawn(&store.inner, format!("store-lane-{number}"), move || lane.work())?);
     }

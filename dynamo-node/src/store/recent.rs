@@ -3,10 +3,10 @@
 //! Behind the overlays and before the database: what was read is put in, and follows what a lane applies to it. A row that is not here may
 //! still be on the disk. What is damaged there is taken out, so that it is found to be damaged, and refilled.
 
-use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use dynamo_core::row::Row;
+use foldhash::HashMap;
 
 use super::overlay::LaidObject;
 

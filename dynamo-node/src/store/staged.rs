@@ -14,33 +14,33 @@ use super::form;
 use super::layout::{self, Space};
 use super::overlay::{LaidHint, LaidObject, Last, Overlay, Touched};
 use super::sizes::Growth;
+use super::survey::leaf_row;
 use super::tally::count;
 use super::view::Met;
 
-/// One operation, applied and to be written.
+/// Operations of one lane, applied and to be written.
+#[derive(Default)]
 pub(super) struct Staged {
     pub(super) lane: usize,
-    /// Counts the operations of the lane.
+    /// Counts the operations of the lane, up to the last of these.
     pub(super) generation: u64,
-    pub(super) ticket: Ticket,
-    pub(super) durability: Durability,
+    pub(super) waiting: Vec<(Ticket, Durability)>,
     pub(super) rows: Vec<((Space, Slice), Option<Slice>)>,
     /// What is to be dropped from the overlay once it is committed.
     pub(super) touched: Vec<Touched>,
     /// How the sizes change.
     pub(super) growths: Vec<Growth>,
-    /// Whether it is the last step of a sweep: what it leaves is to be flushed, so that the space comes back.
+    /// Whether one is the last step of a sweep: what it leaves is to be flushed, so that the space comes back.
     pub(super) ends_sweep: bool,
 }
 
 impl Inner {
     /// Makes changes visible, and turns them into rows for the writer; `met` is what the operation has seen.
-    pub(super) fn stage(&self, mut staged: Staged, changes: Vec<Change>, met: &Met) -> Staged {
-        let Some(overlay) = self.overlays.get(staged.lane) else { return staged };
+    pub(super) fn stage(&self, staged: &mut Staged, changes: Vec<Change>, met: &Met) {
+        let Some(overlay) = self.overlays.get(staged.lane) else { return };
         for change in changes {
-            self.stage_change(&mut staged, overlay, change, met);
+            self.stage_change(staged, overlay, change, met);
         }
-        staged
     }
 
     fn stage_change(&self, staged: &mut Staged, overlay: &RwLock<Overlay>, change: Change, met: &Met) {
@@ -51,7 +51,9 @@ impl Inner {
                 let bytes = canonical.len() as u64;
                 let replaces = self.mended_bytes(&row, met).or(replaces);
                 staged.grow(self, Growth::of(row.token(), replaces, Some(bytes)));
-                staged.put(Space::Objects, layout::row_key(&row), Some(form::hashed(hash, &canonical)));
+                staged
+                    .rows
+                    .push(((Space::Objects, layout::row_slice(&row)), Some(form::hashed(hash, &canonical))));
                 staged.touched.push(Touched::Object(row.clone()));
                 let object = LaidObject { record, hash, bytes };
                 if let Some(recent) = self.recent(&row) {
@@ -70,9 +72,7 @@ impl Inner {
             }
             Change::Leaf { leaf, delta } => {
                 let sum = self.leaves.add(leaf, delta);
-                // A leaf without a row is zero: what was given up leaves nothing behind.
-                let sum = (sum != 0).then(|| sum.to_be_bytes().to_vec());
-                staged.put(Space::Index, layout::leaf_key(leaf), sum);
+                staged.rows.push(leaf_row(leaf, sum));
             }
             Change::Conflict { row, note } => {
                 count(&self.tally.conflicts, self.is_conflict(&row, met), note.is_some());
@@ -122,10 +122,9 @@ impl Inner {
 }
 
 impl Staged {
-    /// An operation that has changed nothing yet.
-    pub(super) fn new(lane: usize, generation: u64, ticket: Ticket, durability: Durability) -> Self {
-        let (rows, touched, growths) = (Vec::new(), Vec::new(), Vec::new());
-        Self { lane, generation, ticket, durability, rows, touched, growths, ends_sweep: false }
+    /// Nothing yet, of a lane that has come so far.
+    pub(super) fn new(lane: usize, generation: u64) -> Self {
+        Self { lane, generation, ..Self::default() }
     }
 
     fn grow(&mut self, inner: &Inner, growth: Growth) {

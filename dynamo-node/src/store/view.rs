@@ -55,9 +55,9 @@ impl Inner {
         overlays.map(|overlay| overlay.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn committed(&self, space: Space, key: Vec<u8>) -> Result<Option<Slice>, Damaged> {
-        self.engine.space(space).get(&key).map_err(|error| {
-            self.suspect(space, || Suspect::Keys(key.clone(), Some(key)), &error);
+    fn committed(&self, space: Space, key: &[u8]) -> Result<Option<Slice>, Damaged> {
+        self.engine.space(space).get(key).map_err(|error| {
+            self.suspect(space, || Suspect::Keys(key.to_vec(), Some(key.to_vec())), &error);
             Damaged(error.to_string())
         })
     }
@@ -97,7 +97,7 @@ impl Inner {
             Some(Err(missed)) => Some(missed),
             None => None,
         };
-        let Some(bytes) = self.committed(Space::Objects, layout::row_key(row))? else { return Ok(None) };
+        let Some(bytes) = self.committed(Space::Objects, &layout::row_slice(row))? else { return Ok(None) };
         let (record, hash) = (form::decode_record(&bytes)?, form::decode_hash(&bytes)?);
         let object = LaidObject { record, hash, bytes: form::record_bytes(bytes.len()) };
         if let Some((recent, missed)) = recent.zip(missed) {
@@ -226,7 +226,7 @@ impl StoreView for LaneView<'_> {
         if let Some(last) = self.inner.laid_hint(owner, row) {
             return Ok(last.into_option().map(|hint| hint.body));
         }
-        let committed = self.inner.committed(Space::Hints, layout::hint_key(owner, row));
+        let committed = self.inner.committed(Space::Hints, &layout::hint_key(owner, row));
         let hint = committed.and_then(|bytes| bytes.map(|bytes| form::decode_hint(&bytes)).transpose());
         hint.map_err(|damaged| self.inner.count_damaged("hints", row, &damaged))
     }
@@ -322,7 +322,7 @@ impl StoreView for LaneView<'_> {
         if let Some(last) = self.inner.overlay(row.token()).and_then(|overlay| overlay.quarantined.get(row)) {
             return Ok(last.into_option());
         }
-        let committed = self.inner.committed(Space::Index, layout::quarantine_key(row));
+        let committed = self.inner.committed(Space::Index, &layout::quarantine_key(row));
         let aside =
             committed.and_then(|bytes| bytes.map(|bytes| form::decode_quarantined(&bytes)).transpose());
         aside.map_err(|damaged| self.inner.count_damaged("set aside", row, &damaged))

@@ -52,6 +52,16 @@ pub(super) enum Job {
     Keep(Ticket, Box<Kept>),
 }
 
+impl Job {
+    /// How many operations wait for it.
+    pub(super) fn operations(&self) -> u64 {
+        match self {
+            Self::Write(staged) => staged.waiting.len() as u64,
+            Self::Keep(..) => 1,
+        }
+    }
+}
+
 /// The writer's own things.
 pub(super) struct Writer {
     pub(super) inner: Arc<Inner>,
@@ -248,13 +258,12 @@ impl Batch {
     fn add(&mut self, job: Job, boot: Boot) {
         match job {
             Job::Write(staged) => {
-                let Staged { lane, generation, ticket, durability, rows, touched, growths, ends_sweep } =
-                    staged;
+                let Staged { lane, generation, waiting, rows, touched, growths, ends_sweep } = staged;
                 let length = |value: &Option<Slice>| value.as_ref().map_or(0, |value| value.len());
                 self.bytes += rows.iter().map(|((_, key), value)| key.len() + length(value)).sum::<usize>();
                 // The last one wins: a lane's jobs come in its order, and a key belongs to one lane.
                 self.rows.extend(rows);
-                self.waiting.push((ticket, durability));
+                self.waiting.extend(waiting);
                 let settled = self.settled.entry(lane).or_default();
                 settled.generation = generation.max(settled.generation);
                 settled.touched.extend(touched);

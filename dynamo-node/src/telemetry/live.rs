@@ -213,7 +213,8 @@ impl Live {
                 peer.gets.add(gets);
                 peer.puts.add(puts);
             } else {
-                self.peers_left_out += [gets, puts].iter().flat_map(|answers| &answers.times.0).map(Hdr::len).sum::<u64>();
+                self.peers_left_out +=
+                    [gets, puts].iter().flat_map(|answers| &answers.times.0).map(Hdr::len).sum::<u64>();
             }
         }
         for (ours, theirs) in self.ranges.iter_mut().zip(other.ranges.iter()) {

@@ -177,13 +177,15 @@ pub(super) mod tests {
         for number in 0..60_u8 {
             let part = if number % 3 == 0 { &mut one } else { &mut other };
             let (after_us, node) = (u64::from(number) * 50, NodeId((number % 4).into()));
-            let counted = Measure::Counted { kind: Kind::Get, node, rank: number % 3, decided: true, after_us };
+            let counted =
+                Measure::Counted { kind: Kind::Get, node, rank: number % 3, decided: true, after_us };
             for measure in [answered(&format!("key {}", number % 9), after_us), counted] {
                 whole.measure(&measure);
                 part.measure(&measure);
             }
         }
-        let [whole, mut one, other] = [whole, one, other].map(|mut recorder| recorder.roll(at_ms(1_000)).unwrap());
+        let [whole, mut one, other] =
+            [whole, one, other].map(|mut recorder| recorder.roll(at_ms(1_000)).unwrap());
         one.add(other);
         assert_eq!(one.into_sample(), whole.into_sample());
     }

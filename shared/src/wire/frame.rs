@@ -95,12 +95,19 @@ impl Frame {
         if self.payload.len() > PAYLOAD_BYTES_MAX {
             return Err(NotAFrame::TooLong { bytes: self.payload.len(), max: PAYLOAD_BYTES_MAX });
         }
-        let length = KIND_AND_CORRELATION_BYTES + self.payload.len();
-        out.put_u32(u32::try_from(length).unwrap_or(u32::MAX));
-        out.put_u8(self.kind.to_byte());
-        out.put_u64(self.correlation);
+        out.put_slice(&header(self.kind, self.correlation, self.payload.len()));
         Ok(())
     }
+}
+
+/// What stands before a payload of so many bytes.
+pub fn header(kind: Kind, correlation: u64, payload_bytes: usize) -> [u8; HEADER_BYTES] {
+    let mut header = [0; HEADER_BYTES];
+    let mut out = header.as_mut_slice();
+    out.put_u32(u32::try_from(KIND_AND_CORRELATION_BYTES + payload_bytes).unwrap_or(u32::MAX));
+    out.put_u8(kind.to_byte());
+    out.put_u64(correlation);
+    header
 }
 
 /// Cuts a stream of bytes into frames.

@@ -150,33 +150,36 @@ fn is_spoken(since: u16) -> bool {
 /// # Panics
 /// Never: every message type of ours has a known length when it is encoded, which is all that postcard asks.
 pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes, TooOld> {
-    let before = speak(protocol);
-    NEEDED.set(Protocol::FIRST);
     let mut scratch = SCRATCH.take();
     scratch.clear();
-    let encoded = postcard::serialize_with_flavor(message, Append(scratch));
-    drop(before);
-    let encoded = match encoded {
-        Ok(encoded) => encoded,
-        Err(error) => {
-            let needs = NEEDED.get();
-            assert!(needs > protocol, "messages hold only sized sequences: {error}");
-            return Err(TooOld { needs, spoken: protocol });
-        }
-    };
-    if encoded.capacity() > SCRATCH_BYTES_MAX {
-        return Ok(encoded.into());
+    encode_onto(protocol, message, &mut scratch)?;
+    if scratch.capacity() > SCRATCH_BYTES_MAX {
+        return Ok(scratch.into());
     }
-    let bytes = Bytes::copy_from_slice(&encoded);
-    SCRATCH.set(encoded);
+    let bytes = Bytes::copy_from_slice(&scratch);
+    SCRATCH.set(scratch);
     Ok(bytes)
 }
 
-/// Appends whole slices. Postcard's own way into a given vector goes byte by byte.
-struct Append(Vec<u8>);
+/// The same, appended to what is there. After an error, a part of the message may be.
+///
+/// # Panics
+/// Never, for the same reason.
+pub fn encode_onto<T: Serialize>(protocol: Protocol, message: &T, bytes: &mut Vec<u8>) -> Result<(), TooOld> {
+    let _before = speak(protocol);
+    NEEDED.set(Protocol::FIRST);
+    postcard::serialize_with_flavor(message, Append(bytes)).map_err(|error| {
+        let needs = NEEDED.get();
+        assert!(needs > protocol, "messages hold only sized sequences: {error}");
+        TooOld { needs, spoken: protocol }
+    })
+}
 
-impl postcard::ser_flavors::Flavor for Append {
-    type Output = Vec<u8>;
+/// Appends whole slices. Postcard's own way into a given vector goes byte by byte.
+struct Append<'a>(&'a mut Vec<u8>);
+
+impl postcard::ser_flavors::Flavor for Append<'_> {
+    type Output = ();
 
     #[inline]
     fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
@@ -194,8 +197,8 @@ impl postcard::ser_flavors::Flavor for Append {
         Ok(())
     }
 
-    fn finalize(self) -> postcard::Result<Vec<u8>> {
-        Ok(self.0)
+    fn finalize(self) -> postcard::Result<()> {
+        Ok(())
     }
 }
 
@@ -221,6 +224,21 @@ pub fn encode_oldest<T: Serialize>(what: &T) -> (Protocol, Bytes) {
 /// Never: `dynamo-core/tests/formats` holds these types to the first protocol.
 pub fn encode_plain<T: Serialize>(what: &T) -> Bytes {
     encode_for(Protocol::FIRST, what).expect("what is kept plainly says nothing new")
+}
+
+/// Lends what [`encode_plain`] would make.
+///
+/// # Panics
+/// Never, for the same reason.
+pub fn with_plain<T: Serialize, R>(what: &T, read: impl FnOnce(&[u8]) -> R) -> R {
+    let mut scratch = SCRATCH.take();
+    scratch.clear();
+    encode_onto(Protocol::FIRST, what, &mut scratch).expect("what is kept plainly says nothing new");
+    let result = read(&scratch);
+    if scratch.capacity() <= SCRATCH_BYTES_MAX {
+        SCRATCH.set(scratch);
+    }
+    result
 }
 
 /// What [`encode_plain`] made bytes of.

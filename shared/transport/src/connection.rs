@@ -17,8 +17,9 @@ use crate::closing::Close;
 use crate::error::LinkError;
 use crate::identity::Identity;
 use crate::incoming::Incoming;
-use crate::link::Link;
+use crate::link::{Link, Outgoing};
 use crate::stream::BATCH_BYTES;
+use crate::tells::Tells;
 
 /// In the last so-many-th part of its life a connection should no longer be given out.
 const LAST_PART_OF_LIFE: u32 = 100;
@@ -86,7 +87,12 @@ impl Connection {
         self.link().try_send(Kind::Tell, 0, payload)
     }
 
-    /// The same, waiting for room in the queue until the deadline.
+    /// The same for several, all or none of them.
+    pub fn try_tell_all(&self, tells: &Tells) -> Result<(), LinkError> {
+        self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(tells.frames())))
+    }
+
+    /// As [`Self::try_tell`], waiting for room in the queue until the deadline.
     pub async fn tell(&self, payload: Bytes, deadline: Instant) -> Result<(), LinkError> {
         let link = self.link();
         match timeout_at(deadline, link.send(Kind::Tell, 0, payload)).await {

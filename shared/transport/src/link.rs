@@ -26,17 +26,24 @@ use crate::stream::{self, Streams};
 /// What one of the asks in flight may keep alive before it counts as two, bytes.
 const ASK_BYTES_PER_PERMIT: usize = 16 * 1024;
 
-/// A frame that waits to be written.
+/// What waits to be written.
 #[derive(Debug)]
-pub(crate) struct Outgoing {
-    pub(crate) frame: Frame,
-    // An answer holds its ask's place until it is written: who does not read answers is not read from either.
-    _permit: Option<OwnedSemaphorePermit>,
+pub(crate) enum Outgoing {
+    Frame {
+        frame: Frame,
+        // An answer holds its ask's place until it is written: who does not read answers is not read from either.
+        _permit: Option<OwnedSemaphorePermit>,
+    },
+    /// Short frames, encoded already.
+    Frames(Bytes),
 }
 
 impl Weigh for Outgoing {
     fn bytes(&self) -> usize {
-        self.frame.payload.len() + shared::wire::frame::HEADER_BYTES
+        match self {
+            Self::Frame { frame, .. } => frame.payload.len() + shared::wire::frame::HEADER_BYTES,
+            Self::Frames(frames) => frames.len(),
+        }
     }
 }
 
@@ -110,7 +117,10 @@ impl Link {
 
     /// Puts a frame into the queue of the stream it belongs on, if there is room.
     pub(crate) fn try_send(&self, kind: Kind, correlation: u64, payload: Bytes) -> Result<(), LinkError> {
-        let outgoing = outgoing(kind, correlation, payload, None)?;
+        self.try_queue(outgoing(kind, correlation, payload, None)?)
+    }
+
+    pub(crate) fn try_queue(&self, outgoing: Outgoing) -> Result<(), LinkError> {
         self.stream_for(&outgoing).try_push(outgoing).map_err(|not_taken| match not_taken {
             NotTaken::Full(_) => LinkError::Full { addr: self.peer.addr },
             NotTaken::Closed(_) => self.end(),
@@ -133,7 +143,7 @@ impl Link {
             (Kind::Refusal, Bytes::from(words))
         };
         let frame = Frame { kind, correlation, payload };
-        let outgoing = Outgoing { frame, _permit: Some(permit) };
+        let outgoing = Outgoing::Frame { frame, _permit: Some(permit) };
         // A connection that is gone has nobody to answer to. The permits bound how many answers can wait here.
         let _ = self.stream_for(&outgoing).push_anyway(outgoing);
     }
@@ -220,7 +230,10 @@ impl Link {
     }
 
     fn stream_for(&self, outgoing: &Outgoing) -> &Queue<Outgoing> {
-        if outgoing.frame.payload.len() > QUICK_PAYLOAD_BYTES_MAX { &self.bulk } else { &self.quick }
+        match outgoing {
+            Outgoing::Frame { frame, .. } if frame.payload.len() > QUICK_PAYLOAD_BYTES_MAX => &self.bulk,
+            _ => &self.quick,
+        }
     }
 
     /// Notices whatever ends a connection: the network, its age, the other end's certificate.
@@ -268,5 +281,5 @@ fn outgoing(
     if payload.len() > PAYLOAD_BYTES_MAX {
         return Err(LinkError::TooLong { bytes: payload.len(), bytes_max: PAYLOAD_BYTES_MAX });
     }
-    Ok(Outgoing { frame: Frame { kind, correlation, payload }, _permit: permit })
+    Ok(Outgoing::Frame { frame: Frame { kind, correlation, payload }, _permit: permit })
 }

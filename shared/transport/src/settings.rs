@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use quinn::{IdleTimeout, TransportConfig, VarInt};
+use quinn::{AckFrequencyConfig, IdleTimeout, TransportConfig, VarInt};
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
 use shared::wire::{Plane, Protocol};
@@ -119,6 +119,14 @@ const SEND_WINDOW_BYTES: u64 = 32 * 1024 * 1024;
 /// Streams that the other end may open: two long-lived ones are used.
 const STREAMS_MAX: u32 = 8;
 
+/// Packets are confirmed eight at a time, or after 5 ms. By default every second one is, and half of all datagrams say nothing else.
+/// Eight are fewer than a new connection may have under way, so that it need not wait.
+pub fn acknowledgements() -> AckFrequencyConfig {
+    let mut config = AckFrequencyConfig::default();
+    config.ack_eliciting_threshold(VarInt::from_u32(7)).max_ack_delay(Some(Duration::from_millis(5)));
+    config
+}
+
 impl Settings {
     /// How a plane is called in the handshake, in each protocol that is spoken, the newest first.
     pub(crate) fn alpns(&self, plane: Plane) -> impl Iterator<Item = Vec<u8>> {
@@ -137,6 +145,7 @@ impl Settings {
             .send_window(SEND_WINDOW_BYTES)
             .max_concurrent_bidi_streams(VarInt::from_u32(STREAMS_MAX))
             .max_concurrent_uni_streams(VarInt::from_u32(0))
+            .ack_frequency_config(Some(acknowledgements()))
             .datagram_receive_buffer_size(None);
         transport
     }

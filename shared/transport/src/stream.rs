@@ -189,13 +189,18 @@ struct Batch {
 
 impl Batch {
     fn add(&mut self, outgoing: &Outgoing) -> Result<(), NotAFrame> {
-        let frame = &outgoing.frame;
-        if frame.payload.len() <= COPY_BYTES_MAX {
-            return frame.encode(&mut self.copied);
-        }
-        frame.encode_header(&mut self.copied)?;
-        self.chunks.push(self.copied.split().freeze());
-        self.chunks.push(frame.payload.clone());
+        let uncopied = match outgoing {
+            Outgoing::Frame { frame, .. } if frame.payload.len() <= COPY_BYTES_MAX => {
+                return frame.encode(&mut self.copied);
+            }
+            Outgoing::Frame { frame, .. } => {
+                frame.encode_header(&mut self.copied)?;
+                &frame.payload
+            }
+            Outgoing::Frames(frames) => frames,
+        };
+        self.chunks();
+        self.chunks.push(uncopied.clone());
         Ok(())
     }
 

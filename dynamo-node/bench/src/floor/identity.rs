@@ -57,6 +57,7 @@ pub(crate) fn read(folder: &Path) -> Result<(quinn::ServerConfig, quinn::ClientC
     let mut transport = TransportConfig::default();
     transport
         .max_idle_timeout(None)
+        .ack_frequency_config(Some(dynamo_transport::settings::acknowledgements()))
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES))
         .receive_window(VarInt::from_u32(CONNECTION_WINDOW_BYTES))
         .send_window(u64::from(CONNECTION_WINDOW_BYTES));

@@ -256,10 +256,11 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
             let own = Own { w: asked.w, strict: asked.strict, ..Own::default() };
             let settings = Settings::of(state, asked.bucket, own)?;
             let row = Row::new(asked.bucket, asked.key.clone());
-            let list = view.preference_list(&row);
-            if list.readers.contains(&me) {
-                return Ok(relieving(&list.readers));
+            let readers = view.placed(&row).readers();
+            if readers.contains(&me) {
+                return Ok(relieving(readers));
             }
+            let list = view.preference_list(&row);
             let is_any_up = list.readers.iter().any(|&owner| view.members.is_up(owner));
             if is_any_up || settings.strict {
                 return Ok(Some(reachable(view, &list.readers)));

@@ -9,6 +9,7 @@ use shared::error::Failure;
 use shared::id::NodeId;
 use shared::order::Order;
 use shared::wire::client::{self, Answer, ClockEntry, Got};
+use smallvec::SmallVec;
 
 use super::settings::{Own, Settings};
 use super::stopwatch::Stopwatch;
@@ -29,6 +30,9 @@ use crate::time::{Instant, Timestamp};
 use crate::version::context;
 use crate::view::View;
 
+/// Those who are asked: three, as a rule.
+type Targets = SmallVec<[Target; 3]>;
+
 /// One get under way.
 #[derive(Debug)]
 pub(super) struct Get {
@@ -42,7 +46,7 @@ pub(super) struct Get {
     write_quorum: u8,
     list: PreferenceList,
     /// The other nodes to ask, and for whom they stand in.
-    others: Vec<Target>,
+    others: Targets,
     tally: Tally,
     /// How many answered and were not allowed to count (rule P7).
     uncompared: u8,
@@ -86,19 +90,19 @@ impl Get {
         op: OpId,
         charge: Charge,
         asked: client::Get,
-    ) -> Result<(Self, Step), Failure> {
+    ) -> Result<(Box<Self>, Step), Failure> {
         let Charge { caller, deadline, reads_at, log } = charge;
         let own = Own { r: asked.r, strict: asked.strict, ..Own::default() };
         let settings = Settings::of(view.state(), asked.bucket, own)?;
         let row = Row::new(asked.bucket, asked.key);
-        let mut get = Self {
+        let mut get = Box::new(Self {
             caller: Some(caller),
             is_for_repair: caller == Caller::Nobody,
             list: view.preference_list(&row),
             row,
             settings,
             write_quorum: view.state().write_quorum_of(asked.bucket).min(view.state().quorum.w()),
-            others: Vec::new(),
+            others: Targets::new(),
             tally: Tally::new(settings.quorum.r()),
             uncompared: 0,
             answers: SmallMap::default(),
@@ -118,7 +122,7 @@ impl Get {
             deadline,
             linger_until: deadline,
             reads_at,
-        };
+        });
         get.ask(cx, view, op)?;
         cx.counters.gets += 1;
         let step = Step::Wait(get.next_wake());
@@ -459,10 +463,10 @@ impl Get {
 }
 
 /// Every owner that may answer, and unless the request is strict, the fallbacks that stand in for the others.
-fn whom_to_ask(view: View<'_>, list: &PreferenceList, strict: bool) -> Vec<Target> {
+fn whom_to_ask(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets {
     let may_answer = |node: &NodeId| view.members.is_not_down(*node);
     let owners = list.readers.iter().copied().filter(may_answer);
-    let mut asked: Vec<Target> = owners.map(|node| Target { node, stands_in_for: None }).collect();
+    let mut asked: Targets = owners.map(|node| Target { node, stands_in_for: None }).collect();
     if !strict && !list.readers.iter().all(|&owner| view.members.is_up(owner)) {
         let ring = &view.state().ring;
         let (is_up, spared) = (|node| view.members.is_up(node), |node| view.members.is_draining(node));

@@ -13,7 +13,7 @@ mod spread;
 mod stopwatch;
 mod trace;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use shared::error::Failure;
@@ -24,6 +24,7 @@ use shared::wire::client::{Answer, Request, Response, Verb};
 use crate::context::{Caller, Context};
 use crate::effect::Notice;
 use crate::ids::OpId;
+use crate::in_flight::InFlight;
 use crate::measure::Kind;
 use crate::message::{Body, Held, Standing};
 use crate::store::{Outcome, StoreFailure};
@@ -43,7 +44,7 @@ use trace::Log;
 enum Operation {
     Get(Box<Get>),
     Put(Box<Put>),
-    Keys(Keys),
+    Keys(Box<Keys>),
     Listing(Box<Listing>),
     Forward(Box<Forward>),
 }
@@ -157,11 +158,20 @@ enum Event {
     Woken,
 }
 
+/// An operation, its name, and when it is to be woken.
+#[derive(Debug)]
+struct Entry {
+    op: OpId,
+    operation: Operation,
+    wake: Instant,
+}
+
 /// All operations under way.
 #[derive(Debug, Default)]
 pub(crate) struct Coordinator {
-    operations: BTreeMap<OpId, (Operation, Instant)>,
-    wakes: BTreeSet<(Instant, OpId)>,
+    /// By the numbers of their names.
+    operations: InFlight<Entry>,
+    wakes: BTreeSet<(Instant, u64)>,
     gets: Limiter,
     puts: Limiter,
 }
@@ -228,8 +238,8 @@ impl Coordinator {
 
     /// Takes an operation out, answered or not.
     fn remove(&mut self, cx: &Context<'_>, op: OpId) -> Option<Operation> {
-        let (operation, wake) = self.operations.remove(&op)?;
-        self.wakes.remove(&(wake, op));
+        let Entry { operation, wake, .. } = self.operations.remove(op.number())?;
+        self.wakes.remove(&(wake, op.number()));
         self.release(cx, operation.unanswered());
         Some(operation)
     }
@@ -246,8 +256,8 @@ impl Coordinator {
 
     /// The store has failed an operation.
     pub(crate) fn failed(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, failure: StoreFailure) {
-        if let (StoreFailure::Damaged(_), Some((Operation::Get(get), _))) =
-            (&failure, self.operations.get(&op))
+        if let (StoreFailure::Damaged(_), Some(Entry { operation: Operation::Get(get), .. })) =
+            (&failure, self.operations.get(op.number()))
         {
             self.damaged(cx, view, &get.row().clone());
         }
@@ -257,12 +267,12 @@ impl Coordinator {
     /// A get has found a row damaged here, and may refill it from owners that puts under way have not reached yet. Those puts would
     /// count a copy that is gone, so they end with an unknown outcome.
     pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::row::Row) {
-        let ended = self.operations.iter_mut().filter_map(|(&op, (operation, _))| match operation {
-            Operation::Put(put) => put.lose_copy(row, cx.now.monotonic).then_some(op),
-            _ => None,
-        });
-        for op in ended.collect::<Vec<_>>() {
-            self.happen(cx, view, op, Event::Woken);
+        for op in self.names(|_| true) {
+            if let Some(Entry { operation: Operation::Put(put), .. }) = self.operations.get_mut(op.number())
+                && put.lose_copy(row, cx.now.monotonic)
+            {
+                self.happen(cx, view, op, Event::Woken);
+            }
         }
     }
 
@@ -286,8 +296,7 @@ impl Coordinator {
 
     /// A node is not counted on any more.
     pub(crate) fn unreachable(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
-        let operations: Vec<OpId> = self.operations.keys().copied().collect();
-        for op in operations {
+        for op in self.names(|_| true) {
             self.happen(cx, view, op, Event::Unreachable { node });
         }
     }
@@ -295,8 +304,7 @@ impl Coordinator {
     /// Another version of the declared state is in force: operations go by it from now on.
     pub(crate) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.end_retired(cx, view);
-        let operations: Vec<OpId> = self.operations.keys().copied().collect();
-        for op in operations {
+        for op in self.names(|_| true) {
             self.happen(cx, view, op, Event::Moved);
         }
     }
@@ -308,8 +316,7 @@ impl Coordinator {
             Operation::Put(put) => view.is_retired(put.row()),
             Operation::Keys(_) | Operation::Listing(_) | Operation::Forward(_) => false,
         };
-        let ended = self.operations.iter().filter(|(_, (operation, _))| is_retired(operation));
-        for op in ended.map(|(&op, _)| op).collect::<Vec<_>>() {
+        for op in self.names(is_retired) {
             let Some(operation) = self.remove(cx, op) else { continue };
             let caller = match operation {
                 Operation::Get(get) => get.into_caller(),
@@ -325,9 +332,18 @@ impl Coordinator {
     /// This node is no member any more: whoever waits is told so, and looks for another. What was written stays where it is.
     pub(crate) fn abandon(&mut self, cx: &mut Context<'_>) {
         let failure = Failure::Left { node: cx.name() };
-        for (operation, _) in std::mem::take(self).operations.into_values() {
-            operation.end(cx, 0, &failure);
+        let mut ended = std::mem::take(self);
+        for op in ended.names(|_| true) {
+            if let Some(operation) = ended.remove(cx, op) {
+                operation.end(cx, 0, &failure);
+            }
         }
+    }
+
+    /// The names of some operations, the oldest first.
+    fn names(&self, is_wanted: impl Fn(&Operation) -> bool) -> Vec<OpId> {
+        let entries = self.operations.iter().map(|(_, entry)| entry);
+        entries.filter(|entry| is_wanted(&entry.operation)).map(|entry| entry.op).collect()
     }
 
     /// How many operations are under way.
@@ -337,14 +353,14 @@ impl Coordinator {
 
     /// How many puts are under way: each may still leave a hint.
     pub(crate) fn puts_under_way(&self) -> usize {
-        let is_put = |(operation, _): &&(Operation, Instant)| matches!(operation, Operation::Put(_));
-        self.operations.values().filter(is_put).count()
+        self.operations.iter().filter(|(_, entry)| matches!(entry.operation, Operation::Put(_))).count()
     }
 
     /// Wakes what wanted to be woken by now.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        while let Some(&(wake, op)) = self.wakes.first()
+        while let Some(&(wake, number)) = self.wakes.first()
             && wake <= cx.now.monotonic
+            && let Some(&Entry { op, .. }) = self.operations.get(number)
         {
             self.happen(cx, view, op, Event::Woken);
             self.end_if_it_spins(cx, view, op);
@@ -354,7 +370,7 @@ impl Coordinator {
     /// An operation that was woken and wants to be woken at a moment that has passed would keep this node from everything else, for
     /// ever. It is a defect of this program, and costs the one request.
     fn end_if_it_spins(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        let spins = self.operations.get(&op).is_some_and(|&(_, wake)| wake <= cx.now.monotonic);
+        let spins = self.operations.get(op.number()).is_some_and(|entry| entry.wake <= cx.now.monotonic);
         if spins && let Some(operation) = self.remove(cx, op) {
             let what = format!(
                 "an operation asked to be woken at a moment that has passed, and was ended: {operation:?}"
@@ -371,26 +387,35 @@ impl Coordinator {
     }
 
     fn happen(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
-        let Some((operation, wake)) = self.operations.get_mut(&op) else { return };
-        let (unanswered, wake) = (operation.unanswered(), *wake);
-        let (renamed, step) = operation.on(cx, view, op, event);
-        if operation.unanswered().is_none() || step == Step::Done {
-            self.release(cx, unanswered);
+        // An answer to an earlier life of this node may have the same number.
+        let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
+        let (unanswered, wake) = (entry.operation.unanswered(), entry.wake);
+        let (renamed, step) = entry.operation.on(cx, view, op, event);
+        let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
+        match step {
+            Step::Wait(next) if renamed == op => {
+                if std::mem::replace(&mut entry.wake, next) != next {
+                    self.wakes.remove(&(wake, op.number()));
+                    self.wakes.insert((next, op.number()));
+                }
+            }
+            _ => {
+                self.wakes.remove(&(wake, op.number()));
+                if let Some(Entry { operation, .. }) = self.operations.remove(op.number()) {
+                    self.keep(cx, view, renamed, operation, step);
+                }
+            }
         }
-        // Most events change neither its name nor when it is to be woken.
-        if (renamed, step) != (op, Step::Wait(wake))
-            && let Some((operation, _)) = self.operations.remove(&op)
-        {
-            self.wakes.remove(&(wake, op));
-            self.keep(cx, view, renamed, operation, step);
+        if is_answered {
+            self.release(cx, unanswered);
         }
     }
 
     fn keep(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, mut operation: Operation, step: Step) {
         match (step, &mut operation) {
             (Step::Wait(wake), _) => {
-                self.wakes.insert((wake, op));
-                self.operations.insert(op, (operation, wake));
+                self.wakes.insert((wake, op.number()));
+                self.operations.insert(op.number(), Entry { op, operation, wake });
             }
             (_, Operation::Get(get)) => get.account(cx, view),
             (_, Operation::Put(put)) => put.account(cx, view),
@@ -424,16 +449,16 @@ fn start(
     match verb {
         Verb::Get(asked) => {
             let (get, step) = Get::start(cx, view, op, charge, asked)?;
-            Ok((Operation::Get(Box::new(get)), step))
+            Ok((Operation::Get(get), step))
         }
         Verb::Put(asked) => {
             let named = intake::Named { id, sent_ms };
             let (put, step) = Put::start(cx, view, op, charge, named, &asked)?;
-            Ok((Operation::Put(Box::new(put)), step))
+            Ok((Operation::Put(put), step))
         }
         Verb::Keys(asked) => {
             let (keys, step) = Keys::start(cx, view, op, &charge, asked)?;
-            Ok((Operation::Keys(keys), step))
+            Ok((Operation::Keys(Box::new(keys)), step))
         }
         Verb::Listing(asked) => {
             let (listing, step) = Listing::start(cx, view, op, &charge, asked)?;

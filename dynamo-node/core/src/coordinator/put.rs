@@ -81,7 +81,7 @@ impl Put {
         charge: Charge,
         named: Named,
         asked: &client::Put,
-    ) -> Result<(Self, Step), Failure> {
+    ) -> Result<(Box<Self>, Step), Failure> {
         let Charge { caller, deadline, reads_at, log } = charge;
         let state = view.state();
         let own = Own { w: asked.w, strict: asked.strict, durability: asked.durability, r: None };
@@ -98,7 +98,7 @@ impl Put {
             strict: settings.strict,
             counts_joiners: cx.config.flaws.counts_joiners,
         };
-        let mut put = Self {
+        let mut put = Box::new(Self {
             caller: Some(caller),
             request: named.id,
             partition: view.partition_of(&row),
@@ -118,7 +118,7 @@ impl Put {
             again_at: None,
             deadline,
             reads_at,
-        };
+        });
         put.store(cx, view, op, write);
         cx.counters.puts += 1;
         Ok((put, Step::Wait(deadline)))

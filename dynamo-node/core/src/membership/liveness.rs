@@ -155,7 +155,13 @@ impl LivenessTable {
     }
 
     /// Whether hearing this of a node changes nothing but when it was last heard.
-    pub(crate) fn is_known(&self, node: NodeId, boot: Boot, edition: Option<Edition>, is_draining: bool) -> bool {
+    pub(crate) fn is_known(
+        &self,
+        node: NodeId,
+        boot: Boot,
+        edition: Option<Edition>,
+        is_draining: bool,
+    ) -> bool {
         self.peers.get(&node).is_some_and(|peer| {
             let is_calm = peer.liveness == Liveness::Up && peer.asked.is_none();
             is_calm && (peer.boot, peer.edition, peer.is_draining) == (boot, edition, is_draining)

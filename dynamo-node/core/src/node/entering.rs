@@ -2,14 +2,14 @@
 //! more.
 
 use super::{
-    Agenda, AntiEntropy, Arc, CaughtUp, Conductor, Coordinator, Declared, Effects, Hints, LivenessTable, Node, Notice,
-    Now, Reaper, Repairs, Retirement, Transfers, base_of, cx, view,
+    Agenda, AntiEntropy, Arc, CaughtUp, Conductor, Coordinator, Declared, Effects, Hints, LivenessTable,
+    Node, Notice, Now, Reaper, Repairs, Retirement, Transfers, base_of, cx, view,
 };
 use crate::durable::{Farewell, Kept};
 use crate::effect::Effect;
 use crate::membership::{Unheard, Whereabouts};
 use crate::message::{Body, Founding as FoundingSaid};
-use crate::pending::{AfterSync, Origin, Pending};
+use crate::pending::{AfterSync, Origin, Pending, PendingTable};
 
 impl Node {
     /// Starts with what was kept.
@@ -149,7 +149,7 @@ impl Node {
                 self.repairs = Repairs::default();
                 self.transfers = Transfers::default();
                 self.pending.retain(|pending| matches!(pending, Pending::Keep(_)));
-                self.shards.iter_mut().for_each(|shard| shard.pending.retain(|_| false));
+                self.shards.iter_mut().for_each(|shard| shard.pending = PendingTable::default());
                 cx!(self, now, effects).publish(Notice::Dismissed);
                 // All members learn at once that it waits: an administrator may ask any of them to let it in.
                 self.gossip.hurry();

@@ -343,7 +343,9 @@ impl Node {
             Input::Load(load) => {
                 self.members.loads.insert(self.me.node, load);
             }
-            Input::Merging(is_merging) => self.shards.iter_mut().for_each(|shard| shard.is_merging = is_merging),
+            Input::Merging(is_merging) => {
+                self.shards.iter_mut().for_each(|shard| shard.is_merging = is_merging)
+            }
             Input::Tick => {
                 self.tick(now, effects);
                 self.admit(now, effects);
@@ -497,18 +499,14 @@ impl Node {
     }
 
     fn unreachable(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
-        self.tell_coordinators(now, effects, &|coordinator, cx, view| coordinator.unreachable(cx, view, node));
+        self.tell_coordinators(now, effects, &|coordinator, cx, view| {
+            coordinator.unreachable(cx, view, node)
+        });
     }
 }
 
 /// How far this node is with a change of the ring. It may still have to bring home hints that it keeps, and those that puts may leave.
-fn progress(
-    transfers: &Transfers,
-    hints: &Hints,
-    shards: &[Shard],
-    view: View<'_>,
-    begun: u64,
-) -> Progress {
+fn progress(transfers: &Transfers, hints: &Hints, shards: &[Shard], view: View<'_>, begun: u64) -> Progress {
     let puts = || shards.iter().map(|shard| shard.coordinator.puts_under_way() as u64).sum::<u64>();
     let left = hints.count(begun).map_or(1, |count| count + puts());
     let progress = transfers.progress(view, left);

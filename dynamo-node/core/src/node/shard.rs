@@ -190,7 +190,9 @@ impl Turn<'_> {
         self.run(|coordinator, cx, view| match (pending, view) {
             (Pending::Coordinator(op), Some(view)) => coordinator.failed(cx, view, op, failure),
             (Pending::Replica(step), view) => {
-                if let (ReplicaStep::Read { row, .. }, StoreFailure::Damaged(_), Some(view)) = (&step, &failure, view) {
+                if let (ReplicaStep::Read { row, .. }, StoreFailure::Damaged(_), Some(view)) =
+                    (&step, &failure, view)
+                {
                     coordinator.damaged(cx, view, row);
                 }
                 replica::failed(cx, &step, &failure);
@@ -246,7 +248,13 @@ impl Node {
     }
 
     /// Gives one shard a turn within the node's own.
-    pub(super) fn in_shard(&mut self, id: ShardId, now: Now, effects: &mut Effects, work: impl FnOnce(Turn<'_>)) {
+    pub(super) fn in_shard(
+        &mut self,
+        id: ShardId,
+        now: Now,
+        effects: &mut Effects,
+        work: impl FnOnce(Turn<'_>),
+    ) {
         let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
         if let Some(shard) = shards.get_mut(id.index()) {
             work(Turn { shard, node: self, entropy: &mut entropy, now, effects });
@@ -264,7 +272,9 @@ impl Node {
     ) {
         for id in self.config.shards.ids() {
             self.in_shard(id, now, effects, |mut turn| {
-                turn.run(|coordinator, cx, view| view.into_iter().for_each(|view| tell(coordinator, cx, view)));
+                turn.run(|coordinator, cx, view| {
+                    view.into_iter().for_each(|view| tell(coordinator, cx, view))
+                });
             });
         }
     }
@@ -284,7 +294,9 @@ impl Node {
             }
             heard.iter().for_each(|(&node, &at)| self.members.liveness.heard_again(node, at));
             heard.clear();
-            latencies.drain(..).for_each(|(took_us, is_disturbed)| self.admission.answered(took_us, is_disturbed));
+            latencies
+                .drain(..)
+                .for_each(|(took_us, is_disturbed)| self.admission.answered(took_us, is_disturbed));
             if std::mem::take(recounts_hints) {
                 self.hints.recount();
             }
@@ -303,6 +315,10 @@ impl Node {
     /// Answers a client of a node that is no member.
     fn refuse(&self, cx: &mut Context<'_>, caller: Caller) {
         let node = cx.name();
-        cx.answer(caller, 0, Err(if self.has_left { Failure::Left { node } } else { Failure::Waiting { node } }));
+        cx.answer(
+            caller,
+            0,
+            Err(if self.has_left { Failure::Left { node } } else { Failure::Waiting { node } }),
+        );
     }
 }

@@ -20,7 +20,7 @@ use shared::key::Value;
 use shared::map::ConflictPolicy;
 use shared::order::InsertAll;
 use shared::wire::conflict::Circumstances;
-use shared::wire::protocol::encode_plain;
+use shared::wire::protocol::{encode_plain, with_plain};
 
 use crate::small::SmallMap;
 use crate::time::Timestamp;
@@ -139,7 +139,7 @@ impl Record {
 
     /// The canonical hash.
     pub fn hash(&self) -> RecordHash {
-        RecordHash::of_bytes(&self.to_canonical_bytes())
+        with_plain(self, RecordHash::of_bytes)
     }
 
     /// What a reader of this record has seen.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use shared::context::{Context, NotAContext};
 use shared::id::RequestId;
 use shared::token::Token;
-use shared::wire::protocol::{decode_plain, encode_plain};
+use shared::wire::protocol::{decode_plain, with_plain};
 
 use super::{Dot, Stamp, VectorClock};
 use crate::record::Superseded;
@@ -72,8 +72,8 @@ pub fn seal(secret: &Secret, token: Token, mut past: Past) -> Result<Context, No
     while past.requests.len() > REQUESTS_MAX {
         past.requests.pop_first();
     }
-    let bytes = encode_plain(&Sealed { format: FORMAT, token, past });
-    Context::new([&*bytes, &mac(secret, &bytes)].concat())
+    let sealed = Sealed { format: FORMAT, token, past };
+    Context::new(with_plain(&sealed, |bytes| [bytes, &mac(secret, bytes)].concat()))
 }
 
 /// Opens a context for the key it was sealed for.

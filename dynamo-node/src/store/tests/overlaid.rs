@@ -2,8 +2,7 @@
 
 use dynamo_core::row::Row;
 use dynamo_core::store::op::Minters;
-use dynamo_core::store::{StoreOp, StoreView, Ticket, quarantine, raise, run, sweep};
-use shared::level::Durability;
+use dynamo_core::store::{StoreOp, StoreView, quarantine, raise, run, sweep};
 use shared::token::Token;
 
 use super::script::{Script, any_arc};
@@ -24,8 +23,8 @@ fn apply_only(stage: &Stage, op: StoreOp, minters: &mut Minters, generation: u64
         }
         _ => return,
     };
-    let staged = Staged::new(inner.lane_of(token), generation, Ticket(generation), Durability::Synced);
-    inner.stage(staged, changes.unwrap_or_default(), &view.into_met());
+    let mut staged = Staged::new(inner.lane_of(token), generation);
+    inner.stage(&mut staged, changes.unwrap_or_default(), &view.into_met());
 }
 
 #[test]

@@ -1,0 +1,121 @@
+//! In flight: things under way by the number that they were given, each found without a search.
+//!
+//! Numbers are given in order and most things end soon, so they lie in a queue with gaps. The few that stay long move to a tree, so that
+//! they do not hold the gaps behind them.
+
+use std::collections::{BTreeMap, VecDeque};
+
+/// The longest that the queue gets, gaps included.
+const QUEUE_MAX: usize = 4_096;
+
+/// A map for keys that count upwards. It works for any others, as a tree.
+#[derive(Debug)]
+pub(crate) struct InFlight<T> {
+    /// The number of the queue's first place. All in the tree are lower.
+    first: u64,
+    queue: VecDeque<Option<T>>,
+    queued: usize,
+    old: BTreeMap<u64, T>,
+}
+
+impl<T> Default for InFlight<T> {
+    fn default() -> Self {
+        Self { first: 0, queue: VecDeque::new(), queued: 0, old: BTreeMap::new() }
+    }
+}
+
+impl<T> InFlight<T> {
+    pub(crate) fn len(&self) -> usize {
+        self.queued + self.old.len()
+    }
+
+    /// Adds one under a number that is not in use.
+    pub(crate) fn insert(&mut self, number: u64, value: T) {
+        if number < self.first {
+            self.old.insert(number, value);
+            return;
+        }
+        while number - self.first >= QUEUE_MAX as u64 && !self.queue.is_empty() {
+            if let Some(stayed) = self.queue.pop_front().flatten() {
+                self.queued -= 1;
+                self.old.insert(self.first, stayed);
+            }
+            self.first += 1;
+        }
+        if self.queue.is_empty() {
+            self.first = number;
+        }
+        let place = self.place(number).unwrap_or_default();
+        self.queued += 1;
+        if let Some(gap) = self.queue.get_mut(place) {
+            *gap = Some(value);
+        } else {
+            self.queue.resize_with(place, || None);
+            self.queue.push_back(Some(value));
+        }
+    }
+
+    pub(crate) fn get(&self, number: u64) -> Option<&T> {
+        match self.place(number) {
+            Some(place) => self.queue.get(place)?.as_ref(),
+            None => self.old.get(&number),
+        }
+    }
+
+    pub(crate) fn get_mut(&mut self, number: u64) -> Option<&mut T> {
+        match self.place(number) {
+            Some(place) => self.queue.get_mut(place)?.as_mut(),
+            None => self.old.get_mut(&number),
+        }
+    }
+
+    pub(crate) fn remove(&mut self, number: u64) -> Option<T> {
+        let Some(place) = self.place(number) else { return self.old.remove(&number) };
+        let value = self.queue.get_mut(place)?.take()?;
+        self.queued -= 1;
+        while let Some(None) = self.queue.front() {
+            self.queue.pop_front();
+            self.first += 1;
+        }
+        Some(value)
+    }
+
+    /// All of them with their numbers, in order.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (u64, &T)> {
+        let queued =
+            (self.first..).zip(&self.queue).filter_map(|(number, value)| Some((number, value.as_ref()?)));
+        self.old.iter().map(|(&number, value)| (number, value)).chain(queued)
+    }
+
+    fn place(&self, number: u64) -> Option<usize> {
+        usize::try_from(number.checked_sub(self.first)?).ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::entropy::Entropy;
+
+    #[test]
+    fn it_holds_what_a_tree_holds_and_those_that_stay_keep_no_gaps() {
+        let (mut ours, mut model, mut chance) = (InFlight::default(), BTreeMap::new(), Entropy::new([7; 32]));
+        let mut newest = 0;
+        for _ in 0..20_000 {
+            newest += [1, 1, 1, 2, 3, 700][chance.draw_below(6)];
+            for number in [newest, newest - chance.draw_below(9).min(1) as u64] {
+                if model.insert(number, number).is_none() {
+                    ours.insert(number, number);
+                }
+            }
+            for _ in 0..2 {
+                let back = [2, 20, 10_000][chance.draw_below(3)];
+                let number = (newest + 1).saturating_sub(chance.draw_below(back) as u64);
+                assert_eq!(ours.get(number), model.get(&number));
+                assert_eq!(ours.remove(number), model.remove(&number));
+            }
+            assert!(ours.queue.len() <= QUEUE_MAX && ours.len() == model.len());
+        }
+        assert!(ours.iter().eq(model.iter().map(|(&number, value)| (number, value))));
+    }
+}
