@@ -59,6 +59,7 @@ pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
             let gaps: Vec<Duration> = closed.iter().map(|turns| gap(turns) * 100 / percent).collect();
             let turns = take_rounds(&mut systems, options, cell, &gaps, &mut turn).await?;
             report.tell(format_args!("the same, offered at {percent} % of that rate"), &turns);
+            report.tell_shortfall(&turns, &gaps);
         }
     }
     for system in systems.iter().filter(|_| options.redis_benchmark) {

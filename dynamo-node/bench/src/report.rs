@@ -61,6 +61,20 @@ impl Report {
             }
         }
     }
+
+    /// Says where less was sent than was to be offered: latencies are then those of the load's own backlog.
+    pub(crate) fn tell_shortfall(&self, turns: &[Vec<Turn>], gaps: &[Duration]) {
+        for ((name, turns), gap) in self.names.iter().zip(turns).zip(gaps) {
+            let Sum { done, took, .. } = Sum::of(turns);
+            let ended = u128::from(done.latencies.len() as u64 + done.failed);
+            let percent = ended * gap.as_nanos() * 100 / took.as_nanos().max(1);
+            if percent < 95 {
+                complain(&format!(
+                    "{name}: only {percent} % of what was due has ended; the load itself is behind"
+                ));
+            }
+        }
+    }
 }
 
 impl Sum {

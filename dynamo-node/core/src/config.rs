@@ -64,7 +64,7 @@ pub struct Config {
     pub operations_max: usize,
     /// For how long even the fastest requests may stand in a queue before further ones are refused as too many, in milliseconds.
     ///
-    /// Default 50: many syncs of a good disk. Clients that are refused are told to wait as long.
+    /// Default 10, beyond what they take without a queue. Clients that are refused are told to wait as long.
     pub overload_after_ms: u64,
     /// After how long a get asks the other replicas though this node's own store has not answered, in milliseconds.
     ///
@@ -140,7 +140,7 @@ impl Default for Config {
             compare_window: 16,
             compare_page_rows: 256,
             operations_max: 16_384,
-            overload_after_ms: 50,
+            overload_after_ms: 10,
             hedge_after_ms: 10,
             request_timeout_max_ms: 60_000,
             skew_max_ms: 5_000,

@@ -110,6 +110,14 @@ impl Context<'_> {
         ticket
     }
 
+    /// How much of the time background work may have, in percent. A shard does none.
+    pub(crate) fn background_percent(&self) -> u8 {
+        match &self.background {
+            Background::Admitted(admission) => admission.percent(),
+            Background::HandedOver(_) => 0,
+        }
+    }
+
     /// Gives a read-merge-write of one row to the store.
     pub(crate) fn lane(&mut self, op: LaneOp, pending: Pending) {
         self.store(StoreOp::Lane(op), pending);

@@ -60,7 +60,10 @@ impl Pending {
 
     /// Whether no client waits for it.
     pub(crate) fn is_background(&self) -> bool {
-        matches!(self, Self::Handoff(_) | Self::Exchange(_))
+        matches!(
+            self,
+            Self::Handoff(_) | Self::Exchange(_) | Self::Sweep(_) | Self::Repair(RepairStep::Page { .. })
+        )
     }
 }
 

@@ -9,7 +9,7 @@ use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout_at};
 
 /// As many as the core takes of one kind, however overloaded it is.
-const AT_ONCE: usize = 128;
+const AT_ONCE: usize = 64;
 
 /// For so long after a refusal, requests take turns.
 const AFTER_A_REFUSAL: Duration = Duration::from_secs(10);

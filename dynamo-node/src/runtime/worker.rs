@@ -12,6 +12,7 @@ use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time::{Instant, Now};
 use foldhash::HashMap;
 use shared::id::{Boot, NodeId};
+use shared::wire::Protocol;
 use shared::wire::client::Response;
 use tokio::sync::RwLock;
 
@@ -176,8 +177,13 @@ impl Worker {
         self.last_call.0 += CALLS_APART as u64;
         let call = self.last_call;
         tracing::trace!(call = call.0, request = %request.id, "a request is taken on");
+        let input = match &to {
+            _ if is_relayed => Input::Relay,
+            ReplyTo::Link(responder) if responder.protocol() == Protocol::FIRST => Input::OldClient,
+            _ => Input::Client,
+        };
         self.calls.insert(call, to);
-        if is_relayed { Input::Relay(call, request) } else { Input::Client(call, request) }
+        input(call, request)
     }
 
     fn perform(&mut self, runtime: &Runtime, now: Now) {

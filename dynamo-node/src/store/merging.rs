@@ -4,16 +4,21 @@
 //! same strategy, a little earlier, and the workers find nothing to do but to write memtables. Here a merge begins only if there is room
 //! for all that it may write, and one that fails changes nothing: what is damaged is mended, and it is tried again.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Condvar, Mutex, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use fjall::AbstractTree;
+use lsm_tree::TableId;
 
 use super::Inner;
 use super::blocks::{self, Suspect, is_damage};
 use super::engine::{Due, LEVEL0_TABLES_MAX};
 use super::layout::Space;
-use super::reserve;
+use super::pace::PacedWork;
 use super::upkeep::free_bytes;
+use super::{reserve, tables};
 
 /// How many threads merge: as many as the engine has workers, but for the one that only writes memtables.
 pub(super) const MERGERS: usize = 3;
@@ -31,6 +36,8 @@ pub(super) struct Merging {
     wake: Condvar,
     /// Merges that run now, by keyspace.
     running: [AtomicUsize; 3],
+    /// Tables that a thread reads back or merges, by keyspace.
+    taken: [Mutex<BTreeSet<TableId>>; 3],
     /// Whether all objects are being merged at once: nobody else may then.
     is_whole: AtomicBool,
     /// Keyspaces whose last merge has failed.
@@ -111,6 +118,33 @@ impl Drop for Claim<'_> {
     }
 }
 
+/// Tables that this thread has taken; free again when it is dropped.
+struct Taken<'a> {
+    all: &'a Mutex<BTreeSet<TableId>>,
+    tables: BTreeSet<TableId>,
+}
+
+impl<'a> Taken<'a> {
+    /// `None`: another thread has one of them.
+    fn new(all: &'a Mutex<BTreeSet<TableId>>, tables: &BTreeSet<TableId>) -> Option<Self> {
+        let mut known = Self::lock(all);
+        known.is_disjoint(tables).then(|| {
+            known.extend(tables);
+            Self { all, tables: tables.clone() }
+        })
+    }
+
+    fn lock(all: &Mutex<BTreeSet<TableId>>) -> MutexGuard<'_, BTreeSet<TableId>> {
+        all.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Taken<'_> {
+    fn drop(&mut self) {
+        Self::lock(self.all).retain(|table| !self.tables.contains(table));
+    }
+}
+
 impl Inner {
     /// Merges whatever is due until the store closes.
     pub(super) fn merge(&self) {
@@ -168,11 +202,19 @@ impl Inner {
             return false;
         }
         let due = self.engine.due(space, self.level0_tables_max());
+        // What is due stays so while it is merged. The other threads would read it back again and again.
+        let taken = due
+            .as_ref()
+            .zip(self.merging.taken.get(space as usize))
+            .and_then(|(due, all)| Taken::new(all, &due.tables));
+        if due.is_some() && taken.is_none() && running.load(Relaxed) == 0 {
+            return false;
+        }
         let claim = due.as_ref().map(|due| self.claim_room(due.bytes));
         let is_alone = self.merging.claimed_bytes.load(Relaxed) == 0;
         note(&self.merging.held_up, space, matches!(claim, Some(None)) && is_alone);
         let (Some(due), Some(Some(_claim))) = (due, claim) else { return false };
-        let merged = if self.is_damaged(space, &due) {
+        let merged = if taken.is_some() && self.is_damaged(space, &due) {
             Ok(None)
         } else {
             running.fetch_add(1, Relaxed);
@@ -194,7 +236,15 @@ impl Inner {
     /// Reads back what is to be merged, and has mended what is damaged: a merge that fails leaves its tables to the engine's workers for a
     /// moment.
     fn is_damaged(&self, space: Space, due: &Due) -> bool {
-        let suspect = Suspect::Tables(due.tables.clone());
+        let (version, mut work) =
+            (self.engine.tree(space).current_version(), PacedWork::begin(&self.engine.pace));
+        let doubtful = version.iter_tables().filter(|table| {
+            due.tables.contains(&table.id())
+                && !tables::is_whole(&table.path, table.checksum().into_u128(), &mut || work.make_way())
+                    .unwrap_or(false)
+        });
+        let suspect = Suspect::Tables(doubtful.map(lsm_tree::Table::id).collect());
+        drop((work, version));
         // A table that is gone was merged meanwhile.
         let is_damaged =
             blocks::look(self.engine.tree(space), &suspect).is_ok_and(|damage| !damage.blocks.is_empty());

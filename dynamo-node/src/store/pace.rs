@@ -72,18 +72,24 @@ impl Factory for Pacer {
     }
 
     fn make_filter(&self, _: &Context) -> Box<dyn CompactionFilter> {
-        self.0.working.fetch_add(1, Relaxed);
-        Box::new(PacedMerge { pace: Arc::clone(&self.0), resumed: Instant::now() })
+        Box::new(PacedWork::begin(&self.0))
     }
 }
 
-struct PacedMerge {
+/// A merge, or the reading back before it.
+pub(super) struct PacedWork {
     pace: Arc<Pace>,
     resumed: Instant,
 }
 
-impl CompactionFilter for PacedMerge {
-    fn filter_item(&mut self, _: ItemAccessor<'_>, _: &Context) -> lsm_tree::Result<Verdict> {
+impl PacedWork {
+    pub(super) fn begin(pace: &Arc<Pace>) -> Self {
+        pace.working.fetch_add(1, Relaxed);
+        Self { pace: Arc::clone(pace), resumed: Instant::now() }
+    }
+
+    /// Pauses if it has worked for a slice.
+    pub(super) fn make_way(&mut self) {
         let worked = self.resumed.elapsed();
         if worked >= SLICE {
             self.pace.working.fetch_sub(1, Relaxed);
@@ -91,11 +97,17 @@ impl CompactionFilter for PacedMerge {
             self.pace.working.fetch_add(1, Relaxed);
             self.resumed = Instant::now();
         }
+    }
+}
+
+impl CompactionFilter for PacedWork {
+    fn filter_item(&mut self, _: ItemAccessor<'_>, _: &Context) -> lsm_tree::Result<Verdict> {
+        self.make_way();
         Ok(Verdict::Keep)
     }
 }
 
-impl Drop for PacedMerge {
+impl Drop for PacedWork {
     fn drop(&mut self) {
         self.pace.working.fetch_sub(1, Relaxed);
     }

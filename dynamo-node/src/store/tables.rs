@@ -38,7 +38,11 @@ pub(super) fn shorten(list: &Path, tables: &Path) -> io::Result<Shortened> {
         let content = bytes.get(begin..).and_then(|bytes| bytes.get(..length)).ok_or_else(cut_short)?;
         writer.start(section.name())?;
         if section.name() == TABLES {
-            let is_whole = |table: u64, checksum| match is_whole(&tables.join(table.to_string()), checksum) {
+            let is_whole = |table: u64, checksum| match is_whole(
+                &tables.join(table.to_string()),
+                checksum,
+                &mut || {},
+            ) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
                 found => found,
             };
@@ -98,7 +102,8 @@ fn cut_short() -> io::Error {
 }
 
 /// Whether a table's file is the one that was written. One out of which a damaged block was taken is not, until it is merged.
-fn is_whole(path: &Path, checksum: u128) -> io::Result<bool> {
+/// `between` is called after each piece.
+pub(super) fn is_whole(path: &Path, checksum: u128, between: &mut dyn FnMut()) -> io::Result<bool> {
     let (mut file, mut hasher) = (File::open(path)?, Xxh3::new());
     let mut chunk = vec![0; CHUNK_BYTES];
     loop {
@@ -106,6 +111,7 @@ fn is_whole(path: &Path, checksum: u128) -> io::Result<bool> {
         if read == 0 {
             return Ok(hasher.digest128() == checksum);
         }
+        between();
         hasher.update(chunk.get(..read).unwrap_or_default());
     }
 }

@@ -25,7 +25,7 @@ const BUSY: Crowd = Crowd { clients: 16, keys: 30, every: Duration::from_millis(
 /// replaced comes back, and nobody reads what is older than what he wrote.
 #[test]
 fn two_join_and_two_leave_with_a_kill_in_each_transfer_and_nothing_is_lost_or_comes_back() {
-    let mut stage = Stage::of(&["--nodes", "5", "--partitions", "64"]);
+    let mut stage = Stage::tuned(&["--nodes", "5", "--partitions", "64"], "");
     let ballast = stage.write_long("ballast", BALLAST);
     let shoppers = Shoppers::start(&stage, Crowd { clients: 40, keys: 10, every: Duration::from_secs(1) });
 

@@ -71,7 +71,8 @@ impl Stage {
         }
     }
 
-    /// A cluster that serves, whose nodes have these lines at the end of their files.
+    /// A cluster that serves, whose nodes have these lines at the end of their files. They run on one, two and three threads in turn,
+    /// with as many shards.
     pub(crate) fn tuned(arguments: &[&str], lines: &str) -> Self {
         let mut stage = Self::of(arguments);
         let nodes = 1..=stage.cluster.addresses().len();
@@ -79,7 +80,7 @@ impl Stage {
             stage.cluster.kill9(n);
             let file = stage.cluster.node(n).join("node.toml");
             let plain = fs::read_to_string(&file).unwrap();
-            fs::write(&file, format!("{plain}\n{lines}")).unwrap();
+            fs::write(&file, format!("threads = {}\n{plain}\n{lines}", (n - 1) % 3 + 1)).unwrap();
         }
         for n in nodes {
             stage.cluster.restart(n);

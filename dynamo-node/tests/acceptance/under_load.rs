@@ -9,7 +9,7 @@ use crate::stage::{NODES, Stage};
 /// in turn is killed and comes back, then two are frozen, one until it is suspected, one until it is called down.
 #[test]
 fn one_node_after_another_is_killed_and_frozen_and_no_request_fails() {
-    let mut stage = Stage::new();
+    let mut stage = Stage::tuned(&[], "");
     let load = Load::start(&stage);
     for n in NODES {
         load.happens(format!("node-{n} is killed"));

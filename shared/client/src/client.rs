@@ -29,7 +29,7 @@ const FIRST_DIAL_MAX: Duration = Duration::from_millis(40);
 
 /// How long a request that is tried only once waits for its turn under overload. Without any wait, a caller that asks again at once would
 /// keep its thread from reading answers.
-const IMPATIENT_WAIT: Duration = Duration::from_millis(20);
+const IMPATIENT_WAIT: Duration = Duration::from_millis(2);
 
 /// A client of one cluster. Cheap to clone; all clones share links and map.
 #[derive(Debug, Clone)]

@@ -25,13 +25,16 @@ const ASK_MS: u64 = 250;
 /// How often a step is looked for, in milliseconds: what is done within it goes into one version.
 const STEP_MS: u64 = 100;
 
+/// By how much a step waits longer at most, to make way for requests, in milliseconds.
+const YIELD_MS_MAX: u64 = 1_000;
+
 /// What the others said.
 #[derive(Debug, Default)]
 pub(crate) struct Conductor {
     /// With the version that they had stored when they said it.
     reports: SmallMap<NodeId, (u64, Progress)>,
     asked: Option<Instant>,
-    stepped: Option<Instant>,
+    next_step: Option<Instant>,
 }
 
 impl Conductor {
@@ -73,7 +76,7 @@ impl Conductor {
         let state = view.state();
         if state.transition.is_none() || !Self::is_first(view, cx.me.node) {
             self.reports.clear();
-            self.stepped = None;
+            self.next_step = None;
             return None;
         }
         let now = cx.now.monotonic;
@@ -83,10 +86,12 @@ impl Conductor {
                 cx.send(node, Body::Transfer(Transfer::Ask));
             }
         }
-        if self.stepped.is_some_and(|stepped| now < stepped.plus_ms(STEP_MS.max(state.pause_ms()))) {
+        if self.next_step.is_some_and(|next_step| now < next_step) {
             return None;
         }
-        self.stepped = Some(now);
+        // Every member stores each version three times: that is background work, too.
+        let shared_ms = state.pause_ms() * 100 / u64::from(cx.background_percent().max(1));
+        self.next_step = Some(now.plus_ms(STEP_MS.max(shared_ms.min(state.pause_ms() + YIELD_MS_MAX))));
         self.reports.insert(cx.me.node, (state.version, own()));
         self.step(cx, view)
     }
@@ -94,7 +99,7 @@ impl Conductor {
     /// When this room next wants to look.
     pub(crate) fn deadline(&self, state: &ClusterState) -> Option<Instant> {
         state.transition.as_ref()?;
-        self.stepped.map(|stepped| stepped.plus_ms(STEP_MS.max(state.pause_ms())))
+        self.next_step
     }
 
     fn step(&self, cx: &Context<'_>, view: View<'_>) -> Option<ClusterState> {

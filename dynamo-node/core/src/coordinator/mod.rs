@@ -179,10 +179,23 @@ pub(crate) struct Coordinator {
 impl Coordinator {
     /// Begins a request of a client, here or forwarded by another node.
     pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
+        if self.is_queue_too_long(&request.verb) {
+            return refuse(cx, view, caller);
+        }
+        self.begin_in_any_queue(cx, view, caller, request);
+    }
+
+    /// The same however long it has to wait, as far as there is room for it.
+    pub(crate) fn begin_in_any_queue(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        caller: Caller,
+        request: Request,
+    ) {
         let version = view.state().version;
-        if !self.admits(cx, &request.verb) {
-            let node = cx.name();
-            return cx.answer(caller, version, Err(Failure::Busy { node }));
+        if !self.has_room(cx, &request.verb) {
+            return refuse(cx, view, caller);
         }
         if let Verb::Map { known_version } = request.verb {
             let newer = (known_version < version).then(|| Arc::new(view.state().to_map()));
@@ -204,8 +217,9 @@ impl Coordinator {
 
     /// Has another owner coordinate a put, if one may answer.
     pub(crate) fn relay(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
+        let is_admitted = self.has_room(cx, &request.verb) && !self.is_queue_too_long(&request.verb);
         let forward = Forward::to_other_owners(cx, view, caller, &request, deadline_of(cx, &request));
-        let Some(mut forward) = forward.filter(|_| self.admits(cx, &request.verb)) else {
+        let Some(mut forward) = forward.filter(|_| is_admitted) else {
             return self.begin(cx, view, caller, request);
         };
         let op = cx.ids.operation();
@@ -213,13 +227,17 @@ impl Coordinator {
         self.keep(cx, view, op, Operation::Forward(Box::new(forward)), step);
     }
 
-    fn admits(&self, cx: &Context<'_>, verb: &Verb) -> bool {
-        let has_room = match verb {
-            Verb::Get(_) => self.gets.admits(),
-            Verb::Put(_) => self.puts.admits() && !cx.pending.is_backlogged(cx.config),
-            _ => true,
-        };
-        has_room && self.operations.len() < cx.config.shard_operations_max()
+    fn is_queue_too_long(&self, verb: &Verb) -> bool {
+        match verb {
+            Verb::Get(_) => !self.gets.admits(),
+            Verb::Put(_) => !self.puts.admits(),
+            _ => false,
+        }
+    }
+
+    fn has_room(&self, cx: &Context<'_>, verb: &Verb) -> bool {
+        let is_behind = matches!(verb, Verb::Put(_)) && cx.pending.is_backlogged(cx.config);
+        !is_behind && self.operations.len() < cx.config.shard_operations_max()
     }
 
     fn limiter(&mut self, kind: Kind) -> &mut Limiter {
@@ -422,6 +440,11 @@ impl Coordinator {
             _ => {}
         }
     }
+}
+
+fn refuse(cx: &mut Context<'_>, view: View<'_>, caller: Caller) {
+    let node = cx.name();
+    cx.answer(caller, view.state().version, Err(Failure::Busy { node }));
 }
 
 fn deadline_of(cx: &Context<'_>, request: &Request) -> Instant {

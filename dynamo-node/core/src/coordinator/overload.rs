@@ -8,7 +8,7 @@ use crate::config::Config;
 use crate::time::Instant;
 
 /// So many may always wait: with fewer, batches get small and less work is done.
-const LIMIT_MIN: usize = 128;
+const LIMIT_MIN: usize = 64;
 
 /// How often the limit is judged, in milliseconds.
 const PERIOD_MS: u64 = 100;

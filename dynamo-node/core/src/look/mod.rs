@@ -108,8 +108,6 @@ fn show(cx: &Context<'_>, view: View<'_>, rooms: &Rooms<'_>, look: &Look) -> Res
 pub(crate) struct Rest {
     pub(crate) started: Instant,
     pub(crate) reaping: Reaping,
-    /// How much of the time background work may have.
-    pub(crate) background_percent: u8,
     /// Operations under way.
     pub(crate) coordinating: usize,
     /// Comparisons under way, the oldest first.
@@ -152,7 +150,7 @@ pub(crate) fn status(
         drain,
         comparisons: rest.comparisons,
         lacking: view.members.caught_up.lacking().collect(),
-        background_percent: Some(rest.background_percent),
+        background_percent: Some(cx.background_percent()),
         vitals: None,
     };
     cx.reply(call, Reply::Look(Ok(Seen::Status(Box::new(status)))));

@@ -17,7 +17,6 @@ impl Node {
         }
         let pending = if is_read { self.ended(now, ticket) } else { self.pending.get_mut(ticket).cloned() };
         let (Some(pending), Some(view)) = (pending, view!(self)) else { return };
-        let background_percent = self.admission.percent();
         let mut cx = cx!(self, now, effects);
         match (pending, outcome) {
             (Pending::Handoff(step), outcome) => self.hints.applied(&mut cx, view, step, outcome),
@@ -53,7 +52,6 @@ impl Node {
                 let rest = look::Rest {
                     started: self.started,
                     reaping,
-                    background_percent,
                     coordinating: self.shards.iter().map(|shard| shard.coordinator.under_way()).sum(),
                     comparisons: self.anti_entropy.under_way(now.monotonic),
                 };

@@ -8,12 +8,13 @@ use std::collections::VecDeque;
 
 use shared::id::NodeId;
 use shared::level::Durability;
+use shared::wire::client::Request;
 use shared::wire::look::Counters;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
 use crate::context::Background;
 use crate::entropy::Entropy;
-use crate::ids::{Ids, ShardId, Ticket};
+use crate::ids::{CallId, Ids, ShardId, Ticket};
 use crate::input::Input;
 use crate::message::{Body, Envelope};
 use crate::pending::{Pending, PendingTable, ReplicaStep};
@@ -86,14 +87,9 @@ impl Shard {
     ) -> Option<Input> {
         let mut turn = Turn { shard: self, node, entropy, now, effects };
         match input {
-            Input::Client(call, request) => turn.run(|coordinator, cx, view| match view {
-                Some(view) => coordinator.begin(cx, view, Caller::Client(call), request),
-                None => node.refuse(cx, Caller::Client(call)),
-            }),
-            Input::Relay(call, request) => turn.run(|coordinator, cx, view| match view {
-                Some(view) => coordinator.relay(cx, view, Caller::Client(call), request),
-                None => node.refuse(cx, Caller::Client(call)),
-            }),
+            Input::Client(call, request) => turn.client(call, request, Coordinator::begin),
+            Input::Relay(call, request) => turn.client(call, request, Coordinator::relay),
+            Input::OldClient(call, request) => turn.client(call, request, Coordinator::begin_in_any_queue),
             Input::Peer(envelope) if node.is_routine(&envelope) => {
                 let Envelope { from, body, .. } = envelope;
                 turn.shard.report.heard.insert(from, now.monotonic);
@@ -112,6 +108,9 @@ impl Shard {
         None
     }
 }
+
+/// A way to take a request on.
+type Begin = fn(&mut Coordinator, &mut Context<'_>, View<'_>, Caller, Request);
 
 /// A shard at work.
 pub(super) struct Turn<'a> {
@@ -149,6 +148,21 @@ impl Turn<'_> {
         while let (Some(body), Some(view)) = (cx.own.pop_front(), view) {
             hear(coordinator, &mut cx, view, node.me.node, body);
         }
+    }
+
+    fn client(&mut self, call: CallId, request: Request, begin: Begin) {
+        let (caller, has_left) = (Caller::Client(call), self.node.has_left);
+        self.run(|coordinator, cx, view| {
+            let Some(view) = view else {
+                let node = cx.name();
+                return cx.answer(
+                    caller,
+                    0,
+                    Err(if has_left { Failure::Left { node } } else { Failure::Waiting { node } }),
+                );
+            };
+            begin(coordinator, cx, view, caller, request);
+        });
     }
 
     /// A member says something of a row, or to an operation of this shard.
@@ -310,15 +324,5 @@ impl Node {
             && !self.has_left
             && self.base.is_some_and(|base| edition == Some(base.edition))
             && self.members.liveness.is_known(from, boot, edition, is_draining)
-    }
-
-    /// Answers a client of a node that is no member.
-    fn refuse(&self, cx: &mut Context<'_>, caller: Caller) {
-        let node = cx.name();
-        cx.answer(
-            caller,
-            0,
-            Err(if self.has_left { Failure::Left { node } } else { Failure::Waiting { node } }),
-        );
     }
 }
