@@ -140,9 +140,11 @@ impl App {
             .try_this(format!("spell it out to change that cluster: --profile {name}")))
     }
 
-    /// Connects to change data.
-    pub async fn client_to_change(&mut self) -> Result<Client, Stop> {
-        self.may_change()?;
+    /// Connects to change data. A dry run needs no leave to.
+    pub async fn client_to_change(&mut self, dry_run: bool) -> Result<Client, Stop> {
+        if !dry_run {
+            self.may_change()?;
+        }
         self.client().await
     }
 

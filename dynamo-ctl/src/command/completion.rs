@@ -1,7 +1,5 @@
 //! `completion`: a completion script for a shell, printed or installed.
 
-use std::path::{Path, PathBuf};
-
 use clap::ValueEnum;
 use dynamo_handouts::{Page, Shell};
 

@@ -1,14 +1,10 @@
 //! `delete`: a tombstone over what was seen.
 
-use std::ffi::OsString;
-use std::path::PathBuf;
-
 use dynamo_client::{DeleteOptions, GetOptions};
 
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::command::put::{Done, would_write};
-use crate::output::NoItem;
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
 
@@ -55,7 +51,7 @@ impl Verb for Delete {
             Some(path) => Some(stdio::context_in(path).await?),
             None => None,
         };
-        let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+        let client = app.client_to_change(self.dry_run).await?;
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
         let context = if let Some(context) = given {
             context

@@ -1,18 +1,14 @@
 //! `get`: the bytes of a key, or its siblings.
 
-use std::ffi::OsString;
-use std::path::PathBuf;
-
-use dynamo_client::GetOptions;
 use shared::map::ConflictPolicy;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 
-use crate::command::place::{Place, Strictness};
+use crate::command::place::{Place, ReadArgs};
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::prelude::*;
 use crate::stdio::ContextFile;
-use crate::text::{JsonBytes, is_fit_for_a_terminal, preview, variant_name};
-use crate::units::{moment, until};
+use crate::text::{is_fit_for_a_terminal, preview};
+use crate::units::until;
 
 /// Print the value of a key.
 ///
@@ -29,11 +25,8 @@ pub(super) struct Get {
     key: OsString,
     #[command(flatten)]
     place: Place,
-    /// Answers to wait for, from 1 to N [default: the bucket's].
-    #[arg(long, value_name = "COUNT")]
-    r: Option<u8>,
     #[command(flatten)]
-    strictness: Strictness,
+    read: ReadArgs,
     /// Write the context to this file, for the put that replaces what was read.
     #[arg(long, value_name = "FILE")]
     context_out: Option<PathBuf>,
@@ -64,8 +57,7 @@ impl Verb for Get {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
-        let options =
-            GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) };
+        let options = self.read.options(app);
         let got = client.get(&self.place.bucket, &key, &options).await?;
         if let Some(path) = &self.context_out {
             ContextFile::open(path)?.write(&got.context)?;
@@ -263,10 +255,6 @@ impl Item for SiblingRow {
         Column::wide("POLICY", |row| cell(variant_name(&row.policy))),
         Column::new("VALUE", |row| cell(&row.preview)),
     ];
-
-    fn name(&self) -> String {
-        self.sibling.to_string()
-    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,5 @@
 //! `keys`: the keys of a bucket, in the order of the ring.
 
-use std::ffi::OsString;
-
 use dynamo_client::{KeyStream, KeysOptions};
 use serde::Serializer;
 use shared::error::Failure;
@@ -9,7 +7,7 @@ use shared::error::Failure;
 use crate::command::place::{KeyLines, Place, going_on};
 use crate::output::Format;
 use crate::prelude::*;
-use crate::text::{JsonBytes, KeyEncoding};
+use crate::text::KeyEncoding;
 
 /// List keys, one a line.
 ///

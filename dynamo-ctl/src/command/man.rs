@@ -1,7 +1,5 @@
 //! `man`: the manual pages, printed, written to a folder, or installed.
 
-use std::path::{Path, PathBuf};
-
 use dynamo_handouts::Page;
 
 use crate::install::{Install, Placed, Places};

@@ -16,7 +16,6 @@ use tokio::time::{sleep, timeout};
 
 use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey};
-use crate::units::now_ms;
 
 const BETWEEN_LOOKS: Duration = Duration::from_secs(5);
 const SCRAPE_MAX: Duration = Duration::from_secs(10);

@@ -1,16 +1,14 @@
 //! Where data verbs work: a bucket, a key in it, and how many replicas count.
 
-use std::ffi::OsString;
-
-use dynamo_client::Client;
 use dynamo_client::shell::quoted;
+use dynamo_client::{Client, GetOptions};
 use shared::id::BucketId;
 use shared::level::Durability;
 use shared::map::Bucket;
 use shared::token::Token;
 
 use crate::prelude::*;
-use crate::text::{JsonBytes, KeyEncoding, is_fit_for_a_terminal, preview};
+use crate::text::{KeyEncoding, is_fit_for_a_terminal, preview};
 
 /// As much of a key as a note has room for.
 const KEY_TOLD_MAX: usize = 80;
@@ -114,6 +112,22 @@ impl Strictness {
     /// What was asked for; `None`: what the bucket says.
     pub(super) fn wanted(&self) -> Option<bool> {
         (self.strict || self.sloppy).then_some(self.strict)
+    }
+}
+
+/// How a read counts.
+#[derive(Debug, Clone, Args)]
+pub(super) struct ReadArgs {
+    /// Answers to wait for, from 1 to N [default: the bucket's].
+    #[arg(long, value_name = "COUNT")]
+    r: Option<u8>,
+    #[command(flatten)]
+    strictness: Strictness,
+}
+
+impl ReadArgs {
+    pub(super) fn options(&self, app: &App) -> GetOptions {
+        GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) }
     }
 }
 

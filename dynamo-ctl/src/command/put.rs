@@ -1,8 +1,5 @@
 //! `put`: writes a value, over what was seen or beside what is there.
 
-use std::ffi::OsString;
-use std::path::PathBuf;
-
 use dynamo_client::{Client, GetOptions, PutOptions};
 use shared::context::Context;
 use shared::key::Value;
@@ -10,10 +7,9 @@ use shared::level::Durability;
 use shared::wire::client::Written;
 
 use crate::command::place::{KeyLocation, Place, WriteArgs};
-use crate::output::NoItem;
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
-use crate::text::{JsonBytes, preview};
+use crate::text::preview;
 use crate::units::duration_or_none;
 
 /// Write a value.
@@ -75,7 +71,7 @@ impl Verb for Put {
             Some(path) => Some(stdio::context_in(path).await?),
             None => None,
         };
-        let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+        let client = app.client_to_change(self.dry_run).await?;
         if self.dry_run {
             let whereabouts = KeyLocation::of(&client, &self.place.bucket, &key)?;
             return would_write(&mut app.output, "put", whereabouts, value.len()).map_err(Stop::from);

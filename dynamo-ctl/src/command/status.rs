@@ -16,7 +16,7 @@ use crate::form::operation::OperationForm;
 use crate::form::repair::ReapingForm;
 use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey, outline};
-use crate::units::{duration_for_people, percent};
+use crate::units::percent;
 
 /// Show which nodes are up, how much they hold, and any problems.
 ///

@@ -9,9 +9,7 @@ use shared::wire::look::{Look, Seen};
 use crate::command::cert::authority::random;
 use crate::consent::agreed;
 use crate::members::{strange, until_known};
-use crate::output::NoItem;
 use crate::prelude::*;
-use crate::units::moment;
 use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
@@ -116,16 +114,12 @@ impl Item for TokenRow {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NAME", |row| cell(&row.name)),
         Column::new("BUCKETS", |row| {
-            if row.buckets.is_empty() { cell("(all)") } else { cell(crate::text::few(&row.buckets, 8)) }
+            if row.buckets.is_empty() { cell("(all)") } else { cell(few(&row.buckets, 8)) }
         }),
         Column::new("ACCESS", |row| cell(if row.read_only { "read" } else { "read, write" })),
         Column::new("ISSUED", |row| cell(&row.issued)),
         Column::new("BY", |row| cell(&row.issued_by)),
     ];
-
-    fn name(&self) -> String {
-        self.name.to_string()
-    }
 }
 
 /// Revoke an access token.

@@ -1,8 +1,5 @@
 //! `trace`: reads or writes a key, and tells how that went.
 
-use std::ffi::OsString;
-use std::path::PathBuf;
-
 use dynamo_client::{Client, GetOptions, PutOptions};
 use shared::level::Durability;
 use shared::wire::trace::{Trace as Traced, TraceStep};
@@ -124,7 +121,7 @@ impl Trace {
             Some(path) => Some(stdio::context_in(path).await?),
             None => None,
         };
-        let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+        let client = app.client_to_change(self.dry_run).await?;
         let bucket = &self.place.bucket;
         if self.dry_run {
             let whereabouts = KeyLocation::of(&client, bucket, key)?;

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::progress::rate::Rate;
 use crate::progress::{Gauge, Progress};
-use crate::units::{bytes_for_people, count, duration_for_people};
+use crate::units::{bytes_for_people, count, duration_for_people, in_ms};
 
 /// How fast records and bytes flow.
 #[derive(Debug, Default)]
@@ -55,7 +55,7 @@ pub struct Flow {
 impl Meter {
     /// How far it is at that time, counted from the beginning.
     pub fn read(&mut self, name: &'static str, now: Duration, level: Level, is_over: bool) -> Flow {
-        let now_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
+        let now_ms = in_ms(now);
         self.records.note(now_ms, level.records);
         self.bytes.note(now_ms, level.bytes);
         self.parts.note(now_ms, level.parts.map_or(0, |(done, _)| done));
@@ -89,23 +89,12 @@ impl Flow {
 }
 
 impl Progress for Flow {
-    const PARTS: &'static str = "parts";
-
     fn is_over(&self) -> bool {
         self.is_over
     }
 
-    fn lines(&self) -> Vec<String> {
-        let far = self.permille.map_or_else(String::new, |permille| format!("{}%  ", permille / 10));
-        vec![format!("{}  {far}{}", self.name, self.text())]
-    }
-
     fn whole(&self) -> Gauge {
         Gauge { name: self.name.to_owned(), permille: self.permille, text: self.text() }
-    }
-
-    fn parts(&self) -> Vec<Gauge> {
-        Vec::new()
     }
 }
 

@@ -173,10 +173,6 @@ impl Item for BucketForm {
         ),
         Column::wide("ID", |row| cell(&row.id)),
     ];
-
-    fn name(&self) -> String {
-        self.bucket.clone()
-    }
 }
 
 #[cfg(test)]

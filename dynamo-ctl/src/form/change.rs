@@ -137,10 +137,6 @@ impl Item for StagedForm {
         Column::wide("STAGED", |row| or_dash(row.staged.as_ref())),
         Column::wide("CERTIFICATE", |row| or_dash(row.author_serial.as_ref())),
     ];
-
-    fn name(&self) -> String {
-        self.number.to_string()
-    }
 }
 
 #[cfg(test)]

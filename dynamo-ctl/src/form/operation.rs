@@ -134,10 +134,6 @@ impl Item for OperationForm {
         Column::wide("SETTLED", |row| cell(row.settled)),
         Column::wide("STALLED", |row| or_dash(row.stalled.as_ref())),
     ];
-
-    fn name(&self) -> String {
-        self.operation.clone()
-    }
 }
 
 #[cfg(test)]

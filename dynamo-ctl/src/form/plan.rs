@@ -273,10 +273,6 @@ impl Item for ShareForm {
         }),
         Column::wide("ID", |row| cell(&row.id)),
     ];
-
-    fn name(&self) -> String {
-        self.name.clone()
-    }
 }
 
 #[cfg(test)]

@@ -335,10 +335,6 @@ impl Item for RepairForm {
         Column::new("QUARANTINED", |row| cell(row.quarantined).warning_if(row.quarantined > 0)),
         Column::wide("ID", |row| cell(&row.id)),
     ];
-
-    fn name(&self) -> String {
-        self.node.clone()
-    }
 }
 
 #[cfg(test)]

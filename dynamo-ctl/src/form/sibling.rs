@@ -116,10 +116,6 @@ impl Item for SiblingForm {
         Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),
         Column::wide("POLICY", |row| cell(variant_name(&row.policy))),
     ];
-
-    fn name(&self) -> String {
-        self.sibling.to_string()
-    }
 }
 
 #[cfg(test)]

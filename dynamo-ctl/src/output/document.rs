@@ -17,8 +17,10 @@ pub trait Item: Serialize + Sized + 'static {
     /// The columns of the table, from left to right.
     const COLUMNS: &[Column<Self>];
 
-    /// What `-o name` prints.
-    fn name(&self) -> String;
+    /// What `-o name` prints: the first column, unless the row says otherwise.
+    fn name(&self) -> String {
+        Self::COLUMNS.first().map(|column| (column.cell)(self).text).unwrap_or_default()
+    }
 
     /// The headings of the narrow or the wide table.
     fn headings(wide: bool) -> Vec<&'static str> {

@@ -48,19 +48,25 @@ pub enum Mode {
 /// How far something is, in a way that can be shown.
 pub trait Progress: Serialize {
     /// What its parts are called.
-    const PARTS: &'static str;
+    const PARTS: &'static str = "parts";
 
     /// Whether nothing more will happen.
     fn is_over(&self) -> bool;
 
     /// For people, where there are no bars.
-    fn lines(&self) -> Vec<String>;
+    fn lines(&self) -> Vec<String> {
+        let Gauge { name, permille, text } = self.whole();
+        let far = permille.map_or_else(String::new, |permille| format!("{}%  ", permille / 10));
+        vec![format!("{name}  {far}{text}")]
+    }
 
     /// All of it.
     fn whole(&self) -> Gauge;
 
     /// Its parts that are under way.
-    fn parts(&self) -> Vec<Gauge>;
+    fn parts(&self) -> Vec<Gauge> {
+        Vec::new()
+    }
 }
 
 /// What a bar shows.

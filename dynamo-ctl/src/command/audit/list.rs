@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::line::AuditRow;
 use super::read::{self, Audit, AuditLog, Summary};
 use crate::prelude::*;
-use crate::units::{duration, now_ms};
+use crate::units::duration;
 
 /// How many lines are shown unless --limit says otherwise.
 const LINES: usize = 50;
@@ -163,7 +163,7 @@ impl AuditList {
 /// A moment in milliseconds since 1970: a duration before now, or as RFC 3339 writes it.
 fn since(text: &str) -> Result<u64, String> {
     if let Ok(before) = duration(text) {
-        return Ok(now_ms().saturating_sub(u64::try_from(before.as_millis()).unwrap_or(u64::MAX)));
+        return Ok(now_ms().saturating_sub(in_ms(before)));
     }
     let moment = text.parse::<jiff::Timestamp>();
     let moment = moment

@@ -1,7 +1,6 @@
 //! `backup create`: reads every key with a quorum, and writes what differs from the last backup.
 
 use std::collections::{BTreeMap, HashMap};
-use std::path::PathBuf;
 use std::pin::pin;
 
 use dynamo_client::{Client, GetOptions};
@@ -16,7 +15,6 @@ use crate::command::place::unknown_bucket;
 use crate::dump::line::{self, RecordOut};
 use crate::dump::sibling::SiblingOut;
 use crate::prelude::*;
-use crate::units::{moment, now_ms};
 
 const SLICES: u32 = 64;
 

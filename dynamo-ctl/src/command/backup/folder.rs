@@ -13,7 +13,6 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::os::unix::fs::DirBuilderExt;
-use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::read::GzDecoder;
@@ -24,7 +23,6 @@ use tempfile::NamedTempFile;
 
 use crate::dump::sibling::Spelled;
 use crate::prelude::*;
-use crate::text::JsonBytes;
 
 pub(super) const FORMAT: u32 = 1;
 

@@ -1,15 +1,11 @@
 //! `backup list`, `verify` and `cat`. None of them needs a cluster.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::io::{self, BufWriter, Write};
 use std::os::unix::ffi::OsStrExt;
-use std::path::PathBuf;
 
 use super::folder::{Folder, Layer, Manifest};
 use crate::prelude::*;
-use crate::text::few;
-use crate::units::duration_for_people;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct BackupRow {
@@ -56,10 +52,6 @@ impl Item for BackupRow {
         Column::new("BUCKETS", |row| cell(few(&row.buckets, 3))),
         Column::wide("TOOK", |row| cell(duration_for_people(row.ended_ms.saturating_sub(row.began_ms)))),
     ];
-
-    fn name(&self) -> String {
-        self.id.clone()
-    }
 }
 
 /// Prints a row for each backup, and fails if one is damaged. With `verifies`, each layer is read once.

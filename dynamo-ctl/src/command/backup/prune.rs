@@ -1,13 +1,11 @@
 //! `backup prune`: removes the backups that no rule keeps, and the layers that none needs.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 
 use super::folder::{Folder, Manifest};
 use super::inspect::BackupRow;
 use crate::consent::agreed;
 use crate::prelude::*;
-use crate::units::moment;
 
 /// Remove old backups by rules.
 ///

@@ -82,10 +82,6 @@ impl Item for RestoreRow {
         Column::new("EXPIRED", |row| cell(row.expired)),
         Column::new("FAILED", |row| cell(row.failed).bad_if(row.failed > 0)),
     ];
-
-    fn name(&self) -> String {
-        self.bucket.clone()
-    }
 }
 
 impl RestoreRow {
@@ -114,7 +110,7 @@ impl Verb for Restore {
         let (folder, manifest) = self.selection.open()?;
         manifest.layers().try_for_each(|layer| folder.check(layer))?;
         let members = Members::find(app).await?;
-        let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+        let client = app.client_to_change(self.dry_run).await?;
         let map = client.map();
         if self.overwrite && !self.dry_run {
             agreed(

@@ -8,9 +8,7 @@ mod percentiles;
 mod random;
 mod report;
 
-use std::ffi::OsString;
 use std::fs;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -33,7 +31,7 @@ use crate::dump::pace;
 use crate::prelude::*;
 use crate::progress::rate::Rate;
 use crate::progress::{Display, Mode};
-use crate::text::{self, few, variant_name};
+use crate::text;
 
 /// Operations at the same time in a closed loop, unless --concurrency says otherwise.
 const CONCURRENCY_CLOSED: u32 = 64;
@@ -154,7 +152,7 @@ impl Verb for Bench {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+        let client = app.client_to_change(self.dry_run).await?;
         let map = client.map();
         let Some((_, bucket)) = map.bucket_named(&self.place.bucket) else {
             return Err(unknown_bucket(&map, &self.place.bucket).into());
@@ -545,10 +543,6 @@ impl Bench {
         );
         vec![what, how]
     }
-}
-
-fn in_ms(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn random() -> Result<u32, Problem> {

@@ -4,7 +4,6 @@ use super::gate::Verdict;
 use super::measure::{Failed, Measured, Stats};
 use crate::prelude::*;
 use crate::progress::{Gauge, Progress};
-use crate::text::JsonBytes;
 use crate::units::millis_rounded;
 
 /// All of it, for programs. Every field is always there.
@@ -106,10 +105,6 @@ impl Item for BenchRow {
         Column::wide("P95", |row| cell(millis_rounded(row.p95_us))),
         Column::wide("P99.99", |row| cell(millis_rounded(row.p99_99_us))),
     ];
-
-    fn name(&self) -> String {
-        self.operation.to_owned()
-    }
 }
 
 /// How far it is.
@@ -141,23 +136,12 @@ impl Live {
 }
 
 impl Progress for Live {
-    const PARTS: &'static str = "parts";
-
     fn is_over(&self) -> bool {
         self.is_over
     }
 
-    fn lines(&self) -> Vec<String> {
-        let far = self.permille.map_or_else(String::new, |permille| format!("{}%  ", permille / 10));
-        vec![format!("{}  {far}{}", self.phase, self.text())]
-    }
-
     fn whole(&self) -> Gauge {
         Gauge { name: self.phase.clone(), permille: self.permille, text: self.text() }
-    }
-
-    fn parts(&self) -> Vec<Gauge> {
-        Vec::new()
     }
 }
 

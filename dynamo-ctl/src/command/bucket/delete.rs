@@ -7,7 +7,6 @@ use tokio::time::timeout;
 use crate::command::place::known;
 use crate::consent::Confirm;
 use crate::members::{strange, until_known};
-use crate::output::NoItem;
 use crate::prelude::*;
 
 /// Nobody wants to wait longer to hear how many keys there are.

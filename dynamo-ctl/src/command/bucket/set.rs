@@ -7,7 +7,6 @@ use crate::command::bucket::setting::{Settings, check, patched};
 use crate::command::place::unknown_bucket;
 use crate::form::bucket::BucketForm;
 use crate::members::{strange, until_known};
-use crate::output::NoItem;
 use crate::prelude::*;
 
 /// Create a bucket, or change its settings.

@@ -2,14 +2,12 @@
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
 
 use dynamo_transport::{Authority, AuthorityError, Clock, Window, files};
 
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::sealed;
 use crate::prelude::*;
-use crate::units::moment;
 
 /// The two files of an authority.
 pub(super) fn authority_in(folder: &Path) -> (PathBuf, PathBuf) {

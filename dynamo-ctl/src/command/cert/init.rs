@@ -1,14 +1,11 @@
 //! `cert init`: the authority of a new cluster, or the next one of a cluster that is there.
 
-use std::path::{Path, PathBuf};
-
 use dynamo_transport::{Authority, Clock, Window, files};
 use shared::id::ClusterId;
 
 use crate::command::cert::authority::{authority_in, random, refuse_to_replace};
 use crate::command::cert::passphrase::{PassphraseArgs, wrong};
 use crate::command::cert::sealed;
-use crate::output::NoItem;
 use crate::prelude::*;
 
 /// Create the certificate authority of a cluster.

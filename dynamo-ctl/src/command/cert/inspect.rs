@@ -1,7 +1,5 @@
 //! `cert inspect`: whom a certificate speaks for, and until when.
 
-use std::path::PathBuf;
-
 use dynamo_transport::authority::{Believed, describe, names_of};
 use dynamo_transport::{Clock, Identity, Window, files};
 use shared::id::ClusterId;
@@ -9,7 +7,6 @@ use shared::id::ClusterId;
 use crate::command::cert::expiry;
 use crate::command::cert::report::{CertificateForm, not_an_identity, show};
 use crate::prelude::*;
-use crate::units::moment;
 
 /// Show the identity in a certificate, and when it expires.
 ///

@@ -1,7 +1,6 @@
 //! `cert issue`: a certificate for a node, an administrator, an operator or a client.
 
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 use dynamo_transport::{Clock, Credentials, Issued, Subject, files};
@@ -9,7 +8,6 @@ use dynamo_transport::{Clock, Credentials, Issued, Subject, files};
 use crate::command::cert::authority::{authority, random, refuse_to_replace, window};
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::report::{CertificateForm, show};
-use crate::output::NoItem;
 use crate::prelude::*;
 
 /// Issue a certificate.

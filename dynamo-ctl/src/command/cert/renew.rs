@@ -1,7 +1,6 @@
 //! `cert renew`: issues a certificate again, with a new key and a new expiry.
 
 use std::fs;
-use std::path::{Path, PathBuf};
 
 use dynamo_transport::authority::names_of;
 use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
@@ -9,7 +8,6 @@ use dynamo_transport::{Clock, Credentials, Identity, Issued, Subject, files};
 use crate::command::cert::authority::{authority, window};
 use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::report::{CertificateForm, not_an_identity, show};
-use crate::output::NoItem;
 use crate::prelude::*;
 
 /// Renew a certificate.

@@ -1,12 +1,10 @@
 //! Describes a certificate to people and to programs.
 
 use std::io;
-use std::path::Path;
 
 use dynamo_transport::{Clock, Identity, NotAnIdentity};
 
 use crate::prelude::*;
-use crate::units::moment;
 
 /// A file that should be a certificate of somebody.
 pub(super) fn not_an_identity(file: &Path, error: &NotAnIdentity) -> Problem {

@@ -1,13 +1,11 @@
 //! `cert retire`: removes earlier authorities from `ca.pem`.
 
 use std::fs;
-use std::path::{Path, PathBuf};
 
 use dynamo_transport::authority::Believed;
 use dynamo_transport::{Authority, files};
 
 use crate::command::cert::authority::authority_in;
-use crate::output::NoItem;
 use crate::prelude::*;
 
 /// Remove earlier authorities from ca.pem.

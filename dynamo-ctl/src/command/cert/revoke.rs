@@ -1,7 +1,5 @@
 //! `cert revoke` and `cert list-revoked`: the certificates that the cluster refuses.
 
-use std::path::{Path, PathBuf};
-
 use dynamo_client::Answers;
 use dynamo_transport::{Identity, files, serial_in_certificate};
 use shared::wire::admin::{Admin, Done, RevokedCertificate};
@@ -9,7 +7,6 @@ use shared::wire::look::Whoami;
 
 use crate::consent::Confirm;
 use crate::members::{strange, until_known};
-use crate::output::NoItem;
 use crate::prelude::*;
 
 /// Revoke a certificate permanently.
@@ -239,7 +236,7 @@ impl RevokedForm {
         Self {
             serial: revoked.serial.clone(),
             holder: revoked.holder.clone(),
-            revoked: units::moment(revoked.at_ms),
+            revoked: moment(revoked.at_ms),
             by: revoked.by.clone(),
         }
     }
@@ -253,8 +250,4 @@ impl Item for RevokedForm {
         Column::new("REVOKED", |row| cell(&row.revoked)),
         Column::new("BY", |row| cell(&row.by)),
     ];
-
-    fn name(&self) -> String {
-        self.serial.clone()
-    }
 }

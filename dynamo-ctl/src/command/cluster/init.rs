@@ -288,10 +288,6 @@ impl Item for FirstMember {
         Column::new("ZONE", |row| cell(&row.zone)),
         Column::new("ID", |row| cell(&row.id)),
     ];
-
-    fn name(&self) -> String {
-        self.name.clone()
-    }
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ use shared::wire::admin::{Admin, Done};
 
 use crate::form::cluster::SettingsForm;
 use crate::members::{strange, until_known};
-use crate::output::NoItem;
 use crate::prelude::*;
 use crate::units::size;
 

@@ -7,7 +7,6 @@ use shared::wire::cluster::ClusterView;
 use crate::command::cert::revoke::RevokedForm;
 use crate::command::transfer::limits::line as limits_in_words;
 use crate::prelude::*;
-use crate::units::duration_for_people;
 
 /// Show the declared members, buckets and settings.
 ///
@@ -183,10 +182,6 @@ impl Item for MemberRow {
         Column::new("PARTITIONS", |row| cell(row.partitions_owned)),
         Column::wide("ID", |row| cell(&row.id)),
     ];
-
-    fn name(&self) -> String {
-        self.name.clone()
-    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,5 @@
 //! `config check`: whether the file of profiles is good, and what in it is not, by its line.
 
-use std::path::Path;
-
 use dynamo_client::address::is_written_well;
 use dynamo_client::{Pair, Profile, Profiles};
 use dynamo_transport::{Credentials, Role, files};

@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use crate::app::Origin;
 use crate::output::{Colour, Format};
 use crate::prelude::*;
-use crate::text::variant_name;
 
 /// Show the settings in effect: a flag overrides the environment, which overrides the file.
 ///
@@ -91,8 +90,4 @@ impl Item for Setting {
         Column::new("VALUE", |row| cell(&row.value)),
         Column::new("ORIGIN", |row| cell(row.origin.as_ref().map(variant_name).unwrap_or_default())),
     ];
-
-    fn name(&self) -> String {
-        self.name.to_string()
-    }
 }

@@ -1,7 +1,5 @@
 //! `conflict list`: the keys that have siblings.
 
-use std::ffi::OsString;
-
 use shared::id::BucketId;
 use shared::wire::conflict::ConflictsAsked;
 
@@ -10,7 +8,6 @@ use crate::command::place::{KeyLines, going_on};
 use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;
-use crate::units::now_ms;
 
 /// List the keys that have siblings.
 ///

@@ -1,9 +1,6 @@
 //! `conflict show`: the siblings of a key side by side, and how they came about.
 
-use std::ffi::OsString;
-
 use comfy_table::Table;
-use dynamo_client::GetOptions;
 use shared::key::Value;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::conflict::Cause;
@@ -13,13 +10,12 @@ use super::graph::{Glyphs, graph, replaced};
 use super::read::{self, Reading};
 use super::view::{self, ValueFormat};
 use crate::command::get::not_found;
-use crate::command::place::{KeyLocation, Place, Strictness};
+use crate::command::place::{KeyLocation, Place, ReadArgs};
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::form::conflict::cause_for_people;
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
-use crate::text::{preview, variant_name};
-use crate::units::moment;
+use crate::text::preview;
 
 /// How wide it may be where there is no terminal.
 const WIDTH: usize = 100;
@@ -46,11 +42,8 @@ pub(super) struct ConflictShow {
     /// At most so many lines of each value.
     #[arg(long, value_name = "COUNT", default_value_t = 12)]
     lines: usize,
-    /// Answers to wait for, from 1 to N [default: the bucket's].
-    #[arg(long, value_name = "COUNT")]
-    r: Option<u8>,
     #[command(flatten)]
-    strictness: Strictness,
+    read: ReadArgs,
 }
 
 /// What belongs to the key.
@@ -95,8 +88,7 @@ impl Verb for ConflictShow {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
-        let options =
-            GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) };
+        let options = self.read.options(app);
         let reading = read::traced(&client, &self.place.bucket, &key, &options, &mut app.output).await?;
         if reading.got.siblings.is_empty() {
             return Err(not_found(&key, &self.place.bucket).into());

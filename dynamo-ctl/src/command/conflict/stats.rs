@@ -8,7 +8,6 @@ use shared::wire::conflict::Cause;
 use super::survey::{Conditions, Surveyor};
 use crate::form::conflict::{ConflictForm, cause_for_people};
 use crate::prelude::*;
-use crate::units::now_ms;
 
 /// Count conflicts by bucket, cause, age and number of siblings.
 ///

@@ -3,7 +3,6 @@
 //! Deliberately absent: any memory of what was told; whoever wants to keep it does so.
 
 use std::collections::BTreeSet;
-use std::ffi::OsString;
 use std::net::SocketAddr;
 
 use dynamo_client::{ConflictStream, KnownConflict, Observer, census};
@@ -15,7 +14,7 @@ use crate::app::Origin;
 use crate::command::place::unknown_bucket;
 use crate::form::conflict::ConflictForm;
 use crate::prelude::*;
-use crate::text::{KeyEncoding, few};
+use crate::text::KeyEncoding;
 use crate::units::duration;
 
 /// How long one node is waited for, unless --timeout says otherwise: a dead one holds up the answers of the others.
@@ -251,10 +250,6 @@ impl Coverage {
             self.silent.iter().map(|Silent { name, why }| format!("{name}: {why}")).collect();
         Some(problem.because(few(&why, 3)).try_this("`dynamo-ctl status` tells which nodes are down"))
     }
-}
-
-pub(super) fn in_ms(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

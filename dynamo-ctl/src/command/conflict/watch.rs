@@ -14,7 +14,7 @@ use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;
 use crate::stdio;
-use crate::units::{duration, moment, now_ms};
+use crate::units::duration;
 
 /// For so long no node may answer before this ends.
 const SILENCE_MAX: Duration = Duration::from_mins(2);

@@ -73,10 +73,6 @@ impl Item for ThresholdRow {
         Column::new("ORIGIN", |row| cell(&row.origin)),
         Column::wide("ABOUT", |row| cell(row.about)),
     ];
-
-    fn name(&self) -> String {
-        self.threshold.to_owned()
-    }
 }
 
 #[cfg(test)]

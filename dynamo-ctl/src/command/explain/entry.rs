@@ -69,8 +69,4 @@ impl Item for Explained {
         Column::wide("STATE", |row| cell(row.state)),
         Column::wide("TRY", |row| cell(row.what_to_try)),
     ];
-
-    fn name(&self) -> String {
-        self.code.to_owned()
-    }
 }

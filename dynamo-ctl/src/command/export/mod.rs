@@ -5,11 +5,10 @@ mod partial;
 mod resume;
 mod sink;
 
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
-use dynamo_client::{Client, GetOptions};
+use dynamo_client::Client;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::interval;
@@ -18,7 +17,7 @@ use self::job::{Job, Reader};
 use self::resume::ExportCheckpoint;
 use self::sink::{Counters, Ended, Sink};
 use crate::app::Origin;
-use crate::command::place::{Place, Strictness, unknown_bucket};
+use crate::command::place::{Place, ReadArgs, unknown_bucket};
 use crate::dump::flow::Meter;
 use crate::dump::line::Header;
 use crate::dump::{checkpoint, pace};
@@ -26,7 +25,6 @@ use crate::output::{Format, Shape};
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 use crate::stdio;
-use crate::units::{moment, now_ms};
 
 /// Keys that are read at the same time, unless --concurrency says otherwise.
 const CONCURRENCY: u32 = 128;
@@ -64,7 +62,7 @@ pub(super) struct Export {
     all_buckets: bool,
     /// Only keys with this prefix.
     #[arg(long, value_name = "PREFIX", default_value = "", hide_default_value = true)]
-    prefix: std::ffi::OsString,
+    prefix: OsString,
     /// Only this partition. May be given more than once.
     #[arg(long = "partition", value_name = "NUMBER")]
     partitions: Vec<u32>,
@@ -77,11 +75,8 @@ pub(super) struct Export {
     /// Keep a checkpoint in this file, and continue from it.
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
-    /// Answers to wait for, from 1 to N [default: the bucket's].
-    #[arg(long, value_name = "COUNT")]
-    r: Option<u8>,
     #[command(flatten)]
-    strictness: Strictness,
+    read: ReadArgs,
     /// At most so many keys a second, such as 500/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
@@ -119,7 +114,7 @@ impl Verb for Export {
         let sink = Sink::open(reached, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
         let reader = Reader {
             client,
-            options: GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) },
+            options: self.read.options(app),
             prefix: self.prefix()?,
             permits: Arc::new(Semaphore::new(self.concurrency as usize)),
             pace: self.rate.map(|rate| job::SharedPace::new(Some(rate))),

@@ -6,7 +6,6 @@ use dynamo_client::health::{PartitionHealth, Presence, Service};
 
 use super::Question;
 use crate::prelude::*;
-use crate::text::few;
 
 /// How many partitions are named in one line.
 const NAMED_MAX: usize = 8;

@@ -5,7 +5,6 @@ use shared::wire::hint::HintsKept;
 
 use crate::command::hint::read::{Kept, standing};
 use crate::prelude::*;
-use crate::units::duration_for_people;
 
 /// List hints: writes that nodes hold for absent owners.
 ///
@@ -135,8 +134,4 @@ impl Item for HintRow {
         Column::narrow("KEPT BY", |row| row.kept_by(false)),
         Column::wide("KEPT BY", |row| row.kept_by(true)),
     ];
-
-    fn name(&self) -> String {
-        self.owner.clone()
-    }
 }

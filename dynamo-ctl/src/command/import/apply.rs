@@ -14,8 +14,7 @@ use crate::command::put::time_to_live;
 use crate::dump::sibling::Wanted;
 use crate::prelude::*;
 use crate::problem::StateAfter;
-use crate::text::{JsonBytes, preview};
-use crate::units::now_ms;
+use crate::text::preview;
 
 /// With this ends what the cluster says of a write that it refused.
 const NOTHING_WRITTEN: &str = "; nothing was written";

@@ -7,7 +7,6 @@ mod resume;
 mod tally;
 
 use std::collections::HashSet;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
@@ -26,7 +25,6 @@ use crate::dump::checkpoint;
 use crate::dump::flow::Meter;
 use crate::dump::line::{self, Header, Line, Record};
 use crate::dump::pace::{self, Pace};
-use crate::output::NoItem;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 
@@ -116,7 +114,7 @@ impl Verb for Import {
     }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+        let client = app.client_to_change(self.dry_run).await?;
         if let Some(bucket) = &self.bucket
             && client.map().bucket_named(bucket).is_none()
         {

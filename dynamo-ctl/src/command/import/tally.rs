@@ -1,6 +1,5 @@
 //! What became of all lines together: counted, told to whoever wants each of them, and remembered in the checkpoint.
 
-use std::path::PathBuf;
 use std::time::Instant;
 
 use super::apply::LineResult;
@@ -299,7 +298,7 @@ impl Tally {
 
     /// That was all; `is_to_the_end`: every line was looked at.
     pub(super) fn end_of_all(&mut self, took: Duration, is_to_the_end: bool) -> Result<(), Problem> {
-        self.summary.took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
+        self.summary.took_ms = in_ms(took);
         self.summary.export_is_whole = self.is_whole();
         let is_whole = self.summary.export_is_whole != Some(false);
         self.reached.is_finished = is_to_the_end && is_whole && self.summary.failed == 0;

@@ -10,7 +10,7 @@ use shared::wire::cluster::NodeView;
 use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 
 use crate::prelude::*;
-use crate::units::{duration, now_ms};
+use crate::units::duration;
 
 /// How long one node may take for a page of what it remembers, unless --timeout says otherwise.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -82,7 +82,7 @@ impl Verb for Latency {
         nodes.order_by(|one, other| one.name.cmp(&other.name));
         let resolution = if self.since <= SECONDS_KEPT { Resolution::Second } else { Resolution::Ten };
         let to_ms = now_ms();
-        let from_ms = to_ms.saturating_sub(u64::try_from(self.since.as_millis()).unwrap_or(u64::MAX));
+        let from_ms = to_ms.saturating_sub(in_ms(self.since));
         let since = Since { resolution, start: Start::Time(from_ms) };
         let told = members.observer().memory_of_each(&census::each(&nodes, within), since).await;
         let (mut silent, mut remembered) = (Vec::new(), Vec::new());
@@ -128,7 +128,7 @@ impl Memories {
 
     fn in_words(&self) -> String {
         let nodes = count(self.nodes.len() as u64, "coordinator");
-        let seconds = units::duration_for_people(self.seconds() * 1000);
+        let seconds = duration_for_people(self.seconds() * 1000);
         format!("{seconds} remembered by {nodes}")
     }
 }

@@ -127,8 +127,8 @@ pub(super) fn print(
         Vec::new()
     };
     let head = LatencyHead {
-        from: units::moment(memories.from_ms),
-        to: units::moment(memories.to_ms),
+        from: moment(memories.from_ms),
+        to: moment(memories.to_ms),
         resolution_seconds: memories.resolution.seconds(),
         remembered_seconds: memories.seconds(),
         coordinators: memories.nodes.iter().map(|(node, _)| node.name.to_string()).collect(),

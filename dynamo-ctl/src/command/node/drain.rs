@@ -5,7 +5,6 @@ use shared::wire::cluster::{NodeView, Status};
 use shared::wire::look::NodeStatus;
 
 use crate::members::{not_done_by, strange};
-use crate::output::NoItem;
 use crate::poll::Poller;
 use crate::prelude::*;
 

@@ -11,7 +11,6 @@ use crate::consent::Confirm;
 use crate::form::change::StagedForm;
 use crate::lookup;
 use crate::prelude::*;
-use crate::text::few;
 
 /// Stage waiting nodes as new members.
 ///

@@ -5,7 +5,6 @@ use shared::wire::cluster::{ClusterView, NodeView, Status};
 use crate::form::node::NodeForm;
 use crate::lookup;
 use crate::prelude::*;
-use crate::text::variant_name;
 
 /// Show a node's status, data and staged changes.
 #[derive(Debug, Args)]

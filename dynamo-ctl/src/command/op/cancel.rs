@@ -5,9 +5,7 @@ use shared::wire::admin::{Admin, Done};
 use crate::command::op::show::print;
 use crate::form::operation::OperationForm;
 use crate::members::strange;
-use crate::output::NoItem;
 use crate::prelude::*;
-use crate::text::variant_name;
 
 /// Cancel an operation.
 ///

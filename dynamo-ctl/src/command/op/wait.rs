@@ -178,7 +178,6 @@ impl Watch {
     }
 
     fn report(&mut self, operation: &Operation) -> crate::progress::report::Report {
-        let in_ms = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
         let silent = self.told.elapsed();
         let silent_ms = (silent > 2 * LOOK_MAX).then(|| in_ms(silent));
         self.tracker.report(in_ms(self.begun.elapsed()), operation, &self.members.view, silent_ms)

@@ -1,7 +1,5 @@
 //! `plan apply`: stages what a plan file holds.
 
-use std::path::PathBuf;
-
 use shared::id::PlanId;
 use shared::wire::cluster::ClusterView;
 use shared::wire::plan::Change;

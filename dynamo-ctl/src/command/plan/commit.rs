@@ -1,7 +1,5 @@
 //! `plan commit`: does what was planned.
 
-use std::path::PathBuf;
-
 use shared::id::{OperationId, PlanId};
 use shared::wire::admin::{Admin, Commit, Done};
 use shared::wire::cluster::ClusterView;
@@ -13,7 +11,6 @@ use crate::command::plan::{file, report};
 use crate::consent::{Confirm, agreed};
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
 use crate::members::strange;
-use crate::output::NoItem;
 use crate::poll::Poller;
 use crate::prelude::*;
 

@@ -1,7 +1,6 @@
 //! `plan diff`: what changes, partition by partition.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use crate::command::plan::file;
 use crate::command::plan::staging::of_what_is_staged;
@@ -123,10 +122,6 @@ impl Item for Changed {
         Column::new("BEFORE", |row| Self::marked(&row.before, &row.after, '-')),
         Column::new("AFTER", |row| Self::marked(&row.after, &row.before, '+')),
     ];
-
-    fn name(&self) -> String {
-        self.partition.to_string()
-    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@
 
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
-use std::path::{Path, PathBuf};
 
 use crate::command::plan::staging::of_what_is_staged;
 use crate::form::plan::PlanFile;

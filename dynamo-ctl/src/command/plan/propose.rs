@@ -6,7 +6,7 @@ use shared::wire::plan::{Objective, Proposal};
 use crate::form::change::{ChangeForm, Kind, in_words};
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
-use crate::units::{duration_for_people, percent};
+use crate::units::percent;
 
 /// Show ways to balance the cluster, side by side.
 ///

@@ -1,7 +1,5 @@
 //! `plan show`: what committing would do.
 
-use std::path::PathBuf;
-
 use crate::command::plan::file;
 use crate::command::plan::report::print;
 use crate::command::plan::staging::of_what_is_staged;

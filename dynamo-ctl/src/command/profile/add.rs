@@ -1,7 +1,6 @@
 //! `profile add`.
 
 use std::fs;
-use std::path::{Path, PathBuf};
 
 use dynamo_client::address::is_written_well;
 use dynamo_client::{Pair, Profile};

@@ -11,7 +11,6 @@ use crate::form::repair::{ScopeForm, TaskForm};
 use crate::members::strange;
 use crate::prelude::*;
 use crate::problem::StateAfter;
-use crate::text::variant_name;
 use crate::units::percent;
 
 /// Whether to wait, and how.
@@ -241,10 +240,6 @@ impl Item for TaskRow {
             or_dash(row.error.clone().or(found))
         }),
     ];
-
-    fn name(&self) -> String {
-        self.node.clone()
-    }
 }
 
 #[cfg(test)]

@@ -6,7 +6,6 @@ use crate::command::repair::scope::partly;
 use crate::form::repair::{RepairForm, held_up};
 use crate::prelude::*;
 use crate::text::aligned;
-use crate::units::duration_for_people;
 
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);

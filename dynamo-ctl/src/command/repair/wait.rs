@@ -13,7 +13,6 @@ use crate::prelude::*;
 use crate::progress::Display;
 use crate::progress::rate::Rate;
 use crate::progress::tasks::{NodeReport, TasksReport};
-use crate::text::variant_name;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -193,10 +192,6 @@ impl Watch {
             None => problem,
         }
     }
-}
-
-fn in_ms(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@ use shared::wire::cluster::RingChange;
 
 use crate::form::change::{ChangeForm, in_words};
 use crate::prelude::*;
-use crate::units::moment;
 
 /// List every change of the ring that is remembered, the newest first.
 #[derive(Debug, Args)]
@@ -65,10 +64,6 @@ impl Item for Version {
         }),
         Column::wide("OPERATION", |row| or_dash(row.operation.as_ref())),
     ];
-
-    fn name(&self) -> String {
-        self.number.to_string()
-    }
 }
 
 #[cfg(test)]

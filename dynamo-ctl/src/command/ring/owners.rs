@@ -1,7 +1,5 @@
 //! `ring owners`: where a key lies, and who stands in where an owner is absent.
 
-use std::ffi::OsString;
-
 use shared::token::{PartitionId, Token};
 use shared::wire::cluster::{ClusterView, PartitionView, Phase, RingView};
 use shared::wire::look::Liveness;
@@ -11,7 +9,6 @@ use crate::form::node::NodeForm;
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
-use crate::text::JsonBytes;
 
 /// Show a key's token, partition, owners and fallbacks.
 ///
@@ -160,10 +157,6 @@ impl Item for OwnerRow {
         Column::new("ADDRESS", |row| or_dash(row.address.as_ref())),
         Column::wide("ID", |row| cell(&row.id)),
     ];
-
-    fn name(&self) -> String {
-        self.name.clone()
-    }
 }
 
 #[cfg(test)]

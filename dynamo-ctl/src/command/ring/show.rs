@@ -8,7 +8,6 @@ use crate::form::node::NodeForm;
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
-use crate::text::variant_name;
 use crate::units::percent;
 
 /// Show how many replicas each node holds, receives and gives up.
@@ -140,10 +139,6 @@ impl Item for ShareRow {
         Column::new("IN", |row| cell(row.replicas_in).dash_if(row.replicas_in == 0)),
         Column::new("OUT", |row| cell(row.replicas_out).dash_if(row.replicas_out == 0)),
     ];
-
-    fn name(&self) -> String {
-        self.name.clone()
-    }
 }
 
 /// One partition.
@@ -181,10 +176,6 @@ impl Item for PartitionRow {
         Column::new("OWNERS", |row| cell(row.owners.join(" "))),
         Column::new("NEXT", |row| or_dash(row.next.as_ref().map(|next| next.join(" ")))),
     ];
-
-    fn name(&self) -> String {
-        self.partition.to_string()
-    }
 }
 
 #[cfg(test)]

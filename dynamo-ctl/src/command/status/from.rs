@@ -6,7 +6,6 @@ use shared::wire::look::{Liveness, NodeStatus, PeerStatus};
 
 use crate::prelude::*;
 use crate::text::aligned;
-use crate::units::duration_for_people;
 
 /// What stands for every member.
 const ALL: &str = "all";

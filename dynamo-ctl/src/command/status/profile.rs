@@ -12,7 +12,6 @@ use tokio::time::timeout;
 
 use crate::app::Origin;
 use crate::prelude::*;
-use crate::text::few;
 
 /// How long a name may take to be looked up, and somebody at an address that no member has to say who it is: mostly there is nobody.
 const PATIENCE: Duration = Duration::from_millis(500);

@@ -4,7 +4,6 @@ use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::TransferLimits;
 
 use crate::members::strange;
-use crate::output::NoItem;
 use crate::prelude::*;
 use crate::units::size;
 

@@ -9,7 +9,6 @@ use crate::command::transfer::limits::{LimitsForm, line};
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
-use crate::units::duration_for_people;
 
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -163,10 +162,6 @@ impl Item for TransferForm {
         Column::new("OPERATION", |row| cell(&row.operation)),
         Column::new("WHY", |row| or_dash(row.reason.as_ref())),
     ];
-
-    fn name(&self) -> String {
-        self.partition.to_string()
-    }
 }
 
 impl TransferForm {

@@ -5,7 +5,6 @@ use shared::wire::admin::{Admin, Done};
 use crate::command::upgrade::running::{behind, newest, releases, spoken_by_all};
 use crate::consent::Confirm;
 use crate::members::{strange, until_known};
-use crate::output::NoItem;
 use crate::prelude::*;
 
 /// Finish an upgrade, and enable the new release's features.

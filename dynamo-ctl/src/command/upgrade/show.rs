@@ -91,8 +91,4 @@ impl Item for ReleaseRow {
         Column::new("RELEASE", |row| or_unknown(row.release.as_ref()).bad_if(row.error.is_some())),
         Column::new("PROTOCOL", |row| or_unknown(row.protocol).bad_if(row.error.is_some())),
     ];
-
-    fn name(&self) -> String {
-        self.name.clone()
-    }
 }

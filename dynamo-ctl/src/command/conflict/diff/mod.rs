@@ -5,9 +5,6 @@ mod difference;
 mod json;
 mod text;
 
-use std::ffi::OsString;
-
-use dynamo_client::GetOptions;
 use serde_json::Value as Json;
 use shared::key::Value;
 use shared::wire::client::{Got, Sibling};
@@ -15,9 +12,9 @@ use shared::wire::client::{Got, Sibling};
 use super::view::{Kind, ValueFormat, structured};
 use crate::command::conflict::diff::difference::{Change, Difference};
 use crate::command::get::{chosen, not_found};
-use crate::command::place::{Place, Strictness};
+use crate::command::place::{Place, ReadArgs};
 use crate::prelude::*;
-use crate::text::{JsonBytes, is_fit_for_a_terminal, variant_name};
+use crate::text::is_fit_for_a_terminal;
 
 /// Tell two siblings apart.
 ///
@@ -40,11 +37,8 @@ pub(super) struct ConflictDiff {
     /// How values are compared.
     #[arg(long = "as", value_name = "FORM", default_value = "auto")]
     form: ValueFormat,
-    /// Answers to wait for, from 1 to N [default: the bucket's].
-    #[arg(long, value_name = "COUNT")]
-    r: Option<u8>,
     #[command(flatten)]
-    strictness: Strictness,
+    read: ReadArgs,
 }
 
 /// What belongs to all of them.
@@ -70,8 +64,7 @@ impl Verb for ConflictDiff {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
-        let options =
-            GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) };
+        let options = self.read.options(app);
         let got = client.get(&self.place.bucket, &key, &options).await?;
         if got.siblings.is_empty() {
             return Err(not_found(&key, &self.place.bucket).into());

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::io::Write;
-use std::path::{Path, PathBuf};
 
 use shared::key::{VALUE_BYTES_MAX, Value};
 use shared::wire::client::{Got, Sibling};
@@ -13,7 +12,6 @@ use super::from::Target;
 use super::strategy::{Choice, time_left};
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
-use crate::units::now_ms;
 
 /// Shortest marker; longer where a value has lines that look like one.
 const MARKER_MIN: usize = 7;

@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
 
 use clap::ValueEnum;
 use serde::Deserialize;
@@ -13,7 +12,6 @@ use shared::text::NotText;
 use crate::command::place::Place;
 use crate::prelude::*;
 use crate::stdio;
-use crate::text::JsonBytes;
 
 /// Longest list that is taken at once.
 const LIST_BYTES_MAX: usize = 64 << 20;

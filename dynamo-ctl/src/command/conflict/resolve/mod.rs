@@ -9,8 +9,6 @@ mod union;
 mod with;
 
 use std::collections::VecDeque;
-use std::ffi::OsString;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::ArgGroup;
@@ -120,7 +118,7 @@ impl Verb for ConflictResolve {
         match (&self.key, &self.from) {
             (Some(key), _) => {
                 let target = Target { bucket: self.place.bucket.clone(), key: self.place.key(key)? };
-                let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+                let client = app.client_to_change(self.dry_run).await?;
                 let ended = one::resolve(&client, &target, &how).await?;
                 report::tell_one(&mut app.output, &target, &how.way, ended)
             }
@@ -186,7 +184,7 @@ impl ConflictResolve {
             let question = format!("{} {}?", how.way.in_words(), count(targets.len() as u64, "key"));
             agreed(&mut app.output, self.yes, &question).await?;
         }
-        let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+        let client = app.client_to_change(self.dry_run).await?;
         let mut report = Report::new(self.place.key_encoding);
         let (mut ahead, mut under_way) = (targets.into_iter(), VecDeque::new());
         loop {

@@ -9,7 +9,7 @@ use crate::command::conflict::view::{self, ValueFormat};
 use crate::output::Format;
 use crate::prelude::*;
 use crate::problem::StateAfter;
-use crate::text::{JsonBytes, KeyEncoding, preview};
+use crate::text::{KeyEncoding, preview};
 
 /// Lines of a value that people are shown of what would be written.
 const LINES_MAX: usize = 40;

@@ -10,7 +10,6 @@ use super::{union, with};
 use crate::command::put::{later, time_to_live};
 use crate::form::sibling::names;
 use crate::prelude::*;
-use crate::units::now_ms;
 
 /// Which scalar a union takes where several stand in the same place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

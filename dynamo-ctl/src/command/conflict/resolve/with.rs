@@ -12,7 +12,6 @@ use super::from::Target;
 use crate::command::conflict::loss::loss;
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
-use crate::text::JsonBytes;
 
 /// One sibling, as the command gets it.
 #[derive(Debug, Serialize)]

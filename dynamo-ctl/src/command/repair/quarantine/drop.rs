@@ -41,12 +41,7 @@ impl Verb for QuarantineDrop {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let wanted = self.selection.find(&map)?;
-        let quarantine = Quarantine::read(app, &members, self.selection.node.as_ref()).await?.of(&wanted);
-        let (held, missing) = (quarantine.by_key(), quarantine.missing());
-        if held.is_empty() {
-            return Err(missing.unwrap_or_else(|| wanted.not_there()).into());
-        }
+        let (held, missing) = Quarantine::select(app, &members, &map, &self.selection).await?;
         let outcome = if self.dry_run { Outcome::WouldDrop } else { Outcome::Dropped };
         let mut lines: Vec<OutcomeRow> =
             held.iter().map(|held| OutcomeRow::new(held, outcome, &map)).collect();

@@ -9,7 +9,7 @@ use shared::wire::cluster::NodeView;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
 
 use crate::command::put::later;
-use crate::command::repair::quarantine::selection::Wanted;
+use crate::command::repair::quarantine::selection::{Selection, Wanted};
 use crate::command::repair::scope::partly;
 use crate::members::not_done_by;
 use crate::pages::Pages;
@@ -78,6 +78,21 @@ impl Quarantine {
             quarantine.silent.extend(problem.map(|problem| (node.clone(), problem)));
         }
         Ok(quarantine)
+    }
+
+    /// The records that are named, of which there must be some, and who has not answered.
+    pub(super) async fn select(
+        app: &App,
+        members: &Members,
+        map: &ClusterMap,
+        selection: &Selection,
+    ) -> Result<(Vec<Held>, Option<Problem>), Problem> {
+        let wanted = selection.find(map)?;
+        let quarantine = Self::read(app, members, selection.node.as_ref()).await?.of(&wanted);
+        match (quarantine.by_key(), quarantine.missing()) {
+            (held, missing) if held.is_empty() => Err(missing.unwrap_or_else(|| wanted.not_there())),
+            found => Ok(found),
+        }
     }
 
     /// Only what is wanted.

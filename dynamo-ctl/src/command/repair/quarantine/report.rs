@@ -3,7 +3,7 @@
 use crate::command::repair::quarantine::read::Held;
 use crate::command::repair::scope::bucket_name;
 use crate::prelude::*;
-use crate::text::{JsonBytes, preview};
+use crate::text::preview;
 
 /// A key, and what came of it.
 #[derive(Debug, Serialize)]

@@ -10,7 +10,6 @@ use crate::command::repair::quarantine::read::{Held, HeldValue, Quarantine};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
 use crate::prelude::*;
-use crate::units::now_ms;
 
 /// Keys that are put back before they are forgotten where they were set aside.
 const KEYS_AT_ONCE: usize = 64;
@@ -42,13 +41,8 @@ impl Verb for QuarantineRestore {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        let wanted = self.selection.find(&map)?;
-        let quarantine = Quarantine::read(app, &members, self.selection.node.as_ref()).await?.of(&wanted);
-        let (held, missing) = (quarantine.by_key(), quarantine.missing());
-        if held.is_empty() {
-            return Err(missing.unwrap_or_else(|| wanted.not_there()).into());
-        }
-        let client = if self.dry_run { app.client().await? } else { app.client_to_change().await? };
+        let (held, missing) = Quarantine::select(app, &members, &map, &self.selection).await?;
+        let client = app.client_to_change(self.dry_run).await?;
         let restore = Restore { client, map, dry_run: self.dry_run, timeout: app.timeout() };
         let mut lines = Vec::new();
         for held in held.chunks(KEYS_AT_ONCE) {

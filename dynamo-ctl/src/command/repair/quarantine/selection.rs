@@ -1,7 +1,5 @@
 //! Which quarantined records a command is about.
 
-use std::ffi::OsString;
-
 use shared::id::BucketId;
 
 use crate::command::place::unknown_bucket;
