@@ -55,7 +55,8 @@ pub struct Config {
     /// Default: none. Its folder has to be there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pid_file: Option<PathBuf>,
-    /// How many threads carry messages and decide; the store has its own.
+    /// How many threads carry messages and decide; the store has its own. Gets and puts are split by key into as many shards, at
+    /// most 8.
     ///
     /// Default: half as many as the machine has processors, from 1 to 8. With more, they wake each other more than they help: on two
     /// processors, a second one makes a put cost a fifth more.

@@ -58,7 +58,7 @@ pub struct Config {
     ///
     /// Default 256: a page of hashes is about 16 KiB.
     pub compare_page_rows: usize,
-    /// How many requests may be under way at once; more are refused at once.
+    /// How many requests may be under way at once; more are refused at once. Each of a node's shards has an equal part.
     ///
     /// Default 16,384: at 1 KiB a value, some tens of MiB.
     pub operations_max: usize,

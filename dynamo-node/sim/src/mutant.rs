@@ -263,7 +263,7 @@ fn raise_to(partition: PartitionId, to: u64) -> Change {
 pub(crate) fn lags(mutant: Option<Mutant>, query: &Query, ticket: Ticket) -> bool {
     mutant == Some(Mutant::ReadsLagBehind)
         && matches!(query, Query::Held { .. } | Query::HeldUnless { .. })
-        && ticket.0.is_multiple_of(2)
+        && ticket.0.count_ones().is_multiple_of(2)
 }
 
 /// Makes what is there of a row what a record says, as if nothing had been there.

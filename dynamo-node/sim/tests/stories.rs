@@ -1,5 +1,6 @@
 //! Stories: what the cluster promises, told one at a time on a small stage.
 
+use dynamo_core::input::Input;
 use dynamo_sim::Cluster;
 use dynamo_sim::setup::Setup;
 use dynamo_sim::stage::{Wish, values};
@@ -287,6 +288,18 @@ fn at_twice_what_the_disks_can_write_half_is_refused_and_half_is_done() {
     let acknowledged = t.puts(1, &keys);
     assert!(acknowledged > 16_000, "{acknowledged}");
     assert_eq!(t.node(1).write("cart", Some("milk"), Wish::default()).map(|written| written.replicas), Ok(2));
+}
+
+#[test]
+fn a_burst_of_a_client_that_cannot_be_told_to_wait_is_queued_and_not_refused() {
+    let keys: Vec<String> = (0..4_000).map(|number| format!("key-{number}")).collect();
+    let acknowledged = [Input::Client, Input::OldClient].map(|input| {
+        let mut t = Cluster::of(3);
+        t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
+        t.puts_as(input, 1, &keys)
+    });
+    assert!(acknowledged[0] < keys.len(), "the burst is too much for the disks");
+    assert_eq!(acknowledged[1], keys.len());
 }
 
 /// Found by a seed: with W=N a node needs no comparison, so it asked nobody, and only gossip told it by chance.

@@ -198,7 +198,7 @@ impl Worker {
                     Effect::Measure(measure) => self.recorder.measure(&measure),
                     Effect::Publish(notice) => runtime.log(&notice),
                     Effect::Reply(..) | Effect::Introduce(..) => {
-                        tracing::error!(?effect, "no shard should ask for this")
+                        tracing::error!(?effect, "no shard should ask for this");
                     }
                 }
             }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use fjall::AbstractTree;
@@ -36,8 +36,8 @@ pub(super) struct Merging {
     wake: Condvar,
     /// Merges that run now, by keyspace.
     running: [AtomicUsize; 3],
-    /// Tables that a thread reads back or merges, by keyspace.
-    taken: [Mutex<BTreeSet<TableId>>; 3],
+    /// The tables that were last read back and found whole, by keyspace. Locked by the thread that reads.
+    read_back: [Mutex<BTreeSet<TableId>>; 3],
     /// Whether all objects are being merged at once: nobody else may then.
     is_whole: AtomicBool,
     /// Keyspaces whose last merge has failed.
@@ -118,33 +118,6 @@ impl Drop for Claim<'_> {
     }
 }
 
-/// Tables that this thread has taken; free again when it is dropped.
-struct Taken<'a> {
-    all: &'a Mutex<BTreeSet<TableId>>,
-    tables: BTreeSet<TableId>,
-}
-
-impl<'a> Taken<'a> {
-    /// `None`: another thread has one of them.
-    fn new(all: &'a Mutex<BTreeSet<TableId>>, tables: &BTreeSet<TableId>) -> Option<Self> {
-        let mut known = Self::lock(all);
-        known.is_disjoint(tables).then(|| {
-            known.extend(tables);
-            Self { all, tables: tables.clone() }
-        })
-    }
-
-    fn lock(all: &Mutex<BTreeSet<TableId>>) -> MutexGuard<'_, BTreeSet<TableId>> {
-        all.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Drop for Taken<'_> {
-    fn drop(&mut self) {
-        Self::lock(self.all).retain(|table| !self.tables.contains(table));
-    }
-}
-
 impl Inner {
     /// Merges whatever is due until the store closes.
     pub(super) fn merge(&self) {
@@ -202,21 +175,19 @@ impl Inner {
             return false;
         }
         let due = self.engine.due(space, self.level0_tables_max());
-        // What is due stays so while it is merged. The other threads would read it back again and again.
-        let taken = due
-            .as_ref()
-            .zip(self.merging.taken.get(space as usize))
-            .and_then(|(due, all)| Taken::new(all, &due.tables));
-        if due.is_some() && taken.is_none() && running.load(Relaxed) == 0 {
-            return false;
-        }
         let claim = due.as_ref().map(|due| self.claim_room(due.bytes));
         let is_alone = self.merging.claimed_bytes.load(Relaxed) == 0;
         note(&self.merging.held_up, space, matches!(claim, Some(None)) && is_alone);
         let (Some(due), Some(Some(_claim))) = (due, claim) else { return false };
-        let merged = if taken.is_some() && self.is_damaged(space, &due) {
+        // What is due stays so while it is merged. Each other thread would read it back again.
+        let Some(Ok(mut whole)) = self.merging.read_back.get(space as usize).map(Mutex::try_lock) else {
+            return false;
+        };
+        let merged = if self.is_damaged(space, &(&due.tables - &*whole)) {
             Ok(None)
         } else {
+            whole.clone_from(&due.tables);
+            drop(whole);
             running.fetch_add(1, Relaxed);
             let merged = self.engine.merge(space, self.level0_tables_max());
             running.fetch_sub(1, Relaxed);
@@ -235,11 +206,11 @@ impl Inner {
 
     /// Reads back what is to be merged, and has mended what is damaged: a merge that fails leaves its tables to the engine's workers for a
     /// moment.
-    fn is_damaged(&self, space: Space, due: &Due) -> bool {
+    fn is_damaged(&self, space: Space, unread: &BTreeSet<TableId>) -> bool {
         let (version, mut work) =
             (self.engine.tree(space).current_version(), PacedWork::begin(&self.engine.pace));
         let doubtful = version.iter_tables().filter(|table| {
-            due.tables.contains(&table.id())
+            unread.contains(&table.id())
                 && !tables::is_whole(&table.path, table.checksum().into_u128(), &mut || work.make_way())
                     .unwrap_or(false)
         });

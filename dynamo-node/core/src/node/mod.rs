@@ -344,7 +344,7 @@ impl Node {
                 self.members.loads.insert(self.me.node, load);
             }
             Input::Merging(is_merging) => {
-                self.shards.iter_mut().for_each(|shard| shard.is_merging = is_merging)
+                self.shards.iter_mut().for_each(|shard| shard.is_merging = is_merging);
             }
             Input::Tick => {
                 self.tick(now, effects);
@@ -500,7 +500,7 @@ impl Node {
 
     fn unreachable(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
         self.tell_coordinators(now, effects, &|coordinator, cx, view| {
-            coordinator.unreachable(cx, view, node)
+            coordinator.unreachable(cx, view, node);
         });
     }
 }

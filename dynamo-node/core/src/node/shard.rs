@@ -287,7 +287,7 @@ impl Node {
         for id in self.config.shards.ids() {
             self.in_shard(id, now, effects, |mut turn| {
                 turn.run(|coordinator, cx, view| {
-                    view.into_iter().for_each(|view| tell(coordinator, cx, view))
+                    view.into_iter().for_each(|view| tell(coordinator, cx, view));
                 });
             });
         }

@@ -40,6 +40,11 @@ impl Cluster {
     /// many were acknowledged; where one was whom too few of those have who answer reads by then, the world says so
     /// ([`World::broken`]).
     pub fn puts(&mut self, number: usize, keys: &[String]) -> usize {
+        self.puts_as(Input::Client, number, keys)
+    }
+
+    /// The same by another kind of client.
+    pub fn puts_as(&mut self, input: fn(CallId, Request) -> Input, number: usize, keys: &[String]) -> usize {
         let mut asked: BTreeMap<CallId, (Row, RequestId)> = BTreeMap::new();
         let mut acknowledged = 0;
         for (key, wait_us) in keys.iter().map(|key| (Some(key), 100)).chain([(None, 5_000_000)]) {
@@ -49,7 +54,7 @@ impl Cluster {
                 let id = RequestId(self.world.rng.draw_u128());
                 let sent_ms = EPOCH_MS + self.world.now_us / 1_000;
                 let request = Request { id, sent_ms, timeout_ms: 1_000, verb };
-                let call = self.world.ask(number - 1, |call| Input::Client(call, request));
+                let call = self.world.ask(number - 1, |call| input(call, request));
                 asked.insert(call, (row(key), id));
             }
             let until_us = self.world.now_us + wait_us;
