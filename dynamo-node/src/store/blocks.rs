@@ -218,7 +218,8 @@ impl Unreadable {
     /// Adds the keys of another table that may have been in the block.
     fn add_keys_of(&self, table: &Table, keys: &mut BTreeSet<Slice>) -> Result<(), LsmError> {
         let range = &table.metadata.key_range;
-        let is_after = |key: &Slice| self.after.as_ref().is_none_or(|after| key > after);
+        let first = self.table.metadata.key_range.min();
+        let is_after = |key: &Slice| self.after.as_ref().map_or(key >= first, |after| key > after);
         if range.min() > &self.last || !is_after(range.max()) {
             return Ok(());
         }

@@ -144,6 +144,33 @@ fn older_rows_do_not_come_back_from_under_a_damaged_block_and_newer_ones_stay() 
     check();
 }
 
+/// The filter of a small table takes many keys for its own.
+#[test]
+fn a_damaged_first_block_takes_no_row_along_that_lies_before_its_table() {
+    let dir = fresh_dir();
+    let engine = Engine::open(dir.path(), &roomy()).unwrap();
+    let key = |number: u16| (Space::Objects, Slice::from(number.to_be_bytes().repeat(10)));
+    let write = |numbers: std::ops::Range<u16>, bytes: usize| {
+        let rows = numbers.map(|number| (key(number), Some(Slice::from(vec![1; bytes])))).collect();
+        engine.commit(rows, PersistMode::Buffer).unwrap();
+        assert!(engine.seal_memtables().unwrap());
+        await_condition("it is in a table", || engine.flush_progress().0 == 0);
+    };
+    write(0..1_000, 10);
+    engine.merge_whole(Space::Objects).unwrap();
+    write(999..1_000, 20_000);
+
+    let tree = engine.tree(Space::Objects);
+    spoil(&tree.current_version().iter_tables().next().unwrap().path, 50);
+    let damage = look(tree, &Suspect::Keys(Vec::new(), None)).unwrap();
+    let [block] = &damage.blocks[..] else { panic!("{} blocks", damage.blocks.len()) };
+    block.overwrite(tree, &block.stand_in(tree).unwrap().unwrap()).unwrap();
+    engine.merge_whole(Space::Objects).unwrap();
+
+    let is_gone = |number: &u16| engine.space(Space::Objects).get(key(*number).1).unwrap().is_none();
+    assert_eq!((0..1_000).filter(is_gone).collect::<Vec<_>>(), [999]);
+}
+
 #[test]
 fn a_listing_goes_on_behind_a_block_that_cannot_be_read() {
     let dir = fresh_dir();
