@@ -201,7 +201,7 @@ impl Inner {
             }
             self.mending.looked_at(raised);
             for space in worn {
-                match self.write_anew(space) {
+                match self.mend_the_rest(space).and_then(|()| self.write_anew(space)) {
                     Ok(()) => _ = self.mending.mends.fetch_add(1, Relaxed),
                     Err(error) => {
                         tracing::warn!(%error, "tables that were damaged cannot be written anew now");
@@ -209,6 +209,12 @@ impl Inner {
                 }
             }
         }
+    }
+
+    /// Takes out what else is damaged in tables that are about to be written anew: a merge would fail on it.
+    fn mend_the_rest(&self, space: Space) -> fjall::Result<()> {
+        let Some(due) = self.engine.whole(space) else { return Ok(()) };
+        self.look_into(space, &Suspect::Tables(due.tables), &mut BTreeSet::new())
     }
 
     fn look_into(&self, space: Space, suspect: &Suspect, worn: &mut BTreeSet<Space>) -> fjall::Result<()> {

@@ -152,7 +152,10 @@ impl Inner {
             let running = self.merging.running.get(space as usize);
             let is_merged = running.is_some_and(|running| running.load(Relaxed) > 0);
             let is_due = || self.engine.due(space, most).is_some();
-            let is_calm = || self.engine.level0_tables(space) < usize::from(most) || !is_due();
+            // What is due once a sealed memtable is a table cannot be known before.
+            let is_flushed = self.engine.space(space).sealed_memtable_count() == 0;
+            let is_calm =
+                || self.engine.level0_tables(space) < usize::from(most) || (is_flushed && !is_due());
             if is_tight { !is_merged && !is_due() } else { is_merged || is_calm() }
         })
     }
