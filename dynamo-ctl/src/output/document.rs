@@ -75,10 +75,6 @@ pub enum NoItem {}
 impl Item for NoItem {
     const KIND: &str = "nothing";
     const COLUMNS: &[Column<Self>] = &[];
-
-    fn name(&self) -> String {
-        String::new()
-    }
 }
 
 /// A [`Document`] without its types.
