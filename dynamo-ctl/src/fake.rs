@@ -104,7 +104,7 @@ impl FakeCluster {
             buckets: BTreeMap::from([(BucketId(1), Bucket::plain("default".parse().unwrap()))]),
             looks: Box::new(|_, _| None),
             requests: Box::new(|verb| {
-                Err(Failure::Refused { reason: format!("not on this stage: {verb:?}") })
+                Err(Failure::Refused { reason: format!("not in this fixture: {verb:?}") })
             }),
             told: Vec::new(),
             told_at: Vec::new(),
@@ -115,9 +115,9 @@ impl FakeCluster {
         for (number, endpoint) in endpoints.iter().enumerate() {
             tokio::spawn(serve(endpoint.clone(), number, Arc::clone(&fake)));
         }
-        let stage = Self { home, fake, endpoints };
-        stage.write_profile(&authority);
-        stage
+        let fixture = Self { home, fake, endpoints };
+        fixture.write_profile(&authority);
+        fixture
     }
 
     fn write_profile(&self, authority: &Authority) {
@@ -140,7 +140,7 @@ impl FakeCluster {
             client: None,
         };
         let mut profiles = Profiles::load(Some(&self.path("config.toml"))).unwrap();
-        profiles.set("stage".parse().unwrap(), profile);
+        profiles.set("fixture".parse().unwrap(), profile);
         profiles.save().unwrap();
     }
 
@@ -153,11 +153,11 @@ impl FakeCluster {
         self.endpoints[node].shutdown("gone", std::time::Duration::ZERO).await;
     }
 
-    /// Runs a line, without the program's name; `{}` in it stands for the stage's own folder.
+    /// Runs a line, without the program's name; `{}` in it stands for the fixture's own folder.
     pub(crate) async fn run(&self, line: &str) -> Ran {
         let line = line.replace("{}", &self.home.path().display().to_string());
         let config = self.path("config.toml");
-        let head = ["dynamo-ctl", "--profile", "stage", "--config", path_text(&config)];
+        let head = ["dynamo-ctl", "--profile", "fixture", "--config", path_text(&config)];
         let matches = cli::command().try_get_matches_from(head.into_iter().chain(line.split(' '))).unwrap();
         let invocation = Invocation::new(&matches).unwrap();
         let (mut output, out, err) = captured(invocation.global.output, false);
@@ -251,7 +251,7 @@ impl Fake {
             // One of them tells all.
             Look::Transfers if number == 0 => Seen::Transfers(self.transfers.clone()),
             Look::Transfers => Seen::Transfers(Vec::new()),
-            other => return Err(Failure::Refused { reason: format!("not on this stage: {other:?}") }),
+            other => return Err(Failure::Refused { reason: format!("not in this fixture: {other:?}") }),
         })
     }
 

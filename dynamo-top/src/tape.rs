@@ -75,7 +75,7 @@ pub struct Header {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Line<'a> {
+struct TapeLine<'a> {
     at_ms: u64,
     from: SocketAddr,
     /// Empty: there is none.
@@ -137,12 +137,12 @@ pub fn write(heard: &Heard) -> String {
         Ok(seen) => (STANDARD.encode(wire::encode(seen)), None),
         Err(trouble) => (String::new(), Some(trouble.clone())),
     };
-    json(&Line { at_ms: heard.at_ms, from: heard.from, seen: seen.into(), silent })
+    json(&TapeLine { at_ms: heard.at_ms, from: heard.from, seen: seen.into(), silent })
 }
 
 /// The answer that a line is, of a recording in this protocol.
 pub fn read(protocol: Protocol, line: &str) -> Result<Heard, NotALine> {
-    let line: Line<'_> = serde_json::from_str(line).map_err(malformed)?;
+    let line: TapeLine<'_> = serde_json::from_str(line).map_err(malformed)?;
     let answer = match (line.seen.as_bytes(), line.silent) {
         (seen @ [_, ..], None) => {
             let bytes = STANDARD.decode(seen).map_err(malformed)?;

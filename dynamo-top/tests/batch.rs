@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
-mod stage;
+mod fixture;
 
 use std::io::Cursor;
 use std::path::Path;
@@ -18,11 +18,11 @@ use dynamo_top::tape::{self, Header};
 
 /// The time and the freshness of each row that is written of what was heard, looked at every so many seconds.
 async fn rows(heard: impl Iterator<Item = Heard>, delay_s: u64) -> Vec<(u64, String)> {
-    let addresses = (1..=3).map(stage::address).collect();
-    let mut text = Header::new("prod".into(), stage::BEGAN_MS, addresses).write() + "\n";
+    let addresses = (1..=3).map(fixture::address).collect();
+    let mut text = Header::new("prod".into(), fixture::BEGAN_MS, addresses).write() + "\n";
     heard.for_each(|heard| text += &(tape::write(&heard) + "\n"));
     let replay = Replay::read(Path::new("some.jsonl"), Cursor::new(text.into_bytes())).unwrap();
-    let mut app = stage::empty();
+    let mut app = fixture::empty();
     (app.settings.is_replay, app.settings.delay) = (true, Duration::from_secs(delay_s));
     let order = Order { pane: Pane::Overview, output: Output::Csv, looks: None, speed: None };
     let mut written = Vec::new();
@@ -31,7 +31,7 @@ async fn rows(heard: impl Iterator<Item = Heard>, delay_s: u64) -> Vec<(u64, Str
     let written = String::from_utf8(written).unwrap();
     let row = |line: &str| {
         let cells: Vec<&str> = line.split(',').collect();
-        ((cells[0].parse::<u64>().unwrap() - stage::BEGAN_MS) / 1_000, cells[1].to_owned())
+        ((cells[0].parse::<u64>().unwrap() - fixture::BEGAN_MS) / 1_000, cells[1].to_owned())
     };
     written.lines().skip(1).map(row).collect()
 }
@@ -42,21 +42,21 @@ async fn nobody_is_silent_behind_the_end_of_a_recording() {
         assert!(rows.iter().all(|(_, freshness)| freshness == "LIVE"), "{rows:?}");
         rows.into_iter().map(|(at_s, _)| at_s).collect::<Vec<_>>()
     };
-    assert_eq!(ends(rows((0..30).flat_map(stage::heard), 12).await), [13, 25, 30]);
-    assert_eq!(ends(rows((0..30).flat_map(stage::heard), 100).await), [30]);
+    assert_eq!(ends(rows((0..30).flat_map(fixture::heard), 12).await), [13, 25, 30]);
+    assert_eq!(ends(rows((0..30).flat_map(fixture::heard), 100).await), [30]);
 }
 
 #[tokio::test]
 async fn time_goes_on_while_nobody_answers() {
     let silent =
-        (10..40).flat_map(stage::heard).map(|heard| Heard { answer: Err("no answer".into()), ..heard });
-    let rows = rows((0..10).flat_map(stage::heard).chain(silent), 10).await;
+        (10..40).flat_map(fixture::heard).map(|heard| Heard { answer: Err("no answer".into()), ..heard });
+    let rows = rows((0..10).flat_map(fixture::heard).chain(silent), 10).await;
     let told: Vec<(u64, &str)> = rows.iter().map(|(at_s, freshness)| (*at_s, freshness.as_str())).collect();
     assert_eq!(told, [(11, "LIVE"), (21, "DOWN"), (31, "DOWN"), (40, "DOWN")]);
 }
 
 #[tokio::test]
 async fn nobody_is_silent_who_was_not_asked() {
-    let rows = rows((0..40).step_by(15).flat_map(stage::heard), 4).await;
+    let rows = rows((0..40).step_by(15).flat_map(fixture::heard), 4).await;
     assert_eq!(rows, [1, 16, 31].map(|at_s| (at_s, "LIVE".to_owned())));
 }

@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
-mod stage;
+mod fixture;
 
 use std::fs;
 
@@ -15,7 +15,7 @@ use dynamo_top::model::Model;
 use dynamo_top::model::ring::Mark;
 use dynamo_top::pane::Pane;
 use dynamo_top::replay::Replay;
-use stage::screen_of;
+use fixture::screen_of;
 
 /// The demo, second by second: what is shown at each of its seconds.
 struct Play {
@@ -31,7 +31,7 @@ impl Play {
 
     fn of(demo: Demo) -> Self {
         let replay = demo.open().unwrap();
-        let mut app = stage::empty();
+        let mut app = fixture::empty();
         app.settings.viewpoint = replay.header().viewpoint();
         (app.settings.is_replay, app.settings.demo) = (true, Some(demo));
         app.begin_again(&replay.header().addresses);

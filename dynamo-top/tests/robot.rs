@@ -3,7 +3,7 @@
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
-mod stage;
+mod fixture;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use dynamo_top::app::App;
@@ -65,7 +65,7 @@ fn key(dice: &mut Dice) -> KeyEvent {
 #[test]
 fn whatever_is_pressed_something_is_shown_and_time_stands_where_it_is_told_to() {
     let (mut dice, keymap) = (Dice(2007), Keymap::default());
-    let (mut app, mut size, mut second) = (stage::until(30), SIZES[0], 30);
+    let (mut app, mut size, mut second) = (fixture::until(30), SIZES[0], 30);
     let mut stood_at_ms = None;
     for step in 0..250 {
         let (model, hits, text) = draw(&mut app, size);
@@ -76,7 +76,7 @@ fn whatever_is_pressed_something_is_shown_and_time_stands_where_it_is_told_to() 
         match dice.throw(8) {
             0 => size = SIZES[dice.throw(SIZES.len())],
             1 => {
-                stage::play(&mut app, second);
+                fixture::play(&mut app, second);
                 second += 1;
                 stood_at_ms = Some(model.head.at_ms);
                 continue;
@@ -96,7 +96,7 @@ fn whatever_is_pressed_something_is_shown_and_time_stands_where_it_is_told_to() 
 #[test]
 fn typing_filters_commands_and_leaves() {
     let keymap = Keymap::default();
-    let mut app = stage::one_died();
+    let mut app = fixture::one_died();
     let type_in = |app: &mut App, text: &str| {
         for letter in text.chars() {
             let code = match letter {
@@ -124,7 +124,7 @@ fn typing_filters_commands_and_leaves() {
 
 #[test]
 fn what_the_footer_says_can_be_clicked_and_hidden_columns_are_passed_over() {
-    let mut app = stage::one_died();
+    let mut app = fixture::one_died();
     let (model, hits, _) = draw(&mut app, (80, 24));
     assert!(app.ui.columns.len() > 5 && app.ui.columns.len() < dynamo_top::pane::NODE_COLUMNS.len());
     let help = (0..80).find(|x| matches!(hits.at(*x, 23), Some((Target::Key(Action::Help), _)))).unwrap();

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "what fails in a test is a finding")]
 
-mod stage;
+mod fixture;
 
 use dynamo_top::app::{App, Event};
 use dynamo_top::feed::Heard;
@@ -15,13 +15,13 @@ use dynamo_top::op_kind::OpKind;
 use dynamo_top::pane::Pane;
 use dynamo_top::theme::Depth;
 use dynamo_top::view;
+use fixture::{BEGAN_MS, DEATH_S, SECOND_DEATH_S, address, empty, one_died, screen_of, until};
 use shared::id::{Boot, BucketId, NodeId};
 use shared::key::Key;
 use shared::wire::cluster::{PartitionView, Phase, RingView, Status};
 use shared::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
 use shared::wire::look::{Liveness, Seen};
 use shared::wire::telemetry::{Histogram, OtherSample, Packed, Sample};
-use stage::{BEGAN_MS, DEATH_S, SECOND_DEATH_S, address, empty, one_died, screen_of, until};
 
 fn model(app: &App) -> Model {
     Model::of(app, 60)
@@ -110,7 +110,7 @@ fn a_cluster_that_is_down_is_shown_as_down() {
     let command = |app: &App| view::command(&model(app), &app.ui, "dynamo-ctl");
     act(&mut app, &[Action::Down]);
     assert_eq!([&*model(&app).findings[0].command, &*command(&app)], ["dynamo-ctl profile show"; 2]);
-    stage::play(&mut app, 0);
+    fixture::play(&mut app, 0);
     assert_eq!(command(&app), "dynamo-ctl node show node-1", "the same, now that it has a name");
 }
 
@@ -178,7 +178,7 @@ fn a_lost_quorum_is_said_under_the_nodes_that_it_was_lost_with() {
 fn who_does_not_answer_here_but_others_is_not_missed_in_a_quorum() {
     let mut app = empty();
     for second in 0..12 {
-        for mut heard in stage::heard(second) {
+        for mut heard in fixture::heard(second) {
             if heard.from == address(3) {
                 heard.answer = Err("no answer within 2 s".to_owned());
             }
@@ -192,7 +192,7 @@ fn who_does_not_answer_here_but_others_is_not_missed_in_a_quorum() {
 #[test]
 fn where_all_clocks_seem_wrong_it_is_this_machine_s() {
     let mut app = empty();
-    for mut heard in (0..3).flat_map(stage::heard) {
+    for mut heard in (0..3).flat_map(fixture::heard) {
         heard.at_ms += 40_000;
         app.update(Event::Heard(heard));
     }
@@ -210,12 +210,12 @@ fn nothing_is_said_before_something_is_known() {
     assert_eq!(row.state, "??");
     assert!(screen_of(&app, 80, 24).contains("..."));
     // The declared state comes before the first samples, and is of no moment.
-    let answer = Ok(Seen::Map(Box::new(stage::map())));
+    let answer = Ok(Seen::Map(Box::new(fixture::map())));
     app.update(Event::Heard(Heard { at_ms: BEGAN_MS, from: address(1), answer }));
     act(&mut app, &[Action::Baseline]);
     assert!(app.baseline.is_none() && app.ui.message.is_some());
-    stage::play(&mut app, 0);
-    stage::play(&mut app, 1);
+    fixture::play(&mut app, 0);
+    fixture::play(&mut app, 1);
     act(&mut app, &[Action::Oldest]);
     assert_eq!(model(&app).head.at_ms, BEGAN_MS + 1_000);
     act(&mut app, &[Action::Live]);
@@ -244,7 +244,7 @@ fn time_stands_for_all_panes_and_goes_on() {
     let mut app = until(DEATH_S);
     act(&mut app, &[Action::Freeze]);
     let frozen = model(&app);
-    (DEATH_S..60).for_each(|second| stage::play(&mut app, second));
+    (DEATH_S..60).for_each(|second| fixture::play(&mut app, second));
     let later = model(&app);
     assert_eq!(later.head.at_ms, frozen.head.at_ms);
     assert_eq!(later.head.up, 3, "then nobody was down yet");
@@ -296,7 +296,7 @@ fn acknowledgements_are_of_all_the_time_that_is_shown() {
 fn a_baseline_is_what_everything_is_compared_with() {
     let mut app = until(40);
     act(&mut app, &[Action::Baseline]);
-    (40..60).for_each(|second| stage::play(&mut app, second));
+    (40..60).for_each(|second| fixture::play(&mut app, second));
     let compared = model(&app);
     assert!(compared.writes.baseline_p99_us < compared.writes.p99_us, "writes have become slow");
     assert_eq!(compared.nodes.rows[0].baseline_ops_per_s, Some(150.0));
@@ -322,11 +322,11 @@ fn the_command_is_that_of_what_is_chosen() {
 /// In these seconds everybody answers here, and each of these observers has given up node 3.
 fn without_hearing_node_3(app: &mut App, observers: &[u64]) {
     for second in 10..16 {
-        for mut heard in stage::heard(second) {
+        for mut heard in fixture::heard(second) {
             if let Ok(Seen::Telemetry(page)) = &mut heard.answer
                 && observers.contains(&page.node.0)
             {
-                let mut sample = stage::sample(page.node.0, second);
+                let mut sample = fixture::sample(page.node.0, second);
                 let unheard = OtherSample {
                     node: NodeId(3),
                     liveness: Liveness::Down,
@@ -382,7 +382,7 @@ fn a_filter_leaves_what_has_it_in_its_name() {
 #[test]
 fn the_past_knows_who_was_down_and_not_who_owned() {
     let mut app = one_died();
-    let mut view = stage::cluster();
+    let mut view = fixture::cluster();
     (view.version, view.ring_version) = (9, 6);
     let answer = Ok(Seen::Cluster(Box::new(view)));
     app.update(Event::Heard(Heard { at_ms: BEGAN_MS + 60_100, from: address(1), answer }));
@@ -399,7 +399,7 @@ fn the_past_knows_who_was_down_and_not_who_owned() {
 fn what_was_under_way_stands_with_everything_else() {
     let mut app = until(40);
     let tell = |app: &mut App, second: u64, is_paused: bool, next: Option<u64>| {
-        let mut view = stage::cluster();
+        let mut view = fixture::cluster();
         view.limits.is_paused = is_paused;
         let partition = PartitionView {
             owners: vec![NodeId(1), NodeId(2), NodeId(3)],
@@ -416,7 +416,7 @@ fn what_was_under_way_stands_with_everything_else() {
     act(&mut app, &[Action::Freeze]);
     let frozen = model(&app);
     assert!(frozen.moves.is_paused && frozen.ring.ranges[0].mark == Some(Mark::Transfer));
-    (40..44).for_each(|second| stage::play(&mut app, second));
+    (40..44).for_each(|second| fixture::play(&mut app, second));
     tell(&mut app, 44, false, None);
     assert_eq!((model(&app).moves, model(&app).ring), (frozen.moves, frozen.ring));
     act(&mut app, &[Action::Live]);
@@ -449,15 +449,15 @@ fn who_has_left_is_still_there_in_the_past() {
     let owners = vec![NodeId(1), NodeId(2), NodeId(3)];
     let partition = PartitionView { owners, next: None, phase: Phase::Old };
     tell(&mut app, 10, Seen::Ring(Box::new(RingView { ring_version: 5, partitions: vec![partition; 64] })));
-    (10..30).for_each(|second| stage::play(&mut app, second));
-    let (mut map, mut view) = (stage::map(), stage::cluster());
+    (10..30).for_each(|second| fixture::play(&mut app, second));
+    let (mut map, mut view) = (fixture::map(), fixture::cluster());
     map.members.remove(&NodeId(3));
     map.replicas = vec![vec![NodeId(1), NodeId(2)]; 64];
     (view.version, view.ring_version, map.version) = (8, 6, 8);
     view.nodes[2].status = Status::Left;
     tell(&mut app, 30, Seen::Map(Box::new(map)));
     tell(&mut app, 30, Seen::Cluster(Box::new(view)));
-    (30..40).for_each(|second| stage::play(&mut app, second));
+    (30..40).for_each(|second| fixture::play(&mut app, second));
     assert_eq!(names(&app), ["node-1", "node-2"]);
 
     act(&mut app, &[Action::JumpBack, Action::JumpBack]);
@@ -490,10 +490,10 @@ fn siblings_are_marked_as_they_were() {
     let mut app = until(20);
     let mut page = ConflictsPage { conflicts: vec![conflict("a")], next: None, uncompared: 0 };
     tell(&mut app, 20, Seen::Conflicts(Box::new(page.clone())));
-    (20..30).for_each(|second| stage::play(&mut app, second));
+    (20..30).for_each(|second| fixture::play(&mut app, second));
     page.conflicts.push(conflict("b"));
     tell(&mut app, 30, Seen::Conflicts(Box::new(page)));
-    (30..35).for_each(|second| stage::play(&mut app, second));
+    (30..35).for_each(|second| fixture::play(&mut app, second));
     assert_eq!(siblings(&app), 2);
     act(&mut app, &[Action::JumpBack]);
     assert_eq!(siblings(&app), 1);
@@ -504,8 +504,8 @@ fn siblings_are_marked_as_they_were() {
 #[test]
 fn an_outage_has_the_ring_that_was_known_then_and_is_a_gap_to_its_end() {
     let mut app = until(5);
-    (30..35).for_each(|second| stage::play(&mut app, second));
-    let mut view = stage::cluster();
+    (30..35).for_each(|second| fixture::play(&mut app, second));
+    let mut view = fixture::cluster();
     (view.version, view.ring_version) = (9, 6);
     tell(&mut app, 35, Seen::Cluster(Box::new(view)));
     act(&mut app, &[Action::JumpBack, Action::StepBack]);
@@ -526,13 +526,13 @@ fn an_outage_has_the_ring_that_was_known_then_and_is_a_gap_to_its_end() {
 fn a_node_that_starts_over_and_over_has_an_event_each_time() {
     let mut app = empty();
     for second in 0..24 {
-        for mut heard in stage::heard(second) {
+        for mut heard in fixture::heard(second) {
             if let (Ok(Seen::Telemetry(page)), true) = (&mut heard.answer, heard.from == address(2)) {
                 // A life of six seconds, in the first of which it has nothing to say yet.
                 page.boot = Boot(second / 6 + 1);
                 let sequence = second % 6;
                 page.newest = sequence;
-                let sample = Sample { sequence, ..stage::sample(2, second) };
+                let sample = Sample { sequence, ..fixture::sample(2, second) };
                 page.samples = if sequence == 0 { Vec::new() } else { vec![Packed::new(&sample)] };
             }
             app.update(Event::Heard(heard));
@@ -564,7 +564,7 @@ fn what_happened_is_told_with_the_node_however_narrow() {
 #[test]
 fn slow_writes_miss_the_objective() {
     let mut app = one_died();
-    for heard in stage::heard(60) {
+    for heard in fixture::heard(60) {
         let Heard { at_ms, from, answer: Ok(Seen::Telemetry(mut page)) } = heard else { continue };
         let mut sample = page.unpack().unwrap().remove(0);
         sample.puts.latencies = Histogram::new(vec![(2_100_000, 1_000)]).unwrap();

@@ -268,7 +268,7 @@ mod tests {
     use crate::output::tests::captured;
 
     #[derive(Parser)]
-    struct Line {
+    struct CommandLine {
         #[command(flatten)]
         get: Get,
     }
@@ -297,7 +297,8 @@ mod tests {
         is_terminal: bool,
         got: &Got,
     ) -> (String, Result<u8, Problem>) {
-        let line = Line::parse_from(["get", "cart:42"].into_iter().chain(arguments.split_whitespace()));
+        let line =
+            CommandLine::parse_from(["get", "cart:42"].into_iter().chain(arguments.split_whitespace()));
         let (mut output, out, _) = captured(format, is_terminal);
         let found = Found::new(&"default".parse().unwrap(), &Key::new("cart:42").unwrap(), got, &|_| {
             Some("n1".into())

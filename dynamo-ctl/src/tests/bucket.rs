@@ -7,8 +7,8 @@ use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
 
 use crate::fake::FakeCluster;
 
-fn with_carts(stage: &FakeCluster) {
-    stage.with(|fake| {
+fn with_carts(fixture: &FakeCluster) {
+    fixture.with(|fake| {
         let carts = Bucket { w: Some(3), ..Bucket::plain("carts".parse().unwrap()) };
         fake.buckets.insert(BucketId(0xca), carts);
     });
@@ -16,15 +16,15 @@ fn with_carts(stage: &FakeCluster) {
 
 #[tokio::test]
 async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one() {
-    let stage = FakeCluster::new();
-    with_carts(&stage);
-    let dry = stage.run("bucket set clicks --conflicts lww --ttl 1h --dry-run").await;
+    let fixture = FakeCluster::new();
+    with_carts(&fixture);
+    let dry = fixture.run("bucket set clicks --conflicts lww --ttl 1h --dry-run").await;
     assert!(dry.out.starts_with("would create:\nbucket clicks\n"), "{dry:?}");
     assert!(dry.out.contains("\nttl           1h0m    bucket\n"), "{dry:?}");
     assert!(dry.err.contains("only the newest of values"), "{dry:?}");
-    assert!(stage.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.told.is_empty()));
 
-    let created = stage.run("bucket set clicks --conflicts lww --create -o json").await;
+    let created = fixture.run("bucket set clicks --conflicts lww --create -o json").await;
     assert_eq!(created.code, 0, "{created:?}");
     let json = created.json();
     assert_eq!((&json["created"], &json["before"], &json["version"]), (&true.into(), &().into(), &6.into()));
@@ -38,9 +38,9 @@ async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one(
         expects: BucketExpects::Absent,
         patch: Box::new(patch),
     };
-    assert_eq!(stage.with(|fake| fake.told.pop()), Some(wanted));
+    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(wanted));
 
-    let changed = stage.run("bucket set carts --w default --r 1 --ttl 1h").await;
+    let changed = fixture.run("bucket set carts --w default --r 1 --ttl 1h").await;
     assert!(changed.out.starts_with("changed:\nbucket carts (00000000000000ca)\n"), "{changed:?}");
     assert!(changed.out.contains("\nw             3 -> 2        cluster\n"), "{changed:?}");
     assert!(
@@ -48,20 +48,20 @@ async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one(
         "{changed:?}"
     );
     assert!(changed.err.contains("what is there stays as it was written"), "{changed:?}");
-    let Some(Admin::SetBucket { expects, patch, .. }) = stage.with(|fake| fake.told.pop()) else {
+    let Some(Admin::SetBucket { expects, patch, .. }) = fixture.with(|fake| fake.told.pop()) else {
         panic!("not told")
     };
     assert_eq!((expects, patch.w, patch.r), (BucketExpects::Either, Some(None), Some(Some(1))));
 
-    let same = stage.run("bucket set carts --w 3").await;
+    let same = fixture.run("bucket set carts --w 3").await;
     assert!(same.out.starts_with("it is so already:\n"), "{same:?}");
-    assert!(stage.with(|fake| fake.told.is_empty()), "nobody was asked for nothing");
+    assert!(fixture.with(|fake| fake.told.is_empty()), "nobody was asked for nothing");
 }
 
 #[tokio::test]
 async fn what_cannot_be_is_refused_before_anybody_is_asked() {
-    let stage = FakeCluster::new();
-    with_carts(&stage);
+    let fixture = FakeCluster::new();
+    with_carts(&fixture);
     for (code, line, said) in [
         (5, "bucket set carts --create", "there is a bucket carts already"),
         (4, "bucket set cart --no-create", "did you mean carts?"),
@@ -71,48 +71,48 @@ async fn what_cannot_be_is_refused_before_anybody_is_asked() {
         (2, "bucket set carts --w 4", "w=4 is out of range: w lies between 1 and N=3"),
         (2, "bucket set carts --value-max 2KiB", "more than this cluster allows"),
     ] {
-        let ran = stage.run(line).await;
+        let ran = fixture.run(line).await;
         assert_eq!((ran.code, ran.out.as_str()), (code, ""), "{line}: {ran:?}");
         assert!(ran.err.contains(said), "{line}: {ran:?}");
     }
-    assert!(stage.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.told.is_empty()));
     let reason = "the bucket default cannot be deleted".to_owned();
-    stage.with(|fake| fake.refusal = Some(Failure::Refused { reason }));
-    assert_eq!(stage.run("bucket delete default --confirm=default").await.code, 9);
+    fixture.with(|fake| fake.refusal = Some(Failure::Refused { reason }));
+    assert_eq!(fixture.run("bucket delete default --confirm=default").await.code, 9);
 }
 
 #[tokio::test]
 async fn a_bucket_is_deleted_by_its_id_once_its_name_was_confirmed() {
-    let stage = FakeCluster::new();
-    with_carts(&stage);
-    let unasked = stage.run("bucket delete carts").await;
+    let fixture = FakeCluster::new();
+    with_carts(&fixture);
+    let unasked = fixture.run("bucket delete carts").await;
     assert_eq!(unasked.code, 2, "{unasked:?}");
     assert!(unasked.err.contains("hint: --confirm=carts gives it"), "{unasked:?}");
-    assert_eq!(stage.run("bucket delete carts --confirm=cart").await.code, 2);
-    let dry = stage.run("bucket delete carts --dry-run").await;
+    assert_eq!(fixture.run("bucket delete carts --confirm=cart").await.code, 2);
+    let dry = fixture.run("bucket delete carts --dry-run").await;
     assert!(
         dry.out.starts_with(
             "would delete the bucket carts (00000000000000ca); it holds keys that nobody could count"
         ),
         "{dry:?}"
     );
-    assert!(stage.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.told.is_empty()));
 
-    let deleted = stage.run("bucket delete carts --confirm=carts -o json").await;
+    let deleted = fixture.run("bucket delete carts --confirm=carts -o json").await;
     assert_eq!((deleted.code, &deleted.json()["id"]), (0, &"00000000000000ca".into()), "{deleted:?}");
-    assert_eq!(stage.with(|fake| fake.told.pop()), Some(Admin::DeleteBucket { bucket: BucketId(0xca) }));
-    assert_eq!(stage.run("bucket list -o name").await.out, "default\n");
-    let gone = stage.run("get cart:42 --bucket carts").await;
+    assert_eq!(fixture.with(|fake| fake.told.pop()), Some(Admin::DeleteBucket { bucket: BucketId(0xca) }));
+    assert_eq!(fixture.run("bucket list -o name").await.out, "default\n");
+    let gone = fixture.run("get cart:42 --bucket carts").await;
     assert_eq!(gone.code, 4);
     assert!(gone.err.starts_with("error: there is no bucket `carts`\n"), "{gone:?}");
-    assert_eq!(stage.run("keys --bucket carts").await.code, 4);
+    assert_eq!(fixture.run("keys --bucket carts").await.code, 4);
 }
 
 #[tokio::test]
 async fn a_bucket_that_goes_while_it_is_listed_is_gone() {
-    let stage = FakeCluster::new();
-    stage.with(|fake| fake.requests = Box::new(|_| Err(Failure::UnknownBucket)));
-    let listed = stage.run("keys").await;
+    let fixture = FakeCluster::new();
+    fixture.with(|fake| fake.requests = Box::new(|_| Err(Failure::UnknownBucket)));
+    let listed = fixture.run("keys").await;
     assert_eq!((listed.code, listed.out.as_str()), (4, ""), "{listed:?}");
     assert!(listed.err.starts_with("error: there is no bucket `default` any more\n"), "{listed:?}");
 }

@@ -19,14 +19,14 @@ use crate::fake::FakeCluster;
 
 /// Two members that own everything.
 fn two_members() -> FakeCluster {
-    let stage = FakeCluster::new();
-    stage.with(|fake| {
+    let fixture = FakeCluster::new();
+    fixture.with(|fake| {
         fake.view.nodes.truncate(2);
         for partition in &mut fake.ring.partitions {
             partition.owners = vec![NodeId(1), NodeId(2)];
         }
     });
-    stage
+    fixture
 }
 
 fn conflict(key: &str, siblings: u32) -> Conflict {
@@ -42,13 +42,13 @@ fn conflict(key: &str, siblings: u32) -> Conflict {
 }
 
 /// Both know of these, and the second of this one as well.
-fn index(stage: &FakeCluster, both: &[&str], second: &str) {
+fn index(fixture: &FakeCluster, both: &[&str], second: &str) {
     let mut known = vec![both.iter().map(|key| conflict(key, 2)).collect::<Vec<_>>(); 2];
     known[1].push(conflict(second, 3));
     for conflicts in &mut known {
         conflicts.sort_by_key(|conflict| Token::of(conflict.bucket, &conflict.key));
     }
-    stage.with(|fake| {
+    fixture.with(|fake| {
         fake.looks = Box::new(move |number, look| match look {
             Look::Conflicts(_) => Some(Ok(Seen::Conflicts(Box::new(ConflictsPage {
                 conflicts: known[number].clone(),
@@ -64,12 +64,12 @@ fn index(stage: &FakeCluster, both: &[&str], second: &str) {
 type Log = Arc<Mutex<Vec<Put>>>;
 
 /// A cluster with these keys that takes writes, each leaving so many siblings.
-fn keys(stage: &FakeCluster, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u32) -> Log {
+fn keys(fixture: &FakeCluster, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u32) -> Log {
     let mut known: BTreeMap<String, Got> =
         keys.iter().map(|(key, values)| ((*key).to_owned(), sample::got(values))).collect();
     let written = Log::default();
     let log = Arc::clone(&written);
-    stage.with(|fake| {
+    fixture.with(|fake| {
         fake.requests = Box::new(move |verb| match verb {
             Verb::Get(get) => {
                 let absent = || Got { clock: Vec::new(), ..sample::got(&[]) };
@@ -89,7 +89,7 @@ fn keys(stage: &FakeCluster, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u
                     durability: Durability::Synced,
                 }))
             }
-            other => Err(Failure::Refused { reason: format!("not on this stage: {other:?}") }),
+            other => Err(Failure::Refused { reason: format!("not in this fixture: {other:?}") }),
         });
     });
     written
@@ -100,16 +100,16 @@ fn values(written: &Log) -> Vec<Option<String>> {
     written.lock().unwrap().iter().map(|put| put.value.as_ref().map(text)).collect()
 }
 
-fn script(stage: &FakeCluster, name: &str, text: &str) {
-    fs::write(stage.path(name), format!("#!/bin/sh\n{text}\n")).unwrap();
-    fs::set_permissions(stage.path(name), fs::Permissions::from_mode(0o755)).unwrap();
+fn script(fixture: &FakeCluster, name: &str, text: &str) {
+    fs::write(fixture.path(name), format!("#!/bin/sh\n{text}\n")).unwrap();
+    fs::set_permissions(fixture.path(name), fs::Permissions::from_mode(0o755)).unwrap();
 }
 
 #[tokio::test]
 async fn what_any_owner_knows_of_is_listed_once() {
-    let stage = two_members();
-    index(&stage, &["a", "b"], "c");
-    let listed = stage.run("conflict list -o json").await;
+    let fixture = two_members();
+    index(&fixture, &["a", "b"], "c");
+    let listed = fixture.run("conflict list -o json").await;
     assert_eq!((listed.code, listed.err.as_str()), (0, ""), "{listed:?}");
     let json = listed.json();
     let mut known: Vec<(String, usize)> = json["items"]
@@ -124,25 +124,29 @@ async fn what_any_owner_knows_of_is_listed_once() {
     assert_eq!(known, [("a".into(), 2), ("b".into(), 2), ("c".into(), 1)]);
     assert_eq!((&json["items"][0]["cause"], &json["items"][0]["owners"]), (&"split".into(), &2.into()));
 
-    let table = stage.run("conflict list").await;
+    let table = fixture.run("conflict list").await;
     assert!(table.out.starts_with("3 keys have siblings\nBUCKET   KEY  SIBLINGS  FOR"), "{table:?}");
-    let names = stage.run("conflict list -o name --key-encoding hex").await;
+    let names = fixture.run("conflict list -o name --key-encoding hex").await;
     let mut names: Vec<&str> = names.out.lines().collect();
     names.sort_unstable();
     assert_eq!(names, ["61", "62", "63"]);
-    let most = stage.run("conflict list --sort-by -siblings --limit 1 -o name").await;
+    let most = fixture.run("conflict list --sort-by -siblings --limit 1 -o name").await;
     assert_eq!(most.out, "c\n", "{most:?}");
     assert!(most.err.contains("there are more than these 1") && !most.err.contains("--after"), "{most:?}");
-    let limited = stage.run("conflict list --limit 2 -o jsonl").await;
+    let limited = fixture.run("conflict list --limit 2 -o jsonl").await;
     assert_eq!(limited.out.lines().count(), 2);
     assert!(limited.err.contains("there are more than these 2"), "{limited:?}");
     let last: serde_json::Value = serde_json::from_str(limited.out.lines().last().unwrap()).unwrap();
     let go_on = format!("--after {} goes on from there", last["key"]["utf8"].as_str().unwrap());
     assert!(limited.err.contains(&go_on), "{limited:?}");
-    assert_eq!(stage.run("conflict list --all-buckets -o name").await.code, 2, "whose keys would these be?");
-    assert_eq!(stage.run("conflict list --bucket defualt").await.code, 4);
+    assert_eq!(
+        fixture.run("conflict list --all-buckets -o name").await.code,
+        2,
+        "whose keys would these be?"
+    );
+    assert_eq!(fixture.run("conflict list --bucket defualt").await.code, 4);
 
-    let stats = stage.run("conflict stats -o json").await.json();
+    let stats = fixture.run("conflict stats -o json").await.json();
     assert_eq!(
         (&stats["keys"], &stats["siblings"], &stats["known_in_part"]),
         (&3.into(), &7.into(), &1.into())
@@ -151,10 +155,10 @@ async fn what_any_owner_knows_of_is_listed_once() {
 
 #[tokio::test]
 async fn a_part_of_the_ring_that_nobody_told_of_is_partly() {
-    let stage = two_members();
-    index(&stage, &["a"], "b");
+    let fixture = two_members();
+    index(&fixture, &["a"], "b");
     let silent = |silent: &'static [usize]| {
-        stage.with(|fake| {
+        fixture.with(|fake| {
             let mut known = std::mem::replace(&mut fake.looks, Box::new(|_, _| None));
             fake.looks = Box::new(move |number, look| match look {
                 Look::Conflicts(_) if silent.contains(&number) => {
@@ -165,96 +169,96 @@ async fn a_part_of_the_ring_that_nobody_told_of_is_partly() {
         });
     };
     silent(&[1]);
-    let one = stage.run("conflict list -o name").await;
+    let one = fixture.run("conflict list -o name").await;
     assert_eq!((one.code, one.out.as_str()), (0, "a\n"), "the other owner told: {one:?}");
     assert!(one.err.starts_with("note: node-2 cannot be asked ("), "{one:?}");
     silent(&[0, 1]);
-    let none = stage.run("conflict list -o jsonl").await;
+    let none = fixture.run("conflict list -o jsonl").await;
     assert_eq!((none.code, none.out.as_str()), (3, ""), "{none:?}");
     assert!(none.err.contains("8 of 8 partitions missing"), "{none:?}");
-    assert_eq!(stage.run("conflict stats").await.code, 3);
+    assert_eq!(fixture.run("conflict stats").await.code, 3);
 }
 
 #[tokio::test]
 async fn siblings_are_shown_and_compared_also_where_nobody_can_trace() {
-    let stage = two_members();
+    let fixture = two_members();
     keys(
-        &stage,
+        &fixture,
         &[("cart", &[Some(br#"["milk"]"#), Some(br#"["milk","eggs"]"#)]), ("one", &[Some(b"x")])],
         1,
     );
-    let shown = stage.run("conflict show cart").await;
+    let shown = fixture.run("conflict show cart").await;
     assert_eq!(shown.code, 0, "{shown:?}");
     assert!(shown.out.starts_with("default/cart: 2 siblings since 2026-11-22T12:00:02Z"), "{shown:?}");
     assert!(shown.out.contains("clock [(node-1, 1), (node-2, 1)]\n"), "{shown:?}");
     assert!(shown.err.contains("which node holds what cannot be told"), "{shown:?}");
-    let json = stage.run("conflict show cart -o json").await.json();
+    let json = fixture.run("conflict show cart -o json").await.json();
     assert_eq!((&json["cause"], &json["holdings"]), (&"concurrent-clients".into(), &serde_json::Value::Null));
     assert_eq!(json["items"][1]["dot"]["node"], "node-2");
 
-    let diff = stage.run("conflict diff cart").await;
+    let diff = fixture.run("conflict diff cart").await;
     assert_eq!(diff.out, "sibling 1 -> 2, as json: 1 difference\n+ /1  \"eggs\"\n", "{diff:?}");
-    let lines = stage.run("conflict diff cart 2 1 -o jsonl").await;
+    let lines = fixture.run("conflict diff cart 2 1 -o jsonl").await;
     assert!(lines.out.lines().nth(1).unwrap().contains(r#""change":"removed""#), "{lines:?}");
-    assert_eq!(stage.run("conflict diff cart 1 3").await.code, 4);
-    assert_eq!(stage.run("conflict diff one").await.code, 4);
-    assert_eq!(stage.run("conflict show one").await.code, 0);
-    assert_eq!(stage.run("conflict show nothing").await.code, 4);
+    assert_eq!(fixture.run("conflict diff cart 1 3").await.code, 4);
+    assert_eq!(fixture.run("conflict diff one").await.code, 4);
+    assert_eq!(fixture.run("conflict show one").await.code, 0);
+    assert_eq!(fixture.run("conflict show nothing").await.code, 4);
 }
 
 #[tokio::test]
 async fn what_was_read_is_replaced_and_nothing_else() {
-    let stage = two_members();
+    let fixture = two_members();
     let siblings: &[Option<&[u8]>] = &[Some(b"[1]"), Some(b"[2]")];
     let all = ["a", "b", "c", "d"].map(|key| (key, siblings));
-    let written = keys(&stage, &all, 1);
-    let dry = stage.run("conflict resolve a --union -n").await;
+    let written = keys(&fixture, &all, 1);
+    let dry = fixture.run("conflict resolve a --union -n").await;
     assert_eq!(dry.code, 0);
     assert!(dry.out.starts_with("would merge the siblings of `a`: 5B in place of 2 siblings\n"), "{dry:?}");
     assert_eq!(values(&written), [], "nothing is written by saying what would be");
 
-    let second = name_of(&stage, "a", 1).await;
-    let kept = stage.run(&format!("conflict resolve a --keep {second}")).await;
+    let second = name_of(&fixture, "a", 1).await;
+    let kept = fixture.run(&format!("conflict resolve a --keep {second}")).await;
     assert_eq!((kept.code, kept.out.as_str()), (0, ""), "{kept:?}");
-    assert_eq!(stage.run("conflict resolve b --newest").await.code, 0);
-    assert_eq!(stage.run("conflict resolve c --union").await.code, 0);
-    assert_eq!(stage.run("conflict resolve d --delete").await.code, 0);
+    assert_eq!(fixture.run("conflict resolve b --newest").await.code, 0);
+    assert_eq!(fixture.run("conflict resolve c --union").await.code, 0);
+    assert_eq!(fixture.run("conflict resolve d --delete").await.code, 0);
     let wanted = ["[2]", "[2]", "[1,2]"].map(|value| Some(value.to_owned()));
     assert_eq!(values(&written), wanted.into_iter().chain([None]).collect::<Vec<_>>());
     assert!(written.lock().unwrap().iter().all(|put| put.context == Some(sample::got(&[]).context)));
 
-    let again = stage.run("conflict resolve a --newest").await;
+    let again = fixture.run("conflict resolve a --newest").await;
     assert_eq!(again.code, 0);
     assert!(again.err.contains("`a` has no conflict any more; nothing to do"), "{again:?}");
-    assert!(stage.run("conflict resolve nothing --newest").await.err.contains("there is no key `nothing`"));
+    assert!(fixture.run("conflict resolve nothing --newest").await.err.contains("there is no key `nothing`"));
     assert_eq!(values(&written).len(), 4);
 }
 
 /// What `conflict show` calls the sibling in this place.
-async fn name_of(stage: &FakeCluster, key: &str, place: usize) -> String {
-    let shown = stage.run(&format!("conflict show {key} -o json")).await.json();
+async fn name_of(fixture: &FakeCluster, key: &str, place: usize) -> String {
+    let shown = fixture.run(&format!("conflict show {key} -o json")).await.json();
     shown["items"][place]["keep"].as_str().unwrap().to_owned()
 }
 
 /// Somebody looks, somebody else writes, and the number of the one that was to be kept is another's.
 #[tokio::test]
 async fn a_sibling_that_came_after_the_look_is_not_replaced_by_the_one_that_is_kept() {
-    let stage = two_members();
-    keys(&stage, &[("cart", &[Some(b"milk"), Some(b"eggs")])], 1);
-    let eggs = name_of(&stage, "cart", 1).await;
-    let written = keys(&stage, &[("cart", &[Some(b"milk"), Some(b"eggs"), Some(b"bread")])], 1);
-    let refused = stage.run(&format!("conflict resolve cart --keep {eggs}")).await;
+    let fixture = two_members();
+    keys(&fixture, &[("cart", &[Some(b"milk"), Some(b"eggs")])], 1);
+    let eggs = name_of(&fixture, "cart", 1).await;
+    let written = keys(&fixture, &[("cart", &[Some(b"milk"), Some(b"eggs"), Some(b"bread")])], 1);
+    let refused = fixture.run(&format!("conflict resolve cart --keep {eggs}")).await;
     assert_eq!(refused.code, 5, "{refused:?}");
     assert!(refused.err.contains("under KEEP"), "{refused:?}");
-    assert_eq!(stage.run("conflict resolve cart --keep 2").await.code, 5, "a number may be anybody's");
+    assert_eq!(fixture.run("conflict resolve cart --keep 2").await.code, 5, "a number may be anybody's");
     assert_eq!(values(&written), []);
 }
 
 #[tokio::test]
 async fn a_sibling_that_arrives_meanwhile_survives_and_is_reported() {
-    let stage = two_members();
-    keys(&stage, &[("cart", &[Some(b"milk"), Some(b"eggs")])], 2);
-    let survived = stage.run("conflict resolve cart --newest -o json").await;
+    let fixture = two_members();
+    keys(&fixture, &[("cart", &[Some(b"milk"), Some(b"eggs")])], 2);
+    let survived = fixture.run("conflict resolve cart --newest -o json").await;
     assert_eq!(survived.code, 5, "{survived:?}");
     assert_eq!(survived.json()["outcome"], "sibling-survived");
     let error: serde_json::Value = serde_json::from_str(survived.err.lines().last().unwrap()).unwrap();
@@ -264,41 +268,41 @@ async fn a_sibling_that_arrives_meanwhile_survives_and_is_reported() {
 
 #[tokio::test]
 async fn a_command_makes_the_value_or_leaves_everything_as_it_is() {
-    let stage = two_members();
-    let written = keys(&stage, &[("cart", &[Some(b"milk"), Some(b"eggs")])], 1);
-    script(&stage, "fails", "cat; exit 9");
-    let failed = stage.run("conflict resolve cart --with {}/fails").await;
+    let fixture = two_members();
+    let written = keys(&fixture, &[("cart", &[Some(b"milk"), Some(b"eggs")])], 1);
+    script(&fixture, "fails", "cat; exit 9");
+    let failed = fixture.run("conflict resolve cart --with {}/fails").await;
     assert_eq!(failed.code, 9, "{failed:?}");
     assert!(
         failed.err.starts_with("error: `cart` is left as it is: the command failed; nothing was written\n"),
         "{failed:?}"
     );
-    assert_eq!(stage.run("conflict resolve cart --union").await.code, 9, "they are no JSON");
+    assert_eq!(fixture.run("conflict resolve cart --union").await.code, 9, "they are no JSON");
     assert_eq!(values(&written), []);
-    script(&stage, "counts", "wc -l | tr -d ' \\n'");
-    assert_eq!(stage.run("conflict resolve cart --with {}/counts").await.code, 0);
+    script(&fixture, "counts", "wc -l | tr -d ' \\n'");
+    assert_eq!(fixture.run("conflict resolve cart --with {}/counts").await.code, 0);
     assert_eq!(values(&written), [Some("2".to_owned())]);
 }
 
 #[tokio::test]
 async fn many_keys_are_resolved_with_a_line_each() {
-    let stage = two_members();
+    let fixture = two_members();
     let all: &[(&str, &[Option<&[u8]>])] = &[
         ("a", &[Some(b"[1]"), Some(b"[2]")]),
         ("b", &[Some(b"[1]"), Some(b"no json")]),
         ("c", &[Some(b"[1]")]),
     ];
-    let written = keys(&stage, all, 1);
+    let written = keys(&fixture, all, 1);
     let line = |key| format!("{{\"schema\":1,\"bucket\":\"default\",\"key\":{{\"utf8\":\"{key}\"}}}}\n");
-    fs::write(stage.path("keys"), ["a", "b", "c"].map(line).concat()).unwrap();
-    let named = stage.run("conflict resolve --from {}/keys --union --yes").await;
+    fs::write(fixture.path("keys"), ["a", "b", "c"].map(line).concat()).unwrap();
+    let named = fixture.run("conflict resolve --from {}/keys --union --yes").await;
     assert!(named.err.contains("--from-format jsonl reads those"), "they are no keys: {named:?}");
-    let unasked = stage.run("conflict resolve --from {}/keys --union").await;
+    let unasked = fixture.run("conflict resolve --from {}/keys --union").await;
     assert_eq!(unasked.code, 2, "nobody can be asked: {unasked:?}");
     assert_eq!(values(&written), []);
 
     let partly =
-        stage.run("conflict resolve --from {}/keys --from-format jsonl --union --yes -o jsonl").await;
+        fixture.run("conflict resolve --from {}/keys --from-format jsonl --union --yes -o jsonl").await;
     assert_eq!(partly.code, 3, "{partly:?}");
     let outcomes: Vec<String> = partly
         .out
@@ -309,10 +313,10 @@ async fn many_keys_are_resolved_with_a_line_each() {
     assert!(partly.err.contains("1 of 3 keys not resolved"), "{partly:?}");
     assert_eq!(values(&written), [Some("[1,2]".to_owned())]);
 
-    fs::write(stage.path("keys"), "b\n").unwrap();
-    let table = stage.run("conflict resolve --from {}/keys --union --yes").await;
+    fs::write(fixture.path("keys"), "b\n").unwrap();
+    let table = fixture.run("conflict resolve --from {}/keys --union --yes").await;
     assert_eq!(table.code, 9, "nothing was done, and for one reason: {table:?}");
     assert!(table.out.contains("sibling 2 is no JSON"), "{table:?}");
-    fs::write(stage.path("keys"), "").unwrap();
-    assert_eq!(stage.run("conflict resolve --from {}/keys --union --yes").await.code, 0);
+    fs::write(fixture.path("keys"), "").unwrap();
+    assert_eq!(fixture.run("conflict resolve --from {}/keys --union --yes").await.code, 0);
 }

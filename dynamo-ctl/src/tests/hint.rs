@@ -27,8 +27,8 @@ fn drop(stays: u64, ended: bool) -> HintDrop {
 }
 
 /// What the two nodes that answer keep.
-fn tell(stage: &FakeCluster, views: [HintsView; 2]) {
-    stage.with(|fake| {
+fn tell(fixture: &FakeCluster, views: [HintsView; 2]) {
+    fixture.with(|fake| {
         fake.looks = Box::new(move |number, look| {
             let Look::Hints = look else { return None };
             Some(Ok(Seen::Hints(Box::new(views[number].clone()))))
@@ -45,45 +45,45 @@ fn keeping(counts: [u64; 2], drops: &[HintDrop]) -> [HintsView; 2] {
 
 #[tokio::test]
 async fn an_owner_is_a_line_with_everybody_who_keeps_something_for_it() {
-    let stage = FakeCluster::new();
-    tell(&stage, keeping([2, 7], &[]));
-    let list = stage.run("hint list").await;
+    let fixture = FakeCluster::new();
+    tell(&fixture, keeping([2, 7], &[]));
+    let list = fixture.run("hint list").await;
     assert_eq!(list.code, 3, "node-3 does not answer: {list:?}");
     assert!(list.out.contains("node-3  down      9      900B   over 1m1s  node-1 2, node-2 7"), "{list:?}");
-    let json = stage.run("hint list --from node-1 -o json").await.json();
+    let json = fixture.run("hint list --from node-1 -o json").await.json();
     assert_eq!((&json["hints"], &json["items"][0]["is_older"]), (&2.into(), &false.into()), "{json}");
     assert_eq!(json["items"][0]["keepers"][0]["bytes"], 200, "{json}");
-    let none = stage.run("hint list --owner node-2 --from node-1").await;
+    let none = fixture.run("hint list --owner node-2 --from node-1").await;
     assert_eq!(none.code, 0, "{none:?}");
     assert!(none.err.contains("note: nothing is kept for others"), "{none:?}");
-    let unknown = stage.run("hint list --owner node-33").await;
+    let unknown = fixture.run("hint list --owner node-33").await;
     assert_eq!(unknown.code, 4, "{unknown:?}");
     assert!(unknown.err.contains("did you mean node-3?"), "{unknown:?}");
 }
 
 #[tokio::test]
 async fn what_is_sent_arrives_or_it_is_said_why_it_stays() {
-    let stage = FakeCluster::new();
-    tell(&stage, keeping([2, 7], &[]));
-    let dry = stage.run("hint send --from node-1 --dry-run").await;
+    let fixture = FakeCluster::new();
+    tell(&fixture, keeping([2, 7], &[]));
+    let dry = fixture.run("hint send --from node-1 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");
-    assert!(stage.with(|fake| fake.told.is_empty()));
-    let stays = stage.run("hint send --owner node-3 --from node-1").await;
+    assert!(fixture.with(|fake| fake.told.is_empty()));
+    let stays = fixture.run("hint send --owner node-3 --from node-1").await;
     assert_eq!(stays.code, 3, "{stays:?}");
     assert!(
         stays
             .err
             .contains("error: 2 hints stay where they are\ncause: at node-1 for node-3: node-3 is down\n")
     );
-    assert_eq!(stage.with(|fake| fake.told.clone()), [Admin::SendHints { owner: Some(NodeId(3)) }]);
+    assert_eq!(fixture.with(|fake| fake.told.clone()), [Admin::SendHints { owner: Some(NodeId(3)) }]);
 
-    stage.with(|fake| fake.view.nodes[2].liveness = Some(Liveness::Up));
-    let late = stage.run("hint send --from node-1 --timeout 1s").await;
+    fixture.with(|fake| fake.view.nodes[2].liveness = Some(Liveness::Up));
+    let late = fixture.run("hint send --from node-1 --timeout 1s").await;
     assert_eq!(late.code, 8, "{late:?}");
     assert!(late.err.contains("error: 2 hints are still on their way\n"), "{late:?}");
     // It is gone at the second look.
     let mut looks = 0;
-    stage.with(|fake| {
+    fixture.with(|fake| {
         fake.looks = Box::new(move |_, look| {
             let Look::Hints = look else { return None };
             looks += 1;
@@ -91,44 +91,44 @@ async fn what_is_sent_arrives_or_it_is_said_why_it_stays() {
             Some(Ok(Seen::Hints(Box::new(first))))
         });
     });
-    let sent = stage.run("hint send --from node-1 -o json").await;
+    let sent = fixture.run("hint send --from node-1 -o json").await;
     assert_eq!((sent.code, &sent.json()["items"][0]["outcome"]), (0, &"done".into()), "{sent:?}");
 }
 
 #[tokio::test]
 async fn giving_up_wants_the_owners_name_and_says_what_stays() {
-    let stage = FakeCluster::new();
-    tell(&stage, keeping([2, 7], &[]));
-    let unasked = stage.run("hint drop --owner node-3 --from node-1").await;
+    let fixture = FakeCluster::new();
+    tell(&fixture, keeping([2, 7], &[]));
+    let unasked = fixture.run("hint drop --owner node-3 --from node-1").await;
     assert_eq!(unasked.code, 2, "{unasked:?}");
     assert!(unasked.err.contains("2 hints for node-3 would be given to the other owners"), "{unasked:?}");
-    let answers = stage.run("hint drop --owner node-2 --confirm=node-2").await;
+    let answers = fixture.run("hint drop --owner node-2 --confirm=node-2").await;
     assert_eq!(answers.code, 9, "{answers:?}");
     assert!(answers.err.contains("`dynamo-ctl hint send --owner node-2`"), "{answers:?}");
-    assert!(stage.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.told.is_empty()));
 
-    tell(&stage, keeping([1, 0], &[drop(1, true)]));
-    let some = stage.run("hint drop --owner node-3 --from node-1 --confirm=node-3").await;
+    tell(&fixture, keeping([1, 0], &[drop(1, true)]));
+    let some = fixture.run("hint drop --owner node-3 --from node-1 --confirm=node-3").await;
     assert_eq!(some.code, 3, "{some:?}");
     assert!(some.err.contains("fewer than 2 other owners"), "{some:?}");
     assert!(some.err.contains("--accept-loss forgets them all the same"), "{some:?}");
-    tell(&stage, keeping([2, 0], &[drop(0, true)]));
+    tell(&fixture, keeping([2, 0], &[drop(0, true)]));
     let line = "hint drop --owner node-3 --from node-1 --accept-loss --confirm=node-3 -o json";
-    let lost = stage.run(line).await;
+    let lost = fixture.run(line).await;
     assert_eq!((lost.code, &lost.json()["items"][0]["outcome"]), (0, &"done".into()), "{lost:?}");
     assert!(lost.err.contains("would be LOST"), "{lost:?}");
-    let told = stage.with(|fake| std::mem::take(&mut fake.told));
+    let told = fixture.with(|fake| std::mem::take(&mut fake.told));
     let give_up = |accepts_loss| Admin::DropHints { owner: NodeId(3), accepts_loss };
     assert_eq!(told, [give_up(false), give_up(true)]);
 
     // That the owner itself does not tell what it keeps is no news.
-    tell(&stage, keeping([2, 2], &[drop(0, true)]));
-    let dry = stage.run("hint drop --owner node-3 --dry-run").await;
+    tell(&fixture, keeping([2, 2], &[drop(0, true)]));
+    let dry = fixture.run("hint drop --owner node-3 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");
-    let all = stage.run("hint drop --owner node-3 --confirm=node-3").await;
+    let all = fixture.run("hint drop --owner node-3 --confirm=node-3").await;
     assert_eq!(all.code, 0, "{all:?}");
 
-    stage.with(|fake| fake.refusal = Some(Failure::Refused { reason: "node-3 answers".into() }));
-    let refused = stage.run("hint drop --owner node-3 --from node-1 --confirm=node-3").await;
+    fixture.with(|fake| fake.refusal = Some(Failure::Refused { reason: "node-3 answers".into() }));
+    let refused = fixture.run("hint drop --owner node-3 --from node-1 --confirm=node-3").await;
     assert_eq!(refused.code, 9, "{refused:?}");
 }

@@ -21,8 +21,8 @@ use crate::form::sample;
 use crate::units::now_ms;
 
 /// Every node answers these one after the other, and the last of them from then on.
-fn tell(stage: &FakeCluster, statuses: Vec<RepairStatus>) {
-    stage.with(|fake| {
+fn tell(fixture: &FakeCluster, statuses: Vec<RepairStatus>) {
+    fixture.with(|fake| {
         let mut left = [VecDeque::from(statuses.clone()), VecDeque::from(statuses)];
         fake.looks = Box::new(move |number, look| {
             let Look::Repair = look else { return None };
@@ -35,23 +35,23 @@ fn tell(stage: &FakeCluster, statuses: Vec<RepairStatus>) {
 
 #[tokio::test]
 async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
-    let stage = FakeCluster::new();
-    let dry = stage.run("repair start --partition 2 --dry-run -o name").await;
+    let fixture = FakeCluster::new();
+    let dry = fixture.run("repair start --partition 2 --dry-run -o name").await;
     assert_eq!((dry.code, dry.out.as_str()), (0, "node-1\nnode-2\nnode-3\n"), "{dry:?}");
-    assert!(stage.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.told.is_empty()));
 
-    let partly = stage.run("repair start").await;
+    let partly = fixture.run("repair start").await;
     assert_eq!(partly.code, 3, "node-3 is down: {partly:?}");
     assert!(partly.out.starts_with("repair of everything\nNODE    OUTCOME"), "{partly:?}");
     assert!(partly.err.contains("error: 1 of 3 nodes could not be asked\n"), "{partly:?}");
     assert!(partly.err.contains("`dynamo-ctl repair status` tells how far"), "{partly:?}");
-    let mut asked = stage.with(|fake| std::mem::take(&mut fake.told_at));
+    let mut asked = fixture.with(|fake| std::mem::take(&mut fake.told_at));
     asked.sort_unstable();
     assert_eq!(asked, [0, 1]);
 
-    stage.with(|fake| fake.told.clear());
+    fixture.with(|fake| fake.told.clear());
     let line = "repair start --node node-1 node-2 --peer node-2 --bucket default --partition 0 -o jsonl";
-    let one = stage.run(line).await;
+    let one = fixture.run(line).await;
     assert_eq!(one.code, 0, "{one:?}");
     assert_eq!(
         one.out.lines().next().unwrap(),
@@ -59,7 +59,7 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
     );
     let scope = Scope { bucket: Some(BucketId(1)), partition: Some(PartitionId(0)), peer: Some(NodeId(2)) };
     assert_eq!(
-        stage.with(|fake| fake.told.clone()),
+        fixture.with(|fake| fake.told.clone()),
         [Admin::Repair(scope)],
         "nobody is compared with himself"
     );
@@ -72,7 +72,7 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
         (2, "repair verify --partition 2 --node node-4", "node-4 does not hold partition 2"),
         (2, "repair start --node node-1 --peer node-1", "nobody is left to be compared with node-1"),
     ] {
-        let ran = stage.run(line).await;
+        let ran = fixture.run(line).await;
         assert_eq!((ran.code, ran.out.as_str()), (code, ""), "{line}: {ran:?}");
         assert!(ran.err.contains(said), "{line}: {ran:?}");
     }
@@ -80,13 +80,13 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
 
 #[tokio::test]
 async fn tasks_are_waited_for_and_what_they_found_is_told() {
-    let stage = FakeCluster::new();
+    let fixture = FakeCluster::new();
     let running = sample::repair().tasks[0].clone();
     let with = |task: &Task| RepairStatus { tasks: vec![task.clone()], ..RepairStatus::default() };
     let half = Task { done: 8, stalled: Some("node-3 is down".into()), ..running.clone() };
     let done = Task { done: 16, ended_ms: Some(sample::NOON_MS), damaged: 2, refilled: 2, ..running.clone() };
-    tell(&stage, vec![with(&running), with(&half), with(&done)]);
-    let waited = stage.run("repair verify --node node-1 node-2 --wait --progress plain").await;
+    tell(&fixture, vec![with(&running), with(&half), with(&done)]);
+    let waited = fixture.run("repair verify --node node-1 node-2 --wait --progress plain").await;
     assert_eq!(waited.code, 0, "{waited:?}");
     assert!(
         waited.err.starts_with("verify  25.0%  8 of 32  24 records, 4.0KiB\n  node-1  25.0%"),
@@ -96,19 +96,19 @@ async fn tasks_are_waited_for_and_what_they_found_is_told() {
     assert!(waited.out.contains("done     100.0%"), "{waited:?}");
 
     let left = Task { refilled: 1, ..done };
-    tell(&stage, vec![with(&left)]);
-    let damaged = stage.run("repair verify --node node-1 --wait --progress none -o json").await;
+    tell(&fixture, vec![with(&left)]);
+    let damaged = fixture.run("repair verify --node node-1 --wait --progress none -o json").await;
     assert_eq!(
         (damaged.code, &damaged.json()["items"][0]["told"]["damaged"]),
         (10, &2.into()),
         "{damaged:?}"
     );
-    tell(&stage, vec![with(&running), RepairStatus::default()]);
-    let lost = stage.run("repair verify --node node-1 --wait --progress none").await;
+    tell(&fixture, vec![with(&running), RepairStatus::default()]);
+    let lost = fixture.run("repair verify --node node-1 --wait --progress none").await;
     assert_eq!(lost.code, 3, "{lost:?}");
     assert!(lost.err.contains("cause: node-1: lost: the node was started again\n"), "{lost:?}");
-    tell(&stage, vec![with(&half)]);
-    let late = stage.run("repair verify --node node-1 --wait --progress none --timeout 1s").await;
+    tell(&fixture, vec![with(&half)]);
+    let late = fixture.run("repair verify --node node-1 --wait --progress none --timeout 1s").await;
     assert_eq!(late.code, 8, "{late:?}");
     assert!(late.err.contains("cause: node-1 stalls: node-3 is down\n"), "{late:?}");
     assert!(late.err.contains("hint: `dynamo-ctl repair status`"), "{late:?}");
@@ -116,9 +116,9 @@ async fn tasks_are_waited_for_and_what_they_found_is_told() {
 
 #[tokio::test]
 async fn the_status_of_repairs_names_who_holds_up_reaping_and_who_is_silent() {
-    let stage = FakeCluster::new();
-    tell(&stage, vec![sample::repair()]);
-    let status = stage.run("repair status").await;
+    let fixture = FakeCluster::new();
+    tell(&fixture, vec![sample::repair()]);
+    let status = fixture.run("repair status").await;
     assert_eq!(status.code, 3, "node-3 is down: {status:?}");
     let lines: Vec<&str> = status.out.lines().collect();
     assert_eq!(lines[0], "partitions are compared with their other owners every 10m0s");
@@ -129,7 +129,7 @@ async fn the_status_of_repairs_names_who_holds_up_reaping_and_who_is_silent() {
         status.out.contains("node-2  repair  everything  16 of 16  12 records, 2.0KiB taken in"),
         "{status:?}"
     );
-    let json = stage.run("repair status -o json").await.json();
+    let json = fixture.run("repair status -o json").await.json();
     assert_eq!(json["silent"], serde_json::json!(["node-3"]));
     assert_eq!(
         (&json["items"][0]["rounds"][0]["peer"], &json["items"][1]["quarantined"]),
@@ -152,8 +152,8 @@ fn value(text: &str, expires_ms: Option<u64>) -> QuarantinedValue {
 }
 
 /// Both nodes that answer have these records, handed out one a page.
-fn set_aside(stage: &FakeCluster, records: [Vec<Quarantined>; 2]) {
-    stage.with(|fake| {
+fn set_aside(fixture: &FakeCluster, records: [Vec<Quarantined>; 2]) {
+    fixture.with(|fake| {
         fake.looks = Box::new(move |number, look| {
             let Look::Quarantine { after, .. } = look else { return None };
             let of = |record: &Quarantined| (record.bucket, record.key.clone());
@@ -172,7 +172,7 @@ fn set_aside(stage: &FakeCluster, records: [Vec<Quarantined>; 2]) {
 }
 
 /// The key `there` has the value `milk`; writes are done.
-fn store(stage: &FakeCluster) {
+fn store(fixture: &FakeCluster) {
     let written = |siblings| Written {
         context: None,
         siblings,
@@ -189,7 +189,7 @@ fn store(stage: &FakeCluster) {
         policy: ConflictPolicy::Siblings,
         circumstances: Circumstances::default(),
     };
-    stage.with(|fake| {
+    fixture.with(|fake| {
         fake.requests = Box::new(move |verb| match verb {
             Verb::Get(get) => {
                 let is_there = get.key.as_bytes() == b"there";
@@ -213,10 +213,10 @@ fn store(stage: &FakeCluster) {
 
 #[tokio::test]
 async fn what_was_set_aside_is_listed_page_by_page() {
-    let stage = FakeCluster::new();
+    let fixture = FakeCluster::new();
     let damaged = Quarantined { values: Vec::new(), ..record(1, "b", &[]) };
-    set_aside(&stage, [vec![record(1, "a", &["milk"]), damaged], vec![record(7, "a", &["eggs", "bread"])]]);
-    let listed = stage.run("repair quarantine list").await;
+    set_aside(&fixture, [vec![record(1, "a", &["milk"]), damaged], vec![record(7, "a", &["eggs", "bread"])]]);
+    let listed = fixture.run("repair quarantine list").await;
     assert_eq!(listed.code, 3, "node-3 is down: {listed:?}");
     assert_eq!(
         listed.out,
@@ -225,14 +225,14 @@ async fn what_was_set_aside_is_listed_page_by_page() {
          node-1  default           b    2026-11-22T12:00:00Z  64B    (damaged)\n\
          node-2  0000000000000007  a    2026-11-22T12:00:00Z  64B    eggs | bread\n"
     );
-    let one = stage.run("repair quarantine list --node node-2 -o json").await;
+    let one = fixture.run("repair quarantine list --node node-2 -o json").await;
     assert_eq!(
         (one.code, &one.json()["items"][0]["values"][1]["value"]["utf8"]),
         (0, &"bread".into()),
         "{one:?}"
     );
-    set_aside(&stage, [Vec::new(), Vec::new()]);
-    let silent = stage.run("repair quarantine list").await;
+    set_aside(&fixture, [Vec::new(), Vec::new()]);
+    let silent = fixture.run("repair quarantine list").await;
     assert_eq!(
         (silent.code, silent.err.contains("nothing is set aside")),
         (3, false),
@@ -242,11 +242,11 @@ async fn what_was_set_aside_is_listed_page_by_page() {
 
 #[tokio::test]
 async fn what_has_expired_is_not_put_back_and_the_rest_hides_when_it_was_to() {
-    let stage = FakeCluster::new();
-    store(&stage);
+    let fixture = FakeCluster::new();
+    store(&fixture);
     let puts = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&puts);
-    stage.with(|fake| {
+    fixture.with(|fake| {
         fake.view.nodes.remove(2);
         let mut answer = std::mem::replace(&mut fake.requests, Box::new(|_| unreachable!()));
         fake.requests = Box::new(move |verb| {
@@ -258,8 +258,8 @@ async fn what_has_expired_is_not_put_back_and_the_rest_hides_when_it_was_to() {
     });
     let in_an_hour = now_ms() + 3_600_000;
     let values = vec![value("old", Some(1)), value("young", Some(in_an_hour)), value("for ever", None)];
-    set_aside(&stage, [vec![Quarantined { values, ..record(1, "session", &[]) }], Vec::new()]);
-    let restored = stage.run("repair quarantine restore session -o json").await;
+    set_aside(&fixture, [vec![Quarantined { values, ..record(1, "session", &[]) }], Vec::new()]);
+    let restored = fixture.run("repair quarantine restore session -o json").await;
     let item = &restored.json()["items"][0];
     assert_eq!((restored.code, &item["outcome"]), (0, &"restored".into()), "{restored:?}");
     assert_eq!((&item["values_put"], &item["values_expired"]), (&2.into(), &1.into()));
@@ -270,35 +270,35 @@ async fn what_has_expired_is_not_put_back_and_the_rest_hides_when_it_was_to() {
 
 #[tokio::test]
 async fn what_was_set_aside_is_put_back_beside_what_is_there_and_then_forgotten() {
-    let stage = FakeCluster::new();
-    store(&stage);
+    let fixture = FakeCluster::new();
+    store(&fixture);
     let (two, same) = (record(1, "there", &["milk", "eggs"]), record(1, "there", &["milk"]));
-    set_aside(&stage, [vec![two], vec![same]]);
-    let dry = stage.run("repair quarantine restore there --node node-1 --dry-run").await;
+    set_aside(&fixture, [vec![two], vec![same]]);
+    let dry = fixture.run("repair quarantine restore there --node node-1 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");
     assert!(dry.out.contains("node-1  would put back  1"), "the milk is there: {dry:?}");
-    assert!(stage.with(|fake| fake.told.is_empty()));
+    assert!(fixture.with(|fake| fake.told.is_empty()));
 
-    stage.with(|fake| fake.view.nodes.remove(2));
-    let restored = stage.run("repair quarantine restore there -o json").await;
+    fixture.with(|fake| fake.view.nodes.remove(2));
+    let restored = fixture.run("repair quarantine restore there -o json").await;
     assert_eq!(restored.code, 0, "{restored:?}");
     let item = &restored.json()["items"][0];
     assert_eq!((&item["outcome"], &item["values_put"]), (&"restored".into(), &1.into()));
     let keys = vec![(BucketId(1), Key::new("there").unwrap())];
     let dropped = Admin::DropQuarantined { keys };
-    assert_eq!(stage.with(|fake| fake.told.clone()), [dropped.clone(), dropped]);
-    assert_eq!(stage.with(|fake| fake.told_at.clone()), [0, 1]);
+    assert_eq!(fixture.with(|fake| fake.told.clone()), [dropped.clone(), dropped]);
+    assert_eq!(fixture.with(|fake| fake.told_at.clone()), [0, 1]);
 
-    let absent = stage.run("repair quarantine restore elsewhere").await;
+    let absent = fixture.run("repair quarantine restore elsewhere").await;
     assert_eq!(absent.code, 4, "{absent:?}");
     assert!(absent.err.starts_with("error: nobody has set `elsewhere` aside\n"), "{absent:?}");
 }
 
 #[tokio::test]
 async fn what_cannot_be_put_back_stays_set_aside_and_is_told() {
-    let stage = FakeCluster::new();
-    store(&stage);
-    stage.with(|fake| {
+    let fixture = FakeCluster::new();
+    store(&fixture);
+    fixture.with(|fake| {
         let own = Bucket { conflict_policy: ConflictPolicy::Lww, ..Bucket::plain("newest".parse().unwrap()) };
         fake.buckets.insert(BucketId(2), own);
         fake.view.nodes.remove(2);
@@ -311,8 +311,8 @@ async fn what_cannot_be_put_back_stays_set_aside_and_is_told() {
         record(2, "there", &["older"]),
         record(7, "gone", &["x"]),
     ];
-    set_aside(&stage, [records, Vec::new()]);
-    let restored = stage.run("repair quarantine restore --all -o json").await;
+    set_aside(&fixture, [records, Vec::new()]);
+    let restored = fixture.run("repair quarantine restore --all -o json").await;
     assert_eq!(restored.code, 3, "{restored:?}");
     let json = restored.json();
     assert_eq!(json["failed"], 4);
@@ -329,30 +329,30 @@ async fn what_cannot_be_put_back_stays_set_aside_and_is_told() {
     assert_eq!(outcome("there"), wanted("failed", "would-replace"));
     assert_eq!(outcome("gone"), wanted("failed", "unknown-bucket"));
     let keys = vec![(BucketId(1), Key::new("new").unwrap())];
-    assert_eq!(stage.with(|fake| fake.told.clone()), [Admin::DropQuarantined { keys }]);
+    assert_eq!(fixture.with(|fake| fake.told.clone()), [Admin::DropQuarantined { keys }]);
 
-    let one = stage.run("repair quarantine restore there --bucket newest").await;
+    let one = fixture.run("repair quarantine restore there --bucket newest").await;
     assert_eq!(one.code, 5, "{one:?}");
     assert!(one.err.contains("cause: the bucket newest keeps only the newest value\n"), "{one:?}");
 }
 
 #[tokio::test]
 async fn what_was_set_aside_is_forgotten_only_with_consent() {
-    let stage = FakeCluster::new();
-    stage.with(|fake| fake.view.nodes.remove(2));
-    set_aside(&stage, [vec![record(1, "a", &["x"]), record(1, "b", &[])], vec![record(1, "b", &["y"])]]);
-    let unasked = stage.run("repair quarantine drop --all").await;
+    let fixture = FakeCluster::new();
+    fixture.with(|fake| fake.view.nodes.remove(2));
+    set_aside(&fixture, [vec![record(1, "a", &["x"]), record(1, "b", &[])], vec![record(1, "b", &["y"])]]);
+    let unasked = fixture.run("repair quarantine drop --all").await;
     assert_eq!(unasked.code, 2, "{unasked:?}");
     assert!(unasked.err.contains("hint: --yes gives it"), "{unasked:?}");
-    assert_eq!(stage.run("repair quarantine drop --all --dry-run -o name").await.out, "a\nb\n");
-    assert!(stage.with(|fake| fake.told.is_empty()));
-    let dropped = stage.run("repair quarantine drop b --yes").await;
+    assert_eq!(fixture.run("repair quarantine drop --all --dry-run -o name").await.out, "a\nb\n");
+    assert!(fixture.with(|fake| fake.told.is_empty()));
+    let dropped = fixture.run("repair quarantine drop b --yes").await;
     assert_eq!(dropped.code, 0, "{dropped:?}");
     assert!(dropped.out.contains("node-2, node-1  forgotten"), "{dropped:?}");
-    assert_eq!(stage.with(|fake| fake.told_at.clone()), [0, 1]);
+    assert_eq!(fixture.with(|fake| fake.told_at.clone()), [0, 1]);
     let reason = "the store is busy".to_owned();
-    stage.with(|fake| fake.refusal = Some(Failure::Refused { reason }));
-    let refused = stage.run("repair quarantine drop --all --yes").await;
+    fixture.with(|fake| fake.refusal = Some(Failure::Refused { reason }));
+    let refused = fixture.run("repair quarantine drop --all --yes").await;
     assert_eq!(refused.code, 3, "{refused:?}");
     assert!(
         refused.err.starts_with("error: 2 of 2 keys are set aside still\ncause: `a`: the store is busy"),

@@ -8,8 +8,8 @@ use shared::wire::trace::{Trace, Traced};
 use crate::fake::FakeCluster;
 use crate::form::trace::tests::read;
 
-fn answer(stage: &FakeCluster, trace: Trace) {
-    stage.with(|fake| {
+fn answer(fixture: &FakeCluster, trace: Trace) {
+    fixture.with(|fake| {
         fake.requests = Box::new(move |verb| match verb {
             Verb::Trace(Traced::Put(put)) if put.value != Some(Value::from("milk")) || put.w != Some(1) => {
                 Err(Failure::Refused { reason: format!("that was not asked for: {put:?}") })
@@ -22,9 +22,9 @@ fn answer(stage: &FakeCluster, trace: Trace) {
 
 #[tokio::test]
 async fn a_trace_tells_what_happened_and_not_the_value() {
-    let stage = FakeCluster::new();
-    answer(&stage, read());
-    let traced = stage.run("trace cart:42").await;
+    let fixture = FakeCluster::new();
+    answer(&fixture, read());
+    let traced = fixture.run("trace cart:42").await;
     assert_eq!((traced.code, traced.err.as_str()), (0, ""), "{traced:?}");
     let lines: Vec<&str> = traced.out.lines().collect();
     assert!(
@@ -33,32 +33,32 @@ async fn a_trace_tells_what_happened_and_not_the_value() {
     );
     assert_eq!(lines[1], "not found, by 2 replicas; the quorum stood after 905us");
     assert!(lines.last().unwrap().starts_with("> asked"), "{traced:?}");
-    let json = stage.run("trace cart:42 -o json").await.json();
+    let json = fixture.run("trace cart:42 -o json").await.json();
     assert_eq!(
         (&json["quorum_us"], &json["took_us"], &json["coordinator"]),
         (&905.into(), &1310.into(), &"node-1".into())
     );
     assert_eq!((&json["verdict"]["found"], json["items"].as_array().unwrap().len()), (&false.into(), 8));
 
-    let written = stage.run("trace cart:42 --put milk --w 1 -o jsonl").await;
+    let written = fixture.run("trace cart:42 --put milk --w 1 -o jsonl").await;
     assert_eq!(written.code, 0, "{written:?}");
-    let dry = stage.run("trace cart:42 --put other --dry-run").await;
+    let dry = fixture.run("trace cart:42 --put other --dry-run").await;
     assert!(dry.out.starts_with("would write 5B to partition "), "{dry:?}");
 }
 
 #[tokio::test]
 async fn a_request_that_failed_is_told_and_ends_as_it_would_have() {
-    let stage = FakeCluster::new();
+    let fixture = FakeCluster::new();
     let result = Err(Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 });
     let events = read().events[..4].to_vec();
-    answer(&stage, Trace { result, events, ..read() });
-    let traced = stage.run("trace cart:42").await;
+    answer(&fixture, Trace { result, events, ..read() });
+    let traced = fixture.run("trace cart:42").await;
     assert_eq!(traced.code, 6, "{traced:?}");
     assert!(
         traced.out.lines().nth(1).unwrap().ends_with("replicas answered; the quorum never stood"),
         "{traced:?}"
     );
     assert!(traced.err.starts_with("error: quorum not met: "), "{traced:?}");
-    assert_eq!(stage.run("trace cart:42 --bucket defualt").await.code, 4);
-    assert_eq!(stage.run("trace cart:42 --r 4").await.code, 2);
+    assert_eq!(fixture.run("trace cart:42 --bucket defualt").await.code, 4);
+    assert_eq!(fixture.run("trace cart:42 --r 4").await.code, 2);
 }

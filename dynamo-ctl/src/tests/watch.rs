@@ -7,13 +7,13 @@ use crate::form::sample;
 
 #[tokio::test]
 async fn what_is_waited_for_comes_or_does_not() {
-    let stage = FakeCluster::new();
-    stage.with(|fake| {
+    let fixture = FakeCluster::new();
+    fixture.with(|fake| {
         fake.view.operations = vec![sample::operation()];
         fake.steps.extend((0..2).map(|_| -> Step { Box::new(|_| {}) }));
         fake.steps.push_back(Box::new(|fake| fake.view.operations[0].state = OperationState::Done));
     });
-    let came = stage.run("op list --watch=10ms --until .items[0].state==\"done\" -o json").await;
+    let came = fixture.run("op list --watch=10ms --until .items[0].state==\"done\" -o json").await;
     assert_eq!(came.code, 0, "{came:?}");
     let states: Vec<String> = came
         .out
@@ -24,52 +24,52 @@ async fn what_is_waited_for_comes_or_does_not() {
     assert!(states.len() >= 2 && states.last().unwrap() == "done", "one line a look: {came:?}");
     assert!(states[..states.len() - 1].iter().all(|state| state == "running"), "{came:?}");
 
-    let quiet = stage.run("op list --until .items[0].state==\"done\" --jq .items[0].operation").await;
+    let quiet = fixture.run("op list --until .items[0].state==\"done\" --jq .items[0].operation").await;
     assert_eq!((quiet.code, quiet.out.as_str()), (0, "0123456789abcdef\n"), "only the last look is told");
-    let late = stage.run("op list --until .items[0].state==\"lost\" --timeout 1s -o json").await;
+    let late = fixture.run("op list --until .items[0].state==\"lost\" --timeout 1s -o json").await;
     assert_eq!(late.code, 8, "{late:?}");
     assert!(late.out.is_empty() && late.err.contains("\"code\":\"not-yet\""), "{late:?}");
-    let wrong = stage.run("op list --until .items[").await;
+    let wrong = fixture.run("op list --until .items[").await;
     assert_eq!(wrong.code, 2, "{wrong:?}");
 }
 
 #[tokio::test]
 async fn a_pipe_gets_a_json_line_a_look_unless_something_else_is_asked_for() {
-    let stage = FakeCluster::new();
-    let watched = stage.run("node list --watch=10ms --until .cluster==\"prod\"").await;
+    let fixture = FakeCluster::new();
+    let watched = fixture.run("node list --watch=10ms --until .cluster==\"prod\"").await;
     assert_eq!(watched.code, 0, "{watched:?}");
     assert_eq!(watched.json()["kind"], "nodes", "{watched:?}");
-    let table = stage.run("node list --watch=10ms --until .cluster==\"prod\" -o table").await;
+    let table = fixture.run("node list --watch=10ms --until .cluster==\"prod\" -o table").await;
     assert!(table.out.contains("NODE"), "{table:?}");
 }
 
 #[tokio::test]
 async fn what_is_waited_for_is_judged_by_what_programs_see() {
-    let stage = FakeCluster::new();
-    let ring = stage.run("ring show --until .moving==1").await;
+    let fixture = FakeCluster::new();
+    let ring = fixture.run("ring show --until .moving==1").await;
     assert_eq!(ring.code, 0, "the table has no such field: {ring:?}");
     assert!(ring.out.contains("NODE"), "{ring:?}");
 }
 
 #[tokio::test]
 async fn filters_and_columns_are_for_every_command() {
-    let stage = FakeCluster::new();
-    let names = stage.run("node list --jq .items[].name").await;
+    let fixture = FakeCluster::new();
+    let names = fixture.run("node list --jq .items[].name").await;
     assert_eq!((names.code, names.out.as_str()), (0, "node-1\nnode-2\nnode-3\nnode-4\n"));
-    let columns = stage.run("node list --columns node,id --sort-by -node --no-headers").await;
+    let columns = fixture.run("node list --columns node,id --sort-by -node --no-headers").await;
     assert_eq!(columns.out.lines().next().unwrap().split_whitespace().next(), Some("node-4"), "{columns:?}");
-    let unknown = stage.run("node list --columns nme -o csv").await;
+    let unknown = fixture.run("node list --columns nme -o csv").await;
     assert_eq!(unknown.code, 2);
     assert!(unknown.err.contains("hint: did you mean name?"), "{unknown:?}");
-    let none = stage.run("op list -o csv --columns state,operation").await;
+    let none = fixture.run("op list -o csv --columns state,operation").await;
     assert_eq!((none.code, none.out.as_str()), (0, "state,operation\n"), "a header, also of nothing");
-    let unknown = stage.run("op list -o csv --columns stat").await;
+    let unknown = fixture.run("op list -o csv --columns stat").await;
     assert_eq!(unknown.code, 2, "{unknown:?}");
-    let no_filter = stage.run("node list --jq .items[").await;
+    let no_filter = fixture.run("node list --jq .items[").await;
     assert_eq!((no_filter.code, no_filter.out.as_str()), (2, ""), "{no_filter:?}");
-    let table = stage.run("node list --jq .items -o table").await;
+    let table = fixture.run("node list --jq .items -o table").await;
     assert_eq!(table.code, 2, "{table:?}");
-    let failed = stage.run("node list --jq .cluster.x -o json").await;
+    let failed = fixture.run("node list --jq .cluster.x -o json").await;
     assert_eq!(failed.code, 1, "{failed:?}");
     assert!(failed.err.contains("\"code\":\"filter-failed\""), "{failed:?}");
 }

@@ -2,7 +2,7 @@
 //!
 //! | room | noun |
 //! |---|---|
-//! | [`stage`] | a cluster as stories speak of it |
+//! | [`story`] | a cluster as stories speak of it |
 //! | [`run`], [`options`] | one seed from its options to its report |
 //! | [`world`] | the machines, the network between them, and what happens next |
 //! | [`machine`], [`clock`], [`disk`] | one node, what it takes the time to be, its store |
@@ -42,7 +42,7 @@ pub mod run;
 mod set;
 pub mod setup;
 pub mod sometimes;
-pub mod stage;
+pub mod story;
 pub mod trace;
 pub mod witness;
 mod words;
@@ -50,4 +50,8 @@ pub mod workload;
 pub mod world;
 
 pub use event::Alarm;
-pub use stage::Cluster;
+pub use story::Cluster;
+
+/// A run allocates for every message. The allocator is chosen here, so that tests have it too.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

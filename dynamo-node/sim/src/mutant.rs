@@ -399,8 +399,8 @@ impl Mutant {
         )
     }
 
-    /// Sets the stage on which its mistake shows: the misfortunes that bring it out, busy clients on few keys.
-    pub(crate) fn stage(self, options: &mut Options) {
+    /// Sets the options under which its mistake shows: the faults that bring it out, busy clients on few keys.
+    pub(crate) fn expose(self, options: &mut Options) {
         options.classes = self.classes().to_vec();
         options.often = 8;
         options.manners.clients = 5;

@@ -186,7 +186,7 @@ impl Options {
     pub fn for_mutant(seed: u64, mutant: Mutant) -> Self {
         let (plain, _) = Self::plain(seed);
         let mut options = Self { mutant: Some(mutant), ..plain };
-        mutant.stage(&mut options);
+        mutant.expose(&mut options);
         options
     }
 }

@@ -2,7 +2,7 @@
 
 use dynamo_sim::Cluster;
 use dynamo_sim::setup::Setup;
-use dynamo_sim::stage::Wish;
+use dynamo_sim::story::Wish;
 use shared::error::Failure;
 use shared::id::RequestId;
 use shared::wire::admin::{Admin, Commit, Done};

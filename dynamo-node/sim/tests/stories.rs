@@ -1,9 +1,9 @@
-//! Stories: what the cluster promises, told one at a time on a small stage.
+//! Stories: what the cluster promises, told one at a time.
 
 use dynamo_core::input::Input;
 use dynamo_sim::Cluster;
 use dynamo_sim::setup::Setup;
-use dynamo_sim::stage::{Wish, values};
+use dynamo_sim::story::{Wish, values};
 use shared::context::Context;
 use shared::error::Failure;
 use shared::id::RequestId;

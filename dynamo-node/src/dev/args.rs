@@ -71,14 +71,14 @@ mod tests {
     use clap::Parser;
 
     #[derive(Debug, Parser)]
-    struct Line {
+    struct CommandLine {
         #[command(flatten)]
         dev: DevArgs,
     }
 
     fn parsed(arguments: &[&str]) -> Result<DevArgs, String> {
         let line = [&["dev"], arguments].concat();
-        Line::try_parse_from(line).map(|line| line.dev).map_err(|error| error.to_string())
+        CommandLine::try_parse_from(line).map(|line| line.dev).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -14,11 +14,11 @@ use fjall::{AbstractTree, PersistMode};
 use lsm_tree::{AnyTree, Config, SequenceNumberCounter, Table};
 use shared::order::InsertAll;
 
-use super::blocks::{self, Suspect, Unreadable};
+use super::blocks::{self, Doubtful, Suspect};
 use super::config::StoreConfig;
 use super::engine::{Engine, LEVEL0_TABLES_MAX, due_of};
 use super::layout::{self, Space};
-use super::losing::{self, Replaced};
+use super::losing;
 use super::{form, restoring};
 
 /// The folder of the objects, which were created first. Whatever else there is is read from front to end when the store is opened.
@@ -76,11 +76,11 @@ fn try_mend(database: &Path, config: &StoreConfig) -> fjall::Result<Option<LostB
     let engine = Engine::try_open(database, config, 0)?;
     let commit = |rows| engine.commit(rows, PersistMode::SyncData);
     // Objects last: what is told of them goes into the index.
-    let (tree, hints) = (engine.tree(Space::Hints), damaged(&engine, Space::Hints)?);
-    hints.iter().try_for_each(|(block, stand_in)| block.overwrite(tree, stand_in))?;
-    let (tree, index) = (engine.tree(Space::Index), damaged(&engine, Space::Index)?);
+    let hints = damaged(&engine, Space::Hints)?;
+    blocks::take_out(&engine, Space::Hints, &hints, &commit)?;
+    let index = damaged(&engine, Space::Index)?;
     index.iter().try_for_each(|(block, _)| commit(restoring::from_objects(&engine, block)?))?;
-    index.iter().try_for_each(|(block, stand_in)| block.overwrite(tree, stand_in))?;
+    blocks::take_out(&engine, Space::Index, &index, &commit)?;
     let objects = damaged(&engine, Space::Objects)?;
     for (block, _) in hints.iter().chain(&index).chain(&objects) {
         tracing::warn!(
@@ -98,23 +98,19 @@ fn try_mend(database: &Path, config: &StoreConfig) -> fjall::Result<Option<LostB
     Ok(Some(LostBefore { arcs: objects.iter().map(|(block, _)| losing::arc_of(block)).collect(), kept }))
 }
 
-/// The damaged blocks of a keyspace that would be met first, with what is to take the place of each.
-fn damaged(engine: &Engine, space: Space) -> fjall::Result<Vec<(Unreadable, Vec<u8>)>> {
+/// The damaged blocks of a keyspace that would be met first.
+fn damaged(engine: &Engine, space: Space) -> fjall::Result<Doubtful> {
     let tree = engine.tree(space);
     let suspect = met_first(tree, space == Space::Objects);
     let damage = match space {
         Space::Objects => blocks::look_around(tree, &suspect, losing::read_around)?,
         Space::Hints | Space::Index => blocks::look(tree, &suspect)?,
     };
-    let mut found = Vec::new();
-    for block in damage.blocks {
-        found.extend(block.stand_in(tree)?.map(|stand_in| (block, stand_in)));
-    }
-    Ok(found)
+    Ok(blocks::doubtful(tree, damage.blocks)?)
 }
 
 /// The leaves that blocks of objects had a part in, as far as they are not zero.
-fn leaves(engine: &Engine, blocks: &Replaced) -> fjall::Result<BTreeSet<u32>> {
+fn leaves(engine: &Engine, blocks: &Doubtful) -> fjall::Result<BTreeSet<u32>> {
     let mut found = BTreeSet::new();
     for arc in blocks.iter().map(|(block, _)| losing::arc_of(block)) {
         let keys = layout::leaf_key(leaf_of(arc.first))..=layout::leaf_key(leaf_of(arc.last));

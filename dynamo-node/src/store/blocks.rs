@@ -1,9 +1,9 @@
 //! Blocks: where a table cannot be read any more, and what takes the place of that.
 //!
 //! A table is a run of blocks, each with a checksum of its own. The engine can neither pass over a damaged one nor let its table go
-//! without reading it: a scan ends there, and so does every merge of the table. So the block is overwritten where it lies, by one of
-//! the same length that says of each key which may have been in it: it was removed. Without that, older rows of these keys, further
-//! down, would be back.
+//! without reading it: a scan ends there, and so does every merge of the table. So the block is overwritten where it lies, by a filler of
+//! the same length. Each key that may have been in it is removed first. Without that, older rows of these keys, further down, would be
+//! back.
 //!
 //! What was in the block is lost by that as it was before, but it looks like an absence now. Whoever has this done sees to it that
 //! nobody takes it for one (`mending`).
@@ -21,6 +21,12 @@ use lsm_tree::table::block::{BlockType, Header};
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::table::{Block, BlockHandle, DataBlock, IndexBlock, KeyedBlockHandle};
 use lsm_tree::{AnyTree, CompressionType, InternalValue, Table, TableId, ValueType};
+
+use super::engine::{Engine, Rows};
+use super::layout::Space;
+
+/// Keys have up to 4 KiB.
+const REMOVALS_A_BATCH: usize = 1_024;
 
 /// After how many keys one is written in full; the engine reads from a block which it was.
 const RESTART_INTERVAL: u8 = 16;
@@ -175,6 +181,24 @@ fn listed(file: &File, handle: BlockHandle) -> Result<Vec<KeyedBlockHandle>, Lsm
     Ok(index.iter().map(|item| item.materialize(index.as_slice())).collect())
 }
 
+/// Damaged blocks, each with the keys that may have been in it and that no newer table has.
+pub(super) type Doubtful = Vec<(Unreadable, Vec<Slice>)>;
+
+/// Reads the tables above and below damaged blocks.
+pub(super) fn doubtful(tree: &AnyTree, blocks: Vec<Unreadable>) -> Result<Doubtful, LsmError> {
+    blocks.into_iter().map(|block| block.doubtful_keys(tree).map(|keys| (block, keys))).collect()
+}
+
+/// Takes damaged blocks out of their tables. Nobody else may write meanwhile, and `commit` has to sync.
+pub(super) fn take_out(
+    engine: &Engine,
+    space: Space,
+    blocks: &Doubtful,
+    commit: &dyn Fn(Rows) -> fjall::Result<()>,
+) -> fjall::Result<()> {
+    blocks.iter().try_for_each(|(block, keys)| block.take_out(engine, space, keys, commit))
+}
+
 impl Unreadable {
     /// A key before all others in it, or the first.
     pub(super) fn first(&self) -> Slice {
@@ -190,8 +214,7 @@ impl Unreadable {
         (self.table.id(), *self.handle.offset())
     }
 
-    /// What is to take the place of it. `None`: it does not fit.
-    pub(super) fn stand_in(&self, tree: &AnyTree) -> Result<Option<Vec<u8>>, LsmError> {
+    fn doubtful_keys(&self, tree: &AnyTree) -> Result<Vec<Slice>, LsmError> {
         let version = tree.current_version();
         // A row in a table that comes first is newer than one of the same key in a table that comes later.
         let (mut newer, mut older) = (BTreeSet::new(), BTreeSet::new());
@@ -205,14 +228,12 @@ impl Unreadable {
             }
         }
         // Of nearly all keys that were not in it the table's filter knows that.
-        let may_be_in_it =
-            |key: &Slice| !matches!(self.table.get(key, SeqNo::MAX, Filter::get_hash(key)), Ok(None));
-        let newest = self.table.get_highest_seqno();
-        let is_last_newer = newer.contains(&self.last) || self.after.as_ref() == Some(&self.last);
-        let hidden = older.difference(&newer).filter(|key| **key != self.last && may_be_in_it(key));
-        let mut removed: Vec<(Slice, SeqNo)> = hidden.map(|key| (key.clone(), newest)).collect();
-        removed.push((self.last.clone(), if is_last_newer { 0 } else { newest }));
-        Ok(stand_in(self.handle.size() as usize, &removed))
+        older.retain(|key| !matches!(self.table.get(key, SeqNo::MAX, Filter::get_hash(key)), Ok(None)));
+        // Otherwise the block before it has the newest row of that key.
+        if self.after.as_ref() != Some(&self.last) {
+            older.insert(self.last.clone());
+        }
+        Ok(older.difference(&newer).cloned().collect())
     }
 
     /// Adds the keys of another table that may have been in the block.
@@ -246,8 +267,34 @@ impl Unreadable {
         Ok(())
     }
 
-    /// Overwrites it, on the disk first. The engine may still have it in its cache as it was.
-    pub(super) fn overwrite(&self, tree: &AnyTree, bytes: &[u8]) -> Result<(), LsmError> {
+    /// Removes the doubtful keys that were not written since, and overwrites the block.
+    fn take_out(
+        &self,
+        engine: &Engine,
+        space: Space,
+        doubtful: &[Slice],
+        commit: &dyn Fn(Rows) -> fjall::Result<()>,
+    ) -> fjall::Result<()> {
+        let tree = engine.tree(space);
+        let filler = filler(self.handle.size() as usize, &self.last).ok_or_else(|| {
+            io::Error::other(format!("no block fits in the place of the one in {}", self.path()))
+        })?;
+        for keys in doubtful.chunks(REMOVALS_A_BATCH) {
+            let mut removals = Rows::new();
+            for key in keys {
+                match tree.get_internal_entry(key, SeqNo::MAX).map_err(fjall::Error::from) {
+                    Ok(Some(row)) if row.key.seqno > self.table.get_highest_seqno() => {}
+                    Err(error) if !is_damage(&error) => return Err(error),
+                    _ => _ = removals.insert((space, key.clone()), None),
+                }
+            }
+            commit(removals)?;
+        }
+        Ok(self.overwrite(tree, &filler)?)
+    }
+
+    /// On the disk first. The engine may still have it in its cache as it was.
+    fn overwrite(&self, tree: &AnyTree, bytes: &[u8]) -> Result<(), LsmError> {
         let file = OpenOptions::new().write(true).open(&**self.table.path)?;
         file.write_all_at(bytes, *self.handle.offset())?;
         file.sync_data()?;
@@ -257,34 +304,31 @@ impl Unreadable {
     }
 }
 
-/// A block of a given length that says of keys that they were removed, and when.
+/// A block of a given length that ends with this key, as the table's index says.
 ///
-/// What fills it up is an older row under the last key: nobody reads that, and the next merge drops it. Since lengths are written in a
-/// byte or more, some totals are missed by one; then a further row makes up for it.
-fn stand_in(block_bytes: usize, removed: &[(Slice, SeqNo)]) -> Option<Vec<u8>> {
+/// Its rows are the oldest of that key: nobody reads them, and a merge drops them. Since lengths are written in a byte or more, some
+/// totals are missed by one; then a further row makes up for it.
+fn filler(block_bytes: usize, last: &Slice) -> Option<Vec<u8>> {
     let wanted = block_bytes.checked_sub(Header::serialized_len())?;
-    let removals = removed.iter().map(|(key, at)| InternalValue::new_tombstone(key.clone(), *at));
-    let removals: Vec<InternalValue> = removals.collect();
-    let (last, newest) = removed.last()?;
-    for further in 0..4 {
-        let mut filling_bytes = 0;
+    let zeros = |bytes| InternalValue::from_components(last.clone(), vec![0; bytes], 0, ValueType::Value);
+    let encode = |rows: &[InternalValue]| DataBlock::encode_into_vec(rows, RESTART_INTERVAL, 0.0).ok();
+    let filled = |before: &[InternalValue]| {
+        let mut zero_bytes = 0;
         for _ in 0..4 {
-            let lengths = std::iter::once(filling_bytes).chain(std::iter::repeat_n(0, further));
-            let fillings = (1..).zip(lengths).map(|(age, length)| {
-                let older = newest.saturating_sub(age);
-                InternalValue::from_components(last.clone(), vec![0; length], older, ValueType::Value)
-            });
-            let rows: Vec<InternalValue> = removals.iter().cloned().chain(fillings).collect();
-            let data = DataBlock::encode_into_vec(&rows, RESTART_INTERVAL, 0.0).ok()?;
+            let data = encode(&[before, &[zeros(zero_bytes)]].concat())?;
             if data.len() == wanted {
-                let mut block = Vec::with_capacity(block_bytes);
-                Block::write_into(&mut block, &data, BlockType::Data, CompressionType::None).ok()?;
-                return Some(block);
+                return Some(data);
             }
-            filling_bytes = (filling_bytes + wanted).checked_sub(data.len())?;
+            zero_bytes = (zero_bytes + wanted).checked_sub(data.len())?;
         }
-    }
-    None
+        None
+    };
+    let rows = [InternalValue::new_tombstone(last.clone(), 0), zeros(0), zeros(0)];
+    let data = [&rows[..1], &rows[..2], &rows[..], &[]].into_iter().find_map(filled);
+    let data = data.or_else(|| encode(&rows[..1]).filter(|data| data.len() == wanted))?;
+    let mut block = Vec::with_capacity(block_bytes);
+    Block::write_into(&mut block, &data, BlockType::Data, CompressionType::None).ok()?;
+    Some(block)
 }
 
 #[cfg(test)]
@@ -292,15 +336,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stand_in_has_exactly_the_length_that_is_wanted() {
-        let mut removed: Vec<_> = (0_u32..9).map(|key| (Slice::from(key.to_be_bytes()), 1_000)).collect();
-        removed.push((Slice::from([9; 30]), 1_000));
-        // Around the lengths from which on a length takes a further byte, and where the rows just fit.
-        let lengths = (200..700).chain(16_500..16_700).chain([1_048_700, 2_097_300]);
-        for length in lengths {
-            let block = stand_in(length, &removed).map(|block| block.len());
-            assert_eq!(block, Some(length));
+    fn a_filler_has_the_length_of_any_block() {
+        for key_bytes in [1, 30, 127, 128, 4_200] {
+            let last = Slice::from(vec![9; key_bytes]);
+            let removal = [InternalValue::new_tombstone(last.clone(), 0)];
+            let shortest = DataBlock::encode_into_vec(&removal, RESTART_INTERVAL, 0.0).unwrap().len();
+            // Around the lengths from which on a length takes a further byte.
+            for more in (0..300).chain(16_300..16_500).chain([1_048_700, 2_097_160]) {
+                let length = Header::serialized_len() + shortest + more;
+                assert_eq!(filler(length, &last).map(|block| block.len()), Some(length), "{key_bytes}");
+            }
         }
-        assert_eq!(stand_in(60, &removed), None, "ten keys take more");
     }
 }

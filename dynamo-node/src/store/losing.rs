@@ -12,7 +12,7 @@ use fjall::Slice;
 use shared::order::InsertAll;
 use shared::wire::telemetry::range_of;
 
-use super::blocks::{Suspect, Unreadable};
+use super::blocks::{self, Doubtful, Suspect, Unreadable};
 use super::completion::Completion;
 use super::engine::{Engine, Rows};
 use super::layout::{self, Space};
@@ -23,9 +23,6 @@ use super::{Inner, form};
 
 /// Up to so many bytes of objects are read to count something anew, while lanes stand still.
 const READ_BYTES_MAX: u64 = 64 * 1024 * 1024;
-
-/// Damaged blocks, with what is to take the place of each.
-pub(super) type Replaced = [(Unreadable, Vec<u8>)];
 
 /// Where the objects lay that may have been in a block.
 pub(super) fn arc_of(block: &Unreadable) -> TokenRange {
@@ -49,16 +46,14 @@ pub(super) fn kept_row(kept: &Kept) -> ((Space, Slice), Option<Slice>) {
 /// what the node keeps of itself, with the word that it lacks data.
 pub(super) fn lose(
     engine: &Engine,
-    blocks: &Replaced,
+    blocks: &Doubtful,
     leaves: &BTreeSet<u32>,
     lacking: Option<&Kept>,
     commit: impl Fn(Rows) -> fjall::Result<()>,
 ) -> fjall::Result<BTreeMap<u32, u128>> {
     let zero = leaves.iter().map(|&leaf| survey::leaf_row(leaf, 0));
     commit(zero.chain(lacking.map(kept_row)).insert_all())?;
-    for (block, stand_in) in blocks {
-        block.overwrite(engine.tree(Space::Objects), stand_in)?;
-    }
+    blocks::take_out(engine, Space::Objects, blocks, &commit)?;
     let (mut rows, mut sums) = (Rows::new(), BTreeMap::new());
     for (block, _) in blocks {
         let arc = arc_of(block);
@@ -73,7 +68,7 @@ pub(super) fn lose(
 
 impl Inner {
     /// Takes blocks of objects out while lanes stand still.
-    pub(super) fn lose(&self, blocks: &Replaced) -> fjall::Result<()> {
+    pub(super) fn lose(&self, blocks: &Doubtful) -> fjall::Result<()> {
         let lacking = self.mending.begin_loss();
         self.recent.iter().for_each(Recent::clear);
         for (block, _) in blocks {

@@ -15,11 +15,11 @@ use dynamo_core::durable::Kept;
 use fjall::PersistMode;
 
 use super::Inner;
-use super::blocks::{self, Suspect};
+use super::blocks::{self, Doubtful, Suspect};
 use super::engine::Rows;
 use super::files;
 use super::layout::{self, Space};
-use super::losing::{self, Replaced};
+use super::losing;
 use super::sizes::{Growth, Growths};
 use super::survey;
 
@@ -230,32 +230,22 @@ impl Inner {
         }
     }
 
-    /// Takes out what is damaged. `worn`: keyspaces whose tables have no use for what stands in; what else is damaged in them goes with
-    /// them when they are written anew.
+    /// Takes out what is damaged. `worn` collects the keyspaces whose tables should be written anew, without fillers and other damage.
     fn look_at(&self, space: Space, suspect: &Suspect, worn: &mut BTreeSet<Space>) -> fjall::Result<()> {
         let tree = self.engine.tree(space);
         let damage = match space {
             Space::Objects => blocks::look_around(tree, suspect, losing::read_around)?,
             Space::Hints | Space::Index => blocks::look(tree, suspect)?,
         };
-        let mut replaced = Vec::new();
-        for block in damage.blocks {
-            match block.stand_in(tree)? {
-                Some(stand_in) => replaced.push((block, stand_in)),
-                None => {
-                    tracing::error!(table = block.path(), "a damaged block is too short to be taken out");
-                }
-            }
-        }
-        if !replaced.is_empty() {
-            self.take_out(space, &replaced)?;
+        if !damage.blocks.is_empty() {
+            self.take_out(space, &blocks::doubtful(tree, damage.blocks)?)?;
             worn.insert(space);
         }
         worn.extend((!damage.tables.is_empty()).then_some(space));
         Ok(())
     }
 
-    fn take_out(&self, space: Space, blocks: &Replaced) -> fjall::Result<()> {
+    fn take_out(&self, space: Space, blocks: &Doubtful) -> fjall::Result<()> {
         let _standstill = self.mending.lanes.write().unwrap_or_else(PoisonError::into_inner);
         self.mending.awaits_writer.store(true, Relaxed);
         while self.tally.unwritten.load(Relaxed) > 0 && self.poison.reason().is_none() {
@@ -265,20 +255,20 @@ impl Inner {
         if self.poison.reason().is_some() {
             return Ok(());
         }
-        let tree = self.engine.tree(space);
+        let take_out = || blocks::take_out(&self.engine, space, blocks, &|rows| self.commit_synced(rows));
         let refilled = match space {
             Space::Objects => {
                 self.lose(blocks)?;
                 "what was in it is refilled from the other owners"
             }
             Space::Hints => {
-                blocks.iter().try_for_each(|(block, stand_in)| block.overwrite(tree, stand_in))?;
+                take_out()?;
                 self.recount_hints()?;
                 "what it kept for absent owners is on the others that were written to"
             }
             Space::Index => {
                 blocks.iter().try_for_each(|(block, _)| self.restore(block))?;
-                blocks.iter().try_for_each(|(block, stand_in)| block.overwrite(tree, stand_in))?;
+                take_out()?;
                 self.recount_places()?;
                 "what was in it was written anew"
             }

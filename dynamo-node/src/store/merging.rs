@@ -156,7 +156,7 @@ impl Inner {
             let is_flushed = self.engine.space(space).sealed_memtable_count() == 0;
             let is_calm =
                 || self.engine.level0_tables(space) < usize::from(most) || (is_flushed && !is_due());
-            if is_tight { !is_merged && !is_due() } else { is_merged || is_calm() }
+            if is_tight { !is_merged && is_flushed && !is_due() } else { is_merged || is_calm() }
         })
     }
 

@@ -12,46 +12,46 @@ use shared::wire::conflict::Cause;
 use shared::wire::look::Liveness;
 
 use crate::door::values;
-use crate::stage::{NODES, Stage};
+use crate::fixture::{Fixture, NODES};
 
 /// A client puts one key over and over without ever reading it. It is told how many siblings there are, until no more are
 /// taken, and then why, and nothing is written. Every owner lists the key. Who reads it, writes one value for all of them.
 #[test]
 fn writers_that_do_not_read_are_refused_in_the_end_and_one_that_does_puts_it_right() {
-    let stage = Stage::new();
+    let fixture = Fixture::new();
     for n in 1..=SIBLINGS_MAX {
-        let written = stage.put("hot", &format!("blind {n}"), &PutOptions::default()).unwrap();
+        let written = fixture.put("hot", &format!("blind {n}"), &PutOptions::default()).unwrap();
         assert_eq!((written.siblings, written.siblings_max), (n, SIBLINGS_MAX));
     }
     let expected: BTreeSet<String> = (1..=SIBLINGS_MAX).map(|n| format!("blind {n}")).collect();
     for n in 1..=3 {
-        let refused = stage.put("hot", &format!("too many {n}"), &PutOptions::default()).unwrap_err();
+        let refused = fixture.put("hot", &format!("too many {n}"), &PutOptions::default()).unwrap_err();
         let ClientError::Failed { failure, .. } = refused else { panic!("{refused:?}") };
         assert_eq!(failure, Failure::TooManySiblings { siblings: SIBLINGS_MAX, max: SIBLINGS_MAX });
     }
-    let (all, context) = stage.read("hot");
+    let (all, context) = fixture.read("hot");
     assert_eq!(all, expected);
-    stage.await_copies(1);
+    fixture.await_copies(1);
     for n in NODES {
-        stage.await_status(n, "it lists the key", |status| status.store.conflicts == 1);
-        let listed = stage.conflicts_at(n);
+        fixture.await_status(n, "it lists the key", |status| status.store.conflicts == 1);
+        let listed = fixture.conflicts_at(n);
         let note = listed["hot"];
         assert_eq!((listed.len(), note.siblings), (1, SIBLINGS_MAX), "{note:?}");
         // On a busy machine an owner may have been suspected for a moment: then it counts as away.
         assert!(matches!(note.cause, Cause::NoContext | Cause::Split), "{note:?}");
     }
-    let told = stage.do_with_ctl(&["conflict", "list", "-o", "name"]);
+    let told = fixture.do_with_ctl(&["conflict", "list", "-o", "name"]);
     assert_eq!(told.trim(), "hot");
-    let refusals: u64 = NODES.map(|n| stage.status(n).unwrap().counters.sibling_refusals).iter().sum();
+    let refusals: u64 = NODES.map(|n| fixture.status(n).unwrap().counters.sibling_refusals).iter().sum();
     assert_eq!(refusals, 3);
 
     let seen = PutOptions { context: Some(context), ..PutOptions::default() };
-    let written = stage.put("hot", "one for all", &seen).unwrap();
+    let written = fixture.put("hot", "one for all", &seen).unwrap();
     assert_eq!(written.siblings, 1);
-    assert_eq!(stage.read("hot").0, BTreeSet::from(["one for all".to_owned()]));
+    assert_eq!(fixture.read("hot").0, BTreeSet::from(["one for all".to_owned()]));
     for n in NODES {
-        stage.await_status(n, "it lists nothing", |status| status.store.conflicts == 0);
-        assert!(stage.conflicts_at(n).is_empty());
+        fixture.await_status(n, "it lists nothing", |status| status.store.conflicts == 0);
+        assert!(fixture.conflicts_at(n).is_empty());
     }
 }
 
@@ -59,68 +59,68 @@ fn writers_that_do_not_read_are_refused_in_the_end_and_one_that_does_puts_it_rig
 /// replace what they had read before. When all are there, both values are, and it is said that a split is why.
 #[test]
 fn what_two_sides_wrote_that_did_not_meet_is_kept_and_said_to_come_of_a_split() {
-    let mut stage = Stage::new();
+    let mut fixture = Fixture::new();
     let keys = ["cart", "list", "basket"];
     let contexts: Vec<Context> = keys
         .into_iter()
         .map(|key| {
-            stage.put(key, "milk", &PutOptions::default()).unwrap();
-            stage.read(key).1
+            fixture.put(key, "milk", &PutOptions::default()).unwrap();
+            fixture.read(key).1
         })
         .collect();
-    stage.await_copies(keys.len());
-    let write = |stage: &Stage, what: &str, w: u8| {
+    fixture.await_copies(keys.len());
+    let write = |fixture: &Fixture, what: &str, w: u8| {
         for (key, context) in keys.into_iter().zip(&contexts) {
             let seen = PutOptions { context: Some(context.clone()), w: Some(w), ..PutOptions::default() };
-            stage.put(key, what, &seen).unwrap();
+            fixture.put(key, what, &seen).unwrap();
         }
     };
 
     for n in [2, 3] {
-        stage.cluster.kill9(n);
+        fixture.cluster.kill9(n);
     }
     // From then on it is noted beside what is written who lacks it.
     for n in [2, 3] {
-        stage.await_seen_by(&[1], n, |seen| seen != Liveness::Up);
+        fixture.await_seen_by(&[1], n, |seen| seen != Liveness::Up);
     }
-    write(&stage, "milk, bread", 1);
-    stage.cluster.kill9(1);
+    write(&fixture, "milk, bread", 1);
+    fixture.cluster.kill9(1);
     for n in [2, 3] {
-        stage.cluster.restart(n);
+        fixture.cluster.restart(n);
     }
-    write(&stage, "milk, eggs", 2);
-    stage.cluster.restart(1);
-    stage.await_calm();
+    write(&fixture, "milk, eggs", 2);
+    fixture.cluster.restart(1);
+    fixture.await_calm();
 
     let both = BTreeSet::from(["milk, bread".to_owned(), "milk, eggs".to_owned()]);
     for n in NODES {
-        stage.await_status(n, "it lists them", |status| status.store.conflicts == keys.len() as u64);
-        let listed = stage.conflicts_at(n);
+        fixture.await_status(n, "it lists them", |status| status.store.conflicts == keys.len() as u64);
+        let listed = fixture.conflicts_at(n);
         assert_eq!(listed.len(), keys.len(), "node-{n}: {listed:?}");
         for (key, note) in listed {
             assert_eq!((note.siblings, note.cause), (2, Cause::Split), "{key}: {note:?}");
         }
-        let door = stage.door(n);
+        let door = fixture.door(n);
         for key in keys {
             let found: BTreeSet<String> =
-                stage.runtime.block_on(door.get(key, 1, true)).unwrap().into_iter().collect();
+                fixture.runtime.block_on(door.get(key, 1, true)).unwrap().into_iter().collect();
             assert_eq!(found, both, "node-{n}, {key}");
         }
     }
     let told: serde_json::Value =
-        serde_json::from_str(&stage.do_with_ctl(&["conflict", "list", "-o", "json"])).unwrap();
+        serde_json::from_str(&fixture.do_with_ctl(&["conflict", "list", "-o", "json"])).unwrap();
     for item in told["items"].as_array().unwrap() {
         assert_eq!((&item["siblings"], &item["cause"]), (&2.into(), &"split".into()), "{told:#}");
     }
-    let (_, context) = stage.read("cart");
+    let (_, context) = fixture.read("cart");
     let seen = PutOptions { context: Some(context), ..PutOptions::default() };
-    stage.put("cart", "milk, bread, eggs", &seen).unwrap();
+    fixture.put("cart", "milk, bread, eggs", &seen).unwrap();
     for n in NODES {
-        stage.await_status(n, "one is resolved", |status| status.store.conflicts == 2);
+        fixture.await_status(n, "one is resolved", |status| status.store.conflicts == 2);
     }
 }
 
-impl Stage {
+impl Fixture {
     fn put(&self, key: &str, value: &str, options: &PutOptions) -> Result<Written, ClientError> {
         let (key, value) = (Key::new(key.to_owned()).unwrap(), Value::from(value.to_owned()));
         self.runtime.block_on(self.client.put(&self.bucket, &key, value, options))

@@ -3,7 +3,7 @@
 use dynamo_testkit::await_until;
 use dynamo_testkit::disk::{damage_records, flip, tables};
 
-use crate::stage::{NODES, Stage};
+use crate::fixture::{Fixture, NODES};
 use crate::steward::LONG;
 
 /// So little is kept in memory that there are tables on the disk soon, and what cannot be read is given up soon.
@@ -19,35 +19,35 @@ const DAMAGED: usize = 7;
 /// read, is refilled by itself, and at the end has all of it alone.
 #[test]
 fn what_has_rotted_on_a_disk_is_found_by_reading_it_back_and_is_filled_anew() {
-    let mut stage = Stage::tuned(&["--partitions", "64"], TABLES_SOON);
-    let ledger = stage.write_long("before", KEYS);
-    stage.await_settled(&NODES, KEYS);
-    let data = stage.cluster.node(3).join("data");
-    stage.stop(3);
+    let mut fixture = Fixture::tuned(&["--partitions", "64"], TABLES_SOON);
+    let ledger = fixture.write_long("before", KEYS);
+    fixture.await_settled(&NODES, KEYS);
+    let data = fixture.cluster.node(3).join("data");
+    fixture.stop(3);
     damage_records(&data, DAMAGED);
-    stage.cluster.restart(3);
-    stage.await_calm();
-    let told = stage.verify(&["--node", "node-3"], 0);
+    fixture.cluster.restart(3);
+    fixture.await_calm();
+    let told = fixture.verify(&["--node", "node-3"], 0);
     assert_eq!((&told[0]["damaged"], &told[0]["refilled"]), (&DAMAGED.into(), &DAMAGED.into()), "{told:#?}");
-    stage.verify_all_whole();
+    fixture.verify_all_whole();
 
     assert!(await_until(LONG, || !tables(&data).is_empty()), "no tables");
-    stage.stop(3);
+    fixture.stop(3);
     flip(&tables(&data)[0]);
-    stage.cluster.restart(3);
+    fixture.cluster.restart(3);
     for n in NODES {
-        stage.read_back_at(n, &ledger, 2, false);
+        fixture.read_back_at(n, &ledger, 2, false);
     }
-    stage.verify(&["--node", "node-3"], 0);
-    stage.await_settled(&NODES, KEYS);
-    stage.verify_all_whole();
+    fixture.verify(&["--node", "node-3"], 0);
+    fixture.await_settled(&NODES, KEYS);
+    fixture.verify_all_whole();
     for n in [1, 2] {
-        stage.cluster.kill9(n);
+        fixture.cluster.kill9(n);
     }
-    stage.read_back_at(3, &ledger, 1, true);
+    fixture.read_back_at(3, &ledger, 1, true);
 }
 
-impl Stage {
+impl Fixture {
     /// Has nodes read everything back, waits until they have, and gives back what each of them tells of it.
     fn verify(&self, whose: &[&str], code: i32) -> Vec<serde_json::Value> {
         let output = self.ctl(&[&["repair", "verify", "--wait", "-o", "json"], whose].concat());

@@ -8,10 +8,10 @@ use dynamo_testkit::disk::copy_folder;
 use shared::wire::look::Liveness;
 use shared::wire::repair::Reaping;
 
+use crate::fixture::{Fixture, NODES};
 use crate::onlooker::REAPS_SOON;
 use crate::ring::judge;
 use crate::shoppers::{Crowd, Shoppers};
-use crate::stage::{NODES, Stage};
 use crate::steward::LONG;
 
 const KEYS: usize = 80;
@@ -25,67 +25,67 @@ const RIPE_MS: u64 = 6_000;
 /// Then a node stops, and keys are deleted: they wait for that node, by name, and go when it is back.
 #[test]
 fn what_is_deleted_while_nodes_die_and_freeze_is_gone_for_good_and_nobody_may_miss_it() {
-    let mut stage = Stage::tuned(&["--nodes", "5", "--partitions", "64"], REAPS_SOON);
-    let kept = stage.write("kept", KEYS);
-    let early = stage.write("early", KEYS);
+    let mut fixture = Fixture::tuned(&["--nodes", "5", "--partitions", "64"], REAPS_SOON);
+    let kept = fixture.write("kept", KEYS);
+    let early = fixture.write("early", KEYS);
     let crowd = Crowd { clients: 10, keys: 20, every: Duration::from_millis(100) };
-    let shoppers = Shoppers::start(&stage, crowd);
+    let shoppers = Shoppers::start(&fixture, crowd);
 
     shoppers.happens("node-2 is frozen");
-    stage.cluster.freeze(2);
-    stage.await_node(2, "it is down", |node| node.liveness == Some(Liveness::Down));
-    stage.delete(&early);
-    let late = stage.write("late", KEYS);
+    fixture.cluster.freeze(2);
+    fixture.await_node(2, "it is down", |node| node.liveness == Some(Liveness::Down));
+    fixture.delete(&early);
+    let late = fixture.write("late", KEYS);
     shoppers.happens("node-2 is thawed, node-3 is killed");
-    stage.cluster.thaw(2);
-    stage.cluster.kill9(3);
+    fixture.cluster.thaw(2);
+    fixture.cluster.kill9(3);
     let (again, anew) = early.split(|place| place % 2 == 0);
     let again = again.anew("created again");
-    stage.replace(&again);
-    stage.delete(&late);
+    fixture.replace(&again);
+    fixture.delete(&late);
     shoppers.happens("node-3 is started, node-4 is frozen");
-    stage.cluster.restart(3);
-    stage.cluster.freeze(4);
-    let last = stage.write("last", KEYS);
-    stage.await_node(4, "it is down", |node| node.liveness == Some(Liveness::Down));
-    stage.delete(&last);
+    fixture.cluster.restart(3);
+    fixture.cluster.freeze(4);
+    let last = fixture.write("last", KEYS);
+    fixture.await_node(4, "it is down", |node| node.liveness == Some(Liveness::Down));
+    fixture.delete(&last);
     shoppers.happens("node-4 is thawed");
-    stage.cluster.thaw(4);
+    fixture.cluster.thaw(4);
     shoppers.await_more(crowd.clients * 10);
-    let history = shoppers.finish(&stage);
+    let history = shoppers.finish(&fixture);
 
-    stage.await_calm();
-    let carts = stage.alive(history.keys());
-    stage.await_copies(kept.len() + again.len() + carts);
-    stage.await_reaped();
+    fixture.await_calm();
+    let carts = fixture.alive(history.keys());
+    fixture.await_copies(kept.len() + again.len() + carts);
+    fixture.await_reaped();
     let judged = kept.clone().and(again.clone());
-    let everybody = stage.members();
-    judge(&stage, &everybody, &history, &judged);
+    let everybody = fixture.members();
+    judge(&fixture, &everybody, &history, &judged);
     for &n in &everybody {
         for gone in [&anew, &late, &last] {
-            stage.miss_at(n, gone, 3);
+            fixture.miss_at(n, gone, 3);
         }
     }
-    let reaped: u64 = everybody.iter().map(|n| stage.status(*n).unwrap().counters.reaped_records).sum();
+    let reaped: u64 = everybody.iter().map(|n| fixture.status(*n).unwrap().counters.reaped_records).sum();
     assert!(reaped >= 3 * last.len() as u64, "{reaped} records were reaped since node-4 was thawed");
 
     // Nothing of them is left that a new history could meet.
     let anew = anew.anew("created anew");
-    stage.runtime.block_on(anew.write(&stage.client, &stage.bucket));
+    fixture.runtime.block_on(anew.write(&fixture.client, &fixture.bucket));
     for &n in &everybody {
-        stage.read_back_at(n, &anew, 3, true);
+        fixture.read_back_at(n, &anew, 3, true);
     }
-    stage.await_copies(judged.len() + anew.len() + carts);
+    fixture.await_copies(judged.len() + anew.len() + carts);
 
     let away = 5;
-    stage.stop(away);
-    stage.await_node(away, "it is down", |node| node.liveness == Some(Liveness::Down));
+    fixture.stop(away);
+    fixture.await_node(away, "it is down", |node| node.liveness == Some(Liveness::Down));
     let others: Vec<usize> = everybody.into_iter().filter(|n| *n != away).collect();
-    let before = stage.copies(&others);
-    stage.delete(&kept);
-    let name = Stage::name(away);
-    let id = stage.id_of(away);
-    stage.await_reaping(&others, "deleted keys have waited for long, and it is said for whom", |told| {
+    let before = fixture.copies(&others);
+    fixture.delete(&kept);
+    let name = Fixture::name(away);
+    let id = fixture.id_of(away);
+    fixture.await_reaping(&others, "deleted keys have waited for long, and it is said for whom", |told| {
         let waiting: Vec<_> = told.iter().filter(|reaping| reaping.waiting > 0).collect();
         let blames = |reaping: &&Reaping| {
             let held_up = reaping.held_up.as_slice();
@@ -95,13 +95,13 @@ fn what_is_deleted_while_nodes_die_and_freeze_is_gone_for_good_and_nobody_may_mi
             && waiting.iter().all(blames)
             && waiting.iter().any(|reaping| reaping.waiting_ms > RIPE_MS)
     });
-    assert_eq!(stage.copies(&others), before, "somebody let go");
-    stage.cluster.restart(away);
-    stage.await_calm();
-    stage.await_copies(again.len() + anew.len() + carts);
-    stage.await_reaped();
-    for n in stage.members() {
-        stage.miss_at(n, &kept, 3);
+    assert_eq!(fixture.copies(&others), before, "somebody let go");
+    fixture.cluster.restart(away);
+    fixture.await_calm();
+    fixture.await_copies(again.len() + anew.len() + carts);
+    fixture.await_reaped();
+    for n in fixture.members() {
+        fixture.miss_at(n, &kept, 3);
     }
 }
 
@@ -111,65 +111,65 @@ fn what_is_deleted_while_nodes_die_and_freeze_is_gone_for_good_and_nobody_may_mi
 /// that was deleted by mistake is put back by hand.
 #[test]
 fn a_backup_that_is_put_back_brings_nothing_back_by_itself() {
-    let mut stage = Stage::tuned(&["--partitions", "64"], REAPS_SOON);
-    let kept = stage.write("kept", KEYS);
-    let gone = stage.write("gone", KEYS);
-    let changed = stage.write("changed", KEYS / 2);
-    stage.await_settled(&NODES, kept.len() + gone.len() + changed.len());
+    let mut fixture = Fixture::tuned(&["--partitions", "64"], REAPS_SOON);
+    let kept = fixture.write("kept", KEYS);
+    let gone = fixture.write("gone", KEYS);
+    let changed = fixture.write("changed", KEYS / 2);
+    fixture.await_settled(&NODES, kept.len() + gone.len() + changed.len());
 
-    let data = stage.cluster.node(3).join("data");
-    let backup = stage.cluster.node(3).join("backup");
-    stage.stop(3);
+    let data = fixture.cluster.node(3).join("data");
+    let backup = fixture.cluster.node(3).join("backup");
+    fixture.stop(3);
     copy_folder(&data, &backup);
-    stage.cluster.restart(3);
-    stage.await_calm();
-    stage.delete(&gone);
+    fixture.cluster.restart(3);
+    fixture.await_calm();
+    fixture.delete(&gone);
     let changed = changed.anew("changed since");
-    stage.replace(&changed);
-    let later = stage.write("later", KEYS / 2);
+    fixture.replace(&changed);
+    let later = fixture.write("later", KEYS / 2);
     let ledger = kept.and(changed).and(later);
-    stage.await_copies(ledger.len());
-    stage.await_reaped();
+    fixture.await_copies(ledger.len());
+    fixture.await_reaped();
 
-    stage.stop(3);
+    fixture.stop(3);
     fs::remove_dir_all(&data).unwrap();
     fs::rename(&backup, &data).unwrap();
-    stage.cluster.restart(3);
+    fixture.cluster.restart(3);
     // At first the others take the node for its own past, and do not answer it: it may fail, and may not be wrong.
-    stage.runtime.block_on(gone.miss(&stage.client, &stage.bucket));
-    stage.read_back(&ledger);
-    let (door, mut last) = (stage.door(3), Ok(()));
+    fixture.runtime.block_on(gone.miss(&fixture.client, &fixture.bucket));
+    fixture.read_back(&ledger);
+    let (door, mut last) = (fixture.door(3), Ok(()));
     let has_answered = await_until(LONG, || {
-        last = stage.runtime.block_on(gone.try_miss_at(&door, 2));
+        last = fixture.runtime.block_on(gone.try_miss_at(&door, 2));
         last.is_ok()
     });
     assert!(has_answered, "node-3 still says {last:?}");
-    stage.await_calm();
-    stage.await_settled(&NODES, ledger.len());
+    fixture.await_calm();
+    fixture.await_settled(&NODES, ledger.len());
     for n in NODES {
-        stage.miss_at(n, &gone, 3);
-        stage.read_back_at(n, &ledger, 3, true);
+        fixture.miss_at(n, &gone, 3);
+        fixture.read_back_at(n, &ledger, 3, true);
     }
-    stage.await_quarantined(3, &gone);
-    assert_eq!(stage.status(3).unwrap().store.quarantined, gone.len() as u64);
+    fixture.await_quarantined(3, &gone);
+    assert_eq!(fixture.status(3).unwrap().store.quarantined, gone.len() as u64);
     for n in [1, 2] {
-        assert!(stage.quarantined_at(n).is_empty(), "node-{n}");
+        assert!(fixture.quarantined_at(n).is_empty(), "node-{n}");
     }
 
     let (mistaken, gone) = gone.split(|place| place == 0);
     let (key, value) = mistaken.iter().next().unwrap();
-    let listed = stage.do_with_ctl(&["repair", "quarantine", "list", "-o", "name"]);
+    let listed = fixture.do_with_ctl(&["repair", "quarantine", "list", "-o", "name"]);
     assert!(listed.lines().count() == gone.len() + 1 && listed.lines().any(|line| line == key), "{listed}");
-    stage.do_with_ctl(&["repair", "quarantine", "restore", key]);
+    fixture.do_with_ctl(&["repair", "quarantine", "restore", key]);
     for n in NODES {
-        stage.read_back_at(n, &mistaken, 3, true);
+        fixture.read_back_at(n, &mistaken, 3, true);
     }
-    assert_eq!(stage.do_with_ctl(&["get", key]), value);
-    stage.await_quarantined(3, &gone);
-    stage.do_with_ctl(&["repair", "quarantine", "drop", "--all", "--yes"]);
-    assert!(stage.quarantined_at(3).is_empty());
-    stage.await_settled(&NODES, ledger.len() + 1);
+    assert_eq!(fixture.do_with_ctl(&["get", key]), value);
+    fixture.await_quarantined(3, &gone);
+    fixture.do_with_ctl(&["repair", "quarantine", "drop", "--all", "--yes"]);
+    assert!(fixture.quarantined_at(3).is_empty());
+    fixture.await_settled(&NODES, ledger.len() + 1);
     for n in NODES {
-        stage.miss_at(n, &gone, 3);
+        fixture.miss_at(n, &gone, 3);
     }
 }

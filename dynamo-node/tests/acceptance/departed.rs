@@ -5,7 +5,7 @@ use shared::error::Failure;
 use shared::wire::cluster::Status;
 use shared::wire::look::Liveness;
 
-use crate::stage::Stage;
+use crate::fixture::Fixture;
 use crate::steward::LONG;
 
 const KEYS: usize = 60;
@@ -14,38 +14,38 @@ const KEYS: usize = 60;
 /// they serve nothing and say so, nobody takes anything from them, and they are not let in again.
 #[test]
 fn who_left_or_was_removed_stays_out_with_its_old_data_and_says_so() {
-    let mut stage = Stage::of(&["--nodes", "5", "--partitions", "64"]);
-    let (kept, deleted) = (stage.write("kept", KEYS), stage.write("deleted", KEYS));
+    let mut fixture = Fixture::of(&["--nodes", "5", "--partitions", "64"]);
+    let (kept, deleted) = (fixture.write("kept", KEYS), fixture.write("deleted", KEYS));
     let (leaver, lost) = (4, 5);
 
-    stage.carry_out(&["leave", &Stage::name(leaver)]);
-    stage.await_departed(leaver);
-    stage.cluster.kill9(leaver);
+    fixture.carry_out(&["leave", &Fixture::name(leaver)]);
+    fixture.await_departed(leaver);
+    fixture.cluster.kill9(leaver);
 
-    stage.cluster.kill9(lost);
-    stage.await_node(lost, "it is down", |node| node.liveness == Some(Liveness::Down));
-    let consent = format!("--confirm={}", Stage::name(lost));
-    stage.carry_out(&["remove", &Stage::name(lost), &consent]);
+    fixture.cluster.kill9(lost);
+    fixture.await_node(lost, "it is down", |node| node.liveness == Some(Liveness::Down));
+    let consent = format!("--confirm={}", Fixture::name(lost));
+    fixture.carry_out(&["remove", &Fixture::name(lost), &consent]);
 
-    stage.runtime.block_on(deleted.delete(&stage.client, &stage.bucket));
+    fixture.runtime.block_on(deleted.delete(&fixture.client, &fixture.bucket));
     for n in [leaver, lost] {
-        stage.cluster.restart(n);
+        fixture.cluster.restart(n);
     }
     for n in [leaver, lost] {
-        stage.await_departed(n);
-        let again = stage.ctl(&["node", "join", &Stage::name(n)]);
+        fixture.await_departed(n);
+        let again = fixture.ctl(&["node", "join", &Fixture::name(n)]);
         assert!(again.code == 5 && again.stderr.contains("has left"), "{again:?}");
     }
-    assert_eq!(stage.members(), [1, 2, 3]);
-    stage.await_calm();
-    stage.await_copies(kept.len() + deleted.len());
-    for n in stage.members() {
-        stage.read_back_at(n, &kept, 3, true);
-        stage.runtime.block_on(deleted.miss_at(&stage.door(n), 3));
+    assert_eq!(fixture.members(), [1, 2, 3]);
+    fixture.await_calm();
+    fixture.await_copies(kept.len() + deleted.len());
+    for n in fixture.members() {
+        fixture.read_back_at(n, &kept, 3, true);
+        fixture.runtime.block_on(deleted.miss_at(&fixture.door(n), 3));
     }
 }
 
-impl Stage {
+impl Fixture {
     /// Waits until a node says to whoever asks, and in its log, that it is no member any more, and the others know it.
     pub(crate) fn await_departed(&self, n: usize) {
         self.await_node(n, "it has left", |node| node.status == Status::Left);

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use crate::stage::Stage;
+use crate::fixture::Fixture;
 
-impl Stage {
+impl Fixture {
     /// Kills a node, and takes its disk away.
     pub(crate) fn wipe(&mut self, n: usize) {
         self.cluster.kill9(n);

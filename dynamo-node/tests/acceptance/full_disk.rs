@@ -6,7 +6,7 @@ use std::net::TcpStream;
 
 use shared::error::Failure;
 
-use crate::stage::{NODES, Stage};
+use crate::fixture::{Fixture, NODES};
 
 const KEYS: usize = 150;
 
@@ -14,26 +14,26 @@ const KEYS: usize = 150;
 /// goes on reading. The cluster serves without an error; what the node could not take comes home once it has room.
 #[test]
 fn a_node_without_room_refuses_writes_and_the_others_serve() {
-    let mut stage = Stage::new();
-    let ledger = stage.write("before", KEYS);
-    stage.await_settled(&NODES, ledger.len());
+    let mut fixture = Fixture::new();
+    let ledger = fixture.write("before", KEYS);
+    fixture.await_settled(&NODES, ledger.len());
 
-    let file = stage.cluster.node(3).join("node.toml");
+    let file = fixture.cluster.node(3).join("node.toml");
     let roomy = fs::read_to_string(&file).unwrap();
     fs::write(&file, format!("{roomy}\n[store]\ndisk_free_bytes_min = {}\n", i64::MAX)).unwrap();
-    stage.cluster.kill9(3);
-    stage.cluster.restart(3);
-    stage.await_status(3, "it says why it refuses writes", |status| {
+    fixture.cluster.kill9(3);
+    fixture.cluster.restart(3);
+    fixture.await_status(3, "it says why it refuses writes", |status| {
         status.store.refuses_writes.as_ref().is_some_and(|why| why.contains("free"))
     });
-    let refused = stage.runtime.block_on(stage.door(3).put("refused", "value")).unwrap_err();
+    let refused = fixture.runtime.block_on(fixture.door(3).put("refused", "value")).unwrap_err();
     assert!(matches!(&refused, Failure::Full { node, .. } if node == "node-3"), "{refused:?}");
     assert!(refused.to_string().contains("free"), "{refused}");
 
-    let mut ledger = ledger.and(stage.write("without room", KEYS));
-    stage.read_back(&ledger);
+    let mut ledger = ledger.and(fixture.write("without room", KEYS));
+    fixture.read_back(&ledger);
     for n in NODES {
-        stage.read_back_at(n, &ledger, 2, false);
+        fixture.read_back_at(n, &ledger, 2, false);
     }
 
     // An application that knows only this node is served, too.
@@ -47,9 +47,9 @@ fn a_node_without_room_refuses_writes_and_the_others_serve() {
     ledger.enter("relayed".to_owned(), "milk".to_owned());
 
     fs::write(&file, roomy).unwrap();
-    stage.cluster.kill9(3);
-    stage.cluster.restart(3);
-    stage.await_settled(&NODES, ledger.len());
-    stage.runtime.block_on(stage.door(3).put("taken again", "value")).unwrap();
-    stage.read_back_at(3, &ledger, 1, true);
+    fixture.cluster.kill9(3);
+    fixture.cluster.restart(3);
+    fixture.await_settled(&NODES, ledger.len());
+    fixture.runtime.block_on(fixture.door(3).put("taken again", "value")).unwrap();
+    fixture.read_back_at(3, &ledger, 1, true);
 }

@@ -8,8 +8,8 @@ use shared::key::Key;
 use shared::token::Token;
 use shared::wire::look::Liveness;
 
+use crate::fixture::Fixture;
 use crate::ledger::Ledger;
-use crate::stage::Stage;
 
 const KEYS: usize = 60;
 
@@ -22,35 +22,35 @@ const OFTEN: &str = "[core]\ndown_after_ms = 2500\nrepair_interval_ms = 500\n";
 /// found out by the schedule. Then the others are killed, and the owner alone has it all.
 #[test]
 fn an_owner_that_missed_writes_without_a_hint_is_brought_level_and_nobody_has_to_read() {
-    let mut stage = Stage::tuned(&["--nodes", "5", "--partitions", "64"], SELDOM);
-    let trio = Trio::of_the_first_partition(&stage);
-    let by_hand = stage.keys_of(&trio, "by hand");
-    trio.miss(&mut stage, &by_hand);
-    stage.do_with_ctl(&["repair", "start", "--wait"]);
-    stage.await_copies(by_hand.len());
-    assert_eq!(stage.copies(&[trio.absent]), by_hand.len() as u64);
+    let mut fixture = Fixture::tuned(&["--nodes", "5", "--partitions", "64"], SELDOM);
+    let trio = Trio::of_the_first_partition(&fixture);
+    let by_hand = fixture.keys_of(&trio, "by hand");
+    trio.miss(&mut fixture, &by_hand);
+    fixture.do_with_ctl(&["repair", "start", "--wait"]);
+    fixture.await_copies(by_hand.len());
+    assert_eq!(fixture.copies(&[trio.absent]), by_hand.len() as u64);
 
     for n in 1..=5 {
-        let file = stage.cluster.node(n).join("node.toml");
+        let file = fixture.cluster.node(n).join("node.toml");
         let text = fs::read_to_string(&file).unwrap();
         fs::write(&file, text.replace(SELDOM, OFTEN)).unwrap();
-        stage.stop(n);
-        stage.cluster.restart(n);
-        stage.await_calm();
+        fixture.stop(n);
+        fixture.cluster.restart(n);
+        fixture.await_calm();
     }
-    let by_itself = stage.keys_of(&trio, "by itself");
-    trio.miss(&mut stage, &by_itself);
+    let by_itself = fixture.keys_of(&trio, "by itself");
+    trio.miss(&mut fixture, &by_itself);
     let all = by_hand.and(by_itself);
-    stage.await_copies(all.len());
+    fixture.await_copies(all.len());
     // The store holds a record a moment before the node counts it.
-    stage.await_status(trio.absent, "it has what it missed, and counts that", |status| {
+    fixture.await_status(trio.absent, "it has what it missed, and counts that", |status| {
         status.store.records == all.len() as u64 && status.counters.repaired_records >= KEYS as u64
     });
 
     for n in trio.present {
-        stage.cluster.kill9(n);
+        fixture.cluster.kill9(n);
     }
-    stage.read_back_at(trio.absent, &all, 1, true);
+    fixture.read_back_at(trio.absent, &all, 1, true);
 }
 
 /// Three nodes that own the same partitions, one of which misses something, and the two others of five.
@@ -62,40 +62,40 @@ struct Trio {
 }
 
 impl Trio {
-    fn of_the_first_partition(stage: &Stage) -> Self {
-        let map = stage.client.map();
+    fn of_the_first_partition(fixture: &Fixture) -> Self {
+        let map = fixture.client.map();
         let owners: BTreeSet<NodeId> = map.replicas[0].iter().copied().collect();
         let (owners, others): (Vec<usize>, Vec<usize>) =
-            (1..=5).partition(|n| owners.contains(&stage.id_of(*n)));
+            (1..=5).partition(|n| owners.contains(&fixture.id_of(*n)));
         let ([absent, one, other], [keeper, bystander]) =
             (owners[..].try_into().unwrap(), others[..].try_into().unwrap());
         Self { absent, present: [one, other], keeper, bystander }
     }
 
     /// Has the absent one miss what is written, hints included; in the end all five serve.
-    fn miss(&self, stage: &mut Stage, ledger: &Ledger) {
+    fn miss(&self, fixture: &mut Fixture, ledger: &Ledger) {
         // With one fallback left it is known who keeps the hints; and who is down for everybody is not even written to.
-        stage.cluster.kill9(self.bystander);
-        stage.cluster.freeze(self.absent);
+        fixture.cluster.kill9(self.bystander);
+        fixture.cluster.freeze(self.absent);
         let [one, other] = self.present;
         for missed in [self.bystander, self.absent] {
-            stage.await_seen_by(&[one, other, self.keeper], missed, |seen| seen == Liveness::Down);
+            fixture.await_seen_by(&[one, other, self.keeper], missed, |seen| seen == Liveness::Down);
         }
-        stage.runtime.block_on(ledger.write(&stage.client, &stage.bucket));
-        stage.await_status(self.keeper, "it keeps all hints", |status| {
+        fixture.runtime.block_on(ledger.write(&fixture.client, &fixture.bucket));
+        fixture.await_status(self.keeper, "it keeps all hints", |status| {
             status.store.hints == ledger.len() as u64
         });
-        stage.wipe(self.keeper);
-        let before = stage.copies(&[one, other]);
-        stage.cluster.restart(self.keeper);
-        stage.cluster.restart(self.bystander);
-        stage.cluster.thaw(self.absent);
+        fixture.wipe(self.keeper);
+        let before = fixture.copies(&[one, other]);
+        fixture.cluster.restart(self.keeper);
+        fixture.cluster.restart(self.bystander);
+        fixture.cluster.thaw(self.absent);
         assert_eq!(before % 2, 0, "both have all of it");
-        stage.await_calm();
+        fixture.await_calm();
     }
 }
 
-impl Stage {
+impl Fixture {
     /// Some keys that these three own, with values.
     fn keys_of(&self, trio: &Trio, prefix: &str) -> Ledger {
         let map = self.client.map();

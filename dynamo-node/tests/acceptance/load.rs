@@ -19,8 +19,8 @@ use shared::wire::client::Sibling;
 use tokio::task::JoinSet;
 
 use crate::door::text;
+use crate::fixture::Fixture;
 use crate::ledger::{Ledger, get, put, told};
-use crate::stage::Stage;
 use crate::timeline::Timeline;
 
 /// How many clients there are.
@@ -62,10 +62,10 @@ pub(crate) struct Report {
 
 impl Load {
     /// Begins; waits until it has got going.
-    pub(crate) fn start(stage: &Stage) -> Self {
+    pub(crate) fn start(fixture: &Fixture) -> Self {
         let work = Arc::new(Work {
-            client: stage.client.clone(),
-            bucket: stage.bucket.clone(),
+            client: fixture.client.clone(),
+            bucket: fixture.bucket.clone(),
             is_over: AtomicBool::new(false),
             done: AtomicUsize::new(0),
             report: Mutex::default(),
@@ -73,7 +73,7 @@ impl Load {
         });
         let mut clients = JoinSet::new();
         for client in 0..CLIENTS {
-            clients.spawn_on(Arc::clone(&work).work(client), stage.runtime.handle());
+            clients.spawn_on(Arc::clone(&work).work(client), fixture.runtime.handle());
         }
         let load = Self { work, clients };
         load.await_more(CLIENTS * 10);
@@ -93,16 +93,16 @@ impl Load {
     }
 
     /// Lets every client finish what it is at.
-    pub(crate) fn finish(self, stage: &Stage) -> Report {
+    pub(crate) fn finish(self, fixture: &Fixture) -> Report {
         self.work.is_over.store(true, Relaxed);
-        stage.runtime.block_on(self.clients.join_all());
+        fixture.runtime.block_on(self.clients.join_all());
         self.work.timeline.print();
         std::mem::take(&mut *self.work.report())
     }
 
     /// Takes the clients away in the middle of what they are at.
-    pub(crate) fn abandon(mut self, stage: &Stage) -> Report {
-        stage.runtime.block_on(self.clients.shutdown());
+    pub(crate) fn abandon(mut self, fixture: &Fixture) -> Report {
+        fixture.runtime.block_on(self.clients.shutdown());
         std::mem::take(&mut *self.work.report())
     }
 }
@@ -181,11 +181,11 @@ impl Report {
     }
 
     /// Reads everything at r=2 through one node: nothing that was acknowledged may be missing.
-    pub(crate) fn read_back_at(&self, stage: &Stage, n: usize) {
-        stage.read_back_at(n, &self.ledger, 2, false);
-        let door = stage.door(n);
+    pub(crate) fn read_back_at(&self, fixture: &Fixture, n: usize) {
+        fixture.read_back_at(n, &self.ledger, 2, false);
+        let door = fixture.door(n);
         for (key, acknowledged) in &self.words {
-            let values = stage.runtime.block_on(door.get(key, 2, false)).unwrap();
+            let values = fixture.runtime.block_on(door.get(key, 2, false)).unwrap();
             let found = words(values);
             let lost: Vec<&String> = acknowledged.difference(&found).collect();
             assert!(lost.is_empty(), "of {} words of {key}, node-{n} lost {lost:?}", acknowledged.len());

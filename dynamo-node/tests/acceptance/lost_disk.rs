@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::stage::{NODES, Stage};
+use crate::fixture::{Fixture, NODES};
 
 const KEYS: usize = 300;
 
@@ -11,21 +11,21 @@ const KEYS: usize = 300;
 /// that was empty.
 #[test]
 fn a_node_whose_data_was_removed_is_refilled_by_the_others() {
-    let mut stage = Stage::new();
-    let ledger = stage.write("before", KEYS);
-    stage.await_settled(&NODES, ledger.len());
+    let mut fixture = Fixture::new();
+    let ledger = fixture.write("before", KEYS);
+    fixture.await_settled(&NODES, ledger.len());
 
-    stage.cluster.kill9(3);
-    fs::remove_dir_all(stage.cluster.node(3).join("data")).unwrap();
-    let ledger = ledger.and(stage.write("while it was away", KEYS / 3));
-    stage.cluster.restart(3);
-    stage.read_back(&ledger);
-    let ledger = ledger.and(stage.write("while it was refilled", KEYS / 3));
-    stage.await_settled(&NODES, ledger.len());
+    fixture.cluster.kill9(3);
+    fs::remove_dir_all(fixture.cluster.node(3).join("data")).unwrap();
+    let ledger = ledger.and(fixture.write("while it was away", KEYS / 3));
+    fixture.cluster.restart(3);
+    fixture.read_back(&ledger);
+    let ledger = ledger.and(fixture.write("while it was refilled", KEYS / 3));
+    fixture.await_settled(&NODES, ledger.len());
 
-    stage.cluster.kill9(1);
+    fixture.cluster.kill9(1);
     for n in [2, 3] {
-        stage.read_back_at(n, &ledger, 2, false);
+        fixture.read_back_at(n, &ledger, 2, false);
     }
-    stage.read_back_at(3, &ledger, 1, true);
+    fixture.read_back_at(3, &ledger, 1, true);
 }

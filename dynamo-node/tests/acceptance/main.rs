@@ -18,7 +18,7 @@
 //! | [`conflicts`] | clients do not read what they replace, or two sides do not meet |
 //! | [`refusals`] | an administrator asks for what cannot be |
 //!
-//! Behind them: `stage` (the cluster and who looks at it), `steward` (what an administrator does, and what has to come of
+//! Behind them: `fixture` (the cluster and who looks at it), `steward` (what an administrator does, and what has to come of
 //! it), `onlooker` (what nodes say of deleted keys, conflicts, and what they have set aside), `disks` (what befalls a node's
 //! files), `door` (one node asked directly, without the client's help), `ledger` (what was acknowledged, and holding the
 //! cluster to it), `load` (clients at work), `shoppers` (clients that all want the same few keys), `history` (what those did
@@ -36,6 +36,7 @@ mod deletes;
 mod departed;
 mod disks;
 mod door;
+mod fixture;
 mod full_disk;
 mod history;
 mod ledger;
@@ -48,7 +49,6 @@ mod refusals;
 mod restart;
 mod ring;
 mod shoppers;
-mod stage;
 mod steward;
 mod timeline;
 mod under_load;

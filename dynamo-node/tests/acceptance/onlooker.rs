@@ -9,8 +9,8 @@ use shared::wire::look::{Look, NodeStatus, Seen};
 use shared::wire::repair::Reaping;
 
 use crate::door::text;
+use crate::fixture::Fixture;
 use crate::ledger::Ledger;
-use crate::stage::Stage;
 use crate::steward::LONG;
 
 /// Everything that is deleted goes as soon as may be; nobody is missed for long.
@@ -20,7 +20,7 @@ pub(crate) const REAPS_SOON: &str = "[core]\ndown_after_ms = 2500\nrequest_timeo
 /// As many as one page may have.
 const PAGE_MAX: u32 = 1_024;
 
-impl Stage {
+impl Fixture {
     /// Deletes all of it through the client; nothing may fail.
     pub(crate) fn delete(&self, ledger: &Ledger) {
         self.runtime.block_on(ledger.delete(&self.client, &self.bucket));

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use dynamo_testkit::damage::{Damage, files};
 use dynamo_testkit::disk::copy_folder;
 
+use crate::fixture::{Fixture, NODES};
 use crate::ledger::Ledger;
-use crate::stage::{NODES, Stage};
 
 const KEYS: usize = 100;
 
@@ -29,7 +29,7 @@ const DAMAGES: [(&str, Damage, &str); 7] = [
 
 /// Three nodes with everything that was acknowledged, of which the third is about to misbehave.
 struct Scene {
-    stage: Stage,
+    fixture: Fixture,
     ledger: Ledger,
     /// The third node's data as it once was, and another node's.
     instead: PathBuf,
@@ -37,49 +37,49 @@ struct Scene {
 
 impl Scene {
     fn set() -> Self {
-        let mut stage = Stage::tuned(&["--partitions", "64"], TABLES_SOON);
-        let instead = stage.home().join("instead");
-        let before = stage.write_long("before", KEYS);
-        stage.await_settled(&NODES, before.len());
+        let mut fixture = Fixture::tuned(&["--partitions", "64"], TABLES_SOON);
+        let instead = fixture.home().join("instead");
+        let before = fixture.write_long("before", KEYS);
+        fixture.await_settled(&NODES, before.len());
         for (n, name) in [(3, "older"), (1, "anothers")] {
-            stage.cluster.kill9(n);
-            copy_folder(&stage.cluster.node(n).join("data"), &instead.join(name));
-            stage.cluster.restart(n);
+            fixture.cluster.kill9(n);
+            copy_folder(&fixture.cluster.node(n).join("data"), &instead.join(name));
+            fixture.cluster.restart(n);
         }
-        stage.await_settled(&NODES, before.len());
-        let ledger = before.and(stage.write_long("after", KEYS));
-        stage.await_settled(&NODES, ledger.len());
-        Self { stage, ledger, instead }
+        fixture.await_settled(&NODES, before.len());
+        let ledger = before.and(fixture.write_long("after", KEYS));
+        fixture.await_settled(&NODES, ledger.len());
+        Self { fixture, ledger, instead }
     }
 
     fn data(&self) -> PathBuf {
-        self.stage.cluster.node(3).join("data")
+        self.fixture.cluster.node(3).join("data")
     }
 
     /// The node is killed, a file is damaged, and the node is started again. Without a person it comes to have everything.
     fn befall(&mut self, file: &Path, damage: Damage, at: u64) {
-        self.stage.cluster.kill9(3);
+        self.fixture.cluster.kill9(3);
         let instead = self.instead.join(if damage == Damage::Older { "older" } else { "anothers" });
         let path = self.data().join(file);
         // A table may have been merged away since it was listed.
         if path.exists() {
             _ = damage.befall(&path, at, &instead.join(file));
         }
-        self.stage.cluster.restart(3);
-        self.stage.await_settled(&NODES, self.ledger.len());
-        self.stage.read_back_at(3, &self.ledger, 2, false);
+        self.fixture.cluster.restart(3);
+        self.fixture.await_settled(&NODES, self.ledger.len());
+        self.fixture.read_back_at(3, &self.ledger, 2, false);
     }
 
     /// The node is asked alone.
     fn check_alone(&mut self) {
         for n in [1, 2] {
-            self.stage.cluster.kill9(n);
+            self.fixture.cluster.kill9(n);
         }
-        self.stage.read_back_at(3, &self.ledger, 1, true);
+        self.fixture.read_back_at(3, &self.ledger, 1, true);
         for n in [1, 2] {
-            self.stage.cluster.restart(n);
+            self.fixture.cluster.restart(n);
         }
-        self.stage.await_settled(&NODES, self.ledger.len());
+        self.fixture.await_settled(&NODES, self.ledger.len());
     }
 }
 
@@ -88,7 +88,7 @@ fn whatever_part_of_a_store_is_damaged_its_node_comes_back_with_everything() {
     let mut scene = Scene::set();
     for (file, damage, words) in DAMAGES {
         scene.befall(Path::new(file), damage, 1_000);
-        let log = scene.stage.cluster.log(3);
+        let log = scene.fixture.cluster.log(3);
         assert!(log.contains(words), "{damage:?} {file}: {log}");
     }
     scene.check_alone();

@@ -7,7 +7,7 @@ use shared::wire::admin::Admin;
 use shared::wire::cluster::Status;
 use shared::wire::plan::Change;
 
-use crate::stage::Stage;
+use crate::fixture::Fixture;
 
 /// Exit codes of `dynamo-ctl`, as its manual has them.
 const USAGE: i32 = 2;
@@ -22,9 +22,9 @@ type Refusal<'a> = (&'a [&'a str], i32, &'a str);
 /// waits under the name of a member.
 #[test]
 fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_staged() {
-    let mut stage = Stage::of(&["--partitions", "64"]);
-    let four = stage.add(None);
-    stage.refuse(&[
+    let mut fixture = Fixture::of(&["--partitions", "64"]);
+    let four = fixture.add(None);
+    fixture.refuse(&[
         (&["join", "node-1"], CONFLICT, "node-1 is a member already"),
         (&["join", "node-4", "node-1"], CONFLICT, "node-1 is a member already"),
         (&["join", "node-9"], NOT_FOUND, "no node is called `node-9`"),
@@ -41,8 +41,8 @@ fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_stage
         (&["replace", "node-1", "--by", "node-4", "--confirm=node-1"], REFUSED, "node-1 is up"),
         (&["remove", "node-1", "--confirm=node-1"], REFUSED, "node-1 is up"),
     ]);
-    let told = |change| stage.ask(&Admin::Stage { changes: vec![change] }).unwrap_err();
-    let name = || Stage::name(1).parse().unwrap();
+    let told = |change| fixture.ask(&Admin::Stage { changes: vec![change] }).unwrap_err();
+    let name = || Fixture::name(1).parse().unwrap();
     for failure in [
         told(Change::Weight { node: name(), weight: 0 }),
         told(Change::Zone { node: name(), zone: "nowhere".parse().unwrap(), is_new: false }),
@@ -51,61 +51,61 @@ fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_stage
     }
 
     // Gone before it was let in.
-    stage.cluster.kill9(four);
-    stage.await_view("node-4 is forgotten", |view| {
+    fixture.cluster.kill9(four);
+    fixture.await_view("node-4 is forgotten", |view| {
         view.nodes.iter().all(|node| node.name.as_str() != "node-4")
     });
-    stage.refuse(&[(&["join", "node-4"], NOT_FOUND, "no node is called `node-4`")]);
+    fixture.refuse(&[(&["join", "node-4"], NOT_FOUND, "no node is called `node-4`")]);
 
-    stage.cluster.add_as("node-1", None);
-    stage.await_view("another node-1 waits", |view| {
+    fixture.cluster.add_as("node-1", None);
+    fixture.await_view("another node-1 waits", |view| {
         view.nodes.iter().any(|node| node.name.as_str() == "node-1" && node.status == Status::Waiting)
     });
-    stage.refuse(&[(&["join", "node-1"], CONFLICT, "node-1 is the name of a member")]);
+    fixture.refuse(&[(&["join", "node-1"], CONFLICT, "node-1 is the name of a member")]);
 }
 
 /// Too few left for N is no matter of staging, as joins may be staged with it: the commit is refused.
 #[test]
 fn too_few_left_for_all_replicas_is_not_committed_unless_somebody_insists() {
-    let stage = Stage::of(&["--partitions", "64"]);
-    let ledger = stage.write("before", 60);
-    stage.do_with_ctl(&["node", "leave", "node-3"]);
-    let refused = stage.ctl(&["plan", "commit", "--yes"]);
+    let fixture = Fixture::of(&["--partitions", "64"]);
+    let ledger = fixture.write("before", 60);
+    fixture.do_with_ctl(&["node", "leave", "node-3"]);
+    let refused = fixture.ctl(&["plan", "commit", "--yes"]);
     assert!(refused.code == REFUSED && refused.stderr.contains("N=3 replicas need 3"), "{refused:?}");
-    let view = stage.view().unwrap();
+    let view = fixture.view().unwrap();
     assert!(view.staged.len() == 1 && view.operations.is_empty(), "{view:#?}");
-    stage.do_with_ctl(&["plan", "clear"]);
-    assert!(stage.view().unwrap().staged.is_empty());
-    stage.read_back(&ledger);
+    fixture.do_with_ctl(&["plan", "clear"]);
+    assert!(fixture.view().unwrap().staged.is_empty());
+    fixture.read_back(&ledger);
 }
 
 /// A plan is for one state of one cluster: it is not committed, nor staged out of a file, when that is another.
 #[test]
 fn a_plan_that_is_stale_or_of_another_cluster_is_refused() {
-    let mut stage = Stage::of(&["--partitions", "64"]);
-    stage.add(None);
-    stage.do_with_ctl(&["node", "weight", "node-1", "2"]);
-    stage.do_with_ctl(&["plan", "export", "plan.json"]);
-    let [file, foreign] = ["plan.json", "foreign.json"].map(|name| stage.home().join(name));
+    let mut fixture = Fixture::of(&["--partitions", "64"]);
+    fixture.add(None);
+    fixture.do_with_ctl(&["node", "weight", "node-1", "2"]);
+    fixture.do_with_ctl(&["plan", "export", "plan.json"]);
+    let [file, foreign] = ["plan.json", "foreign.json"].map(|name| fixture.home().join(name));
     let text = fs::read_to_string(&file).unwrap();
     let read: serde_json::Value = serde_json::from_str(&text).unwrap();
-    let cluster = stage.view().unwrap().cluster.to_string();
+    let cluster = fixture.view().unwrap().cluster.to_string();
     assert!(text.contains(&cluster), "{text}");
     fs::write(&foreign, text.replace(&cluster, &"0".repeat(cluster.len()))).unwrap();
 
-    stage.do_with_ctl(&["node", "weight", "node-2", "3"]);
-    let stale = stage.ctl(&["plan", "commit", read["plan"].as_str().unwrap(), "--yes"]);
+    fixture.do_with_ctl(&["node", "weight", "node-2", "3"]);
+    let stale = fixture.ctl(&["plan", "commit", read["plan"].as_str().unwrap(), "--yes"]);
     assert!(stale.code == CONFLICT && stale.stderr.contains("another plan"), "{stale:?}");
-    stage.do_with_ctl(&["plan", "clear"]);
-    let other = stage.ctl(&["plan", "apply", "foreign.json"]);
+    fixture.do_with_ctl(&["plan", "clear"]);
+    let other = fixture.ctl(&["plan", "apply", "foreign.json"]);
     assert!(other.code == REFUSED && other.stderr.contains("another cluster"), "{other:?}");
-    stage.carry_out(&["join", "node-4"]);
-    let stale = stage.ctl(&["plan", "apply", "plan.json"]);
+    fixture.carry_out(&["join", "node-4"]);
+    let stale = fixture.ctl(&["plan", "apply", "plan.json"]);
     assert!(stale.code == CONFLICT && stale.stderr.contains("stale"), "the ring is another: {stale:?}");
-    assert!(stage.view().unwrap().staged.is_empty());
+    assert!(fixture.view().unwrap().staged.is_empty());
 }
 
-impl Stage {
+impl Fixture {
     fn refuse(&self, refusals: &[Refusal<'_>]) {
         for (words, code, part) in refusals {
             let said = self.ctl(&[&["node"], *words].concat());

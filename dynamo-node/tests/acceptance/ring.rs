@@ -6,11 +6,11 @@ use std::time::Duration;
 use shared::wire::cluster::ClusterView;
 use shared::wire::look::Liveness;
 
+use crate::fixture::Fixture;
 use crate::history::History;
 use crate::ledger::Ledger;
 use crate::load::Load;
 use crate::shoppers::{Crowd, Shoppers};
-use crate::stage::Stage;
 use crate::steward::CANCELLED;
 
 /// Keys that nobody touches: what there is to move.
@@ -25,75 +25,75 @@ const BUSY: Crowd = Crowd { clients: 16, keys: 30, every: Duration::from_millis(
 /// replaced comes back, and nobody reads what is older than what he wrote.
 #[test]
 fn two_join_and_two_leave_with_a_kill_in_each_transfer_and_nothing_is_lost_or_comes_back() {
-    let mut stage = Stage::tuned(&["--nodes", "5", "--partitions", "64"], "");
-    let ballast = stage.write_long("ballast", BALLAST);
-    let shoppers = Shoppers::start(&stage, Crowd { clients: 40, keys: 10, every: Duration::from_secs(1) });
+    let mut fixture = Fixture::tuned(&["--nodes", "5", "--partitions", "64"], "");
+    let ballast = fixture.write_long("ballast", BALLAST);
+    let shoppers = Shoppers::start(&fixture, Crowd { clients: 40, keys: 10, every: Duration::from_secs(1) });
 
-    let six = stage.add(None);
-    change(&mut stage, &shoppers, &["join", &Stage::name(six)], |_| six, Without::Stalls);
-    let seven = stage.add(None);
-    let source = |stage: &Stage| stage.await_source_of(seven);
-    change(&mut stage, &shoppers, &["join", &Stage::name(seven)], source, Without::GoesOn);
+    let six = fixture.add(None);
+    change(&mut fixture, &shoppers, &["join", &Fixture::name(six)], |_| six, Without::Stalls);
+    let seven = fixture.add(None);
+    let source = |fixture: &Fixture| fixture.await_source_of(seven);
+    change(&mut fixture, &shoppers, &["join", &Fixture::name(seven)], source, Without::GoesOn);
     // The one who carries operations on is not to be the one who leaves.
-    let conductor = stage.conductor();
-    let leavers: Vec<usize> = stage.members().into_iter().filter(|n| *n != conductor).collect();
+    let conductor = fixture.conductor();
+    let leavers: Vec<usize> = fixture.members().into_iter().filter(|n| *n != conductor).collect();
     let (old, new) = (leavers[0], leavers[leavers.len() - 1]);
-    change(&mut stage, &shoppers, &["leave", &Stage::name(old)], |_| old, Without::Stalls);
-    change(&mut stage, &shoppers, &["leave", &Stage::name(new)], |_| conductor, Without::GoesOn);
+    change(&mut fixture, &shoppers, &["leave", &Fixture::name(old)], |_| old, Without::Stalls);
+    change(&mut fixture, &shoppers, &["leave", &Fixture::name(new)], |_| conductor, Without::GoesOn);
 
     shoppers.await_more(40);
     shoppers.happens("the end");
-    let history = shoppers.finish(&stage);
-    assert_eq!(stage.members().len(), 5);
-    settle_and_judge(&stage, &history, &ballast);
+    let history = shoppers.finish(&fixture);
+    assert_eq!(fixture.members().len(), 5);
+    settle_and_judge(&fixture, &history, &ballast);
 }
 
 /// A cluster of three grows to six and shrinks to four, several nodes at a time, and none of its clients notices.
 #[test]
 fn a_cluster_of_three_grows_to_six_and_shrinks_to_four_and_no_request_fails() {
-    let mut stage = Stage::of(&["--partitions", "64"]);
-    let ballast = stage.write_long("ballast", BALLAST);
-    let shoppers = Shoppers::start(&stage, BUSY);
-    let [four, five, six] = [(); 3].map(|()| Stage::name(stage.add(None)));
+    let mut fixture = Fixture::of(&["--partitions", "64"]);
+    let ballast = fixture.write_long("ballast", BALLAST);
+    let shoppers = Shoppers::start(&fixture, BUSY);
+    let [four, five, six] = [(); 3].map(|()| Fixture::name(fixture.add(None)));
     for change in [&["join", &four][..], &["join", &five, &six], &["leave", "node-1", &five]] {
         shoppers.happens(change.join(" "));
-        stage.carry_out(change);
+        fixture.carry_out(change);
         shoppers.happens("done");
         shoppers.await_more(200);
     }
-    let history = shoppers.finish(&stage);
-    assert_eq!(stage.members(), [2, 3, 4, 6]);
-    settle_and_judge(&stage, &history, &ballast);
+    let history = shoppers.finish(&fixture);
+    assert_eq!(fixture.members(), [2, 3, 4, 6]);
+    settle_and_judge(&fixture, &history, &ballast);
 }
 
 /// The lights go out in the midst of a transfer: members and joiner are killed at once under load. When they are back, the
 /// operation goes on by itself, and everything that was acknowledged is there.
 #[test]
 fn all_are_killed_in_the_midst_of_a_transfer_and_it_goes_on_when_they_are_back() {
-    let mut stage = Stage::of(&["--partitions", "64"]);
-    let ballast = stage.write_long("ballast", BALLAST);
-    let four = stage.add(None);
-    let load = Load::start(&stage);
-    stage.slow_down();
-    let operation = stage.commit(&["join", &Stage::name(four)]);
-    stage.await_midst(&operation);
+    let mut fixture = Fixture::of(&["--partitions", "64"]);
+    let ballast = fixture.write_long("ballast", BALLAST);
+    let four = fixture.add(None);
+    let load = Load::start(&fixture);
+    fixture.slow_down();
+    let operation = fixture.commit(&["join", &Fixture::name(four)]);
+    fixture.await_midst(&operation);
     load.await_more(100);
     for n in 1..=four {
-        stage.cluster.kill9(n);
+        fixture.cluster.kill9(n);
     }
-    let report = load.abandon(&stage);
+    let report = load.abandon(&fixture);
     assert!(report.errors.is_empty() && report.lies.is_empty(), "{:#?}", (&report.errors, &report.lies));
     for n in 1..=four {
-        stage.cluster.restart(n);
+        fixture.cluster.restart(n);
     }
-    stage.await_midst(&operation);
-    stage.speed_up();
-    stage.await_operation(&operation);
-    assert_eq!(stage.members(), [1, 2, 3, 4]);
-    stage.await_calm();
-    for n in stage.members() {
-        report.read_back_at(&stage, n);
-        stage.read_back_at(n, &ballast, 2, false);
+    fixture.await_midst(&operation);
+    fixture.speed_up();
+    fixture.await_operation(&operation);
+    assert_eq!(fixture.members(), [1, 2, 3, 4]);
+    fixture.await_calm();
+    for n in fixture.members() {
+        report.read_back_at(&fixture, n);
+        fixture.read_back_at(n, &ballast, 2, false);
     }
 }
 
@@ -101,101 +101,101 @@ fn all_are_killed_in_the_midst_of_a_transfer_and_it_goes_on_when_they_are_back()
 /// Later the joiner is there again with what it had got; it waits as if it had never been let in, and joins after all.
 #[test]
 fn a_join_is_taken_back_when_its_joiner_is_dead_and_nobody_notices() {
-    let mut stage = Stage::of(&["--partitions", "64"]);
-    let ballast = stage.write_long("ballast", BALLAST);
-    let shoppers = Shoppers::start(&stage, BUSY);
-    let four = stage.add(None);
-    stage.slow_down();
-    let operation = stage.commit(&["join", &Stage::name(four)]);
-    stage.await_midst(&operation);
-    stage.cluster.kill9(four);
+    let mut fixture = Fixture::of(&["--partitions", "64"]);
+    let ballast = fixture.write_long("ballast", BALLAST);
+    let shoppers = Shoppers::start(&fixture, BUSY);
+    let four = fixture.add(None);
+    fixture.slow_down();
+    let operation = fixture.commit(&["join", &Fixture::name(four)]);
+    fixture.await_midst(&operation);
+    fixture.cluster.kill9(four);
     shoppers.happens("the joiner is killed");
-    stage.do_with_ctl(&["op", "cancel", &operation]);
-    stage.await_end(&operation, CANCELLED);
+    fixture.do_with_ctl(&["op", "cancel", &operation]);
+    fixture.await_end(&operation, CANCELLED);
     shoppers.happens("it is taken back");
-    assert_eq!(stage.members(), [1, 2, 3]);
-    stage.await_calm();
+    assert_eq!(fixture.members(), [1, 2, 3]);
+    fixture.await_calm();
     shoppers.await_more(200);
 
-    stage.cluster.restart(four);
-    stage.await_waiting(four);
-    stage.speed_up();
-    stage.carry_out(&["join", &Stage::name(four)]);
+    fixture.cluster.restart(four);
+    fixture.await_waiting(four);
+    fixture.speed_up();
+    fixture.carry_out(&["join", &Fixture::name(four)]);
     shoppers.happens("it has joined after all");
     shoppers.await_more(200);
-    let history = shoppers.finish(&stage);
-    settle_and_judge(&stage, &history, &ballast);
+    let history = shoppers.finish(&fixture);
+    settle_and_judge(&fixture, &history, &ballast);
 }
 
 /// A joiner loses its disk in the midst of being filled. It is filled from the beginning, and holds its share in the end.
 #[test]
 fn a_joiner_that_loses_its_disk_on_the_way_is_filled_again() {
-    let mut stage = Stage::of(&["--partitions", "64"]);
-    let ballast = stage.write_long("ballast", BALLAST);
-    let shoppers = Shoppers::start(&stage, BUSY);
-    let four = stage.add(None);
-    stage.slow_down();
-    let operation = stage.commit(&["join", &Stage::name(four)]);
-    stage.await_midst(&operation);
-    stage.await_view("some partitions are done with", |view| view.operations[0].settled > 0);
-    stage.cluster.kill9(four);
-    fs::remove_dir_all(stage.cluster.node(four).join("data")).unwrap();
-    stage.cluster.restart(four);
-    stage.speed_up();
-    stage.await_operation(&operation);
+    let mut fixture = Fixture::of(&["--partitions", "64"]);
+    let ballast = fixture.write_long("ballast", BALLAST);
+    let shoppers = Shoppers::start(&fixture, BUSY);
+    let four = fixture.add(None);
+    fixture.slow_down();
+    let operation = fixture.commit(&["join", &Fixture::name(four)]);
+    fixture.await_midst(&operation);
+    fixture.await_view("some partitions are done with", |view| view.operations[0].settled > 0);
+    fixture.cluster.kill9(four);
+    fs::remove_dir_all(fixture.cluster.node(four).join("data")).unwrap();
+    fixture.cluster.restart(four);
+    fixture.speed_up();
+    fixture.await_operation(&operation);
     shoppers.await_more(100);
-    let history = shoppers.finish(&stage);
-    assert_eq!(stage.members(), [1, 2, 3, 4]);
-    settle_and_judge(&stage, &history, &ballast);
+    let history = shoppers.finish(&fixture);
+    assert_eq!(fixture.members(), [1, 2, 3, 4]);
+    settle_and_judge(&fixture, &history, &ballast);
 }
 
 /// A node dies for good, and another takes its place, while clients work.
 #[test]
 fn a_dead_node_is_replaced_and_no_request_fails() {
-    let mut stage = Stage::of(&["--partitions", "64"]);
-    let ballast = stage.write_long("ballast", BALLAST);
-    let shoppers = Shoppers::start(&stage, BUSY);
-    let lost = Stage::name(2);
+    let mut fixture = Fixture::of(&["--partitions", "64"]);
+    let ballast = fixture.write_long("ballast", BALLAST);
+    let shoppers = Shoppers::start(&fixture, BUSY);
+    let lost = Fixture::name(2);
     shoppers.happens("node-2 dies");
-    stage.cluster.kill9(2);
-    stage.await_node(2, "it is down", |node| node.liveness == Some(Liveness::Down));
-    let four = Stage::name(stage.add(None));
+    fixture.cluster.kill9(2);
+    fixture.await_node(2, "it is down", |node| node.liveness == Some(Liveness::Down));
+    let four = Fixture::name(fixture.add(None));
     shoppers.happens("node-4 takes its place");
-    stage.carry_out(&["replace", &lost, "--by", &four, &format!("--confirm={lost}")]);
+    fixture.carry_out(&["replace", &lost, "--by", &four, &format!("--confirm={lost}")]);
     shoppers.happens("done");
     shoppers.await_more(200);
-    let history = shoppers.finish(&stage);
-    stage.cluster.restart(2);
-    stage.await_departed(2);
-    assert_eq!(stage.members(), [1, 3, 4]);
-    settle_and_judge(&stage, &history, &ballast);
+    let history = shoppers.finish(&fixture);
+    fixture.cluster.restart(2);
+    fixture.await_departed(2);
+    assert_eq!(fixture.members(), [1, 3, 4]);
+    settle_and_judge(&fixture, &history, &ballast);
 }
 
 /// A member is frozen in the midst of a transfer until others have gone on without it. When it is awake again, it still
 /// believes in what is over; it is corrected, and nothing is lost to it.
 #[test]
 fn a_member_that_has_slept_through_a_transfer_does_no_harm() {
-    let mut stage = Stage::of(&["--partitions", "64"]);
-    let ballast = stage.write_long("ballast", BALLAST);
-    let shoppers = Shoppers::start(&stage, BUSY);
-    let four = stage.add(None);
-    stage.slow_down();
-    let operation = stage.commit(&["join", &Stage::name(four)]);
-    stage.await_midst(&operation);
+    let mut fixture = Fixture::of(&["--partitions", "64"]);
+    let ballast = fixture.write_long("ballast", BALLAST);
+    let shoppers = Shoppers::start(&fixture, BUSY);
+    let four = fixture.add(None);
+    fixture.slow_down();
+    let operation = fixture.commit(&["join", &Fixture::name(four)]);
+    fixture.await_midst(&operation);
     shoppers.happens("node-2 is frozen");
-    stage.cluster.freeze(2);
-    stage.await_node(2, "it is down", |node| node.liveness == Some(Liveness::Down));
+    fixture.cluster.freeze(2);
+    fixture.await_node(2, "it is down", |node| node.liveness == Some(Liveness::Down));
     let moved = |view: &ClusterView| view.operations[0].handed_over + view.operations[0].settled;
-    let before = moved(&stage.view().unwrap());
-    stage.speed_up();
-    stage.await_view("it goes on without node-2", |view| moved(view) > before + 8);
+    let before = moved(&fixture.view().unwrap());
+    fixture.speed_up();
+    fixture.await_view("it goes on without node-2", |view| moved(view) > before + 8);
     shoppers.happens("node-2 is thawed");
-    stage.cluster.thaw(2);
-    stage.await_operation(&operation);
+    fixture.cluster.thaw(2);
+    fixture.await_operation(&operation);
     shoppers.happens("done");
     shoppers.await_more(200);
-    let history = shoppers.finish(&stage);
-    settle_and_judge(&stage, &history, &ballast);
+    let history = shoppers.finish(&fixture);
+    settle_and_judge(&fixture, &history, &ballast);
 }
 
 /// What becomes of an operation while somebody is dead.
@@ -209,49 +209,49 @@ enum Without {
 
 /// Changes the ring under load, and has somebody killed in the midst of it and started again.
 fn change(
-    stage: &mut Stage,
+    fixture: &mut Fixture,
     shoppers: &Shoppers,
     words: &[&str],
-    victim: impl FnOnce(&Stage) -> usize,
+    victim: impl FnOnce(&Fixture) -> usize,
     without: Without,
 ) {
-    stage.await_calm();
-    stage.slow_down();
+    fixture.await_calm();
+    fixture.slow_down();
     shoppers.happens(words.join(" "));
-    let operation = stage.commit(words);
-    stage.await_midst(&operation);
-    let victim = victim(stage);
-    shoppers.happens(format!("kill {}", Stage::name(victim)));
-    stage.cluster.kill9(victim);
-    stage.await_midst(&operation);
+    let operation = fixture.commit(words);
+    fixture.await_midst(&operation);
+    let victim = victim(fixture);
+    shoppers.happens(format!("kill {}", Fixture::name(victim)));
+    fixture.cluster.kill9(victim);
+    fixture.await_midst(&operation);
     match without {
         Without::GoesOn => shoppers.await_more(40),
-        Without::Stalls => stage.await_stall(&operation, victim),
+        Without::Stalls => fixture.await_stall(&operation, victim),
     }
-    shoppers.happens(format!("start {}", Stage::name(victim)));
-    stage.cluster.restart(victim);
-    stage.speed_up();
-    stage.await_operation(&operation);
+    shoppers.happens(format!("start {}", Fixture::name(victim)));
+    fixture.cluster.restart(victim);
+    fixture.speed_up();
+    fixture.await_operation(&operation);
     shoppers.happens("done");
 }
 
 /// Every member is to rest, and each key to have its three copies and no more; then every member is asked for everything.
-fn settle_and_judge(stage: &Stage, history: &History, ledger: &Ledger) {
-    stage.await_calm();
-    stage.await_copies(history.keys().len() + ledger.len());
-    judge(stage, &stage.members(), history, ledger);
+fn settle_and_judge(fixture: &Fixture, history: &History, ledger: &Ledger) {
+    fixture.await_calm();
+    fixture.await_copies(history.keys().len() + ledger.len());
+    judge(fixture, &fixture.members(), history, ledger);
 }
 
 /// Each of these nodes is asked for everything.
-pub(crate) fn judge(stage: &Stage, nodes: &[usize], history: &History, ledger: &Ledger) {
+pub(crate) fn judge(fixture: &Fixture, nodes: &[usize], history: &History, ledger: &Ledger) {
     for &n in nodes {
-        let door = stage.door(n);
+        let door = fixture.door(n);
         let mut wrongs = Vec::new();
         for key in history.keys() {
-            let last = stage.runtime.block_on(door.get(&key, 2, false)).unwrap();
+            let last = fixture.runtime.block_on(door.get(&key, 2, false)).unwrap();
             wrongs.extend(history.wrongs_of(&key, &last.into_iter().collect()));
         }
-        assert!(wrongs.is_empty(), "by {}: {wrongs:#?}", Stage::name(n));
-        stage.read_back_at(n, ledger, 2, false);
+        assert!(wrongs.is_empty(), "by {}: {wrongs:#?}", Fixture::name(n));
+        fixture.read_back_at(n, ledger, 2, false);
     }
 }

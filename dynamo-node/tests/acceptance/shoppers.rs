@@ -14,9 +14,9 @@ use shared::key::{Key, Value};
 use tokio::task::JoinSet;
 
 use crate::door::values;
+use crate::fixture::Fixture;
 use crate::history::{Act, History, Sight, Word};
 use crate::ledger::told;
-use crate::stage::Stage;
 use crate::steward::LONG;
 use crate::timeline::Timeline;
 
@@ -53,10 +53,10 @@ struct Work {
 
 impl Shoppers {
     /// Begins; waits until each has had a turn.
-    pub(crate) fn start(stage: &Stage, crowd: Crowd) -> Self {
+    pub(crate) fn start(fixture: &Fixture, crowd: Crowd) -> Self {
         let work = Arc::new(Work {
             crowd,
-            bucket: stage.bucket.clone(),
+            bucket: fixture.bucket.clone(),
             is_over: AtomicBool::new(false),
             turns: AtomicUsize::new(0),
             history: Mutex::default(),
@@ -64,9 +64,9 @@ impl Shoppers {
             timeline: Timeline::default(),
         });
         let mut clients = JoinSet::new();
-        for (number, client) in stage.newcomers(crowd.clients).into_iter().enumerate() {
+        for (number, client) in fixture.newcomers(crowd.clients).into_iter().enumerate() {
             let shopper = Shopper { number, client, work: Arc::clone(&work), own: BTreeMap::new() };
-            clients.spawn_on(shopper.shop(), stage.runtime.handle());
+            clients.spawn_on(shopper.shop(), fixture.runtime.handle());
         }
         let shoppers = Self { work, clients };
         shoppers.await_more(crowd.clients);
@@ -86,9 +86,9 @@ impl Shoppers {
     }
 
     /// Lets everybody finish a turn. No request may have failed, and no read gone back behind what the reader had done.
-    pub(crate) fn finish(self, stage: &Stage) -> History {
+    pub(crate) fn finish(self, fixture: &Fixture) -> History {
         self.work.is_over.store(true, Relaxed);
-        stage.runtime.block_on(self.clients.join_all());
+        fixture.runtime.block_on(self.clients.join_all());
         self.work.timeline.print();
         let (history, errors) = (lock(&self.work.history).clone(), lock(&self.work.errors).clone());
         let wrongs = history.wrong_sights();

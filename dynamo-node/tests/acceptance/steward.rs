@@ -11,8 +11,8 @@ use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::look::{Liveness, NodeStatus};
 use shared::wire::operation::{Operation, OperationState};
 
+use crate::fixture::{Fixture, is_compared};
 use crate::ledger::told;
-use crate::stage::{Stage, is_compared};
 
 /// How long the cluster gets for what takes seconds on a machine that does nothing else.
 pub(crate) const LONG: Duration = Duration::from_mins(3);
@@ -28,7 +28,7 @@ pub(crate) const CANCELLED: i32 = 14;
 /// What the tool itself waits before it says that an operation goes on; less than the patience with the tool.
 const ONE_WAIT: &str = "40s";
 
-impl Stage {
+impl Fixture {
     /// A node's name, as `dev` and the testkit give it.
     pub(crate) fn name(n: usize) -> String {
         format!("node-{n}")

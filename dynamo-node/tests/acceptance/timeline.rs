@@ -8,10 +8,10 @@ const AFTERMATH: Duration = Duration::from_secs(1);
 
 /// Requests and events, as they come.
 #[derive(Debug, Default)]
-pub(crate) struct Timeline(Mutex<Told>);
+pub(crate) struct Timeline(Mutex<Entries>);
 
 #[derive(Debug, Default)]
-struct Told {
+struct Entries {
     requests: Vec<(Instant, Duration)>,
     events: Vec<(Instant, String)>,
 }
@@ -19,8 +19,8 @@ struct Told {
 impl Timeline {
     /// A request that began then has ended.
     pub(crate) fn took(&self, began: Instant) {
-        let told = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        told.requests.push((began, began.elapsed()));
+        let entries = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        entries.requests.push((began, began.elapsed()));
     }
 
     /// Something is about to happen.
@@ -31,11 +31,11 @@ impl Timeline {
     /// All requests, and those that began within a second of each event or were under way then.
     #[expect(clippy::print_stderr, reason = "it is for the person who runs the test")]
     pub(crate) fn print(&self) {
-        let told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        eprintln!("{:>8}  {:<20} {}", "s", "all", summary(told.requests.iter().map(|request| request.1)));
-        let start = told.requests.iter().map(|request| request.0).min();
-        for (at, what) in &told.events {
-            let near = told
+        let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        eprintln!("{:>8}  {:<20} {}", "s", "all", summary(entries.requests.iter().map(|request| request.1)));
+        let start = entries.requests.iter().map(|request| request.0).min();
+        for (at, what) in &entries.events {
+            let near = entries
                 .requests
                 .iter()
                 .filter(|(began, took)| *began < *at + AFTERMATH && *began + *took >= *at);

@@ -6,9 +6,9 @@ use std::time::Duration;
 use shared::id::{Name, NodeId};
 use shared::wire::look::Liveness;
 
+use crate::fixture::Fixture;
 use crate::ring::judge;
 use crate::shoppers::{Crowd, Shoppers};
-use crate::stage::Stage;
 
 const ZONES: [&str; 3] = ["a", "b", "c"];
 
@@ -17,43 +17,43 @@ const ZONES: [&str; 3] = ["a", "b", "c"];
 /// by two owners.
 #[test]
 fn one_of_three_zones_is_killed_as_a_whole_and_reads_and_writes_go_on() {
-    let mut stage = Stage::of(&["--nodes", "6", "--partitions", "64"]);
-    stage.spread_over_zones();
-    let before = stage.write("before", 60);
+    let mut fixture = Fixture::of(&["--nodes", "6", "--partitions", "64"]);
+    fixture.spread_over_zones();
+    let before = fixture.write("before", 60);
     let crowd = Crowd { clients: 16, keys: 30, every: Duration::from_millis(100) };
-    let shoppers = Shoppers::start(&stage, crowd);
+    let shoppers = Shoppers::start(&fixture, crowd);
 
     let dark = nodes_of(1);
     shoppers.happens("zone b is killed");
     for n in dark {
-        stage.cluster.kill9(n);
+        fixture.cluster.kill9(n);
     }
     shoppers.await_more(crowd.clients * 10);
     for n in dark {
-        stage.await_node(n, "it is down", |node| node.liveness == Some(Liveness::Down));
+        fixture.await_node(n, "it is down", |node| node.liveness == Some(Liveness::Down));
     }
     shoppers.happens("zone b is known to be down");
-    let missed = stage.write("missed", 60);
+    let missed = fixture.write("missed", 60);
     shoppers.await_more(crowd.clients * 10);
     shoppers.happens("zone b is started");
     for n in dark {
-        stage.cluster.restart(n);
+        fixture.cluster.restart(n);
     }
-    stage.await_calm();
+    fixture.await_calm();
     shoppers.happens("the end");
-    let history = shoppers.finish(&stage);
-    stage.await_calm();
+    let history = shoppers.finish(&fixture);
+    fixture.await_calm();
     let ledger = before.and(missed);
-    stage.await_copies(history.keys().len() + ledger.len());
+    fixture.await_copies(history.keys().len() + ledger.len());
 
     for n in nodes_of(2) {
-        stage.cluster.kill9(n);
+        fixture.cluster.kill9(n);
     }
     let left = [nodes_of(0), dark].concat();
     for n in &left {
-        stage.read_back_at(*n, &ledger, 2, true);
+        fixture.read_back_at(*n, &ledger, 2, true);
     }
-    judge(&stage, &left, &history, &ledger);
+    judge(&fixture, &left, &history, &ledger);
 }
 
 /// The two nodes of a zone, counted from 0.
@@ -61,7 +61,7 @@ fn nodes_of(zone: usize) -> [usize; 2] {
     [zone + 1, zone + 1 + ZONES.len()]
 }
 
-impl Stage {
+impl Fixture {
     /// Puts the six nodes into three zones, by an administrator's hand, and sees that replicas follow.
     fn spread_over_zones(&self) {
         for (number, zone) in ZONES.iter().enumerate() {

@@ -10,13 +10,13 @@ use shared::wire::admin::{Admin, AdminResult};
 use shared::wire::audit::{AuditEntry, AuditKind, Chain};
 use shared::wire::look::{Look, LookResult, Seen};
 
-use crate::stage::{Caller, Stage, credentials, long, name, over};
+use crate::fixture::{Caller, Fixture, credentials, long, name, over};
 
 type Entry = AuditEntry<Value>;
 
 /// The audit of a node as it lies on the disk. The chain holds, or the test fails.
-fn on_disk(stage: &Stage, n: u8) -> Vec<Entry> {
-    let text = std::fs::read_to_string(stage.folder(n).join("data/audit.jsonl")).unwrap();
+fn on_disk(fixture: &Fixture, n: u8) -> Vec<Entry> {
+    let text = std::fs::read_to_string(fixture.folder(n).join("data/audit.jsonl")).unwrap();
     let mut chain = Chain::default();
     let entry = |line: &str| {
         chain.follow(line.as_bytes()).unwrap();
@@ -29,17 +29,17 @@ fn of_kind(entries: &[Entry], kind: AuditKind) -> Vec<&Entry> {
     entries.iter().filter(|entry| entry.event.kind == kind).collect()
 }
 
-async fn admin(stage: &Stage) -> Caller {
-    stage.caller(1, &Subject::Admin(name("alice")), Plane::Admin).await
+async fn admin(fixture: &Fixture) -> Caller {
+    fixture.caller(1, &Subject::Admin(name("alice")), Plane::Admin).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_an_administrator_changed_stands_there_before_the_answer_and_after_kill_9() {
-    let stage = Stage::new();
-    let mut one = stage.spawn(1);
-    stage.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    let fixture = Fixture::new();
+    let mut one = fixture.spawn(1);
+    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     one.kill_9();
-    let entries = on_disk(&stage, 1);
+    let entries = on_disk(&fixture, 1);
     let kinds: Vec<_> = entries.iter().map(|entry| entry.event.kind).collect();
     assert_eq!(kinds, [AuditKind::Note, AuditKind::Asked, AuditKind::Answered]);
     let made = &entries[2].event;
@@ -51,10 +51,10 @@ async fn what_an_administrator_changed_stands_there_before_the_answer_and_after_
     assert_eq!(made.what, "create the cluster test of node-1: N=1 R=1 W=1, 16 partitions");
     assert_eq!(made.request.as_ref().unwrap()["init"]["members"][0]["node"], "0000000000000001");
 
-    let _one = stage.spawn(1);
-    let refused: AdminResult = admin(&stage).await.ask(&Admin::Clear { numbers: vec![9] }).await;
+    let _one = fixture.spawn(1);
+    let refused: AdminResult = admin(&fixture).await.ask(&Admin::Clear { numbers: vec![9] }).await;
     let failure = refused.unwrap_err();
-    let entries = on_disk(&stage, 1);
+    let entries = on_disk(&fixture, 1);
     assert_eq!(of_kind(&entries, AuditKind::Note).len(), 2, "each start is noted");
     let last = &entries.last().unwrap().event;
     assert_eq!((last.kind, last.outcome.as_deref()), (AuditKind::Answered, Some(failure.code())));
@@ -64,27 +64,27 @@ async fn what_an_administrator_changed_stands_there_before_the_answer_and_after_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_is_refused_is_noted_once_and_counted() {
-    let stage = Stage::new();
-    let one = stage.alone().await;
-    let operator = stage.dialler(&Subject::Operator(name("olga")));
+    let fixture = Fixture::new();
+    let one = fixture.alone().await;
+    let operator = fixture.dialler(&Subject::Operator(name("olga")));
     for _ in 0..5 {
-        let refused = operator.dial(stage.address(1), Plane::Admin).await.unwrap_err();
+        let refused = operator.dial(fixture.address(1), Plane::Admin).await.unwrap_err();
         assert!(matches!(refused, LinkError::Refused { .. }), "{refused}");
     }
     let mallory = Subject::Admin(name("mallory"));
-    let elsewhere = credentials(&crate::stage::authority(), &stage.authority, &mallory, long());
-    let expired = credentials(&stage.authority, &stage.authority, &mallory, over());
+    let elsewhere = credentials(&crate::fixture::authority(), &fixture.authority, &mallory, long());
+    let expired = credentials(&fixture.authority, &fixture.authority, &mallory, over());
     for who in [&elsewhere, &expired] {
         let endpoint = Endpoint::dialer(who, Settings::default()).unwrap();
-        endpoint.dial(stage.address(1), Plane::Admin).await.unwrap_err();
+        endpoint.dial(fixture.address(1), Plane::Admin).await.unwrap_err();
     }
-    let garbage: LookResult = admin(&stage).await.ask(&"no request of an administrator").await;
+    let garbage: LookResult = admin(&fixture).await.ask(&"no request of an administrator").await;
     assert!(matches!(garbage, Err(Failure::Malformed { .. })), "{garbage:?}");
-    let observer = stage.observer(1).await;
+    let observer = fixture.observer(1).await;
     observer.await_status("all are counted", |status| status.counters.refused_connections == 7).await;
     one.stop().await.unwrap();
 
-    let entries = on_disk(&stage, 1);
+    let entries = on_disk(&fixture, 1);
     let refused = of_kind(&entries, AuditKind::Refused);
     let found = |words: &str| -> Vec<_> {
         refused.iter().filter(|entry| entry.event.detail.as_ref().unwrap().contains(words)).collect()
@@ -105,15 +105,15 @@ async fn who_is_refused_is_noted_once_and_counted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_read_it_page_by_page_and_clients_do_not() {
-    let stage = Stage::new();
-    let _one = stage.start(1).await;
-    let operator = stage.observer(1).await;
+    let fixture = Fixture::new();
+    let _one = fixture.start(1).await;
+    let operator = fixture.observer(1).await;
     let page = async |after| match operator.ask::<_, LookResult>(&Look::Audit { after, limit: 2 }).await {
         Ok(Seen::Audit(lines)) => lines,
         other => panic!("{other:?}"),
     };
     assert_eq!(page(0).await.len(), 1, "also of a node that waits");
-    stage.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let (first, second) = (page(0).await, page(2).await);
     let numbers: Vec<_> = first.iter().chain(&second).map(|line| line.sequence).collect();
     assert_eq!(numbers, [1, 2, 3]);
@@ -121,7 +121,7 @@ async fn operators_read_it_page_by_page_and_clients_do_not() {
     assert!(first.iter().chain(&second).all(|line| chain.follow(line.text.as_bytes()).is_ok()));
     assert_eq!(page(3).await, []);
 
-    let client = stage.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
+    let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
     let refused: LookResult = client.ask(&Look::Audit { after: 0, limit: 2 }).await;
     assert!(
         matches!(&refused, Err(Failure::NotAuthorised { reason }) if reason.contains("client")),

@@ -14,16 +14,16 @@ use shared::wire::client::{Answer, Response, Verb};
 use shared::wire::look::LookResult;
 use shared::wire::{self, Plane};
 
-use crate::stage::{Stage, get, key, node_subject, put};
+use crate::fixture::{Fixture, get, key, node_subject, put};
 use tokio::time::Instant;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn garbage_is_answered_in_words_and_counted_and_the_node_lives_on() {
-    let stage = Stage::new();
-    let _one = stage.alone().await;
-    let (client, observer) = (stage.client(1).await, stage.observer(1).await);
+    let fixture = Fixture::new();
+    let _one = fixture.alone().await;
+    let (client, observer) = (fixture.client(1).await, fixture.observer(1).await);
     for garbage in [&b""[..], b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", &[0x7f; 4096]] {
-        let deadline = Instant::now() + crate::stage::PATIENCE;
+        let deadline = Instant::now() + crate::fixture::PATIENCE;
         let answer = client.connection.ask(Bytes::copy_from_slice(garbage), deadline).await.unwrap();
         let response: Response = wire::decode("response", &answer).unwrap();
         assert!(matches!(response.result, Err(Failure::Malformed { .. })), "{response:?}");
@@ -36,9 +36,9 @@ async fn garbage_is_answered_in_words_and_counted_and_the_node_lives_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn garbage_of_a_node_and_messages_out_of_place_cost_the_connection() {
-    let stage = Stage::new();
-    let _one = stage.alone().await;
-    let two = stage.caller(1, &node_subject(2), Plane::Peer).await;
+    let fixture = Fixture::new();
+    let _one = fixture.alone().await;
+    let two = fixture.caller(1, &node_subject(2), Plane::Peer).await;
     let refused = two.try_ask::<_, ()>(&"ask").await.unwrap_err();
     assert!(
         matches!(&refused, LinkError::Declined { reason, .. } if reason.contains("do not ask")),
@@ -47,27 +47,27 @@ async fn garbage_of_a_node_and_messages_out_of_place_cost_the_connection() {
     two.connection.try_tell(Bytes::from_static(b"\xff\xff")).unwrap();
     let end = two.connection.closed().await;
     assert!(end.to_string().contains("malformed envelope"), "{end}");
-    let client = stage.client(1).await;
+    let client = fixture.client(1).await;
     client.connection.try_tell(Bytes::from_static(b"tell")).unwrap();
     let end = client.connection.closed().await;
     assert!(end.to_string().contains("wants an answer"), "{end}");
-    stage.observer(1).await.await_status("all are counted", |s| s.counters.refused_requests == 3).await;
+    fixture.observer(1).await.await_status("all are counted", |s| s.counters.refused_requests == 3).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_waits_for_a_cluster_says_so() {
-    let stage = Stage::new();
-    let _one = stage.start(1).await;
-    let failure = stage.client(1).await.get(BucketId(1), "key").await.unwrap_err();
+    let fixture = Fixture::new();
+    let _one = fixture.start(1).await;
+    let failure = fixture.client(1).await.get(BucketId(1), "key").await.unwrap_err();
     assert!(matches!(&failure, Failure::Waiting { node } if node == "node-1"), "{failure}");
-    assert_eq!(stage.observer(1).await.whoami().await.state_version, None);
+    assert_eq!(fixture.observer(1).await.whoami().await.state_version, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_out_of_range_and_contexts_of_others_are_refused() {
-    let stage = Stage::new();
-    let _one = stage.alone().await;
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    let _one = fixture.alone().await;
+    let client = fixture.client(1).await;
     let bucket = client.bucket().await;
 
     let unknown = client.get(BucketId(bucket.0 ^ 1), "key").await.unwrap_err();
@@ -125,11 +125,11 @@ fn refused(output: &Output) -> (i32, [String; 3]) {
 
 #[test]
 fn a_configuration_that_cannot_be_used_exits_2_and_names_the_line() {
-    let stage = Stage::new();
-    let file = stage.config_file(1);
+    let fixture = Fixture::new();
+    let file = fixture.config_file(1);
     let path = file.to_str().unwrap();
     let good = std::fs::read_to_string(&file).unwrap();
-    assert_eq!(stage.run(&["check", "--config", path]).status.code(), Some(0));
+    assert_eq!(fixture.run(&["check", "--config", path]).status.code(), Some(0));
     for (text, cause, hint) in [
         (good.replace("listen", "lisen"), "node.toml:1: unknown key `lisen`", "did you mean `listen`?"),
         (good.replace("\"data\"", "7"), "node.toml:2: data_dir:", "write for example `data_dir ="),
@@ -143,65 +143,65 @@ fn a_configuration_that_cannot_be_used_exits_2_and_names_the_line() {
     ] {
         std::fs::write(&file, text).unwrap();
         for verb in ["run", "check"] {
-            let (code, [_, said, hinted]) = refused(&stage.run(&[verb, "--config", path]));
+            let (code, [_, said, hinted]) = refused(&fixture.run(&[verb, "--config", path]));
             assert_eq!(code, 2);
             assert!(said.contains(cause), "{said}");
             assert!(hinted.contains(hint), "{hinted}");
         }
     }
-    let (code, [_, cause, hint]) = refused(&stage.run(&["run", "--config", "/nowhere/node.toml"]));
+    let (code, [_, cause, hint]) = refused(&fixture.run(&["run", "--config", "/nowhere/node.toml"]));
     assert_eq!(code, 2);
     assert!(cause.contains("/nowhere/node.toml") && hint.contains("--config"), "{cause} {hint}");
     std::fs::write(&file, &good).unwrap();
-    let (code, [_, cause, _]) = refused(&stage.run(&["run", "--config", path, "--log-level", "loud"]));
+    let (code, [_, cause, _]) = refused(&fixture.run(&["run", "--config", path, "--log-level", "loud"]));
     assert_eq!(code, 2);
     assert!(cause.contains("`loud`"), "{cause}");
 }
 
 #[test]
 fn a_key_that_others_can_read_exits_2_and_says_what_to_do() {
-    let stage = Stage::new();
-    let file = stage.config_file(1);
-    let key = stage.folder(1).join("node.key");
+    let fixture = Fixture::new();
+    let file = fixture.config_file(1);
+    let key = fixture.folder(1).join("node.key");
     std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o640)).unwrap();
-    let (code, [_, cause, _]) = refused(&stage.run(&["run", "--config", file.to_str().unwrap()]));
+    let (code, [_, cause, _]) = refused(&fixture.run(&["run", "--config", file.to_str().unwrap()]));
     assert_eq!(code, 2);
     assert!(cause.contains("chmod 600"), "{cause}");
 }
 
 #[test]
 fn a_certificate_that_is_no_nodes_exits_2() {
-    let stage = Stage::new();
-    let file = stage.config_file(1);
-    let folder = stage.folder(1);
-    let issued = stage
+    let fixture = Fixture::new();
+    let file = fixture.config_file(1);
+    let folder = fixture.folder(1);
+    let issued = fixture
         .authority
-        .issue(&dynamo_transport::Subject::Admin(crate::stage::name("alice")), crate::stage::long())
+        .issue(&dynamo_transport::Subject::Admin(crate::fixture::name("alice")), crate::fixture::long())
         .unwrap();
     issued.write(&folder.join("node.crt"), &folder.join("node.key")).unwrap();
-    let (code, [_, cause, _]) = refused(&stage.run(&["run", "--config", file.to_str().unwrap()]));
+    let (code, [_, cause, _]) = refused(&fixture.run(&["run", "--config", file.to_str().unwrap()]));
     assert_eq!(code, 2);
     assert!(cause.contains("admin alice") && cause.contains("no node"), "{cause}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_port_in_use_exits_4() {
-    let stage = Stage::new();
-    let file = stage.config_file(1);
-    let _taken = std::net::UdpSocket::bind(stage.address(1)).unwrap();
-    let (code, [_, cause, hint]) = refused(&stage.run(&["run", "--config", file.to_str().unwrap()]));
+    let fixture = Fixture::new();
+    let file = fixture.config_file(1);
+    let _taken = std::net::UdpSocket::bind(fixture.address(1)).unwrap();
+    let (code, [_, cause, hint]) = refused(&fixture.run(&["run", "--config", file.to_str().unwrap()]));
     assert_eq!(code, 4);
     assert!(cause.contains("already in use") && hint.contains("listen"), "{cause} {hint}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_directory_in_use_or_of_another_cluster_exits_3() {
-    let stage = Stage::new();
-    let one = stage.start(1).await;
-    let file = stage.config_file(2);
+    let fixture = Fixture::new();
+    let one = fixture.start(1).await;
+    let file = fixture.config_file(2);
     let text = std::fs::read_to_string(&file).unwrap().replace("\"data\"", "\"../node-1/data\"");
     std::fs::write(&file, text).unwrap();
-    let run = || refused(&stage.run(&["run", "--config", file.to_str().unwrap()]));
+    let run = || refused(&fixture.run(&["run", "--config", file.to_str().unwrap()]));
     let (code, [_, cause, _]) = run();
     assert_eq!(code, 3);
     assert!(cause.contains("in use"), "{cause}");
@@ -213,12 +213,12 @@ async fn a_directory_in_use_or_of_another_cluster_exits_3() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_would_keep_a_node_from_starting_is_told_by_check_and_a_running_node_is_not_in_the_way() {
-    let stage = Stage::new();
-    let file = stage.config_file(1);
+    let fixture = Fixture::new();
+    let file = fixture.config_file(1);
     let path = file.to_str().unwrap();
     let good = std::fs::read_to_string(&file).unwrap();
-    let listen = stage.address(1).to_string();
-    std::fs::write(stage.folder(1).join("letter"), "precious").unwrap();
+    let listen = fixture.address(1).to_string();
+    std::fs::write(fixture.folder(1).join("letter"), "precious").unwrap();
     for (text, code, cause) in [
         (good.replace("\"data\"", "\"letter\""), 3, "letter"),
         (good.replace("\"data\"", "\"letter/data\""), 3, "letter"),
@@ -228,16 +228,16 @@ async fn what_would_keep_a_node_from_starting_is_told_by_check_and_a_running_nod
     ] {
         std::fs::write(&file, text).unwrap();
         for verb in ["check", "run"] {
-            let (exit, [_, said, _]) = refused(&stage.run(&[verb, "--config", path]));
+            let (exit, [_, said, _]) = refused(&fixture.run(&[verb, "--config", path]));
             assert_eq!(exit, code, "{verb}: {said}");
             assert!(said.contains(cause), "{verb}: {said}");
         }
     }
     std::fs::write(&file, &good).unwrap();
-    let taken = std::net::UdpSocket::bind(stage.address(1)).unwrap();
-    let (exit, [_, said, _]) = refused(&stage.run(&["check", "--config", path]));
+    let taken = std::net::UdpSocket::bind(fixture.address(1)).unwrap();
+    let (exit, [_, said, _]) = refused(&fixture.run(&["check", "--config", path]));
     assert!(exit == 4 && said.contains("already in use"), "{said}");
     drop(taken);
-    let _one = stage.start(1).await;
-    assert_eq!(stage.run(&["check", "--config", path]).status.code(), Some(0));
+    let _one = fixture.start(1).await;
+    assert_eq!(fixture.run(&["check", "--config", path]).status.code(), Some(0));
 }

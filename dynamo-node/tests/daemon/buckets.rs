@@ -10,30 +10,30 @@ use shared::wire::admin::{Admin, AdminResult, BucketExpects, BucketPatch, Done};
 use shared::wire::client::{Answer, Keys, Put, Verb};
 use shared::wire::look::NodeStatus;
 
-use crate::stage::{Caller, Stage, name};
+use crate::fixture::{Caller, Fixture, name};
 
 /// Keys in each bucket.
 const KEYS: u64 = 30;
 
-async fn admin(stage: &Stage, n: u8) -> Caller {
-    stage.caller(n, &Subject::Admin(name("alice")), Plane::Admin).await
+async fn admin(fixture: &Fixture, n: u8) -> Caller {
+    fixture.caller(n, &Subject::Admin(name("alice")), Plane::Admin).await
 }
 
-async fn make(stage: &Stage, bucket: &str, patch: BucketPatch) -> BucketId {
+async fn make(fixture: &Fixture, bucket: &str, patch: BucketPatch) -> BucketId {
     let (name, expects) = (name(bucket), BucketExpects::Absent);
     let wish = Admin::SetBucket { name, expects, patch: Box::new(patch) };
-    match admin(stage, 1).await.ask::<_, AdminResult>(&wish).await {
+    match admin(fixture, 1).await.ask::<_, AdminResult>(&wish).await {
         Ok(Done::BucketSet { id, is_new: true, .. }) => id,
         other => panic!("{other:?}"),
     }
 }
 
 /// Waits until every one of these nodes goes by the version that this one has.
-async fn until_all_know(stage: &Stage, nodes: &[u8]) {
-    let version = stage.observer(nodes[0]).await.whoami().await.state_version;
+async fn until_all_know(fixture: &Fixture, nodes: &[u8]) {
+    let version = fixture.observer(nodes[0]).await.whoami().await.state_version;
     for &n in nodes {
         let knows = |status: &NodeStatus| status.whoami.state_version >= version;
-        stage.observer(n).await.await_status("it knows of the change", knows).await;
+        fixture.observer(n).await.await_status("it knows of the change", knows).await;
     }
 }
 
@@ -45,21 +45,21 @@ async fn fill(client: &Caller, bucket: BucketId) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_brings_it_back() {
-    let stage = Stage::new();
-    let mut processes: Vec<_> = (1..=3).map(|n| stage.spawn(n)).collect();
-    stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    let mut processes: Vec<_> = (1..=3).map(|n| fixture.spawn(n)).collect();
+    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    let client = fixture.client(1).await;
     let default = client.bucket().await;
     fill(&client, default).await;
 
     let an_hour = BucketPatch { time_to_live_ms: Some(Some(3_600_000)), ..BucketPatch::default() };
-    let sessions = make(&stage, "sessions", an_hour).await;
-    until_all_know(&stage, &[1, 2, 3]).await;
+    let sessions = make(&fixture, "sessions", an_hour).await;
+    until_all_know(&fixture, &[1, 2, 3]).await;
     fill(&client, sessions).await;
     let got = client.get(sessions, "key-0").await.unwrap();
     let session = &got.siblings[0];
     assert!(session.expires_ms.unwrap().abs_diff(session.wall_ms + 3_600_000) <= 5_000, "{session:?}");
-    let short = crate::stage::put(sessions, "key-1", Some("gone in a moment"), None);
+    let short = crate::fixture::put(sessions, "key-1", Some("gone in a moment"), None);
     let short = Put { time_to_live_ms: Some(1), context: Some(got.context), ..short };
     let foreign = client.request(Verb::Put(short.clone())).await;
     assert_eq!(foreign, Err(Failure::ContextForeign));
@@ -67,42 +67,42 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
     let written = client.request(Verb::Put(Put { context, ..short })).await;
     assert!(matches!(written, Ok(Answer::Written(_))), "{written:?}");
     while !client.get(sessions, "key-1").await.unwrap().siblings.is_empty() {
-        crate::stage::pause().await;
+        crate::fixture::pause().await;
     }
     for n in 1..=3 {
         let all = |status: &NodeStatus| status.store.records == 2 * KEYS;
-        stage.observer(n).await.await_status("it has every record", all).await;
+        fixture.observer(n).await.await_status("it has every record", all).await;
     }
 
     processes[2].kill_9();
     let context = Some(client.get(sessions, "key-2").await.unwrap().context);
     client.put(sessions, "key-2", Some("for who is away"), context).await.unwrap();
     let deleted =
-        admin(&stage, 2).await.ask::<_, AdminResult>(&Admin::DeleteBucket { bucket: sessions }).await;
+        admin(&fixture, 2).await.ask::<_, AdminResult>(&Admin::DeleteBucket { bucket: sessions }).await;
     assert!(matches!(deleted, Ok(Done::BucketDeleted { .. })), "{deleted:?}");
-    until_all_know(&stage, &[2, 1]).await;
+    until_all_know(&fixture, &[2, 1]).await;
     assert_eq!(client.get(sessions, "key-3").await, Err(Failure::UnknownBucket));
     let left = |status: &NodeStatus| status.store.records == KEYS && status.store.hints == 0;
     // The store has let a record go a moment before the node counts it.
     let gone = |status: &NodeStatus| left(status) && status.counters.dropped_records >= KEYS;
     for n in 1..=2 {
-        stage.observer(n).await.await_status("what was in it is gone, and counted", gone).await;
+        fixture.observer(n).await.await_status("what was in it is gone, and counted", gone).await;
     }
 
-    processes[2] = stage.spawn(3);
-    let observer = stage.observer(3).await;
+    processes[2] = fixture.spawn(3);
+    let observer = fixture.observer(3).await;
     let dropped = |status: &NodeStatus| left(status) && status.counters.dropped_records == KEYS;
     observer.await_status("it drops what it had of it", dropped).await;
     observer.await_status("it is compared", |s| s.partitions_compared == s.partitions_owned).await;
     for n in 1..=3 {
-        let status = stage.observer(n).await.status().await;
+        let status = fixture.observer(n).await.status().await;
         assert!(left(&status), "node {n}: {:?}", status.store);
     }
     // Nor does its name.
-    let again = make(&stage, "sessions", BucketPatch::default()).await;
+    let again = make(&fixture, "sessions", BucketPatch::default()).await;
     assert_ne!(again, sessions);
-    until_all_know(&stage, &[1, 2, 3]).await;
-    let through = stage.client(3).await;
+    until_all_know(&fixture, &[1, 2, 3]).await;
+    let through = fixture.client(3).await;
     for n in 0..KEYS {
         let key = format!("key-{n}");
         assert_eq!(through.value(again, &key).await, None);
@@ -132,12 +132,12 @@ async fn listed(client: &Caller, bucket: BucketId, limit: u32) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_listed_to_the_last_whatever_lies_between_them_in_other_buckets() {
-    let stage = Stage::new();
-    let _one = stage.alone().await;
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    let _one = fixture.alone().await;
+    let client = fixture.client(1).await;
     let default = client.bucket().await;
-    let carts = make(&stage, "carts", BucketPatch::default()).await;
-    let empty = make(&stage, "empty", BucketPatch::default()).await;
+    let carts = make(&fixture, "carts", BucketPatch::default()).await;
+    let empty = make(&fixture, "empty", BucketPatch::default()).await;
     fill(&client, default).await;
     fill(&client, carts).await;
     let mut wanted: Vec<String> = (0..KEYS).map(|n| format!("key-{n}")).collect();

@@ -6,18 +6,18 @@ use shared::wire::admin::Done;
 use shared::wire::client::{Response, Verb};
 use shared::wire::look::Liveness;
 
-use crate::stage::{Stage, put, request};
+use crate::fixture::{Fixture, put, request};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn three_nodes_become_a_cluster_that_keeps_what_it_is_told() {
-    let stage = Stage::new();
-    let (one, two, three) = (stage.start(1).await, stage.start(2).await, stage.start(3).await);
-    let waiting = stage.observer(2).await.whoami().await;
+    let fixture = Fixture::new();
+    let (one, two, three) = (fixture.start(1).await, fixture.start(2).await, fixture.start(3).await);
+    let waiting = fixture.observer(2).await.whoami().await;
     assert_eq!((waiting.name.as_str(), waiting.state_version), ("node-2", None));
     assert_eq!(waiting.program, env!("CARGO_PKG_VERSION"));
-    assert_eq!(stage.found(&[1, 2, 3], Quorum::DEFAULT).await, Ok(Done::Initialised { version: 1 }));
+    assert_eq!(fixture.found(&[1, 2, 3], Quorum::DEFAULT).await, Ok(Done::Initialised { version: 1 }));
 
-    let (first, second) = (stage.client(1).await, stage.client(2).await);
+    let (first, second) = (fixture.client(1).await, fixture.client(2).await);
     let bucket = first.bucket().await;
     let written = first.put(bucket, "cart", Some("apples"), None).await.unwrap();
     assert_eq!((written.siblings, written.fallbacks), (1, 0));
@@ -25,7 +25,7 @@ async fn three_nodes_become_a_cluster_that_keeps_what_it_is_told() {
 
     let seen = second.get(bucket, "cart").await.unwrap();
     second.put(bucket, "cart", Some("pears"), Some(seen.context)).await.unwrap();
-    let third = stage.client(3).await;
+    let third = fixture.client(3).await;
     assert_eq!(third.value(bucket, "cart").await.as_deref(), Some("pears"));
 
     let seen = third.get(bucket, "cart").await.unwrap();
@@ -38,10 +38,10 @@ async fn three_nodes_become_a_cluster_that_keeps_what_it_is_told() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn writes_that_saw_nothing_of_each_other_are_both_kept() {
-    let stage = Stage::new();
-    let _nodes = [stage.start(1).await, stage.start(2).await, stage.start(3).await];
-    stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
-    let (first, second) = (stage.client(1).await, stage.client(2).await);
+    let fixture = Fixture::new();
+    let _nodes = [fixture.start(1).await, fixture.start(2).await, fixture.start(3).await];
+    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    let (first, second) = (fixture.client(1).await, fixture.client(2).await);
     let bucket = first.bucket().await;
     first.put(bucket, "cart", Some("apples"), None).await.unwrap();
     let written = second.put(bucket, "cart", Some("pears"), None).await.unwrap();
@@ -55,14 +55,14 @@ async fn writes_that_saw_nothing_of_each_other_are_both_kept() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_is_away_is_written_around_and_gets_its_hints_when_it_is_back() {
-    let stage = Stage::new();
-    let _one = stage.start(1).await;
-    let _two = stage.start(2).await;
-    let three = stage.start(3).await;
-    stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    let _one = fixture.start(1).await;
+    let _two = fixture.start(2).await;
+    let three = fixture.start(3).await;
+    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    let client = fixture.client(1).await;
     let bucket = client.bucket().await;
-    let (first, second) = (stage.observer(1).await, stage.observer(2).await);
+    let (first, second) = (fixture.observer(1).await, fixture.observer(2).await);
 
     drop(three);
     for n in 0..20 {
@@ -76,16 +76,16 @@ async fn a_node_that_is_away_is_written_around_and_gets_its_hints_when_it_is_bac
     let mut kept = 0;
     while kept < 20 {
         kept = first.status().await.store.hints + second.status().await.store.hints;
-        crate::stage::pause().await;
+        crate::fixture::pause().await;
     }
 
-    let _three = stage.start(3).await;
-    let third = stage.observer(3).await;
+    let _three = fixture.start(3).await;
+    let third = fixture.observer(3).await;
     third.await_status("node 3 has everything", |status| status.store.records == 20).await;
     for observer in [&first, &second] {
         observer.await_status("no hints are left", |status| status.store.hints == 0).await;
     }
-    let reader = stage.client(3).await;
+    let reader = fixture.client(3).await;
     for n in 0..20 {
         assert_eq!(
             reader.value(bucket, &format!("key-{n}")).await.as_deref(),
@@ -96,11 +96,11 @@ async fn a_node_that_is_away_is_written_around_and_gets_its_hints_when_it_is_bac
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
-    let stage = Stage::new();
-    let one = stage.start(1).await;
-    let others = [stage.start(2).await, stage.start(3).await];
-    stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    let one = fixture.start(1).await;
+    let others = [fixture.start(2).await, fixture.start(3).await];
+    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     drop(others);
 
@@ -111,7 +111,7 @@ async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
         client.ask::<_, Response>(&lonely),
         async {
             while client.connection.asks_under_way() == 0 {
-                crate::stage::pause().await;
+                crate::fixture::pause().await;
             }
             one.stop().await
         },
@@ -120,7 +120,7 @@ async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
             loop {
                 match client.get(bucket, "key").await {
                     Err(failure @ Failure::Stopping { .. }) => break failure,
-                    _ => crate::stage::pause().await,
+                    _ => crate::fixture::pause().await,
                 }
             }
         },
@@ -132,30 +132,32 @@ async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_that_was_wholly_down_comes_back_by_itself() {
-    let stage = Stage::new();
-    let nodes = [stage.start(1).await, stage.start(2).await, stage.start(3).await];
-    stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    let nodes = [fixture.start(1).await, fixture.start(2).await, fixture.start(3).await];
+    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     client.put(bucket, "kept", Some("over the night"), None).await.unwrap();
     for daemon in nodes {
         daemon.stop().await.unwrap();
     }
 
-    let _nodes = [stage.start(1).await, stage.start(2).await, stage.start(3).await];
-    let observer = stage.observer(2).await;
+    let _nodes = [fixture.start(1).await, fixture.start(2).await, fixture.start(3).await];
+    let observer = fixture.observer(2).await;
     assert_eq!(observer.whoami().await.state_version, Some(1));
     observer
         .await_status("every partition is compared", |status| {
             status.partitions_owned > 0 && status.partitions_compared == status.partitions_owned
         })
         .await;
-    let client = stage.client(2).await;
+    let client = fixture.client(2).await;
     // The others may still be comparing: their answers count a moment later.
     let value = loop {
         match client.get(bucket, "kept").await {
             Ok(got) => break got.siblings,
-            Err(Failure::QuorumNotMet { .. } | Failure::DeadlinePassed { .. }) => crate::stage::pause().await,
+            Err(Failure::QuorumNotMet { .. } | Failure::DeadlinePassed { .. }) => {
+                crate::fixture::pause().await;
+            }
             Err(other) => panic!("{other}"),
         }
     };
@@ -165,12 +167,12 @@ async fn a_cluster_that_was_wholly_down_comes_back_by_itself() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_belongs_to_a_cluster_is_not_founded_into_another() {
-    let stage = Stage::new();
-    let _nodes = [stage.start(1).await, stage.start(2).await];
-    stage.found(&[2], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
-    let members = [stage.observer(1).await.whoami().await, stage.observer(2).await.whoami().await];
-    assert_eq!(members[1].address, stage.address(2));
-    let failure = stage.found_with(1, &members, Quorum::new(2, 1, 2).unwrap()).await.unwrap_err();
+    let fixture = Fixture::new();
+    let _nodes = [fixture.start(1).await, fixture.start(2).await];
+    fixture.found(&[2], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    let members = [fixture.observer(1).await.whoami().await, fixture.observer(2).await.whoami().await];
+    assert_eq!(members[1].address, fixture.address(2));
+    let failure = fixture.found_with(1, &members, Quorum::new(2, 1, 2).unwrap()).await.unwrap_err();
     assert!(failure.to_string().contains("node-2"), "{failure}");
-    assert_eq!(stage.observer(1).await.whoami().await.state_version, None);
+    assert_eq!(fixture.observer(1).await.whoami().await.state_version, None);
 }

@@ -8,20 +8,20 @@ use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::Signal;
 use shared::quorum::Quorum;
 
-use crate::stage::{Process, Stage};
+use crate::fixture::{Fixture, Process};
 
 /// The node serves, takes new certificates, which it logs, serves on, and stops.
-async fn lives_and_stops(stage: &Stage, mut node: Process) {
-    stage.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
-    let client = stage.client(1).await;
+async fn lives_and_stops(fixture: &Fixture, mut node: Process) {
+    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     client.put(bucket, "key", Some("value"), None).await.unwrap();
-    let serial = stage.write_certificate(1);
+    let serial = fixture.write_certificate(1);
     drop(serial);
-    let before = stage.observer(1).await.whoami().await.serial;
+    let before = fixture.observer(1).await.whoami().await.serial;
     node.signal(Signal::HUP);
-    while stage.observer(1).await.whoami().await.serial == before {
-        crate::stage::pause().await;
+    while fixture.observer(1).await.whoami().await.serial == before {
+        crate::fixture::pause().await;
     }
     assert_eq!(client.value(bucket, "key").await.as_deref(), Some("value"));
     node.signal(Signal::TERM);
@@ -30,30 +30,30 @@ async fn lives_and_stops(stage: &Stage, mut node: Process) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_on_a_full_disk_does_not_end_a_node() {
-    let stage = Stage::new();
+    let fixture = Fixture::new();
     let full = File::options().write(true).open("/dev/full").unwrap();
-    let node = stage.spawn_logging_to(1, full);
-    lives_and_stops(&stage, node).await;
+    let node = fixture.spawn_logging_to(1, full);
+    lives_and_stops(&fixture, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reader_of_the_log_that_goes_away_does_not_end_a_node() {
-    let stage = Stage::new();
+    let fixture = Fixture::new();
     let (reader, writer) = std::io::pipe().unwrap();
-    let node = stage.spawn_logging_to(1, writer);
+    let node = fixture.spawn_logging_to(1, writer);
     let mut first = String::new();
     BufReader::new(reader).read_line(&mut first).unwrap();
     assert!(first.contains("node-1"), "{first}");
-    lives_and_stops(&stage, node).await;
+    lives_and_stops(&fixture, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reader_of_the_log_that_stands_still_does_not_hold_up_a_node() {
-    let stage = Stage::new();
+    let fixture = Fixture::new();
     let (mut reader, mut writer) = std::io::pipe().unwrap();
     let filled = fill(&mut writer);
-    let node = stage.spawn_logging_to(1, writer);
-    lives_and_stops(&stage, node).await;
+    let node = fixture.spawn_logging_to(1, writer);
+    lives_and_stops(&fixture, node).await;
     // What it could not write in time is gone with it.
     let mut read = Vec::new();
     reader.read_to_end(&mut read).unwrap();
@@ -62,11 +62,11 @@ async fn a_reader_of_the_log_that_stands_still_does_not_hold_up_a_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_was_said_while_a_reader_slept_reaches_it_when_it_wakes() {
-    let stage = Stage::new();
+    let fixture = Fixture::new();
     let (mut reader, mut writer) = std::io::pipe().unwrap();
     let filled = fill(&mut writer);
-    let mut node = stage.spawn_logging_to(1, writer);
-    stage.observer(1).await;
+    let mut node = fixture.spawn_logging_to(1, writer);
+    fixture.observer(1).await;
     let mut read = vec![0; filled];
     reader.read_exact(&mut read).unwrap();
     let mut first = String::new();

@@ -6,7 +6,7 @@ use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 use shared::quorum::Quorum;
 use shared::wire::client::Response;
 
-use crate::stage::{Stage, request};
+use crate::fixture::{Fixture, request};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
@@ -14,21 +14,21 @@ const WRITERS: usize = 16;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_acknowledged_is_gone_after_kill_9() {
-    let stage = Arc::new(Stage::new());
-    let mut process = stage.spawn(1);
-    stage.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
-    let bucket = stage.client(1).await.bucket().await;
+    let fixture = Arc::new(Fixture::new());
+    let mut process = fixture.spawn(1);
+    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    let bucket = fixture.client(1).await.bucket().await;
     let mut acknowledged = Vec::new();
     for round in 0..3 {
-        let boot = stage.observer(1).await.whoami().await.boot;
+        let boot = fixture.observer(1).await.whoami().await.boot;
         let acked = Arc::new(Mutex::new(Vec::new()));
         let mut writers = JoinSet::new();
         for writer in 0..WRITERS {
-            let (client, acked) = (stage.client(1).await, Arc::clone(&acked));
+            let (client, acked) = (fixture.client(1).await, Arc::clone(&acked));
             writers.spawn(async move {
                 for n in 0.. {
                     let key = format!("round-{round}-writer-{writer}-{n}");
-                    let put = crate::stage::put(bucket, &key, Some(&key), None);
+                    let put = crate::fixture::put(bucket, &key, Some(&key), None);
                     let put = request(shared::wire::client::Verb::Put(put));
                     // The node is gone: whether this one was written is unknown, and nobody was told that it was.
                     let Ok(response) = client.try_ask::<_, Response>(&put).await else {
@@ -40,7 +40,7 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
             });
         }
         while acked.lock().await.len() < 300 {
-            crate::stage::pause().await;
+            crate::fixture::pause().await;
         }
         process.kill_9();
         // A link takes its time to notice that the other end is gone; the writers need not wait for it.
@@ -50,11 +50,11 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
         }
         acknowledged.append(&mut *acked.lock().await);
 
-        process = stage.spawn(1);
-        let observer = stage.observer(1).await;
+        process = fixture.spawn(1);
+        let observer = fixture.observer(1).await;
         assert!(observer.whoami().await.boot > boot);
         observer.await_status("it is whole", |s| s.partitions_compared == s.partitions_owned).await;
-        let client = stage.client(1).await;
+        let client = fixture.client(1).await;
         for key in &acknowledged {
             assert_eq!(client.value(bucket, key).await.as_deref(), Some(key.as_str()), "in round {round}");
         }
@@ -65,61 +65,61 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_killed_member_comes_back_and_gets_what_it_missed() {
-    let stage = Stage::new();
-    let _others = [stage.spawn(1), stage.spawn(2)];
-    let mut third = stage.spawn(3);
-    stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    let _others = [fixture.spawn(1), fixture.spawn(2)];
+    let mut third = fixture.spawn(3);
+    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     third.kill_9();
     for n in 0..50 {
         client.put(bucket, &format!("key-{n}"), Some("value"), None).await.unwrap();
     }
-    let _third = stage.spawn(3);
-    let observer = stage.observer(3).await;
+    let _third = fixture.spawn(3);
+    let observer = fixture.observer(3).await;
     observer.await_status("it has what it missed", |status| status.store.records == 50).await;
     for n in [1, 2] {
-        let observer = stage.observer(n).await;
+        let observer = fixture.observer(n).await;
         observer.await_status("no hints are left", |status| status.store.hints == 0).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn told_to_stop_it_finishes_what_is_under_way_and_exits_0() {
-    let stage = Arc::new(Stage::new());
-    let mut process = stage.spawn(1);
-    stage.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
-    let client = stage.client(1).await;
+    let fixture = Arc::new(Fixture::new());
+    let mut process = fixture.spawn(1);
+    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    let client = fixture.client(1).await;
     let bucket = client.bucket().await;
     client.put(bucket, "key", Some("value"), None).await.unwrap();
     process.signal(Signal::INT);
     assert_eq!(process.code().await, Some(0));
 
-    let _process = stage.spawn(1);
-    stage
+    let _process = fixture.spawn(1);
+    fixture
         .observer(1)
         .await
         .await_status("it is whole", |s| s.partitions_compared == s.partitions_owned)
         .await;
-    assert_eq!(stage.client(1).await.value(bucket, "key").await.as_deref(), Some("value"));
+    assert_eq!(fixture.client(1).await.value(bucket, "key").await.as_deref(), Some("value"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_ends_when_it_is_told_to_though_its_disk_does_not_answer() {
-    let stage = Stage::new();
-    let mut node = stage.spawn(1);
-    let file = stage.folder(1).join("data/BOOT");
+    let fixture = Fixture::new();
+    let mut node = fixture.spawn(1);
+    let file = fixture.folder(1).join("data/BOOT");
     while !file.exists() {
-        crate::stage::pause().await;
+        crate::fixture::pause().await;
     }
     node.kill_9();
     // Whoever opens a pipe waits until somebody opens its other end: here nobody does.
     std::fs::remove_file(&file).unwrap();
     assert!(std::process::Command::new("mkfifo").arg(&file).status().unwrap().success());
-    let mut node = stage.spawn(1);
+    let mut node = fixture.spawn(1);
     // It hears signals from before it opens its store, and has its address then.
-    while std::net::UdpSocket::bind(stage.address(1)).is_ok() {
-        crate::stage::pause().await;
+    while std::net::UdpSocket::bind(fixture.address(1)).is_ok() {
+        crate::fixture::pause().await;
     }
     node.signal(Signal::TERM);
     assert_eq!(node.code().await, Some(0));
@@ -127,11 +127,11 @@ async fn a_node_ends_when_it_is_told_to_though_its_disk_does_not_answer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() {
-    let stage = Stage::new();
-    stage.configure_store(1, "memtable_bytes = 65536\n");
-    let mut node = stage.spawn(1);
-    stage.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    fixture.configure_store(1, "memtable_bytes = 65536\n");
+    let mut node = fixture.spawn(1);
+    fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
+    let client = fixture.client(1).await;
     let (bucket, value) = (client.bucket().await, "x".repeat(30_000));
     let keys: Vec<String> = (0..40).map(|n| format!("key-{n}")).collect();
     for key in &keys {
@@ -140,28 +140,28 @@ async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() 
     node.signal(Signal::TERM);
     assert_eq!(node.code().await, Some(0));
 
-    let mut node = stage.spawn(1);
-    let observer = stage.observer(1).await;
+    let mut node = fixture.spawn(1);
+    let observer = fixture.observer(1).await;
     observer.await_status("it is whole", |s| s.partitions_compared == s.partitions_owned).await;
-    let client = stage.client(1).await;
+    let client = fixture.client(1).await;
     let pid = Pid::from_child(&node.0);
     let most = getrlimit(Resource::Nofile).maximum;
     let before = prlimit(Some(pid), Resource::Nofile, Rlimit { current: Some(4), maximum: most }).unwrap();
     assert_eq!(before.current, before.maximum, "it has raised its limit as far as it may");
     for key in &keys {
         // Tables that were not read yet have to be opened.
-        if client.try_ask::<_, Response>(&request(crate::stage::get(bucket, key))).await.is_err() {
+        if client.try_ask::<_, Response>(&request(crate::fixture::get(bucket, key))).await.is_err() {
             break;
         }
     }
     assert_eq!(node.code().await, Some(5));
-    let log = stage.log(1);
+    let log = fixture.log(1);
     assert!(log.contains("Too many open files") && log.contains("raise the limit of open files"), "{log}");
     assert!(!log.contains("damaged") && !log.contains("directory"), "{log}");
 
-    let _node = stage.spawn(1);
-    let client = stage.client(1).await;
-    stage
+    let _node = fixture.spawn(1);
+    let client = fixture.client(1).await;
+    fixture
         .observer(1)
         .await
         .await_status("it is whole", |s| s.partitions_compared == s.partitions_owned)

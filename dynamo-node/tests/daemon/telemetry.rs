@@ -10,7 +10,7 @@ use shared::wire::Plane;
 use shared::wire::look::{Liveness, Look, LookResult, Seen};
 use shared::wire::telemetry::{Histogram, Page, Resolution, Sample, Since, Start};
 
-use crate::stage::{Caller, PATIENCE, Stage, name};
+use crate::fixture::{Caller, Fixture, PATIENCE, name};
 use tokio::time::Instant;
 
 const EVERYTHING: Since = Since { resolution: Resolution::Second, start: Start::Oldest };
@@ -42,7 +42,7 @@ impl Follower {
             let page = ask(&self.observer, self.since).await;
             self.since = page.next();
             self.samples.extend(page.unpack().unwrap());
-            crate::stage::pause().await;
+            crate::fixture::pause().await;
         }
     }
 
@@ -57,12 +57,12 @@ fn puts(samples: &[Sample]) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn puts_and_gets_are_seen_by_kind_rank_peer_range_and_key() {
-    let stage = Stage::new();
-    let _nodes = [stage.start(1).await, stage.start(2).await, stage.start(3).await];
-    stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
-    let client = stage.client(1).await;
+    let fixture = Fixture::new();
+    let _nodes = [fixture.start(1).await, fixture.start(2).await, fixture.start(3).await];
+    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    let client = fixture.client(1).await;
     let bucket = client.bucket().await;
-    let mut follower = Follower::new(stage.observer(1).await);
+    let mut follower = Follower::new(fixture.observer(1).await);
     for n in 0..30 {
         let key = if n % 3 == 0 { format!("key-{n}") } else { "hot".to_owned() };
         client.put(bucket, &key, Some("0123456789"), None).await.unwrap();
@@ -94,14 +94,14 @@ async fn puts_and_gets_are_seen_by_kind_rank_peer_range_and_key() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_second_has_its_number_and_says_how_things_stand() {
-    let stage = Stage::new();
-    let _one = stage.start(1).await;
-    let two = stage.start(2).await;
-    let _three = stage.start(3).await;
-    let mut follower = Follower::new(stage.observer(1).await);
+    let fixture = Fixture::new();
+    let _one = fixture.start(1).await;
+    let two = fixture.start(2).await;
+    let _three = fixture.start(3).await;
+    let mut follower = Follower::new(fixture.observer(1).await);
     follower.until("a second of waiting", |samples| !samples.is_empty()).await;
     assert_eq!(follower.samples[0].state, None);
-    stage.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
+    fixture.found(&[1, 2, 3], Quorum::DEFAULT).await.unwrap();
     let state_of = |sample: &Sample| sample.state.clone().filter(|state| state.partitions_owned > 0);
     follower
         .until("a second as a member", |samples| samples.iter().any(|sample| state_of(sample).is_some()))
@@ -126,9 +126,9 @@ async fn every_second_has_its_number_and_says_how_things_stand() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ten_seconds_are_there_when_they_are_over() {
-    let stage = Stage::new();
-    let _one = stage.alone().await;
-    let mut follower = Follower::new(stage.observer(1).await);
+    let fixture = Fixture::new();
+    let _one = fixture.alone().await;
+    let mut follower = Follower::new(fixture.observer(1).await);
     follower.since.resolution = Resolution::Ten;
     follower.until("the first ten seconds", |samples| !samples.is_empty()).await;
     let ten = &follower.samples[0];
@@ -138,9 +138,9 @@ async fn ten_seconds_are_there_when_they_are_over() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn seconds_in_which_a_process_was_frozen_are_missing() {
-    let stage = Stage::new();
-    let process = stage.spawn(1);
-    let mut follower = Follower::new(stage.observer(1).await);
+    let fixture = Fixture::new();
+    let process = fixture.spawn(1);
+    let mut follower = Follower::new(fixture.observer(1).await);
     follower.until("a first second", |samples| !samples.is_empty()).await;
     process.signal(Signal::STOP);
     // Three seconds contain two whole ones, wherever they begin.
@@ -156,16 +156,16 @@ async fn seconds_in_which_a_process_was_frozen_are_missing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_may_not_look_at_telemetry() {
-    let stage = Stage::new();
-    let _one = stage.alone().await;
-    let client = stage.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
+    let fixture = Fixture::new();
+    let _one = fixture.alone().await;
+    let client = fixture.caller(1, &Subject::Client(name("carl")), Plane::Look).await;
     let refused = client.ask::<_, LookResult>(&Look::Telemetry(EVERYTHING)).await;
     assert!(
         matches!(&refused, Err(Failure::NotAuthorised { reason }) if reason.contains("telemetry")),
         "{refused:?}"
     );
     for subject in [Subject::Admin(name("alice")), Subject::Operator(name("olga"))] {
-        let page = ask(&stage.caller(1, &subject, Plane::Look).await, EVERYTHING).await;
+        let page = ask(&fixture.caller(1, &subject, Plane::Look).await, EVERYTHING).await;
         assert_eq!(page.resolution, Resolution::Second);
     }
 }

@@ -10,7 +10,7 @@ use crate::theme::Role;
 use crate::ui::Ui;
 use crate::widget::paint::{fit, tint, width};
 
-type Line = (String, Role);
+type StyledText = (String, Role);
 
 /// What passes the filter.
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a Finding> {
@@ -73,7 +73,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
         return;
     }
     let chosen = canvas.ui.line;
-    let paragraph = |(place, finding): (usize, &Finding)| -> Vec<Line> {
+    let paragraph = |(place, finding): (usize, &Finding)| -> Vec<StyledText> {
         let details = finding
             .details
             .iter()
@@ -81,7 +81,8 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
             .flat_map(|line| wrapped("     ", line, area.width, Role::Dim));
         headline(finding, area.width).into_iter().chain(steps(finding, area.width)).chain(details).collect()
     };
-    let paragraphs: Vec<Vec<Line>> = shown(canvas.model, canvas.ui).enumerate().map(paragraph).collect();
+    let paragraphs: Vec<Vec<StyledText>> =
+        shown(canvas.model, canvas.ui).enumerate().map(paragraph).collect();
     let height_from =
         |first: usize| paragraphs.iter().take(chosen + 1).skip(first).map(Vec::len).sum::<usize>();
     let first = (0..chosen).find(|first| height_from(*first) <= usize::from(left.height)).unwrap_or(chosen);
@@ -104,19 +105,19 @@ fn calm(model: &Model) -> &'static str {
     }
 }
 
-fn draw_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) {
+fn draw_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[StyledText]) {
     for (row, (text, role)) in (0..area.height).zip(lines) {
         canvas.line(below(area, row), text, *role);
     }
 }
 
-fn headline(finding: &Finding, columns: u16) -> Vec<Line> {
+fn headline(finding: &Finding, columns: u16) -> Vec<StyledText> {
     let lead = format!("{}{} ", if finding.symptom { "   " } else { " " }, sign(finding.severity));
     wrapped(&lead, &finding.text, columns, role(finding.severity))
 }
 
 /// A command that is too long goes on after a backslash, so that it can be pasted as it stands.
-fn steps(finding: &Finding, columns: u16) -> impl Iterator<Item = Line> {
+fn steps(finding: &Finding, columns: u16) -> impl Iterator<Item = StyledText> {
     finding.steps.iter().flat_map(move |step| {
         let pieces = pieces(&format!("   {step}"), columns.saturating_sub(1));
         let count = pieces.len();
@@ -127,7 +128,7 @@ fn steps(finding: &Finding, columns: u16) -> impl Iterator<Item = Line> {
     })
 }
 
-fn wrapped(lead: &str, text: &str, columns: u16, role: Role) -> Vec<Line> {
+fn wrapped(lead: &str, text: &str, columns: u16, role: Role) -> Vec<StyledText> {
     let leads = std::iter::once(lead.to_owned()).chain(std::iter::repeat(" ".repeat(lead.len())));
     leads
         .zip(pieces(text, columns.saturating_sub(width(lead))))

@@ -28,7 +28,7 @@ pub struct Help<'a> {
 }
 
 /// One line of it.
-enum Line<'a> {
+enum HelpLine<'a> {
     Heading(&'a str),
     Key(&'a str, &'a str),
     Note(&'a str),
@@ -49,18 +49,18 @@ impl Help<'_> {
         lines.saturating_sub(usize::from(inner.height))
     }
 
-    fn lines(&self) -> Vec<Line<'_>> {
+    fn lines(&self) -> Vec<HelpLine<'_>> {
         let mut lines = Vec::new();
         for (name, keys) in self.sections {
             if !lines.is_empty() {
-                lines.push(Line::Blank);
+                lines.push(HelpLine::Blank);
             }
-            lines.push(Line::Heading(name));
-            lines.extend(keys.iter().map(|(key, says)| Line::Key(key, says)));
+            lines.push(HelpLine::Heading(name));
+            lines.extend(keys.iter().map(|(key, says)| HelpLine::Key(key, says)));
         }
         if !self.notes.is_empty() {
-            lines.push(Line::Blank);
-            lines.extend(self.notes.iter().map(|note| Line::Note(note)));
+            lines.push(HelpLine::Blank);
+            lines.extend(self.notes.iter().map(|note| HelpLine::Note(note)));
         }
         lines
     }
@@ -80,22 +80,22 @@ impl Help<'_> {
         (count, wanted.min(inner.width))
     }
 
-    fn draw_line(&self, buf: &mut Buffer, place: Rect, line: &Line<'_>) {
+    fn draw_line(&self, buf: &mut Buffer, place: Rect, line: &HelpLine<'_>) {
         let cut = self.skin.glyphs.cut();
         match line {
-            Line::Heading(name) => {
+            HelpLine::Heading(name) => {
                 put(buf, place, (0, 0), name, self.skin.style(Role::Title));
             }
-            Line::Key(key, says) => {
+            HelpLine::Key(key, says) => {
                 let keys = self.key_width().min(place.width / 2);
                 put(buf, place, (0, 0), &shortened(key, keys, cut), self.skin.style(Role::Accent));
                 let says = shortened(says, place.width.saturating_sub(keys + 2), cut);
                 put(buf, place, (keys + 2, 0), &says, self.skin.style(Role::Text));
             }
-            Line::Note(note) => {
+            HelpLine::Note(note) => {
                 put(buf, place, (0, 0), &shortened(note, place.width, cut), self.skin.style(Role::Dim));
             }
-            Line::Blank => {}
+            HelpLine::Blank => {}
         }
     }
 }

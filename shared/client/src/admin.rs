@@ -104,14 +104,14 @@ mod tests {
     use dynamo_transport::Subject;
 
     use super::*;
-    use crate::stage::{Stage, brisk};
+    use crate::fixture::{Fixture, brisk};
 
     #[tokio::test]
     async fn the_next_is_asked_for_a_change_only_where_the_first_certainly_did_nothing() {
-        let stage = Stage::of(3);
+        let fixture = Fixture::of(3);
         let asked: Arc<Mutex<Vec<usize>>> = Arc::default();
         let heard = Arc::clone(&asked);
-        *stage.shared.admin.lock().unwrap() = Box::new(move |number, _| {
+        *fixture.shared.admin.lock().unwrap() = Box::new(move |number, _| {
             heard.lock().unwrap().push(number);
             Some(match number {
                 0 => Err(Failure::Stopping { node: "n1".into() }),
@@ -119,8 +119,8 @@ mod tests {
                 _ => Ok(Done::Set { version: 2 }),
             })
         });
-        let root = stage.credentials(&Subject::Admin("root".parse().unwrap()));
-        let admin = Administrator::connect_with(&stage.addresses(), &root, &brisk()).await.unwrap();
+        let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
+        let admin = Administrator::connect_with(&fixture.addresses(), &root, &brisk()).await.unwrap();
         let pause = Admin::Pause { pause: true };
         let error = admin.ask_first_of(admin.addresses(), &pause).await.unwrap_err();
         assert_eq!(error.to_string(), "somebody else was first");

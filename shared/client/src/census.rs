@@ -206,8 +206,8 @@ mod tests {
     use shared::wire::look::{Counters, StoreStatus};
 
     use super::*;
+    use crate::fixture::{Fixture, brisk};
     use crate::sample;
-    use crate::stage::{Stage, brisk};
 
     fn status(node: u64, address: SocketAddr) -> NodeStatus {
         NodeStatus {
@@ -279,12 +279,12 @@ mod tests {
 
     #[tokio::test]
     async fn whoever_died_a_moment_ago_is_given_up_once_others_see_it() {
-        let stage = Stage::of(3);
-        let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
-        let observer = Observer::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap();
+        let fixture = Fixture::of(3);
+        let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
+        let observer = Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap();
         let at: Vec<SocketAddr> = observer.addresses().to_vec();
         let told = at.clone();
-        *stage.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
+        *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
             (2, _) => None,
             (number, Look::Status) => {
                 Some(Ok(Seen::Status(Box::new(status(number as u64 + 1, told[number])))))

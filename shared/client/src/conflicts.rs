@@ -197,8 +197,8 @@ mod tests {
     use shared::wire::conflict::Cause;
 
     use super::*;
+    use crate::fixture::{Fixture, brisk, key};
     use crate::sample::BUCKET;
-    use crate::stage::{Stage, brisk, key};
 
     fn note(siblings: u32) -> ConflictNote {
         ConflictNote {
@@ -234,9 +234,9 @@ mod tests {
         ConflictsPage { conflicts, next: last.filter(|_| !is_last), uncompared: 0 }
     }
 
-    async fn observer(stage: &Stage) -> Observer {
-        let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
-        Observer::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap()
+    async fn observer(fixture: &Fixture) -> Observer {
+        let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
+        Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap()
     }
 
     async fn all(stream: &mut ConflictStream) -> Vec<KnownConflict> {
@@ -249,17 +249,17 @@ mod tests {
 
     #[tokio::test]
     async fn what_several_nodes_know_is_told_once_in_the_order_of_the_ring() {
-        let stage = Stage::of(2);
+        let fixture = Fixture::of(2);
         let keys = keys(9);
         let held = [
             keys.iter().step_by(2).map(|key| (key.clone(), 2)).collect::<Vec<_>>(),
             keys.iter().map(|key| (key.clone(), 3)).collect(),
         ];
-        *stage.shared.look.lock().unwrap() = Box::new(move |number, look| match look {
+        *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match look {
             Look::Conflicts(asked) => Some(Ok(Seen::Conflicts(Box::new(page(&held[number], &asked))))),
             _ => None,
         });
-        let observer = observer(&stage).await;
+        let observer = observer(&fixture).await;
         // Pages of two, so that they end at different places.
         let asked = ConflictsAsked { limit: 2, ..ConflictsAsked::all() };
         let mut stream = observer.conflicts_of_all(observer.addresses(), &asked);
@@ -273,11 +273,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_that_fails_is_named_and_one_that_goes_round_in_circles_is_left() {
-        let stage = Stage::of(2);
+        let fixture = Fixture::of(2);
         let keys = keys(3);
         let held: Vec<(Key, u32)> = keys.iter().map(|key| (key.clone(), 2)).collect();
         let first = Some((BUCKET, keys[0].clone()));
-        *stage.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
+        *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
             (0, Look::Conflicts(_)) => Some(Err(Failure::Waiting { node: "n1".into() })),
             (_, Look::Conflicts(asked)) => {
                 let page = ConflictsPage { next: first.clone(), uncompared: 4, ..page(&held, &asked) };
@@ -285,7 +285,7 @@ mod tests {
             }
             _ => None,
         });
-        let observer = observer(&stage).await;
+        let observer = observer(&fixture).await;
         let asked = ConflictsAsked { limit: 1, ..ConflictsAsked::all() };
         let mut stream = observer.conflicts_of_all(observer.addresses(), &asked);
         assert_eq!(all(&mut stream).await.len(), 2, "the page before, and the one that gets no further");

@@ -70,6 +70,8 @@ pub mod client;
 pub mod conflicts;
 pub mod error;
 pub mod findings;
+#[cfg(test)]
+mod fixture;
 pub mod health;
 pub mod keys;
 mod latency;
@@ -83,8 +85,6 @@ mod route;
 mod sample;
 pub mod settings;
 pub mod shell;
-#[cfg(test)]
-mod stage;
 #[cfg(test)]
 mod tests;
 mod throttle;

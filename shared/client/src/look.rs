@@ -419,12 +419,12 @@ mod tests {
     use shared::error::Failure;
 
     use super::*;
+    use crate::fixture::{Fixture, brisk};
     use crate::sample;
-    use crate::stage::{Stage, brisk};
 
-    async fn observer(stage: &Stage) -> Observer {
-        let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
-        Observer::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap()
+    async fn observer(fixture: &Fixture) -> Observer {
+        let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
+        Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap()
     }
 
     fn view(version: u64) -> ClusterView {
@@ -452,18 +452,18 @@ mod tests {
 
     #[tokio::test]
     async fn the_newest_view_counts_and_whoever_is_silent_is_not_waited_for() {
-        let stage = Stage::of(3);
-        *stage.shared.look.lock().unwrap() = Box::new(|number, _| match number {
+        let fixture = Fixture::of(3);
+        *fixture.shared.look.lock().unwrap() = Box::new(|number, _| match number {
             0 => Some(Ok(Seen::Cluster(Box::new(view(4))))),
             1 => Some(Ok(Seen::Cluster(Box::new(view(5))))),
             _ => None,
         });
-        let observer = observer(&stage).await;
+        let observer = observer(&fixture).await;
         let (newest, answered) = observer.newest_cluster(observer.addresses()).await.unwrap();
         assert_eq!(newest.version, 5);
         assert_eq!(answered, [observer.addresses()[1], observer.addresses()[0]]);
 
-        *stage.shared.look.lock().unwrap() =
+        *fixture.shared.look.lock().unwrap() =
             Box::new(|number, _| Some(Err(Failure::Waiting { node: format!("n{number}") })));
         let error = observer.newest_cluster(observer.addresses()).await.unwrap_err();
         assert!(matches!(error.failure(), Some(Failure::Waiting { .. })), "{error}");
@@ -471,10 +471,10 @@ mod tests {
 
     #[tokio::test]
     async fn the_next_is_asked_where_one_cannot_say_and_nobody_where_one_refuses() {
-        let stage = Stage::of(3);
+        let fixture = Fixture::of(3);
         let asked: Arc<Mutex<Vec<usize>>> = Arc::default();
         let heard = Arc::clone(&asked);
-        *stage.shared.look.lock().unwrap() = Box::new(move |number, _| {
+        *fixture.shared.look.lock().unwrap() = Box::new(move |number, _| {
             heard.lock().unwrap().push(number);
             match number {
                 0 => Some(Err(Failure::Waiting { node: "n1".into() })),
@@ -482,7 +482,7 @@ mod tests {
                 _ => Some(Err(Failure::Refused { reason: "no such zone".into() })),
             }
         });
-        let observer = observer(&stage).await;
+        let observer = observer(&fixture).await;
         let error = observer.plan_of_any(observer.addresses(), Vec::new()).await.unwrap_err();
         assert_eq!(error.to_string(), "no such zone");
         assert_eq!(*asked.lock().unwrap(), [0, 1, 2]);

@@ -26,10 +26,10 @@ use shared::wire::conflict::Circumstances;
 use shared::wire::look::{Look, Seen, Whoami};
 
 use crate::error::ClientError;
+use crate::fixture::{Fixture, Reply, brisk, default_bucket, hasty, key};
 use crate::options::{GetOptions, KeysOptions, PutOptions, UpdateOptions};
 use crate::sample;
 use crate::settings::Settings;
-use crate::stage::{Reply, Stage, brisk, default_bucket, hasty, key};
 use crate::{Administrator, Client, Observer};
 
 fn context() -> Context {
@@ -79,27 +79,27 @@ fn nodes(heard: &[(usize, Request)]) -> Vec<usize> {
 
 #[tokio::test]
 async fn a_request_goes_to_the_first_owner_directly() {
-    let stage = Stage::of(5);
-    stage.script_all(|_| Reply::Answer(written(1)));
-    let client = stage.client().await;
+    let fixture = Fixture::of(5);
+    fixture.script_all(|_| Reply::Answer(written(1)));
+    let client = fixture.client().await;
     for name in ["cart:1", "cart:2", "cart:3", "cart:4"] {
         put(&client, name).await.unwrap();
-        let (node, request) = stage.heard().pop().unwrap();
-        assert_eq!(node, stage.owners(&key(name))[0]);
+        let (node, request) = fixture.heard().pop().unwrap();
+        assert_eq!(node, fixture.owners(&key(name))[0]);
         assert!(
             matches!(request.verb, Verb::Put(put) if put.bucket == sample::BUCKET && put.key == key(name))
         );
     }
-    assert_eq!(stage.heard().len(), 4);
+    assert_eq!(fixture.heard().len(), 4);
 }
 
 #[tokio::test]
 async fn the_next_owner_is_asked_under_the_same_name_when_one_fails() {
-    let stage = Stage::of(3);
-    let owners = stage.owners(&key("cart"));
-    stage.script(owners[1], |_| Reply::Answer(written(1)));
-    put(&stage.client().await, "cart").await.unwrap();
-    let heard = stage.heard();
+    let fixture = Fixture::of(3);
+    let owners = fixture.owners(&key("cart"));
+    fixture.script(owners[1], |_| Reply::Answer(written(1)));
+    put(&fixture.client().await, "cart").await.unwrap();
+    let heard = fixture.heard();
     assert_eq!(nodes(&heard), owners[..2]);
     let ((_, first), (_, second)) = (&heard[0], &heard[1]);
     assert_eq!((first.id, first.sent_ms, &first.verb), (second.id, second.sent_ms, &second.verb));
@@ -108,94 +108,94 @@ async fn the_next_owner_is_asked_under_the_same_name_when_one_fails() {
 
 #[tokio::test]
 async fn two_requests_have_two_names() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Answer(written(1)));
-    let client = stage.client().await;
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Answer(written(1)));
+    let client = fixture.client().await;
     put(&client, "cart").await.unwrap();
     put(&client, "cart").await.unwrap();
-    let names: BTreeSet<_> = stage.heard().iter().map(|(_, request)| request.id).collect();
+    let names: BTreeSet<_> = fixture.heard().iter().map(|(_, request)| request.id).collect();
     assert_eq!(names.len(), 2);
 }
 
 #[tokio::test]
 async fn a_failure_that_will_not_change_is_not_tried_again() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Fail(Failure::ContextForged));
-    let error = put(&stage.client().await, "cart").await.unwrap_err();
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Fail(Failure::ContextForged));
+    let error = put(&fixture.client().await, "cart").await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("context-forged", Outcome::Unchanged));
-    assert_eq!(stage.heard().len(), 1);
+    assert_eq!(fixture.heard().len(), 1);
 }
 
 #[tokio::test]
 async fn every_owner_is_asked_in_every_round_before_a_quorum_is_given_up() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Fail(quorum_not_met()));
-    let error = put(&stage.client().await, "cart").await.unwrap_err();
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Fail(quorum_not_met()));
+    let error = put(&fixture.client().await, "cart").await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("quorum-not-met", Outcome::Unchanged));
-    let owners = stage.owners(&key("cart"));
-    assert_eq!(nodes(&stage.heard()), [owners.clone(), owners].concat());
+    let owners = fixture.owners(&key("cart"));
+    assert_eq!(nodes(&fixture.heard()), [owners.clone(), owners].concat());
     assert!(error.cause().unwrap().contains("n1: quorum not met: 1 of the 2"), "{error:?}");
 }
 
 #[tokio::test]
 async fn a_silent_owner_is_passed_by_and_asked_last_the_next_time() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Answer(written(1)));
-    let owners = stage.owners(&key("cart"));
-    stage.script(owners[0], |_| Reply::Silence);
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Answer(written(1)));
+    let owners = fixture.owners(&key("cart"));
+    fixture.script(owners[0], |_| Reply::Silence);
     let client = Client::connect_with(
-        &stage.addresses(),
-        &stage.client_credentials(),
+        &fixture.addresses(),
+        &fixture.client_credentials(),
         Settings { avoid_min: Duration::from_mins(1), avoid_max: Duration::from_mins(1), ..hasty() },
     )
     .await
     .unwrap();
     put(&client, "cart").await.unwrap();
-    let before = nodes(&stage.heard());
+    let before = nodes(&fixture.heard());
     assert_eq!(before[..2], owners[..2]);
     put(&client, "cart").await.unwrap();
-    assert_eq!(nodes(&stage.heard())[before.len()], owners[1], "the silent one is avoided");
+    assert_eq!(nodes(&fixture.heard())[before.len()], owners[1], "the silent one is avoided");
 }
 
 #[tokio::test]
 async fn a_slow_owner_is_still_listened_to_while_the_next_is_asked() {
-    let stage = Stage::of(3);
-    let owners = stage.owners(&key("cart"));
-    stage.script(owners[0], |_| Reply::Hold(written(1)));
-    stage.script(owners[1], |_| Reply::Release);
+    let fixture = Fixture::of(3);
+    let owners = fixture.owners(&key("cart"));
+    fixture.script(owners[0], |_| Reply::Hold(written(1)));
+    fixture.script(owners[1], |_| Reply::Release);
     let client =
-        Client::connect_with(&stage.addresses(), &stage.client_credentials(), hasty()).await.unwrap();
+        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), hasty()).await.unwrap();
     put(&client, "cart").await.unwrap();
-    assert_eq!(nodes(&stage.heard())[..2], owners[..2]);
+    assert_eq!(nodes(&fixture.heard())[..2], owners[..2]);
 }
 
 /// One node had been killed, and the two that were left said for a moment that they were too few. The client waited for the
 /// dead one, to the end of its time, without asking the others again.
 #[tokio::test]
 async fn a_silent_owner_does_not_keep_the_others_from_being_asked_again() {
-    let stage = Stage::of(3);
-    let owners = stage.owners(&key("cart"));
-    stage.script(owners[0], |_| Reply::Silence);
+    let fixture = Fixture::of(3);
+    let owners = fixture.owners(&key("cart"));
+    fixture.script(owners[0], |_| Reply::Silence);
     for &owner in &owners[1..] {
         let mut asked = 0;
-        stage.script(owner, move |_| {
+        fixture.script(owner, move |_| {
             asked += 1;
             if asked == 1 { Reply::Fail(quorum_not_met()) } else { Reply::Answer(written(1)) }
         });
     }
     let client =
-        Client::connect_with(&stage.addresses(), &stage.client_credentials(), hasty()).await.unwrap();
+        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), hasty()).await.unwrap();
     put(&client, "cart").await.unwrap();
-    assert_eq!(nodes(&stage.heard()), [owners[0], owners[1], owners[2], owners[1]]);
+    assert_eq!(nodes(&fixture.heard()), [owners[0], owners[1], owners[2], owners[1]]);
 }
 
 /// A node that was frozen confirmed nothing any more, and still had a whole second to answer.
 #[tokio::test]
 async fn a_node_that_is_not_heard_at_all_has_less_time_than_one_that_is_slow() {
-    let stage = Stage::of(3);
-    let owners = stage.owners(&key("cart"));
-    stage.script(owners[0], |_| Reply::Silence);
-    stage.script(owners[1], |_| Reply::Answer(written(1)));
+    let fixture = Fixture::of(3);
+    let owners = fixture.owners(&key("cart"));
+    fixture.script(owners[0], |_| Reply::Silence);
+    fixture.script(owners[1], |_| Reply::Answer(written(1)));
     let settings = Settings {
         timeout: Duration::from_hours(1),
         attempt_max: Duration::from_hours(1),
@@ -203,17 +203,17 @@ async fn a_node_that_is_not_heard_at_all_has_less_time_than_one_that_is_slow() {
         ..brisk()
     };
     let client =
-        Client::connect_with(&stage.addresses(), &stage.client_credentials(), settings).await.unwrap();
+        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
     let put = put(&client, "cart");
     tokio::time::timeout(Duration::from_secs(30), put).await.expect("it does not wait for an hour").unwrap();
-    assert_eq!(nodes(&stage.heard())[..2], owners[..2]);
+    assert_eq!(nodes(&fixture.heard())[..2], owners[..2]);
 }
 
 #[tokio::test]
 async fn a_write_whose_answers_are_lost_has_an_unknown_outcome_and_a_read_has_none() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Hang);
-    let client = stage.client().await;
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Hang);
+    let client = fixture.client().await;
     let error = put(&client, "cart").await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("outcome-unknown", Outcome::Unknown));
     let error = get(&client, "cart").await.unwrap_err();
@@ -222,44 +222,44 @@ async fn a_write_whose_answers_are_lost_has_an_unknown_outcome_and_a_read_has_no
 
 #[tokio::test]
 async fn one_lost_answer_keeps_the_outcome_unknown_whatever_the_others_say() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Fail(quorum_not_met()));
-    stage.script(stage.owners(&key("cart"))[0], |_| Reply::Hang);
-    let error = put(&stage.client().await, "cart").await.unwrap_err();
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Fail(quorum_not_met()));
+    fixture.script(fixture.owners(&key("cart"))[0], |_| Reply::Hang);
+    let error = put(&fixture.client().await, "cart").await.unwrap_err();
     assert_eq!(error.outcome(), Outcome::Unknown);
     assert!(error.cause().unwrap().contains("quorum not met"), "{error:?}");
 }
 
 #[tokio::test]
 async fn a_write_that_is_still_under_way_at_the_deadline_has_an_unknown_outcome() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Answer(written(1)));
-    let client = stage.client().await;
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Answer(written(1)));
+    let client = fixture.client().await;
     put(&client, "cart").await.unwrap();
-    let before = stage.heard().len();
-    stage.script_all(|_| Reply::Silence);
+    let before = fixture.heard().len();
+    fixture.script_all(|_| Reply::Silence);
     let options = PutOptions { timeout: Some(Duration::from_secs(1)), ..PutOptions::default() };
     let error = client.put(&default_bucket(), &key("cart"), Value::from("milk"), &options).await.unwrap_err();
     assert_eq!(error.outcome(), Outcome::Unknown);
-    let names: BTreeSet<_> = stage.heard()[before..].iter().map(|(_, request)| request.id).collect();
+    let names: BTreeSet<_> = fixture.heard()[before..].iter().map(|(_, request)| request.id).collect();
     assert_eq!(names.len(), 1, "one name, however often it was asked");
 }
 
 #[tokio::test]
 async fn an_unknown_outcome_is_cleared_up_by_asking_again_under_the_same_name() {
-    let stage = Stage::of(3);
-    let owners = stage.owners(&key("cart"));
-    stage.script(owners[0], |_| Reply::Fail(Failure::OutcomeUnknown { needed: 2, reached: 1 }));
-    stage.script(owners[1], |_| Reply::Answer(written(1)));
-    put(&stage.client().await, "cart").await.unwrap();
+    let fixture = Fixture::of(3);
+    let owners = fixture.owners(&key("cart"));
+    fixture.script(owners[0], |_| Reply::Fail(Failure::OutcomeUnknown { needed: 2, reached: 1 }));
+    fixture.script(owners[1], |_| Reply::Answer(written(1)));
+    put(&fixture.client().await, "cart").await.unwrap();
 }
 
 #[tokio::test]
 async fn a_reply_of_a_newer_state_has_the_map_fetched() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Answer(written(1)));
-    let client = stage.client().await;
-    stage.shared.map.lock().unwrap().version = 2;
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Answer(written(1)));
+    let client = fixture.client().await;
+    fixture.shared.map.lock().unwrap().version = 2;
     assert_eq!(client.map().version, 1);
     put(&client, "cart").await.unwrap();
     let followed = async {
@@ -272,15 +272,15 @@ async fn a_reply_of_a_newer_state_has_the_map_fetched() {
 
 #[tokio::test]
 async fn a_bucket_made_since_is_found_and_one_that_is_not_there_is_named_beside_those_that_look_like_it() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Answer(got(&[])));
-    let client = stage.client().await;
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Answer(got(&[])));
+    let client = fixture.client().await;
     let sessions = "sessions".parse().unwrap();
     let error = client.get(&sessions, &key("a"), &GetOptions::default()).await.unwrap_err();
     assert_eq!((error.code(), error.hint().unwrap().as_str()), ("unknown-bucket", "there is default"));
 
     {
-        let mut map = stage.shared.map.lock().unwrap();
+        let mut map = fixture.shared.map.lock().unwrap();
         map.version = 2;
         map.buckets.insert(BucketId(0xb1), Bucket::plain(sessions.clone()));
     }
@@ -291,23 +291,23 @@ async fn a_bucket_made_since_is_found_and_one_that_is_not_there_is_named_beside_
 
 #[tokio::test]
 async fn what_cannot_be_is_refused_before_anybody_is_asked() {
-    let stage = Stage::of(3);
-    let client = stage.client().await;
+    let fixture = Fixture::of(3);
+    let client = fixture.client().await;
     let four = GetOptions { r: Some(4), ..GetOptions::default() };
     let error = client.get(&default_bucket(), &key("a"), &four).await.unwrap_err();
     assert_eq!(error.to_string(), "r is out of range: r=4, and it lies between 1 and N=3");
     let long = Value::from(vec![0; 1025]);
     let error = client.put(&default_bucket(), &key("a"), long, &PutOptions::default()).await.unwrap_err();
     assert_eq!(error.code(), "value-too-long");
-    assert!(stage.heard().is_empty());
+    assert!(fixture.heard().is_empty());
 }
 
 #[tokio::test]
 async fn a_certificate_of_another_authority_or_role_is_not_authorised() {
-    let (stage, other) = (Stage::of(3), Stage::of(1));
-    let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
+    let (fixture, other) = (Fixture::of(3), Fixture::of(1));
+    let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
     for credentials in [other.client_credentials(), operator] {
-        let error = Client::connect_with(&stage.addresses(), &credentials, brisk()).await.unwrap_err();
+        let error = Client::connect_with(&fixture.addresses(), &credentials, brisk()).await.unwrap_err();
         assert_eq!(error.code(), "not-authorised", "{error:?}");
     }
 }
@@ -315,11 +315,11 @@ async fn a_certificate_of_another_authority_or_role_is_not_authorised() {
 #[tokio::test]
 async fn where_nobody_listens_no_node_is_reachable() {
     let deaf = UdpSocket::bind(("127.0.0.1", 0)).unwrap();
-    let stage = Stage::of(1);
+    let fixture = Fixture::of(1);
     let mut settings = brisk();
     settings.link.handshake_timeout = Duration::from_millis(200);
     let addresses = [deaf.local_addr().unwrap().to_string()];
-    let error = Client::connect_with(&addresses, &stage.client_credentials(), settings).await.unwrap_err();
+    let error = Client::connect_with(&addresses, &fixture.client_credentials(), settings).await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("no-node-reachable", Outcome::Unchanged));
     assert!(error.cause().unwrap().contains(&addresses[0]), "{error:?}");
 }
@@ -327,17 +327,17 @@ async fn where_nobody_listens_no_node_is_reachable() {
 #[tokio::test]
 async fn one_seed_that_is_up_is_enough() {
     let deaf = UdpSocket::bind(("127.0.0.1", 0)).unwrap();
-    let stage = Stage::of(3);
-    let addresses = [deaf.local_addr().unwrap().to_string(), stage.addresses()[2].clone()];
-    let client = Client::connect_with(&addresses, &stage.client_credentials(), hasty()).await.unwrap();
+    let fixture = Fixture::of(3);
+    let addresses = [deaf.local_addr().unwrap().to_string(), fixture.addresses()[2].clone()];
+    let client = Client::connect_with(&addresses, &fixture.client_credentials(), hasty()).await.unwrap();
     assert_eq!(client.map().members.len(), 3);
 }
 
 #[tokio::test]
 async fn an_update_merges_what_was_read_and_goes_round_again_while_others_write() {
-    let stage = Stage::of(3);
+    let fixture = Fixture::of(3);
     let puts = Arc::new(AtomicU32::new(0));
-    stage.script_all(move |request| match &request.verb {
+    fixture.script_all(move |request| match &request.verb {
         Verb::Get(_) if puts.load(Relaxed) == 0 => Reply::Answer(got(&["milk", "eggs"])),
         Verb::Get(_) => Reply::Answer(got(&["eggs+milk", "bread"])),
         Verb::Put(put) => {
@@ -346,7 +346,7 @@ async fn an_update_merges_what_was_read_and_goes_round_again_while_others_write(
         }
         _ => Reply::Silence,
     });
-    let client = stage.client().await;
+    let client = fixture.client().await;
     let merged = Arc::new(Mutex::new(Vec::new()));
     let done = client
         .update(&default_bucket(), &key("cart"), &UpdateOptions::default(), |siblings| {
@@ -368,12 +368,12 @@ async fn an_update_merges_what_was_read_and_goes_round_again_while_others_write(
 
 #[tokio::test]
 async fn an_update_that_has_nothing_to_change_writes_nothing() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Answer(got(&["milk"])));
-    let client = stage.client().await;
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Answer(got(&["milk"])));
+    let client = fixture.client().await;
     let options = UpdateOptions::default();
     assert_eq!(client.update(&default_bucket(), &key("cart"), &options, |_| None).await.unwrap(), None);
-    assert!(stage.heard().iter().all(|(_, request)| matches!(request.verb, Verb::Get(_))));
+    assert!(fixture.heard().iter().all(|(_, request)| matches!(request.verb, Verb::Get(_))));
 }
 
 fn whoami(number: usize) -> Whoami {
@@ -393,14 +393,14 @@ fn whoami(number: usize) -> Whoami {
 
 #[tokio::test]
 async fn an_onlooker_hears_who_answers_and_who_is_silent_in_order() {
-    let stage = Stage::of(3);
-    *stage.shared.look.lock().unwrap() = Box::new(|number, look| match look {
+    let fixture = Fixture::of(3);
+    *fixture.shared.look.lock().unwrap() = Box::new(|number, look| match look {
         Look::Whoami if number == 1 => None,
         Look::Whoami => Some(Ok(Seen::Whoami(whoami(number)))),
         _ => Some(Err(Failure::Waiting { node: format!("n{}", number + 1) })),
     });
-    let operator = stage.credentials(&Subject::Operator("observer".parse().unwrap()));
-    let observer = Observer::connect_with(&stage.addresses(), &operator, &brisk()).await.unwrap();
+    let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
+    let observer = Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap();
     let error = observer.find_map().await.unwrap_err();
     assert_eq!(error.code(), "waiting");
     // Everybody is connected by now; only the silent one takes its time.
@@ -416,10 +416,10 @@ async fn an_onlooker_hears_who_answers_and_who_is_silent_in_order() {
 
 #[tokio::test]
 async fn a_change_whose_answer_is_lost_has_an_unknown_outcome() {
-    let stage = Stage::of(1);
-    let administrator = stage.credentials(&Subject::Admin("root".parse().unwrap()));
-    let admin = Administrator::connect_with(&stage.addresses(), &administrator, &brisk()).await.unwrap();
-    let address = stage.addresses()[0].parse().unwrap();
+    let fixture = Fixture::of(1);
+    let administrator = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
+    let admin = Administrator::connect_with(&fixture.addresses(), &administrator, &brisk()).await.unwrap();
+    let address = fixture.addresses()[0].parse().unwrap();
     let init = Init {
         name: "test".parse().unwrap(),
         quorum: Quorum::new(1, 1, 1).unwrap(),
@@ -430,29 +430,29 @@ async fn a_change_whose_answer_is_lost_has_an_unknown_outcome() {
         buckets: Vec::new(),
         members: Vec::new(),
     };
-    *stage.shared.admin.lock().unwrap() =
+    *fixture.shared.admin.lock().unwrap() =
         Box::new(|_, _| Some(Err(Failure::Conflict { reason: "n1 belongs to a cluster".into() })));
     let error = admin.init(address, init.clone()).await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("conflict", Outcome::Unchanged));
-    *stage.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Initialised { version: 1 })));
+    *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Initialised { version: 1 })));
     assert_eq!(admin.init(address, init.clone()).await.unwrap(), 1);
-    *stage.shared.admin.lock().unwrap() = Box::new(|_, _| None);
+    *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| None);
     let error = admin.with_timeout(Duration::from_millis(500)).init(address, init).await.unwrap_err();
     assert_eq!(error.outcome(), Outcome::Unknown);
 }
 
 #[tokio::test]
 async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_else_is() {
-    let stage = Stage::speaking(Protocol::FIRST, 1);
-    *stage.shared.look.lock().unwrap() = Box::new(|number, _| Some(Ok(Seen::Whoami(whoami(number)))));
-    *stage.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Set { version: 2 })));
-    let address = stage.addresses()[0].parse().unwrap();
-    let root = stage.credentials(&Subject::Admin("root".parse().unwrap()));
-    let observer = Observer::connect_with(&stage.addresses(), &root, &brisk()).await.unwrap();
+    let fixture = Fixture::speaking(Protocol::FIRST, 1);
+    *fixture.shared.look.lock().unwrap() = Box::new(|number, _| Some(Ok(Seen::Whoami(whoami(number)))));
+    *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Set { version: 2 })));
+    let address = fixture.addresses()[0].parse().unwrap();
+    let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
+    let observer = Observer::connect_with(&fixture.addresses(), &root, &brisk()).await.unwrap();
     // It says nothing of what came later, whatever it would say to others.
     assert_eq!(observer.whoami(address).await.unwrap().speaks, Protocol::FIRST);
 
-    let admin = Administrator::connect_with(&stage.addresses(), &root, &brisk()).await.unwrap();
+    let admin = Administrator::connect_with(&fixture.addresses(), &root, &brisk()).await.unwrap();
     assert_eq!(admin.ask(address, &Admin::Pause { pause: true }).await.unwrap(), Done::Set { version: 2 });
     let error = admin.ask(address, &Admin::FinishUpgrade(Protocol::NEWEST)).await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("refused", Outcome::Unchanged));
@@ -461,32 +461,34 @@ async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_e
 
 #[tokio::test]
 async fn overload_is_waited_out_unless_the_client_tries_only_once() {
-    let stage = Stage::of(3);
+    let fixture = Fixture::of(3);
     let asked = Arc::new(AtomicU32::new(0));
-    stage.script_all(move |_| {
+    fixture.script_all(move |_| {
         if asked.fetch_add(1, Relaxed) < 15 { Reply::Overloaded } else { Reply::Answer(written(1)) }
     });
     let once = Settings { rounds_max: 1, ..brisk() };
-    let once = Client::connect_with(&stage.addresses(), &stage.client_credentials(), once).await.unwrap();
+    let once = Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), once).await.unwrap();
     let refused = put(&once, "cart").await.unwrap_err();
-    assert_eq!((refused.code(), refused.outcome(), stage.heard().len()), ("busy", Outcome::Unchanged, 3));
-    put(&stage.client().await, "cart").await.expect("it goes round five times, where other failures get two");
+    assert_eq!((refused.code(), refused.outcome(), fixture.heard().len()), ("busy", Outcome::Unchanged, 3));
+    put(&fixture.client().await, "cart")
+        .await
+        .expect("it goes round five times, where other failures get two");
 }
 
 #[tokio::test]
 async fn a_read_is_hedged_when_a_node_that_was_fast_falls_silent() {
-    let stage = Stage::of(3);
-    stage.script_all(|_| Reply::Answer(got(&["milk"])));
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Answer(got(&["milk"])));
     // Nothing but a hedge would end this patience.
     let day = Duration::from_hours(24);
     let patient = Settings { timeout: day, attempt_max: day, quiet_max: day, ..brisk() };
     let client =
-        Client::connect_with(&stage.addresses(), &stage.client_credentials(), patient).await.unwrap();
+        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), patient).await.unwrap();
     for _ in 0..200 {
         get(&client, "cart").await.unwrap();
     }
     let asked = Arc::new(AtomicU32::new(0));
-    stage.script_all(move |_| {
+    fixture.script_all(move |_| {
         if asked.fetch_add(1, Relaxed) == 0 { Reply::Silence } else { Reply::Answer(got(&["milk"])) }
     });
     let read = tokio::time::timeout(Duration::from_mins(1), get(&client, "cart")).await;

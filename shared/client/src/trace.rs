@@ -61,7 +61,7 @@ mod tests {
     use shared::id::NodeId;
 
     use super::*;
-    use crate::stage::{Reply, Stage, default_bucket, key};
+    use crate::fixture::{Fixture, Reply, default_bucket, key};
 
     fn trace(coordinator: usize) -> Trace {
         let result = Err(Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 });
@@ -71,22 +71,22 @@ mod tests {
 
     #[tokio::test]
     async fn the_next_is_asked_only_where_the_one_before_did_nothing() {
-        let stage = Stage::of(3);
-        let owners = stage.owners(&key("cart"));
+        let fixture = Fixture::of(3);
+        let owners = fixture.owners(&key("cart"));
         let told = trace(owners[1]);
-        stage.script(owners[1], move |_| Reply::Answer(Answer::Traced(Box::new(told.clone()))));
-        let client = stage.client().await;
+        fixture.script(owners[1], move |_| Reply::Answer(Answer::Traced(Box::new(told.clone()))));
+        let client = fixture.client().await;
         let traced = client.trace_get(&default_bucket(), &key("cart"), &GetOptions::default()).await.unwrap();
         assert_eq!(traced.coordinator, NodeId(owners[1] as u64 + 1), "the first was busy");
-        let asked: Vec<usize> = stage.heard().iter().map(|(node, _)| *node).collect();
+        let asked: Vec<usize> = fixture.heard().iter().map(|(node, _)| *node).collect();
         assert_eq!(asked, owners[..2]);
 
-        stage.script(owners[0], |_| Reply::Hang);
+        fixture.script(owners[0], |_| Reply::Hang);
         let write = client
             .trace_put(&default_bucket(), &key("cart"), Value::from("milk"), &PutOptions::default())
             .await
             .unwrap_err();
         assert_eq!((write.code(), write.outcome()), ("outcome-unknown", Outcome::Unknown));
-        assert_eq!(stage.heard().len(), 3, "nobody else was asked for what may have been done");
+        assert_eq!(fixture.heard().len(), 3, "nobody else was asked for what may have been done");
     }
 }

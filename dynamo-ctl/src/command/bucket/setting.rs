@@ -166,14 +166,14 @@ mod tests {
     use crate::form::sample;
 
     #[derive(Parser)]
-    struct Line {
+    struct CommandLine {
         #[command(flatten)]
         settings: Settings,
     }
 
     fn patch(line: &str) -> Result<BucketPatch, clap::Error> {
         let words = ["set"].into_iter().chain(line.split_whitespace());
-        Ok(Line::try_parse_from(words)?.settings.patch())
+        Ok(CommandLine::try_parse_from(words)?.settings.patch())
     }
 
     #[test]

@@ -257,9 +257,9 @@ fn what_waits_for_somebody_is_said_and_is_no_reason_to_call_the_cluster_degraded
     assert!(printed(waiting(), Format::Table).contains("\n! 2 records set aside, "));
 }
 
-/// Both nodes of a stage answer, at first with the version before the newest; whether they catch up is said.
-fn tell(stage: &FakeCluster, catch_up: bool) {
-    stage.with(|fake| {
+/// Both nodes of a fixture answer, at first with the version before the newest; whether they catch up is said.
+fn tell(fixture: &FakeCluster, catch_up: bool) {
+    fixture.with(|fake| {
         let newest = fake.view.version;
         let nodes = fake.view.nodes.clone();
         let whoami = move |number: usize, state_version: u64| {
@@ -281,31 +281,31 @@ fn tell(stage: &FakeCluster, catch_up: bool) {
 
 #[tokio::test]
 async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
-    let stage = FakeCluster::new();
-    tell(&stage, true);
-    assert!(!stage.run("status").await.out.contains("the profile stage leads"));
-    let old = stage.with(|fake| {
+    let fixture = FakeCluster::new();
+    tell(&fixture, true);
+    assert!(!fixture.run("status").await.out.contains("the profile fixture leads"));
+    let old = fixture.with(|fake| {
         let old = fake.view.nodes[0].address;
         fake.view.nodes[0].node = NodeId(9);
         fake.view.nodes[0].address = ([127, 0, 0, 1], 9).into();
         old
     });
-    let said = stage.run("status -o json").await.json()["notices"].to_string();
+    let said = fixture.run("status -o json").await.json()["notices"].to_string();
     assert!(
-        said.contains(&format!("the profile stage leads to {old}, where no member is any more")),
+        said.contains(&format!("the profile fixture leads to {old}, where no member is any more")),
         "{said}"
     );
-    let other = stage.with(|fake| fake.view.nodes[1].address);
-    let home = stage.path("");
+    let other = fixture.with(|fake| fake.view.nodes[1].address);
+    let home = fixture.path("");
     let home = home.display();
-    let config = stage.path("config.toml");
+    let config = fixture.path("config.toml");
     let command = format!(
-        "`dynamo-ctl --config {} profile add stage --force --address {other} --address 127.0.0.1:9 --cert {home}admin.pem \
+        "`dynamo-ctl --config {} profile add fixture --force --address {other} --address 127.0.0.1:9 --cert {home}admin.pem \
          --ca {home}ca.pem`",
         config.display()
     );
     assert!(said.contains(&command), "{said} has no {command}");
     let line = command.trim_matches('`').split_once(" profile ").unwrap().1.to_owned();
-    assert_eq!(stage.run(&format!("profile {line}")).await.code, 0);
-    assert!(!stage.run("status").await.out.contains("the profile stage leads"));
+    assert_eq!(fixture.run(&format!("profile {line}")).await.code, 0);
+    assert!(!fixture.run("status").await.out.contains("the profile fixture leads"));
 }

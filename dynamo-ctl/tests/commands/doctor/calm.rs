@@ -9,7 +9,7 @@ use std::process::Command;
 use dynamo_client::findings::Code;
 use dynamo_testkit::{await_until, patience::PATIENCE};
 
-use super::stage::{LONG, Stage};
+use super::fixture::{Fixture, LONG};
 
 /// What is over is told for a second only.
 const NOW: &str = "recent=1s";
@@ -34,21 +34,21 @@ pub(crate) const PROVOKES: &[Code] = &[
 
 #[test]
 fn findings_where_everybody_is_there() {
-    let mut stage = Stage::new("16", "");
-    nothing(&stage);
-    overlap(&mut stage);
-    siblings(&mut stage);
-    load(&mut stage);
-    disk(&mut stage);
-    frozen(&mut stage);
-    certificates(&mut stage);
-    clock(&mut stage);
-    refused(&mut stage);
-    stage.end(PROVOKES);
+    let mut fixture = Fixture::new("16", "");
+    nothing(&fixture);
+    overlap(&mut fixture);
+    siblings(&mut fixture);
+    load(&mut fixture);
+    disk(&mut fixture);
+    frozen(&mut fixture);
+    certificates(&mut fixture);
+    clock(&mut fixture);
+    refused(&mut fixture);
+    fixture.end(PROVOKES);
 }
 
 /// A machine that does other things, too, is not what this is about.
-fn nothing(stage: &Stage) {
+fn nothing(fixture: &Fixture) {
     let line = [
         "doctor",
         "--except",
@@ -59,104 +59,104 @@ fn nothing(stage: &Stage) {
         "--timeout",
         LONG,
     ];
-    stage.patient(&line).expect_code(0);
-    let told = stage.expect(0, "doctor --except late,slow-replica,objective");
+    fixture.patient(&line).expect_code(0);
+    let told = fixture.expect(0, "doctor --except late,slow-replica,objective");
     assert!(
         told.text().starts_with("nothing ") && told.text().contains("is amiss: 3 members asked"),
         "{told:?}"
     );
 }
 
-fn overlap(stage: &mut Stage) {
-    stage.expect(0, "bucket set fast --create --r 1 --w 1");
-    let found = stage.find(Code::NoOverlap, None, &[]);
+fn overlap(fixture: &mut Fixture) {
+    fixture.expect(0, "bucket set fast --create --r 1 --w 1");
+    let found = fixture.find(Code::NoOverlap, None, &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "bucket set fast --w 3"));
-    stage.expect(0, "doctor --only no-overlap");
-    stage.expect(0, &found.command);
-    stage.gone(Code::NoOverlap, None, &[]);
+    fixture.expect(0, "doctor --only no-overlap");
+    fixture.expect(0, &found.command);
+    fixture.gone(Code::NoOverlap, None, &[]);
 }
 
-fn siblings(stage: &mut Stage) {
-    stage.expect(0, "bucket set tight --create --siblings-max 2");
+fn siblings(fixture: &mut Fixture) {
+    fixture.expect(0, "bucket set tight --create --siblings-max 2");
     for value in ["one", "two"] {
-        stage.expect(0, &format!("put shared {value} --bucket tight"));
+        fixture.expect(0, &format!("put shared {value} --bucket tight"));
     }
-    let many = stage.find(Code::ManySiblings, None, &["conflicts-least=1"]);
+    let many = fixture.find(Code::ManySiblings, None, &["conflicts-least=1"]);
     assert_eq!(many.severity, "warning");
-    stage.expect(0, &many.command);
-    stage.gone(Code::ManySiblings, None, &[]);
-    stage.expect(5, "put shared three --bucket tight");
-    let limit = stage.find_as("critical", Code::SiblingLimit, None, &[]);
+    fixture.expect(0, &many.command);
+    fixture.gone(Code::ManySiblings, None, &[]);
+    fixture.expect(5, "put shared three --bucket tight");
+    let limit = fixture.find_as("critical", Code::SiblingLimit, None, &[]);
     assert_eq!(
         (limit.severity.as_str(), limit.what.contains("`shared` in tight has 2 siblings")),
         ("critical", true),
         "{limit:?}"
     );
-    let listed = stage.expect(0, &limit.command);
+    let listed = fixture.expect(0, &limit.command);
     assert!(listed.text().contains("shared"), "{listed:?}");
-    stage.expect(10, "doctor --only sibling-limit --mend --yes");
-    stage.expect(0, "doctor --only sibling-limit --mend --confirm sibling-limit");
+    fixture.expect(10, "doctor --only sibling-limit --mend --yes");
+    fixture.expect(0, "doctor --only sibling-limit --mend --confirm sibling-limit");
     assert!(
-        fs::read_to_string(stage.lab.path().join("siblings.json")).unwrap().contains("\"one\""),
+        fs::read_to_string(fixture.lab.path().join("siblings.json")).unwrap().contains("\"one\""),
         "what lost is saved"
     );
-    stage.expect(0, "put shared three --bucket tight --update");
-    stage.gone(Code::ManySiblings, None, &["conflicts-least=1"]);
-    stage.gone(Code::SiblingLimit, None, &[NOW]);
+    fixture.expect(0, "put shared three --bucket tight --update");
+    fixture.gone(Code::ManySiblings, None, &["conflicts-least=1"]);
+    fixture.gone(Code::SiblingLimit, None, &[NOW]);
 }
 
 /// Many keys are asked for a little, and one of them very often.
-fn load(stage: &mut Stage) {
-    stage.expect(0, "bench --prefix cold: --keys 250 --count 1 --warm-up 0s --concurrency 8");
+fn load(fixture: &mut Fixture) {
+    fixture.expect(0, "bench --prefix cold: --keys 250 --count 1 --warm-up 0s --concurrency 8");
     let hot = "bench --prefix hot: --keys 1 --count 1200 --warm-up 0s --reads 100 --concurrency 16";
     let rates = ["hot-rate=1/s", "hot-range=8x", "hot-key=20%"];
     // At such a low threshold, the key of the step before may be found first.
     assert!(await_until(4 * PATIENCE, || {
-        let key = stage.find_by(Code::HotKey, None, &rates, |stage| _ = stage.expect(0, hot));
-        stage.expect(0, &key.command);
+        let key = fixture.find_by(Code::HotKey, None, &rates, |fixture| _ = fixture.expect(0, hot));
+        fixture.expect(0, &key.command);
         key.shows("`hot:0` in bucket ")
     }));
     // A range is hot only beside others that are asked for in the same seconds.
     let uneven =
         "bench --prefix cold: --keys 250 --no-fill --distribution zipf --count 1200 --warm-up 0s --reads 100";
-    let range = stage.find_by(Code::HotRange, None, &rates, |stage| _ = stage.expect(0, uneven));
+    let range = fixture.find_by(Code::HotRange, None, &rates, |fixture| _ = fixture.expect(0, uneven));
     assert!(range.shows("operations a second") && range.shows("its first owners: "), "{range:?}");
-    stage.expect(0, &range.command);
-    stage.find_by(Code::Objective, None, &["objective=0"], |stage| _ = stage.expect(0, hot));
-    stage.gone(Code::HotKey, None, &[NOW, "hot-rate=1/s"]);
-    stage.gone(Code::HotRange, None, &[NOW, "hot-rate=1/s"]);
+    fixture.expect(0, &range.command);
+    fixture.find_by(Code::Objective, None, &["objective=0"], |fixture| _ = fixture.expect(0, hot));
+    fixture.gone(Code::HotKey, None, &[NOW, "hot-rate=1/s"]);
+    fixture.gone(Code::HotRange, None, &[NOW, "hot-rate=1/s"]);
 }
 
 /// Nothing here fills a disk; but whoever wants all of it free is told how much is.
-fn disk(stage: &mut Stage) {
-    let found = stage.find(Code::Disk, Some("node-1"), &["disk-free=100%"]);
+fn disk(fixture: &mut Fixture) {
+    let found = fixture.find(Code::Disk, Some("node-1"), &["disk-free=100%"]);
     assert!(found.shows("taken by the store") && found.what.contains("only"), "{found:?}");
-    stage.expect(0, &found.command);
-    stage.gone(Code::Disk, None, &[]);
+    fixture.expect(0, &found.command);
+    fixture.gone(Code::Disk, None, &[]);
 }
 
 /// Writes reach their quorum by the others while one is frozen, and what it answers afterwards is late.
-fn frozen(stage: &mut Stage) {
-    let pulse = |stage: &Stage| {
-        stage.cluster.freeze(3);
-        stage.run(
+fn frozen(fixture: &mut Fixture) {
+    let pulse = |fixture: &Fixture| {
+        fixture.cluster.freeze(3);
+        fixture.run(
             "bench --prefix cold: --keys 250 --no-fill --count 100 --warm-up 0s --reads 0 --concurrency 64",
         );
-        stage.cluster.thaw(3);
+        fixture.cluster.thaw(3);
     };
     let late = ["late=100ms"];
-    let found = stage.find_by(Code::Late, Some("node-3"), &late, pulse);
+    let found = fixture.find_by(Code::Late, Some("node-3"), &late, pulse);
     assert!(found.shows("ms late") || found.what.contains("stood still"), "{found:?}");
-    stage.expect(0, &found.command);
-    stage.gone(Code::Late, Some("node-3"), &[NOW]);
-    stage.await_healthy();
+    fixture.expect(0, &found.command);
+    fixture.gone(Code::Late, Some("node-3"), &[NOW]);
+    fixture.await_healthy();
 }
 
 /// A node's certificate runs out in days, and so does the one that the tool shows.
-fn certificates(stage: &mut Stage) {
-    let (authority, node) = (stage.authority(), stage.cluster.node(2));
-    symlink(&authority, stage.lab.path().join("authority")).unwrap();
-    let given_out = stage.lab.path().join("node-2");
+fn certificates(fixture: &mut Fixture) {
+    let (authority, node) = (fixture.authority(), fixture.cluster.node(2));
+    symlink(&authority, fixture.lab.path().join("authority")).unwrap();
+    let given_out = fixture.lab.path().join("node-2");
     fs::create_dir(&given_out).unwrap();
     let copied = |from: &Path, of: &str, to: &Path, called: &str| {
         for kind in ["pem", "key"] {
@@ -164,68 +164,68 @@ fn certificates(stage: &mut Stage) {
         }
     };
     copied(&node, "node", &given_out, "node-2");
-    stage.expect(0, "cert renew node-2/node-2.pem --dir authority --days 10");
+    fixture.expect(0, "cert renew node-2/node-2.pem --dir authority --days 10");
     copied(&given_out, "node-2", &node, "node");
-    stage.cluster.reload(2);
-    let found = stage.find(Code::CertificateEnds, Some("node-2"), &[]);
+    fixture.cluster.reload(2);
+    let found = fixture.find(Code::CertificateEnds, Some("node-2"), &[]);
     assert_eq!(
         (found.severity.as_str(), found.what.as_str()),
         ("warning", "the certificate of node-2 expires in 9d23h")
     );
-    stage.expect(0, &found.command);
+    fixture.expect(0, &found.command);
     copied(&given_out, "node-2", &node, "node");
-    stage.cluster.reload(2);
-    stage.gone(Code::CertificateEnds, Some("node-2"), &[]);
+    fixture.cluster.reload(2);
+    fixture.gone(Code::CertificateEnds, Some("node-2"), &[]);
 
-    stage.expect(0, &format!("cert renew {}/operator.pem --dir authority --days 2", authority.display()));
-    let own = stage.find(Code::CertificateEnds, None, &[]);
+    fixture.expect(0, &format!("cert renew {}/operator.pem --dir authority --days 2", authority.display()));
+    let own = fixture.find(Code::CertificateEnds, None, &[]);
     assert_eq!(own.severity, "critical");
     assert!(
         own.what.starts_with("the certificate of the operator of the profile dev expires in 1d"),
         "{own:?}"
     );
-    stage.expect(0, &own.command);
-    stage.gone(Code::CertificateEnds, None, &[]);
+    fixture.expect(0, &own.command);
+    fixture.gone(Code::CertificateEnds, None, &[]);
 }
 
 /// A node of a machine whose clock is a minute ahead, and whose disk is slow.
-fn clock(stage: &mut Stage) {
+fn clock(fixture: &mut Fixture) {
     let (source, library) = (
         concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/doctor/clock.c"),
-        stage.lab.path().join("clock.so"),
+        fixture.lab.path().join("clock.so"),
     );
     let compiled =
         Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
     assert!(compiled.unwrap().success(), "whatever links the nodes compiles a page of C");
-    stage.cluster.kill9(3);
+    fixture.cluster.kill9(3);
     let library = library.display().to_string();
-    stage.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("CLOCK_AHEAD_S", "60"), ("SYNC_MS", "200")]);
+    fixture.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("CLOCK_AHEAD_S", "60"), ("SYNC_MS", "200")]);
     // Its answers may be found slow before its disk is.
     let names_the_disk = || {
-        _ = stage.run("put slow again --update --w 3");
-        stage.run("doctor --only slow-replica").text().contains("the disk of node-3 is slow since ")
+        _ = fixture.run("put slow again --update --w 3");
+        fixture.run("doctor --only slow-replica").text().contains("the disk of node-3 is slow since ")
     };
-    assert!(await_until(4 * PATIENCE, names_the_disk), "{:?}", stage.run("doctor"));
-    stage.find_by(Code::SlowReplica, Some("node-3"), &[], |stage| {
-        _ = stage.run("put slow again --update --w 3");
+    assert!(await_until(4 * PATIENCE, names_the_disk), "{:?}", fixture.run("doctor"));
+    fixture.find_by(Code::SlowReplica, Some("node-3"), &[], |fixture| {
+        _ = fixture.run("put slow again --update --w 3");
     });
-    let found = stage.find(Code::Clock, Some("node-3"), &[]);
+    let found = fixture.find(Code::Clock, Some("node-3"), &[]);
     assert!(found.what.contains("ahead of the others") && found.severity == "warning", "{found:?}");
-    stage.expect(10, &found.command);
-    let own = stage.lab.bash(&format!("LD_PRELOAD={library} CLOCK_AHEAD_S=3600 dynamo-ctl doctor --only own-clock --threshold clock-difference=5m"));
+    fixture.expect(10, &found.command);
+    let own = fixture.lab.bash(&format!("LD_PRELOAD={library} CLOCK_AHEAD_S=3600 dynamo-ctl doctor --only own-clock --threshold clock-difference=5m"));
     assert!(own.text().contains("this machine's clock is about "), "{own:?}");
-    stage.cluster.kill9(3);
-    believe_only_the_old_authority(stage);
-    stage.cluster.restart(3);
-    stage.gone(Code::Clock, Some("node-3"), &[]);
-    stage.await_healthy();
+    fixture.cluster.kill9(3);
+    believe_only_the_old_authority(fixture);
+    fixture.cluster.restart(3);
+    fixture.gone(Code::Clock, Some("node-3"), &[]);
+    fixture.await_healthy();
 }
 
 /// From its next start on a node has the authority's certificate in a file of its own.
-fn believe_only_the_old_authority(stage: &Stage) {
-    let (shared, own) = (stage.authority().join("ca.pem"), stage.cluster.node(3).join("ca.pem"));
+fn believe_only_the_old_authority(fixture: &Fixture) {
+    let (shared, own) = (fixture.authority().join("ca.pem"), fixture.cluster.node(3).join("ca.pem"));
     fs::copy(&shared, &own).unwrap();
-    let file = stage.cluster.node(3).join("node.toml");
+    let file = fixture.cluster.node(3).join("node.toml");
     let text = fs::read_to_string(&file).unwrap();
     let changed = text.replace(shared.to_str().unwrap(), own.to_str().unwrap());
     assert_ne!(text, changed);
@@ -234,37 +234,38 @@ fn believe_only_the_old_authority(stage: &Stage) {
 
 /// The authority is replaced: its successor's certificate is given to the nodes, and one of them is forgotten. Then an operator
 /// comes who has a certificate of the new one.
-fn refused(stage: &mut Stage) {
-    let successor = stage.lab.path().join("successor");
+fn refused(fixture: &mut Fixture) {
+    let successor = fixture.lab.path().join("successor");
     let next = "cert init --successor-of authority/ca.pem --dir successor --days 30 --no-passphrase";
-    stage.expect(0, next);
-    fs::copy(successor.join("ca.pem"), stage.authority().join("ca.pem")).unwrap();
-    [1, 2].iter().for_each(|n| stage.cluster.reload(*n));
-    stage.expect(0, "cert issue --dir successor --role operator --name operator --days 300 --out successor");
+    fixture.expect(0, next);
+    fs::copy(successor.join("ca.pem"), fixture.authority().join("ca.pem")).unwrap();
+    [1, 2].iter().for_each(|n| fixture.cluster.reload(*n));
+    fixture
+        .expect(0, "cert issue --dir successor --role operator --name operator --days 300 --out successor");
     for name in ["operator.pem", "operator.key"] {
-        fs::copy(successor.join(name), stage.authority().join(name)).unwrap();
+        fs::copy(successor.join(name), fixture.authority().join(name)).unwrap();
     }
-    let found = stage.find(Code::Unreachable, Some("node-3"), &[]);
+    let found = fixture.find(Code::Unreachable, Some("node-3"), &[]);
     assert!(
         found.severity == "warning" && found.shows("up for node-") && found.shows("refused ours"),
         "{found:?}"
     );
-    stage.expect(10, &found.command);
-    let replaced = stage.find(Code::AuthorityChange, None, &[]);
+    fixture.expect(10, &found.command);
+    let replaced = fixture.find(Code::AuthorityChange, None, &[]);
     assert!(
         replaced.what.contains("issued the certificate of node-1, node-2, the admin of the profile dev"),
         "{replaced:?}"
     );
     assert_eq!(
         replaced.command,
-        format!("cert renew {}/node.pem --dir successor", stage.cluster.node(1).display())
+        format!("cert renew {}/node.pem --dir successor", fixture.cluster.node(1).display())
     );
-    let ends = stage.find(Code::AuthorityEnds, None, &[]);
+    let ends = fixture.find(Code::AuthorityEnds, None, &[]);
     assert_eq!(
         (ends.severity.as_str(), ends.what.as_str()),
         ("warning", "the cluster's authority ends in 29d23h")
     );
-    fs::copy(successor.join("ca.pem"), stage.cluster.node(3).join("ca.pem")).unwrap();
-    stage.cluster.reload(3);
-    stage.gone(Code::Unreachable, Some("node-3"), &[]);
+    fs::copy(successor.join("ca.pem"), fixture.cluster.node(3).join("ca.pem")).unwrap();
+    fixture.cluster.reload(3);
+    fixture.gone(Code::Unreachable, Some("node-3"), &[]);
 }

@@ -5,7 +5,7 @@ use std::fs;
 use dynamo_client::findings::Code;
 use dynamo_testkit::{await_until, patience::PATIENCE};
 
-use super::stage::{LONG, Stage};
+use super::fixture::{Fixture, LONG};
 
 /// Comparisons come often enough for three of them to be awaited.
 const COMPARES_OFTEN: &str = "[core]\nrepair_interval_ms = 1000\n";
@@ -29,39 +29,39 @@ pub(crate) const PROVOKES: &[Code] = &[
 
 #[test]
 fn findings_while_the_ring_changes_and_a_member_is_shut_out() {
-    let mut stage = Stage::new("16", COMPARES_OFTEN);
+    let mut fixture = Fixture::new("16", COMPARES_OFTEN);
     // Where one replica is enough for a write, a new owner has to be compared with every old one.
-    stage.expect(0, "bucket set fast --create --r 3 --w 1");
-    stage.expect(0, "bench --prefix move: --keys 30 --value-size 4KiB --count 1 --warm-up 0s --reads 0");
-    waits(&mut stage);
-    stalls(&mut stage);
-    skew(&mut stage);
-    shut_out(&mut stage);
-    empty(&mut stage);
-    let refill = stage.find(Code::Refill, Some("node-4"), &[]);
+    fixture.expect(0, "bucket set fast --create --r 3 --w 1");
+    fixture.expect(0, "bench --prefix move: --keys 30 --value-size 4KiB --count 1 --warm-up 0s --reads 0");
+    waits(&mut fixture);
+    stalls(&mut fixture);
+    skew(&mut fixture);
+    shut_out(&mut fixture);
+    empty(&mut fixture);
+    let refill = fixture.find(Code::Refill, Some("node-4"), &[]);
     assert!(refill.what.contains("came back with an empty store"), "{refill:?}");
-    stage.end(PROVOKES);
+    fixture.end(PROVOKES);
 }
 
-fn waits(stage: &mut Stage) {
-    assert_eq!(stage.cluster.add(None), 4);
-    let found = stage.find(Code::NotAdmitted, Some("node-4"), &[]);
+fn waits(fixture: &mut Fixture) {
+    assert_eq!(fixture.cluster.add(None), 4);
+    let found = fixture.find(Code::NotAdmitted, Some("node-4"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node join node-4"));
-    stage.expect(0, &found.command);
-    stage.find(Code::Staged, None, &[]);
-    stage.expect(0, "transfer pause");
-    stage.expect(0, "plan commit --yes --insist");
-    stage.gone(Code::NotAdmitted, None, &[]);
+    fixture.expect(0, &found.command);
+    fixture.find(Code::Staged, None, &[]);
+    fixture.expect(0, "transfer pause");
+    fixture.expect(0, "plan commit --yes --insist");
+    fixture.gone(Code::NotAdmitted, None, &[]);
 }
 
 /// An old owner dies before a new one was compared with it.
-fn stalls(stage: &mut Stage) {
-    let paused = stage.find(Code::Paused, None, &[]);
+fn stalls(fixture: &mut Fixture) {
+    let paused = fixture.find(Code::Paused, None, &[]);
     assert!(paused.severity == "warning" && paused.shows("handed over"), "{paused:?}");
-    stage.expect(0, "transfer limit --bytes-per-second 1KiB");
-    assert!(stage.expect(10, "doctor --only paused --mend").stderr.contains("--yes would agree"));
-    assert!(stage.expect(0, "doctor --only paused --mend --yes").stderr.contains("it is mended"));
-    stage.find(Code::Operation, None, &[]);
+    fixture.expect(0, "transfer limit --bytes-per-second 1KiB");
+    assert!(fixture.expect(10, "doctor --only paused --mend").stderr.contains("--yes would agree"));
+    assert!(fixture.expect(0, "doctor --only paused --mend --yes").stderr.contains("it is mended"));
+    fixture.find(Code::Operation, None, &[]);
     let is_filling = [
         "transfer",
         "list",
@@ -71,80 +71,80 @@ fn stalls(stage: &mut Stage) {
         "--timeout",
         LONG,
     ];
-    stage.patient(&is_filling).expect_code(0);
-    stage.cluster.kill9(3);
-    stage.find_as("critical", Code::Down, Some("node-3"), &[]);
-    stage.expect(0, "transfer limit --bytes-per-second none");
-    let transfer = stage.find(Code::StalledTransfer, None, &[]);
+    fixture.patient(&is_filling).expect_code(0);
+    fixture.cluster.kill9(3);
+    fixture.find_as("critical", Code::Down, Some("node-3"), &[]);
+    fixture.expect(0, "transfer limit --bytes-per-second none");
+    let transfer = fixture.find(Code::StalledTransfer, None, &[]);
     assert!(transfer.shows("2 of the 3 old owners that are needed answer"), "{transfer:?}");
-    let listed = stage.run(&transfer.command);
+    let listed = fixture.run(&transfer.command);
     assert!(listed.text().contains("node-4"), "{listed:?}");
-    let stalled = stage.find(Code::Stalled, None, &[]);
-    let is_shown = || stage.run(&stalled.command).text().contains("stalled: ");
+    let stalled = fixture.find(Code::Stalled, None, &[]);
+    let is_shown = || fixture.run(&stalled.command).text().contains("stalled: ");
     assert!(await_until(PATIENCE, is_shown));
-    stage.cluster.restart(3);
-    stage.gone(Code::StalledTransfer, None, &[]);
-    stage.gone(Code::Stalled, None, &[]);
-    stage.expect(0, &format!("op wait --progress none --timeout {LONG}"));
-    stage.await_healthy();
+    fixture.cluster.restart(3);
+    fixture.gone(Code::StalledTransfer, None, &[]);
+    fixture.gone(Code::Stalled, None, &[]);
+    fixture.expect(0, &format!("op wait --progress none --timeout {LONG}"));
+    fixture.await_healthy();
 }
 
 /// One key has nearly all the bytes, and no ring spreads one key: three of four hold it.
-fn skew(stage: &mut Stage) {
-    fs::write(stage.lab.path().join("large"), vec![b'x'; 900_000]).unwrap();
-    stage.expect(0, "put large @large --w 3");
-    let found = stage.find(Code::Skew, None, &["skew-least=100KiB", "skew=1.2x"]);
+fn skew(fixture: &mut Fixture) {
+    fs::write(fixture.lab.path().join("large"), vec![b'x'; 900_000]).unwrap();
+    fixture.expect(0, "put large @large --w 3");
+    let found = fixture.find(Code::Skew, None, &["skew-least=100KiB", "skew=1.2x"]);
     assert!(found.what.contains("times its share") && found.node.is_some(), "{found:?}");
-    stage.expect(0, &found.command);
-    stage.gone(Code::Skew, None, &[]);
+    fixture.expect(0, &found.command);
+    fixture.gone(Code::Skew, None, &[]);
 }
 
 /// A member's certificate is revoked while it is away: nobody speaks to it any more, and it is not told why. The tool does.
-fn shut_out(stage: &mut Stage) {
-    let certificate = stage.cluster.node(4).join("node-4.pem");
-    let serial = stage.json(0, &format!("cert inspect {}", certificate.display()))["serial"]
+fn shut_out(fixture: &mut Fixture) {
+    let certificate = fixture.cluster.node(4).join("node-4.pem");
+    let serial = fixture.json(0, &format!("cert inspect {}", certificate.display()))["serial"]
         .as_str()
         .unwrap()
         .to_owned();
-    stage.cluster.freeze(4);
-    stage.find_as("critical", Code::Down, Some("node-4"), &[]);
-    stage.expect(0, &format!("cert revoke --serial {serial} --confirm={serial} --timeout 5s"));
+    fixture.cluster.freeze(4);
+    fixture.find_as("critical", Code::Down, Some("node-4"), &[]);
+    fixture.expect(0, &format!("cert revoke --serial {serial} --confirm={serial} --timeout 5s"));
     // Whatever of the revocation is on its way to it, of this there is nothing.
-    stage.expect(0, "bucket set later --create --timeout 5s");
-    stage.cluster.thaw(4);
-    let old = stage.find(Code::OldState, Some("node-4"), &[]);
+    fixture.expect(0, "bucket set later --create --timeout 5s");
+    fixture.cluster.thaw(4);
+    let old = fixture.find(Code::OldState, Some("node-4"), &[]);
     assert!(old.severity == "warning" && old.what.contains("of the declared state"), "{old:?}");
-    let cut_off = stage.find(Code::CutOff, Some("node-4"), &[]);
+    let cut_off = fixture.find(Code::CutOff, Some("node-4"), &[]);
     assert!(
         cut_off.severity == "critical" && cut_off.shows(&format!("{serial} was revoked on ")),
         "{cut_off:?}"
     );
     assert_eq!(
         cut_off.command,
-        format!("cert renew {} --dir {}", certificate.display(), stage.authority().display())
+        format!("cert renew {} --dir {}", certificate.display(), fixture.authority().display())
     );
-    stage.gone(Code::CutOff, Some("node-1"), &[]);
-    let overdue = stage.find(Code::ComparisonOverdue, None, &[]);
+    fixture.gone(Code::CutOff, Some("node-1"), &[]);
+    let overdue = fixture.find(Code::ComparisonOverdue, None, &[]);
     assert!(overdue.what.contains("node-4") && overdue.shows("it should be every 1s"), "{overdue:?}");
-    let compared = stage.run(&format!("{} --progress none --timeout {LONG}", overdue.command));
+    let compared = fixture.run(&format!("{} --progress none --timeout {LONG}", overdue.command));
     assert!(compared.code == 3 || compared.stderr.contains("node-4"), "{compared:?}");
 }
 
 /// It loses its data while it is shut out; then it gets another certificate, and is refilled.
-fn empty(stage: &mut Stage) {
-    stage.cluster.kill9(4);
-    fs::remove_dir_all(stage.cluster.node(4).join("data")).unwrap();
-    stage.cluster.restart(4);
-    let found = stage.find(Code::EmptyMember, Some("node-4"), &[]);
+fn empty(fixture: &mut Fixture) {
+    fixture.cluster.kill9(4);
+    fs::remove_dir_all(fixture.cluster.node(4).join("data")).unwrap();
+    fixture.cluster.restart(4);
+    let found = fixture.find(Code::EmptyMember, Some("node-4"), &[]);
     assert!(found.severity == "critical" && found.shows("no declared state"), "{found:?}");
-    stage.run(&found.command);
-    let (node, authority) = (stage.cluster.node(4), stage.authority());
-    stage.expect(0, &format!("cert renew {}/node-4.pem --dir {}", node.display(), authority.display()));
-    stage.cluster.reload(4);
-    let is_let_in = await_until(PATIENCE, || stage.run("doctor --only empty-member").code == 0);
-    assert!(is_let_in, "{}", stage.cluster.log(4));
+    fixture.run(&found.command);
+    let (node, authority) = (fixture.cluster.node(4), fixture.authority());
+    fixture.expect(0, &format!("cert renew {}/node-4.pem --dir {}", node.display(), authority.display()));
+    fixture.cluster.reload(4);
+    let is_let_in = await_until(PATIENCE, || fixture.run("doctor --only empty-member").code == 0);
+    assert!(is_let_in, "{}", fixture.cluster.log(4));
     for code in [Code::EmptyMember, Code::OldState, Code::CutOff, Code::ComparisonOverdue, Code::Down] {
-        stage.gone(code, None, &[]);
+        fixture.gone(code, None, &[]);
     }
-    stage.await_healthy();
+    fixture.await_healthy();
 }

@@ -3,7 +3,7 @@
 //!
 //! | room | what befalls its cluster |
 //! |---|---|
-//! | `stage` | a cluster, and a doctor who is asked about it |
+//! | `fixture` | a cluster, and a doctor who is asked about it |
 //! | `calm` | load, siblings, certificates, clocks: everybody is there |
 //! | `quorums` | nodes die, and come back |
 //! | `change` | the ring changes, and a member is shut out |
@@ -11,9 +11,9 @@
 
 mod calm;
 mod change;
+mod fixture;
 mod quorums;
 mod rot;
-mod stage;
 
 use std::collections::BTreeSet;
 

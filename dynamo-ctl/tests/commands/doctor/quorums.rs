@@ -4,7 +4,7 @@ use std::fs;
 
 use dynamo_client::findings::Code;
 
-use super::stage::{Stage, append};
+use super::fixture::{Fixture, append};
 
 /// A clock holds one entry, and may be cut at once.
 const SHORT_CLOCKS: &str = "[core]\nclock_entries_max = 1\nclock_entry_age_min_ms = 1\n";
@@ -28,123 +28,123 @@ pub(crate) const PROVOKES: &[Code] = &[
 
 #[test]
 fn findings_while_nodes_die_and_come_back() {
-    let mut stage = Stage::new("16", SHORT_CLOCKS);
-    drained(&mut stage);
-    one_is_down(&mut stage);
-    one_is_alone(&mut stage);
-    no_room(&mut stage);
-    crashes(&mut stage);
-    all_are_down(&mut stage);
-    stage.end(PROVOKES);
+    let mut fixture = Fixture::new("16", SHORT_CLOCKS);
+    drained(&mut fixture);
+    one_is_down(&mut fixture);
+    one_is_alone(&mut fixture);
+    no_room(&mut fixture);
+    crashes(&mut fixture);
+    all_are_down(&mut fixture);
+    fixture.end(PROVOKES);
 }
 
-fn drained(stage: &mut Stage) {
-    stage.expect(0, "node drain node-2");
-    let found = stage.find(Code::Drained, Some("node-2"), &[]);
+fn drained(fixture: &mut Fixture) {
+    fixture.expect(0, "node drain node-2");
+    let found = fixture.find(Code::Drained, Some("node-2"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node drain node-2 --undo"));
-    stage.expect(0, &found.command);
-    stage.gone(Code::Drained, None, &[]);
+    fixture.expect(0, &found.command);
+    fixture.gone(Code::Drained, None, &[]);
 }
 
-fn one_is_down(stage: &mut Stage) {
-    stage.expect(0, "bucket set whole --create --r 3 --w 3 --strict");
-    stage.expect(0, "bench --prefix key: --keys 24 --count 1 --warm-up 0s");
-    stage.cluster.kill9(3);
-    let down = stage.find_as("critical", Code::Down, Some("node-3"), &[]);
+fn one_is_down(fixture: &mut Fixture) {
+    fixture.expect(0, "bucket set whole --create --r 3 --w 3 --strict");
+    fixture.expect(0, "bench --prefix key: --keys 24 --count 1 --warm-up 0s");
+    fixture.cluster.kill9(3);
+    let down = fixture.find_as("critical", Code::Down, Some("node-3"), &[]);
     assert!(down.what.starts_with("node-3 is down"), "{down:?}");
-    stage.run(&down.command);
-    let short = stage.find(Code::ShortQuorum, None, &[]);
+    fixture.run(&down.command);
+    let short = fixture.find(Code::ShortQuorum, None, &[]);
     assert!(short.severity == "warning" && short.shows("missing: node-3"), "{short:?}");
-    stage.expect(10, &short.command);
-    let lost = stage.find(Code::NoQuorum, None, &[]);
+    fixture.expect(10, &short.command);
+    let lost = fixture.find(Code::NoQuorum, None, &[]);
     assert!(
         lost.severity == "critical" && lost.what.contains("for the bucket whole (N=3 R=3 W=3, strict)"),
         "{lost:?}"
     );
-    let told = stage.json(11, "doctor");
+    let told = fixture.json(11, "doctor");
     assert_eq!(
         (&told["items"][0]["code"], &told["items"][1]["symptom"]),
         (&"down".into(), &true.into()),
         "{told}"
     );
-    let config = stage.cluster.node(3).join("node.toml");
+    let config = fixture.cluster.node(3).join("node.toml");
     assert!(
         told["items"][0]["steps"][0]["line"].as_str().unwrap().ends_with(config.to_str().unwrap()),
         "{told}"
     );
     for tool in ["status", "health"] {
-        let findings = &stage.json(10, tool)["findings"];
+        let findings = &fixture.json(10, tool)["findings"];
         assert!(findings[0].as_str().unwrap().starts_with("node-3 is down"), "{tool}: {findings}");
         assert_eq!(findings[1], told["items"][1]["what"], "{tool}");
     }
-    stage.expect(11, &lost.command);
-    stage.expect(10, "doctor --node node-3");
+    fixture.expect(11, &lost.command);
+    fixture.expect(10, "doctor --node node-3");
 
-    let cut = stage.find_by(Code::TruncatedClocks, None, &[], |stage| _ = stage.run(WRITE_AGAIN));
+    let cut = fixture.find_by(Code::TruncatedClocks, None, &[], |fixture| _ = fixture.run(WRITE_AGAIN));
     assert!(cut.severity == "warning" && cut.what.contains("cut"), "{cut:?}");
-    stage.expect(0, &cut.command);
-    let hints = stage.find(Code::Hints, Some("node-3"), &["hints-age=1s"]);
+    fixture.expect(0, &cut.command);
+    let hints = fixture.find(Code::Hints, Some("node-3"), &["hints-age=1s"]);
     assert!(
         hints.what.contains("for node-3 are") && hints.command == "hint list --owner node-3",
         "{hints:?}"
     );
-    let listed = stage.run(&hints.command);
+    let listed = fixture.run(&hints.command);
     assert!(listed.text().contains("node-3"), "{listed:?}");
-    stage.expect(0, "bucket delete whole --confirm=whole");
-    stage.gone(Code::NoQuorum, None, &[]);
+    fixture.expect(0, "bucket delete whole --confirm=whole");
+    fixture.gone(Code::NoQuorum, None, &[]);
 }
 
 /// The second dies, and the first is started anew with nobody to compare itself with; then all come back.
-fn one_is_alone(stage: &mut Stage) {
-    stage.cluster.kill9(2);
-    let lost = stage.find(Code::NoQuorum, None, &[]);
+fn one_is_alone(fixture: &mut Fixture) {
+    fixture.cluster.kill9(2);
+    let lost = fixture.find(Code::NoQuorum, None, &[]);
     assert!(lost.what.starts_with("16 partitions of 16 have no quorum: "), "{lost:?}");
     assert!(lost.shows("node-2") && lost.shows("node-3") && lost.command == "health", "{lost:?}");
-    stage.expect(11, &lost.command);
-    stage.cluster.kill9(1);
-    stage.cluster.restart(1);
-    let alone = stage.find_as("warning", Code::Uncompared, Some("node-1"), &["compared-within=1s"]);
+    fixture.expect(11, &lost.command);
+    fixture.cluster.kill9(1);
+    fixture.cluster.restart(1);
+    let alone = fixture.find_as("warning", Code::Uncompared, Some("node-1"), &["compared-within=1s"]);
     assert_eq!((alone.severity.as_str(), alone.command.as_str()), ("warning", "repair start --node node-1"));
-    stage.cluster.restart(2);
-    stage.cluster.restart(3);
-    stage.run(&alone.command);
-    stage.gone(Code::Uncompared, None, &["compared-within=1s"]);
+    fixture.cluster.restart(2);
+    fixture.cluster.restart(3);
+    fixture.run(&alone.command);
+    fixture.gone(Code::Uncompared, None, &["compared-within=1s"]);
     for code in [Code::NoQuorum, Code::ShortQuorum, Code::Down] {
-        stage.gone(code, None, &[]);
+        fixture.gone(code, None, &[]);
     }
-    stage.gone(Code::Hints, None, &["hints-age=0"]);
-    stage.await_healthy();
+    fixture.gone(Code::Hints, None, &["hints-age=0"]);
+    fixture.await_healthy();
 }
 
-fn no_room(stage: &mut Stage) {
-    let file = stage.cluster.node(3).join("node.toml");
+fn no_room(fixture: &mut Fixture) {
+    let file = fixture.cluster.node(3).join("node.toml");
     let roomy = fs::read_to_string(&file).unwrap();
     append(&file, &format!("[store]\ndisk_free_bytes_min = {}\n", i64::MAX));
-    stage.cluster.kill9(3);
-    stage.cluster.restart(3);
-    let found = stage.find(Code::Refuses, Some("node-3"), &[]);
+    fixture.cluster.kill9(3);
+    fixture.cluster.restart(3);
+    let found = fixture.find(Code::Refuses, Some("node-3"), &[]);
     assert!(found.severity == "critical" && found.what.contains("are free"), "{found:?}");
-    stage.run(&found.command);
+    fixture.run(&found.command);
     fs::write(&file, roomy).unwrap();
-    stage.cluster.kill9(3);
-    stage.cluster.restart(3);
-    stage.gone(Code::Refuses, None, &[]);
+    fixture.cluster.kill9(3);
+    fixture.cluster.restart(3);
+    fixture.gone(Code::Refuses, None, &[]);
 }
 
-fn crashes(stage: &mut Stage) {
+fn crashes(fixture: &mut Fixture) {
     for _ in 0..3 {
-        stage.await_healthy();
-        stage.cluster.kill9(2);
-        stage.cluster.restart(2);
+        fixture.await_healthy();
+        fixture.cluster.kill9(2);
+        fixture.cluster.restart(2);
     }
-    let found = stage.find_as("warning", Code::Restarts, Some("node-2"), &[]);
+    let found = fixture.find_as("warning", Code::Restarts, Some("node-2"), &[]);
     assert!(found.what.ends_with("without being told to"), "{found:?}");
 }
 
-fn all_are_down(stage: &mut Stage) {
-    stage.await_healthy();
-    (1..=3).for_each(|n| stage.cluster.kill9(n));
-    let told = stage.expect(12, "doctor").stderr;
+fn all_are_down(fixture: &mut Fixture) {
+    fixture.await_healthy();
+    (1..=3).for_each(|n| fixture.cluster.kill9(n));
+    let told = fixture.expect(12, "doctor").stderr;
     for words in ["start them in any order", "node-2 at 127.0.0.1:", "last seen at", "node-3/node.toml"] {
         assert!(told.contains(words), "{told}");
     }

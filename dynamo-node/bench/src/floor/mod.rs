@@ -7,14 +7,14 @@
 //! | room | noun |
 //! |---|---|
 //! | `identity` | the one certificate that all of them, and the load, show each other |
-//! | `line` | a stream on which frames that wait are written together |
+//! | `outbox` | a stream on which frames that wait are written together |
 //! | `node` | who is asked, who has answered |
 //! | `disk` | a thread that reads, writes and syncs |
 
 mod disk;
 pub(crate) mod identity;
-pub(crate) mod line;
 mod node;
+pub(crate) mod outbox;
 
 use std::io::Read;
 

@@ -11,7 +11,7 @@ use quinn::{Connection, Endpoint};
 use shared::wire::frame::{Frame, Kind};
 
 use super::disk::{self, Put};
-use super::line::{self, Line};
+use super::outbox::{self, Outbox};
 use super::{CLIENT, GET, NODE, identity, parts};
 use crate::Problem;
 use crate::options::FloorNode;
@@ -21,7 +21,7 @@ const QUORUM: u8 = 2;
 const REPLICAS: u8 = 3;
 
 struct Node {
-    others: Vec<Arc<Line>>,
+    others: Vec<Arc<Outbox>>,
     under_way: Arc<UnderWay>,
     rows: Keyspace,
     disk: Sender<Put<Done>>,
@@ -38,7 +38,7 @@ struct Requests {
 }
 
 struct Request {
-    client: Arc<Line>,
+    client: Arc<Outbox>,
     correlation: u64,
     answer: Bytes,
     confirmed: u8,
@@ -49,7 +49,7 @@ enum Done {
     /// This node, whose client asked: the number of the request.
     Here(u64),
     /// The node that asked.
-    There(Arc<Line>, u64),
+    There(Arc<Outbox>, u64),
 }
 
 /// Answers until the endpoint fails.
@@ -61,7 +61,7 @@ pub(super) async fn serve(options: &FloorNode) -> Result<(), Problem> {
     let confirming = Arc::clone(&under_way);
     let (rows, disk) = disk::start(&options.data, move |done| match done {
         Done::Here(request) => confirming.confirm(request),
-        Done::There(line, correlation) => line.send(Kind::Answer, correlation, Bytes::new()),
+        Done::There(outbox, correlation) => outbox.send(Kind::Answer, correlation, Bytes::new()),
     })?;
     let others = options.others.iter().map(|&other| reach(&endpoint, other, &under_way)).collect();
     let node = Arc::new(Node { others, under_way, rows, disk });
@@ -72,13 +72,13 @@ pub(super) async fn serve(options: &FloorNode) -> Result<(), Problem> {
     Ok(())
 }
 
-/// A line to another node, on which it confirms requests of this one.
-fn reach(endpoint: &Endpoint, other: SocketAddr, under_way: &Arc<UnderWay>) -> Arc<Line> {
-    let line = Arc::<Line>::default();
+/// An outbox to another node, on which it confirms requests of this one.
+fn reach(endpoint: &Endpoint, other: SocketAddr, under_way: &Arc<UnderWay>) -> Arc<Outbox> {
+    let outbox = Arc::<Outbox>::default();
     let under_way = Arc::clone(under_way);
     let confirm = move |frame: Frame| under_way.confirm(frame.correlation);
-    tokio::spawn(line::dial(endpoint.clone(), other, NODE, Arc::clone(&line), confirm));
-    line
+    tokio::spawn(outbox::dial(endpoint.clone(), other, NODE, Arc::clone(&outbox), confirm));
+    outbox
 }
 
 impl Node {
@@ -86,17 +86,17 @@ impl Node {
         let (writing, mut reading) = connection.accept_bi().await?;
         let mut caller = [0];
         reading.read_exact(&mut caller).await?;
-        let line = Arc::<Line>::default();
+        let outbox = Arc::<Outbox>::default();
         let take = |frame: Frame| match caller {
-            [CLIENT] => self.coordinate(&line, frame),
-            _ => self.replicate(&line, frame),
+            [CLIENT] => self.coordinate(&outbox, frame),
+            _ => self.replicate(&outbox, frame),
         };
-        tokio::try_join!(line.write(writing), line::read(reading, take))?;
+        tokio::try_join!(outbox.write(writing), outbox::read(reading, take))?;
         Ok(())
     }
 
     /// What a client wants, of all three.
-    fn coordinate(&self, client: &Arc<Line>, Frame { correlation, payload, .. }: Frame) {
+    fn coordinate(&self, client: &Arc<Outbox>, Frame { correlation, payload, .. }: Frame) {
         let found = self.found(&payload);
         let is_get = found.is_some();
         let answer = found.unwrap_or_default();
@@ -114,7 +114,7 @@ impl Node {
     }
 
     /// This node's part of what another one's client wants. The value itself is read, and stays here: one copy of it is enough.
-    fn replicate(&self, node: &Arc<Line>, Frame { correlation, payload, .. }: Frame) {
+    fn replicate(&self, node: &Arc<Outbox>, Frame { correlation, payload, .. }: Frame) {
         if self.found(&payload).is_some() {
             node.send(Kind::Answer, correlation, Bytes::new());
         } else {

@@ -13,10 +13,10 @@ use tokio::sync::oneshot;
 
 use super::servers::{self, Servers};
 use crate::Problem;
-use crate::floor::line::{self, Line};
+use crate::floor::outbox::{self, Outbox};
 use crate::floor::{CLIENT, GET, PUT, identity, payload};
 
-/// A line to each node.
+/// An outbox for each node.
 pub(super) struct Connections(Vec<Arc<Node>>);
 
 /// One worker's.
@@ -24,7 +24,7 @@ pub(crate) struct Hand(Arc<Node>);
 
 #[derive(Default)]
 struct Node {
-    line: Arc<Line>,
+    outbox: Arc<Outbox>,
     asked: AtomicU64,
     waiting: Arc<Mutex<HashMap<u64, oneshot::Sender<Bytes>>>>,
 }
@@ -55,7 +55,7 @@ pub(super) fn start(folder: &Path) -> Result<(Servers, super::Connections), Prob
             // Whoever has given up does not want it any more.
             let _ = asked.map(|asked| asked.send(frame.payload));
         };
-        tokio::spawn(line::dial(endpoint.clone(), address, CLIENT, Arc::clone(&node.line), take));
+        tokio::spawn(outbox::dial(endpoint.clone(), address, CLIENT, Arc::clone(&node.outbox), take));
         node
     });
     Ok((Servers::new(nodes), super::Connections::Floor(Connections(connections.into()))))
@@ -83,7 +83,7 @@ impl Node {
         let correlation = self.asked.fetch_add(1, Relaxed);
         let (sender, answer) = oneshot::channel();
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner).insert(correlation, sender);
-        self.line.send(Kind::Ask, correlation, payload);
+        self.outbox.send(Kind::Ask, correlation, payload);
         Ok(answer.await?)
     }
 }

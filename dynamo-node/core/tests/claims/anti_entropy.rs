@@ -17,19 +17,19 @@ use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
 use shared::wire::look::{Look, Seen};
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
-use crate::stage::Stage;
-use crate::stage::laying::record_of;
+use crate::fixture::Fixture;
+use crate::fixture::laying::record_of;
 
 const HOUR_MS: u64 = 3_600_000;
 
 /// A cluster that compares nothing unless it is made to.
-fn quiet(nodes: u64) -> Stage {
+fn quiet(nodes: u64) -> Fixture {
     with_interval(nodes, HOUR_MS)
 }
 
-fn with_interval(nodes: u64, repair_interval_ms: u64) -> Stage {
+fn with_interval(nodes: u64, repair_interval_ms: u64) -> Fixture {
     let config = Config { repair_interval_ms, reap_interval_ms: HOUR_MS, ..Config::default() };
-    Stage::configured(nodes, quorum(nodes), config)
+    Fixture::configured(nodes, quorum(nodes), config)
 }
 
 /// Every node holds everything.
@@ -37,53 +37,53 @@ fn quorum(nodes: u64) -> Quorum {
     Quorum::new(u8::try_from(nodes).unwrap(), 2, 2).unwrap()
 }
 
-fn status(stage: &mut Stage, node: u64) -> RepairStatus {
-    match stage.look(node, Look::Repair) {
+fn status(fixture: &mut Fixture, node: u64) -> RepairStatus {
+    match fixture.look(node, Look::Repair) {
         Ok(Seen::Repair(status)) => *status,
         other => panic!("no repairs but {other:?}"),
     }
 }
 
-fn task(stage: &mut Stage, node: u64, kind: TaskKind) -> Task {
-    status(stage, node).tasks.into_iter().find(|task| task.kind == kind).unwrap()
+fn task(fixture: &mut Fixture, node: u64, kind: TaskKind) -> Task {
+    status(fixture, node).tasks.into_iter().find(|task| task.kind == kind).unwrap()
 }
 
 /// Has a node do something and waits until it is done.
-fn run(stage: &mut Stage, node: u64, admin: Admin) -> Task {
+fn run(fixture: &mut Fixture, node: u64, admin: Admin) -> Task {
     let kind = if matches!(admin, Admin::Repair(_)) { TaskKind::Repair } else { TaskKind::Verify };
-    assert_eq!(stage.admin(node, admin), Ok(Done::Begun));
+    assert_eq!(fixture.admin(node, admin), Ok(Done::Begun));
     for _ in 0..1_000 {
-        let task = task(stage, node, kind);
+        let task = task(fixture, node, kind);
         if task.ended_ms.is_some() {
             return task;
         }
-        stage.pass(50);
+        fixture.pass(50);
     }
-    panic!("it does not end: {:?}", task(stage, node, kind));
+    panic!("it does not end: {:?}", task(fixture, node, kind));
 }
 
-fn repair(stage: &mut Stage, node: u64) -> Task {
-    run(stage, node, Admin::Repair(Scope::default()))
+fn repair(fixture: &mut Fixture, node: u64) -> Task {
+    run(fixture, node, Admin::Repair(Scope::default()))
 }
 
-/// What nodes have said to compare themselves since the stage began to listen.
-fn said(stage: &Stage) -> Vec<(u64, &Compare)> {
-    let compares = stage.heard.iter().filter_map(|envelope| match &envelope.body {
+/// What nodes have said to compare themselves since the fixture began to listen.
+fn said(fixture: &Fixture) -> Vec<(u64, &Compare)> {
+    let compares = fixture.heard.iter().filter_map(|envelope| match &envelope.body {
         Body::Compare(said) => Some((envelope.to.0, said)),
         _ => None,
     });
     compares.collect()
 }
 
-fn sums(stage: &Stage) -> usize {
+fn sums(fixture: &Fixture) -> usize {
     let sums = |said: &Compare| if let Compare::Sums { sums, .. } = said { sums.len() } else { 0 };
-    said(stage).iter().map(|(_, said)| sums(said)).sum()
+    said(fixture).iter().map(|(_, said)| sums(said)).sum()
 }
 
 /// The rows whose records have come to a node.
-fn came_to(stage: &Stage, node: u64) -> BTreeSet<Row> {
+fn came_to(fixture: &Fixture, node: u64) -> BTreeSet<Row> {
     let mut rows = BTreeSet::new();
-    for (to, said) in said(stage) {
+    for (to, said) in said(fixture) {
         if let (true, Compare::Records { records, .. }) = (to == node, said) {
             for (row, _) in records {
                 assert!(rows.insert(row.clone()), "{row:?} came twice");
@@ -93,44 +93,44 @@ fn came_to(stage: &Stage, node: u64) -> BTreeSet<Row> {
     rows
 }
 
-fn assert_equal(stage: &Stage, nodes: &[u64]) {
+fn assert_equal(fixture: &Fixture, nodes: &[u64]) {
     for &node in nodes {
-        assert_eq!(stage.store(node).objects, stage.store(nodes[0]).objects, "node {node}");
-        assert_eq!(stage.store(node).leaves(), stage.store(node).leaves_by_objects(), "node {node}");
+        assert_eq!(fixture.store(node).objects, fixture.store(nodes[0]).objects, "node {node}");
+        assert_eq!(fixture.store(node).leaves(), fixture.store(node).leaves_by_objects(), "node {node}");
     }
 }
 
 #[test]
 fn equal_replicas_cost_one_question_and_one_answer() {
-    let mut stage = quiet(2);
+    let mut fixture = quiet(2);
     for number in 0..500 {
-        [1, 2].into_iter().for_each(|node| stage.lay(node, &format!("key-{number}"), &record_of(number)));
+        [1, 2].into_iter().for_each(|node| fixture.lay(node, &format!("key-{number}"), &record_of(number)));
     }
-    let before = stage.counters(1).exchanges;
-    stage.heard.clear();
-    let task = repair(&mut stage, 1);
+    let before = fixture.counters(1).exchanges;
+    fixture.heard.clear();
+    let task = repair(&mut fixture, 1);
     assert_eq!((task.total, task.done, task.records), (16, 16, 0));
-    let said = said(&stage);
+    let said = said(&fixture);
     assert!(matches!(said[0], (2, Compare::Roots { roots, .. }) if roots.len() == 16));
     assert!(matches!(said[1], (1, Compare::Differ { partitions, .. }) if partitions.is_empty()));
     assert_eq!(said.len(), 2);
-    assert_eq!(stage.counters(1).exchanges, before + 1);
+    assert_eq!(fixture.counters(1).exchanges, before + 1);
 }
 
 /// A partition of a ring cut into 16 has 2^14 leaves, which are four levels below its root: 16, 16, 16 and 4 sums.
 #[test]
 fn one_stale_key_among_many_costs_four_questions_of_sums_and_one_record() {
-    let mut stage = quiet(2);
+    let mut fixture = quiet(2);
     for number in 0..20_000 {
-        stage.lay(1, &format!("key-{number}"), &record_of(number));
+        fixture.lay(1, &format!("key-{number}"), &record_of(number));
     }
-    *stage.store_mut(2) = stage.store(1).clone();
-    stage.lay(2, "key-77", &record_of(1 << 40));
-    stage.heard.clear();
-    let task = repair(&mut stage, 1);
+    *fixture.store_mut(2) = fixture.store(1).clone();
+    fixture.lay(2, "key-77", &record_of(1 << 40));
+    fixture.heard.clear();
+    let task = repair(&mut fixture, 1);
     assert_eq!((task.done, task.records), (16, 1));
-    stage.pass(100);
-    let kinds = said(&stage).into_iter().map(|(to, said)| match said {
+    fixture.pass(100);
+    let kinds = said(&fixture).into_iter().map(|(to, said)| match said {
         Compare::Roots { roots, .. } => format!("{to}: roots of {}", roots.len()),
         Compare::Differ { partitions, .. } => format!("{to}: differ {}", partitions.len()),
         Compare::Sums { sums, .. } => format!("{to}: sums {}", sums.len()),
@@ -162,25 +162,25 @@ fn one_stale_key_among_many_costs_four_questions_of_sums_and_one_record() {
         "2: differ 0",
     ];
     assert_eq!(kinds.collect::<Vec<_>>(), expected);
-    assert_equal(&stage, &[1, 2]);
+    assert_equal(&fixture, &[1, 2]);
 }
 
 #[test]
 fn one_missing_key_is_found_by_either_side() {
     for asked in [1, 2] {
-        let mut stage = quiet(2);
+        let mut fixture = quiet(2);
         for number in 0..5_000 {
-            stage.lay(1, &format!("key-{number}"), &record_of(number));
+            fixture.lay(1, &format!("key-{number}"), &record_of(number));
         }
-        *stage.store_mut(2) = stage.store(1).clone();
-        stage.lay(2, "one more", &record_of(1 << 40));
-        stage.heard.clear();
-        repair(&mut stage, asked);
-        stage.pass(100);
-        assert_eq!(came_to(&stage, 1).len(), 1, "asked by {asked}");
-        assert_eq!(came_to(&stage, 2).len(), 0, "asked by {asked}");
-        assert!(sums(&stage) <= 2 * 52, "{}", sums(&stage));
-        assert_equal(&stage, &[1, 2]);
+        *fixture.store_mut(2) = fixture.store(1).clone();
+        fixture.lay(2, "one more", &record_of(1 << 40));
+        fixture.heard.clear();
+        repair(&mut fixture, asked);
+        fixture.pass(100);
+        assert_eq!(came_to(&fixture, 1).len(), 1, "asked by {asked}");
+        assert_eq!(came_to(&fixture, 2).len(), 0, "asked by {asked}");
+        assert!(sums(&fixture) <= 2 * 52, "{}", sums(&fixture));
+        assert_equal(&fixture, &[1, 2]);
     }
 }
 
@@ -201,46 +201,46 @@ proptest! {
             compare_page_rows: page,
             ..Config::default()
         };
-        let mut stage = Stage::configured(2, quorum(2), config);
+        let mut fixture = Fixture::configured(2, quorum(2), config);
         let (mut lacking, mut theirs_lacking) = (BTreeSet::new(), BTreeSet::new());
         for (&key, &(left, right)) in &sides {
             // Zero: nothing; one and two: different records.
             let name = format!("key-{key}");
             for (node, what) in [(1, left), (2, right)] {
                 if what > 0 {
-                    stage.lay(node, &name, &record_of(u64::from(key) * 2 + u64::from(what)));
+                    fixture.lay(node, &name, &record_of(u64::from(key) * 2 + u64::from(what)));
                 }
             }
             if right > 0 && left != right {
-                lacking.insert(stage.row(&name));
+                lacking.insert(fixture.row(&name));
             }
             if left > 0 && left != right {
-                theirs_lacking.insert(stage.row(&name));
+                theirs_lacking.insert(fixture.row(&name));
             }
         }
-        stage.heard.clear();
-        repair(&mut stage, 1);
-        stage.pass(200);
-        prop_assert_eq!(came_to(&stage, 1), lacking);
-        prop_assert_eq!(came_to(&stage, 2), theirs_lacking);
-        prop_assert_eq!(&stage.store(1).objects, &stage.store(2).objects);
-        prop_assert_eq!(stage.store(1).leaves(), stage.store(2).leaves());
-        prop_assert_eq!(stage.store(1).leaves(), stage.store(1).leaves_by_objects());
+        fixture.heard.clear();
+        repair(&mut fixture, 1);
+        fixture.pass(200);
+        prop_assert_eq!(came_to(&fixture, 1), lacking);
+        prop_assert_eq!(came_to(&fixture, 2), theirs_lacking);
+        prop_assert_eq!(&fixture.store(1).objects, &fixture.store(2).objects);
+        prop_assert_eq!(fixture.store(1).leaves(), fixture.store(2).leaves());
+        prop_assert_eq!(fixture.store(1).leaves(), fixture.store(1).leaves_by_objects());
     }
 }
 
 #[test]
 fn what_two_sides_have_each_alone_is_on_both_after_an_interval() {
-    let mut stage = with_interval(3, 5_000);
+    let mut fixture = with_interval(3, 5_000);
     for number in 0..60 {
-        stage.lay(1 + number % 3, &format!("key-{number}"), &record_of(number));
+        fixture.lay(1 + number % 3, &format!("key-{number}"), &record_of(number));
     }
-    stage.pass(15_000);
-    assert_equal(&stage, &[1, 2, 3]);
-    assert_eq!(stage.store(1).objects.len(), 60);
-    let counters = [1, 2, 3].map(|node| stage.counters(node));
+    fixture.pass(15_000);
+    assert_equal(&fixture, &[1, 2, 3]);
+    assert_eq!(fixture.store(1).objects.len(), 60);
+    let counters = [1, 2, 3].map(|node| fixture.counters(node));
     assert_eq!(counters.iter().map(|counters| counters.repaired_records).sum::<u64>(), 120);
-    let rounds = status(&mut stage, 1).rounds;
+    let rounds = status(&mut fixture, 1).rounds;
     assert_eq!(rounds.iter().map(|round| round.peer.0).collect::<Vec<_>>(), [2, 3]);
     assert!(rounds.iter().all(|round| round.partitions == 16 && round.ended_ms_ago.is_some()));
 }
@@ -248,180 +248,180 @@ fn what_two_sides_have_each_alone_is_on_both_after_an_interval() {
 /// A node that was cut off holds less than the others when it is back, and nobody kept hints for it.
 #[test]
 fn a_node_that_returns_is_compared_at_once() {
-    let mut stage = quiet(3);
-    stage.split(1, 3);
-    stage.split(2, 3);
-    stage.pass(8_000);
-    [1, 2].into_iter().for_each(|node| stage.lay(node, "cart", &record_of(1)));
-    stage.lay(3, "list", &record_of(2));
-    stage.heal();
-    stage.pass(3_000);
-    assert!(stage.object(3, "cart").is_some() && stage.object(1, "list").is_some());
-    assert_equal(&stage, &[1, 2, 3]);
+    let mut fixture = quiet(3);
+    fixture.split(1, 3);
+    fixture.split(2, 3);
+    fixture.pass(8_000);
+    [1, 2].into_iter().for_each(|node| fixture.lay(node, "cart", &record_of(1)));
+    fixture.lay(3, "list", &record_of(2));
+    fixture.heal();
+    fixture.pass(3_000);
+    assert!(fixture.object(3, "cart").is_some() && fixture.object(1, "list").is_some());
+    assert_equal(&fixture, &[1, 2, 3]);
 }
 
 /// A leaf that is not the sum of its rows differs for ever. Were both sides to invite each other to it, they would never rest.
 #[test]
 fn what_goes_on_differing_is_looked_at_once_in_an_interval() {
-    let mut stage = with_interval(2, 10_000);
+    let mut fixture = with_interval(2, 10_000);
     for number in 0..50 {
-        [1, 2].into_iter().for_each(|node| stage.lay(node, &format!("key-{number}"), &record_of(number)));
+        [1, 2].into_iter().for_each(|node| fixture.lay(node, &format!("key-{number}"), &record_of(number)));
     }
-    stage.store_mut(1).apply(&Change::Leaf { leaf: 4_711, delta: 1 });
-    stage.heard.clear();
-    stage.pass(100_000);
-    let invited = said(&stage).iter().filter(|(_, said)| matches!(said, Compare::Invite { .. })).count();
+    fixture.store_mut(1).apply(&Change::Leaf { leaf: 4_711, delta: 1 });
+    fixture.heard.clear();
+    fixture.pass(100_000);
+    let invited = said(&fixture).iter().filter(|(_, said)| matches!(said, Compare::Invite { .. })).count();
     assert!((10..=30).contains(&invited), "{invited}");
-    assert_eq!([1, 2].map(|node| came_to(&stage, node).len()), [0, 0]);
+    assert_eq!([1, 2].map(|node| came_to(&fixture, node).len()), [0, 0]);
 }
 
 #[test]
 fn a_verification_mends_leaves_and_refills_what_is_damaged() {
-    let mut stage = quiet(3);
+    let mut fixture = quiet(3);
     for number in 0..100 {
-        stage.put(1, &format!("key-{number}"), "milk");
+        fixture.put(1, &format!("key-{number}"), "milk");
     }
-    let damaged = stage.row("key-7");
-    let (empty, full) = (4_711, leaf_of(stage.row("key-9").token()));
-    let store = stage.store_mut(2);
+    let damaged = fixture.row("key-7");
+    let (empty, full) = (4_711, leaf_of(fixture.row("key-9").token()));
+    let store = fixture.store_mut(2);
     [empty, full].into_iter().for_each(|leaf| store.apply(&Change::Leaf { leaf, delta: 5 }));
     store.damaged.insert(damaged.clone());
-    let task = run(&mut stage, 2, Admin::Verify(Scope::default()));
+    let task = run(&mut fixture, 2, Admin::Verify(Scope::default()));
     assert_eq!((task.total, task.done, task.records), (16, 16, 99));
     assert_eq!((task.damaged, task.refilled, task.leaves_mended), (1, 1, 2));
     assert_eq!(task.stalled, None);
-    assert!(stage.store(2).damaged.is_empty());
-    assert_equal(&stage, &[1, 2, 3]);
-    let again = run(&mut stage, 2, Admin::Verify(Scope::default()));
+    assert!(fixture.store(2).damaged.is_empty());
+    assert_equal(&fixture, &[1, 2, 3]);
+    let again = run(&mut fixture, 2, Admin::Verify(Scope::default()));
     assert_eq!((again.records, again.damaged, again.leaves_mended), (100, 0, 0));
 }
 
 /// With two of three owners gone nobody can say what was acknowledged: a damaged record stays as it is, and is told of.
 #[test]
 fn what_nobody_can_refill_is_counted_and_left_as_it_is() {
-    let mut stage = quiet(3);
-    stage.put(1, "cart", "milk");
-    stage.stop(1);
-    stage.pass(6_000);
-    let row = stage.row("cart");
-    stage.store_mut(2).damaged.insert(row.clone());
-    let task = run(&mut stage, 2, Admin::Verify(Scope::default()));
+    let mut fixture = quiet(3);
+    fixture.put(1, "cart", "milk");
+    fixture.stop(1);
+    fixture.pass(6_000);
+    let row = fixture.row("cart");
+    fixture.store_mut(2).damaged.insert(row.clone());
+    let task = run(&mut fixture, 2, Admin::Verify(Scope::default()));
     assert_eq!((task.damaged, task.refilled), (1, 0));
-    assert!(stage.store(2).damaged.contains(&row));
+    assert!(fixture.store(2).damaged.contains(&row));
 }
 
 /// Pages end between leaves: one that is longer than a page is judged all the same, and the empty ones around it.
 #[test]
 fn a_verification_judges_every_leaf_whatever_the_pages() {
-    let mut stage = quiet(2);
-    let rows: Vec<Row> = (0..2_000).map(|number| stage.row(&format!("key-{number}"))).collect();
+    let mut fixture = quiet(2);
+    let rows: Vec<Row> = (0..2_000).map(|number| fixture.row(&format!("key-{number}"))).collect();
     let partition = |row: &Row| row.token().0 >> 124;
     for (number, row) in rows.iter().enumerate().filter(|(_, row)| partition(row) == 3) {
-        stage.lay_row(1, row.clone(), &record_of(number as u64));
+        fixture.lay_row(1, row.clone(), &record_of(number as u64));
     }
     let leaves: Vec<u32> = (3 << 14..4 << 14).step_by(97).chain([3 << 14, (4 << 14) - 1]).collect();
     let distinct: BTreeSet<u32> = leaves.iter().copied().collect();
     for &leaf in &distinct {
-        stage.store_mut(1).apply(&Change::Leaf { leaf, delta: 1 });
+        fixture.store_mut(1).apply(&Change::Leaf { leaf, delta: 1 });
     }
     let scope = Scope { partition: Some(PartitionId(3)), ..Scope::default() };
-    let task = run(&mut stage, 1, Admin::Verify(scope));
+    let task = run(&mut fixture, 1, Admin::Verify(scope));
     assert_eq!((task.total, task.done), (1, 1));
     assert_eq!(task.leaves_mended, distinct.len() as u64);
-    assert_eq!(stage.store(1).leaves(), stage.store(1).leaves_by_objects());
+    assert_eq!(fixture.store(1).leaves(), fixture.store(1).leaves_by_objects());
 }
 
 #[test]
 fn a_repair_of_one_bucket_takes_in_its_rows_alone() {
-    let mut stage = quiet(2);
+    let mut fixture = quiet(2);
     let (name, expects) = ("carts".parse().unwrap(), BucketExpects::Absent);
-    let made = stage.admin(1, Admin::SetBucket { name, expects, patch: Box::new(BucketPatch::default()) });
+    let made = fixture.admin(1, Admin::SetBucket { name, expects, patch: Box::new(BucketPatch::default()) });
     let Ok(Done::BucketSet { id: carts, .. }) = made else { panic!("no bucket: {made:?}") };
-    stage.pass(2_000);
-    let plain = stage.bucket_named("default").unwrap();
+    fixture.pass(2_000);
+    let plain = fixture.bucket_named("default").unwrap();
     for number in 0..40 {
         let bucket = if number % 4 == 0 { carts } else { plain };
         let row = Row::new(bucket, Key::new(format!("key-{number}")).unwrap());
-        stage.lay_row(2, row, &record_of(number));
+        fixture.lay_row(2, row, &record_of(number));
     }
-    let task = run(&mut stage, 1, Admin::Repair(Scope { bucket: Some(carts), ..Scope::default() }));
+    let task = run(&mut fixture, 1, Admin::Repair(Scope { bucket: Some(carts), ..Scope::default() }));
     assert_eq!(task.records, 10);
-    assert!(stage.store(1).objects.keys().all(|row| row.bucket() == carts));
-    assert_eq!(repair(&mut stage, 1).records, 30);
-    assert_equal(&stage, &[1, 2]);
+    assert!(fixture.store(1).objects.keys().all(|row| row.bucket() == carts));
+    assert_eq!(repair(&mut fixture, 1).records, 30);
+    assert_equal(&fixture, &[1, 2]);
 }
 
 #[test]
 fn a_scope_narrows_a_repair_to_a_partition_and_a_peer() {
-    let mut stage = quiet(3);
+    let mut fixture = quiet(3);
     for number in 0..64 {
-        stage.lay(2, &format!("key-{number}"), &record_of(number));
-        stage.lay(3, &format!("list-{number}"), &record_of(number));
+        fixture.lay(2, &format!("key-{number}"), &record_of(number));
+        fixture.lay(3, &format!("list-{number}"), &record_of(number));
     }
     let partition = PartitionId(5);
     let scope = Scope { partition: Some(partition), peer: Some(NodeId(2)), bucket: None };
-    let task = run(&mut stage, 1, Admin::Repair(scope));
+    let task = run(&mut fixture, 1, Admin::Repair(scope));
     assert_eq!((task.total, task.done, task.scope), (1, 1, scope));
     let is_there = |row: &&Row| row.token().0 >> 124 == 5;
-    let of_two: BTreeSet<Row> = stage.store(2).objects.keys().filter(is_there).cloned().collect();
+    let of_two: BTreeSet<Row> = fixture.store(2).objects.keys().filter(is_there).cloned().collect();
     assert!(!of_two.is_empty());
-    assert_eq!(stage.store(1).objects.keys().cloned().collect::<BTreeSet<Row>>(), of_two);
+    assert_eq!(fixture.store(1).objects.keys().cloned().collect::<BTreeSet<Row>>(), of_two);
 }
 
 #[test]
 fn what_cannot_be_done_is_refused_in_words() {
-    let mut stage = quiet(3);
-    let refused = |stage: &mut Stage, admin: Admin| match stage.admin(1, admin) {
+    let mut fixture = quiet(3);
+    let refused = |fixture: &mut Fixture, admin: Admin| match fixture.admin(1, admin) {
         Err(Failure::Refused { reason }) => reason,
         other => panic!("not refused: {other:?}"),
     };
     let beyond = Scope { partition: Some(PartitionId(16)), ..Scope::default() };
-    assert_eq!(refused(&mut stage, Admin::Repair(beyond)), "there is no partition 16; the ring has 16");
-    assert_eq!(refused(&mut stage, Admin::Verify(beyond)), "there is no partition 16; the ring has 16");
+    assert_eq!(refused(&mut fixture, Admin::Repair(beyond)), "there is no partition 16; the ring has 16");
+    assert_eq!(refused(&mut fixture, Admin::Verify(beyond)), "there is no partition 16; the ring has 16");
     let stranger = Scope { peer: Some(NodeId(9)), ..Scope::default() };
-    assert!(refused(&mut stage, Admin::Repair(stranger)).starts_with("there is no member"));
+    assert!(refused(&mut fixture, Admin::Repair(stranger)).starts_with("there is no member"));
     let oneself = Scope { peer: Some(NodeId(1)), ..Scope::default() };
-    assert_eq!(refused(&mut stage, Admin::Repair(oneself)), "node-1 shares no partition with node-1");
+    assert_eq!(refused(&mut fixture, Admin::Repair(oneself)), "node-1 shares no partition with node-1");
     let other = Scope { peer: Some(NodeId(2)), ..Scope::default() };
-    assert!(refused(&mut stage, Admin::Verify(other)).contains("no other node"));
+    assert!(refused(&mut fixture, Admin::Verify(other)).contains("no other node"));
     let nowhere = Scope { bucket: Some(BucketId(4_711)), ..Scope::default() };
-    assert_eq!(stage.admin(1, Admin::Repair(nowhere)), Err(Failure::UnknownBucket));
-    stage.stop(2);
-    stage.pass(6_000);
-    assert_eq!(refused(&mut stage, Admin::Repair(other)), "node-2 does not answer; nothing was begun");
+    assert_eq!(fixture.admin(1, Admin::Repair(nowhere)), Err(Failure::UnknownBucket));
+    fixture.stop(2);
+    fixture.pass(6_000);
+    assert_eq!(refused(&mut fixture, Admin::Repair(other)), "node-2 does not answer; nothing was begun");
 }
 
 #[test]
 fn a_second_task_of_a_kind_waits_for_the_first_to_end() {
-    let mut stage = quiet(3);
-    stage.split(1, 2);
+    let mut fixture = quiet(3);
+    fixture.split(1, 2);
     let tasks = [(1, Admin::Repair(Scope::default())), (1, Admin::Repair(Scope::default()))];
-    let answers = stage.admins(&tasks);
+    let answers = fixture.admins(&tasks);
     assert_eq!(answers[0], Ok(Done::Begun));
     assert!(
         matches!(&answers[1], Err(Failure::Conflict { reason }) if reason.starts_with("a repair is under way")),
         "{answers:?}"
     );
     // One that does not answer is called down, and is left out.
-    stage.pass(10_000);
-    let ended = task(&mut stage, 1, TaskKind::Repair);
+    fixture.pass(10_000);
+    let ended = task(&mut fixture, 1, TaskKind::Repair);
     assert_eq!((ended.total, ended.done), (32, 16));
     assert!(ended.stalled.unwrap().starts_with("node-2 does not answer"));
-    stage.heal();
-    stage.pass(3_000);
-    assert_eq!(repair(&mut stage, 1).done, 32);
+    fixture.heal();
+    fixture.pass(3_000);
+    assert_eq!(repair(&mut fixture, 1).done, 32);
 }
 
 /// A damaged record at the other side cannot be had from it: everything else of the partition is.
 #[test]
 fn a_damaged_record_does_not_hold_its_neighbours_up() {
-    let mut stage = quiet(2);
+    let mut fixture = quiet(2);
     for number in 0..200 {
-        stage.lay(2, &format!("key-{number}"), &record_of(number));
+        fixture.lay(2, &format!("key-{number}"), &record_of(number));
     }
-    let row = stage.row("key-7");
-    stage.store_mut(2).damaged.insert(row.clone());
-    let task = repair(&mut stage, 1);
+    let row = fixture.row("key-7");
+    fixture.store_mut(2).damaged.insert(row.clone());
+    let task = repair(&mut fixture, 1);
     assert_eq!((task.done, task.records), (16, 199));
-    assert!(!stage.store(1).objects.contains_key(&row));
+    assert!(!fixture.store(1).objects.contains_key(&row));
 }

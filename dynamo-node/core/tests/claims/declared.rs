@@ -1,6 +1,6 @@
 //! What administrators declare for the whole cluster while it runs, and a node that is told to leave its work to others.
 
-use crate::stage::{How, Stage};
+use crate::fixture::{Fixture, How};
 use dynamo_core::message::Body;
 use shared::error::Failure;
 use shared::level::Durability;
@@ -8,15 +8,15 @@ use shared::map::ClusterSettings;
 use shared::wire::admin::{Admin, Done, RevokedCertificate};
 use shared::wire::look::{DrainStatus, Look, Seen};
 
-fn settings(stage: &mut Stage, node: u64) -> ClusterSettings {
-    match stage.look(node, Look::Map) {
+fn settings(fixture: &mut Fixture, node: u64) -> ClusterSettings {
+    match fixture.look(node, Look::Map) {
         Ok(Seen::Map(map)) => map.settings(),
         other => panic!("no map but {other:?}"),
     }
 }
 
-fn drain_of(stage: &mut Stage, node: u64) -> Option<DrainStatus> {
-    match stage.look(node, Look::Status) {
+fn drain_of(fixture: &mut Fixture, node: u64) -> Option<DrainStatus> {
+    match fixture.look(node, Look::Status) {
         Ok(Seen::Status(status)) => status.drain,
         other => panic!("no status but {other:?}"),
     }
@@ -24,148 +24,148 @@ fn drain_of(stage: &mut Stage, node: u64) -> Option<DrainStatus> {
 
 #[test]
 fn settings_hold_everywhere_from_then_on_and_of_two_changes_of_the_same_one_is_told() {
-    let mut stage = Stage::of(3);
-    let before = settings(&mut stage, 1);
+    let mut fixture = Fixture::of(3);
+    let before = settings(&mut fixture, 1);
     assert_eq!((before.r, before.w, before.siblings_max), (2, 2, 64));
     let after = ClusterSettings { w: 3, siblings_max: 1, durability: Durability::Buffered, ..before };
     let set = |before, version, after| Admin::SetCluster { before, version, after };
-    assert!(matches!(stage.admin(2, set(before, None, after)), Ok(Done::Set { version: 2 })));
-    stage.pass(2_000);
+    assert!(matches!(fixture.admin(2, set(before, None, after)), Ok(Done::Set { version: 2 })));
+    fixture.pass(2_000);
     for node in 1..=3 {
-        assert_eq!(settings(&mut stage, node), after, "node {node}");
+        assert_eq!(settings(&mut fixture, node), after, "node {node}");
     }
-    let written = stage.put(1, "cart", "milk");
+    let written = fixture.put(1, "cart", "milk");
     assert_eq!((written.replicas, written.durability), (3, Durability::Buffered));
-    let second = stage.put_with(2, "cart", Some("eggs"), &How::default());
+    let second = fixture.put_with(2, "cart", Some("eggs"), &How::default());
     assert!(matches!(second, Err(Failure::TooManySiblings { max: 1, .. })), "{second:?}");
 
     for stale in [set(before, None, after), set(after, Some(1), before)] {
-        let refused = stage.admin(1, stale);
+        let refused = fixture.admin(1, stale);
         assert!(
             matches!(&refused, Err(Failure::Conflict { reason }) if reason.contains("nothing was changed"))
         );
     }
     let one = set(after, None, ClusterSettings { r: 1, ..after });
     let other = set(after, None, ClusterSettings { r: 3, ..after });
-    let results = stage.admins(&[(1, one), (3, other)]);
+    let results = fixture.admins(&[(1, one), (3, other)]);
     assert_eq!(results.iter().filter(|result| result.is_ok()).count(), 1, "{results:?}");
-    let now = settings(&mut stage, 1);
+    let now = settings(&mut fixture, 1);
     for wrong in [
         ClusterSettings { w: 4, ..now },
         ClusterSettings { r: 0, ..now },
         ClusterSettings { value_bytes_max: 0, ..now },
         ClusterSettings { siblings_max: 0, ..now },
     ] {
-        assert!(stage.admin(1, set(now, None, wrong)).is_err(), "{wrong:?}");
+        assert!(fixture.admin(1, set(now, None, wrong)).is_err(), "{wrong:?}");
     }
-    assert_eq!(settings(&mut stage, 1), now);
+    assert_eq!(settings(&mut fixture, 1), now);
 }
 
 #[test]
 fn a_revoked_certificate_is_part_of_the_state_for_good_and_nobody_revokes_his_own() {
-    let mut stage = Stage::of(3);
+    let mut fixture = Fixture::of(3);
     let revoke = |serial: &str| Admin::Revoke {
         certificates: vec![RevokedCertificate {
             serial: serial.to_owned(),
             holder: Some("client shop".to_owned()),
         }],
     };
-    stage.stop(3);
-    assert!(matches!(stage.admin(1, revoke("0abc")), Ok(Done::Set { version: 2 })));
-    assert!(matches!(stage.admin(2, revoke("0abc")), Ok(Done::Set { .. })), "twice is once");
-    stage.start(3);
-    stage.pass(5_000);
+    fixture.stop(3);
+    assert!(matches!(fixture.admin(1, revoke("0abc")), Ok(Done::Set { version: 2 })));
+    assert!(matches!(fixture.admin(2, revoke("0abc")), Ok(Done::Set { .. })), "twice is once");
+    fixture.start(3);
+    fixture.pass(5_000);
     for node in 1..=3 {
-        let revoked = stage.cluster(node).revoked;
+        let revoked = fixture.cluster(node).revoked;
         assert_eq!(revoked.len(), 1, "node {node}");
         assert_eq!((revoked[0].serial.as_str(), revoked[0].by.as_str()), ("0abc", "admin"));
     }
-    // The administrator of the stage has the certificate 01.
+    // The administrator of the fixture has the certificate 01.
     for wrong in ["01", "", "xyz", "0ABC"] {
-        let refused = stage.admin(1, revoke(wrong));
+        let refused = fixture.admin(1, revoke(wrong));
         assert!(matches!(&refused, Err(Failure::Refused { .. })), "{wrong}: {refused:?}");
     }
-    let nothing = stage.admin(1, Admin::Revoke { certificates: Vec::new() });
+    let nothing = fixture.admin(1, Admin::Revoke { certificates: Vec::new() });
     assert!(matches!(nothing, Err(Failure::Refused { .. })), "{nothing:?}");
 }
 
 #[test]
 fn a_draining_node_hands_requests_on_and_is_as_safe_as_before() {
-    let mut stage = Stage::of(3);
-    assert_eq!(drain_of(&mut stage, 1), None);
-    assert_eq!(stage.admin(1, Admin::Drain { drain: true }), Ok(Done::Begun));
-    stage.pass(500);
-    let drained = drain_of(&mut stage, 1).unwrap();
+    let mut fixture = Fixture::of(3);
+    assert_eq!(drain_of(&mut fixture, 1), None);
+    assert_eq!(fixture.admin(1, Admin::Drain { drain: true }), Ok(Done::Begun));
+    fixture.pass(500);
+    let drained = drain_of(&mut fixture, 1).unwrap();
     assert!(drained.is_drained() && drained.since_ms >= 500, "{drained:?}");
     for node in 1..=3 {
-        let nodes = stage.cluster(node).nodes;
+        let nodes = fixture.cluster(node).nodes;
         let draining: Vec<u64> =
             nodes.iter().filter(|node| node.is_draining).map(|node| node.node.0).collect();
         assert_eq!(draining, [1], "as node {node} knows it");
     }
 
-    let before = stage.counters(1);
+    let before = fixture.counters(1);
     let all = How { w: Some(3), ..How::default() };
-    assert_eq!(stage.put_with(1, "cart", Some("milk"), &all).unwrap().replicas, 3, "it counts as ever");
-    assert_eq!(stage.get(1, "cart"), ["milk"]);
-    let after = stage.counters(1);
+    assert_eq!(fixture.put_with(1, "cart", Some("milk"), &all).unwrap().replicas, 3, "it counts as ever");
+    assert_eq!(fixture.get(1, "cart"), ["milk"]);
+    let after = fixture.counters(1);
     assert_eq!((after.puts, after.gets), (before.puts, before.gets), "others coordinated");
-    assert!(stage.heard_of(|body| matches!(body, Body::Forward { .. })) >= 2);
+    assert!(fixture.heard_of(|body| matches!(body, Body::Forward { .. })) >= 2);
 
     // Nobody else is left: it does everything itself.
-    stage.stop(2);
-    stage.stop(3);
-    stage.pass(6_000);
+    fixture.stop(2);
+    fixture.stop(3);
+    fixture.pass(6_000);
     let alone = How { r: Some(1), ..How::default() };
-    assert_eq!(stage.get_with(1, "cart", &alone).unwrap().siblings.len(), 1);
-    assert!(stage.counters(1).gets > after.gets);
-    stage.start(2);
-    stage.start(3);
-    stage.pass(6_000);
+    assert_eq!(fixture.get_with(1, "cart", &alone).unwrap().siblings.len(), 1);
+    assert!(fixture.counters(1).gets > after.gets);
+    fixture.start(2);
+    fixture.start(3);
+    fixture.pass(6_000);
 
-    assert_eq!(stage.admin(1, Admin::Drain { drain: false }), Ok(Done::Begun));
-    stage.pass(500);
-    assert!(stage.cluster(2).nodes.iter().all(|node| !node.is_draining));
-    let puts = stage.counters(1).puts;
-    stage.put(1, "cart", "eggs");
-    assert_eq!(stage.counters(1).puts, puts + 1, "it coordinates again");
+    assert_eq!(fixture.admin(1, Admin::Drain { drain: false }), Ok(Done::Begun));
+    fixture.pass(500);
+    assert!(fixture.cluster(2).nodes.iter().all(|node| !node.is_draining));
+    let puts = fixture.counters(1).puts;
+    fixture.put(1, "cart", "eggs");
+    assert_eq!(fixture.counters(1).puts, puts + 1, "it coordinates again");
 
-    assert_eq!(stage.admin(2, Admin::Drain { drain: true }), Ok(Done::Begun));
-    stage.stop(2);
-    stage.start(2);
-    stage.pass(6_000);
-    assert_eq!(drain_of(&mut stage, 2), None, "a restart ends it");
-    assert!(stage.cluster(1).nodes.iter().all(|node| !node.is_draining));
+    assert_eq!(fixture.admin(2, Admin::Drain { drain: true }), Ok(Done::Begun));
+    fixture.stop(2);
+    fixture.start(2);
+    fixture.pass(6_000);
+    assert_eq!(drain_of(&mut fixture, 2), None, "a restart ends it");
+    assert!(fixture.cluster(1).nodes.iter().all(|node| !node.is_draining));
 }
 
 #[test]
 fn a_draining_node_stands_in_only_where_nobody_else_can_and_sends_its_hints_home() {
-    let mut stage = Stage::of(5);
-    let owners = stage.owners("cart");
+    let mut fixture = Fixture::of(5);
+    let owners = fixture.owners("cart");
     let others: Vec<u64> = (1..=5).filter(|node| !owners.contains(node)).collect();
-    stage.stop(owners[0]);
-    stage.pass(6_000);
-    stage.put(owners[1], "cart", "milk");
-    let first = *others.iter().find(|&&node| stage.hints(node, owners[0]) > 0).unwrap();
+    fixture.stop(owners[0]);
+    fixture.pass(6_000);
+    fixture.put(owners[1], "cart", "milk");
+    let first = *others.iter().find(|&&node| fixture.hints(node, owners[0]) > 0).unwrap();
     let second = *others.iter().find(|&&node| node != first).unwrap();
-    assert_eq!(stage.admin(first, Admin::Drain { drain: true }), Ok(Done::Begun));
-    stage.pass(500);
-    stage.update(owners[1], "cart", "eggs");
-    assert_eq!(stage.hints(second, owners[0]), 1, "the other one stands in");
-    let drained = drain_of(&mut stage, first).unwrap();
+    assert_eq!(fixture.admin(first, Admin::Drain { drain: true }), Ok(Done::Begun));
+    fixture.pass(500);
+    fixture.update(owners[1], "cart", "eggs");
+    assert_eq!(fixture.hints(second, owners[0]), 1, "the other one stands in");
+    let drained = drain_of(&mut fixture, first).unwrap();
     assert!(drained.is_drained(), "what is kept for an owner that is away stays: {drained:?}");
 
-    stage.stop(second);
-    stage.pass(6_000);
-    let all = How { w: Some(3), context: Some(stage.context(owners[1], "cart")), ..How::default() };
-    let written = stage.put_with(owners[1], "cart", Some("bread"), &all).unwrap();
+    fixture.stop(second);
+    fixture.pass(6_000);
+    let all = How { w: Some(3), context: Some(fixture.context(owners[1], "cart")), ..How::default() };
+    let written = fixture.put_with(owners[1], "cart", Some("bread"), &all).unwrap();
     assert_eq!((written.replicas, written.fallbacks), (3, 1), "nobody else is left to stand in");
-    stage.start(second);
-    stage.start(owners[0]);
-    stage.pass(6_000);
-    assert_eq!(stage.hints(first, owners[0]), 0);
+    fixture.start(second);
+    fixture.start(owners[0]);
+    fixture.pass(6_000);
+    assert_eq!(fixture.hints(first, owners[0]), 0);
     assert_eq!(
-        stage.get_with(owners[1], "cart", &How { r: Some(3), ..How::default() }).unwrap().siblings.len(),
+        fixture.get_with(owners[1], "cart", &How { r: Some(3), ..How::default() }).unwrap().siblings.len(),
         1
     );
 }

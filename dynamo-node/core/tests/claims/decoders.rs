@@ -1,7 +1,7 @@
 //! Bytes from outside: whatever they are, decoders give a message or an error, and a node that is handed such a message goes
 //! on serving.
 
-use crate::stage::Stage;
+use crate::fixture::Fixture;
 use dynamo_core::message::{Body, Envelope};
 use dynamo_core::record::Record;
 use dynamo_core::state::Declared;
@@ -14,19 +14,19 @@ use shared::wire::look::Look;
 
 /// Everything that was said while a cluster was founded, written to, split, healed, and restarted.
 fn overheard() -> Vec<Envelope> {
-    let mut stage = Stage::of(5);
-    let owners = stage.owners("cart");
-    stage.put(1, "cart", "milk");
-    stage.stop(owners[0]);
-    stage.pass(6_000);
+    let mut fixture = Fixture::of(5);
+    let owners = fixture.owners("cart");
+    fixture.put(1, "cart", "milk");
+    fixture.stop(owners[0]);
+    fixture.pass(6_000);
     for node in (1..=5).filter(|node| *node != owners[0]) {
-        stage.update(node, "cart", "eggs");
-        stage.put(node, "basket", "bread");
+        fixture.update(node, "cart", "eggs");
+        fixture.put(node, "basket", "bread");
     }
-    stage.start(owners[0]);
-    stage.pass(6_000);
+    fixture.start(owners[0]);
+    fixture.pass(6_000);
     let kinds = |body: &Body| std::mem::discriminant(body);
-    let mut heard = std::mem::take(&mut stage.heard);
+    let mut heard = std::mem::take(&mut fixture.heard);
     heard.sort_by_key(|envelope| format!("{:?}", kinds(&envelope.body)));
     // A few of each kind are as good as thousands of pings.
     let mut kept: Vec<Envelope> = Vec::new();
@@ -66,8 +66,8 @@ fn a_truncated_message_is_refused_at_every_length() {
 #[test]
 fn a_node_goes_on_serving_whatever_a_peer_says() {
     let overheard = overheard();
-    let mut stage = Stage::of(3);
-    stage.put(1, "cart", "milk");
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "cart", "milk");
     let mut said = 0;
     let mut noise = 0x9e37_79b9_7f4a_7c15_u64;
     for envelope in &overheard {
@@ -86,15 +86,15 @@ fn a_node_goes_on_serving_whatever_a_peer_says() {
                 }
                 envelope.from = NodeId(2);
                 envelope.to = NodeId(1);
-                stage.say(envelope);
+                fixture.say(envelope);
                 said += 1;
             }
         }
     }
     assert!(said > 500, "most changes still decode: {said}");
-    stage.pass(1_000);
-    stage.put(1, "other", "bread");
-    assert_eq!(stage.get(3, "other"), ["bread"]);
+    fixture.pass(1_000);
+    fixture.put(1, "other", "bread");
+    assert_eq!(fixture.get(3, "other"), ["bread"]);
 }
 
 proptest! {

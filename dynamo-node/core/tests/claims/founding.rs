@@ -1,6 +1,6 @@
 //! Founding, and what may overtake it on its way.
 
-use crate::stage::Stage;
+use crate::fixture::Fixture;
 use dynamo_core::message::{Body, Delta, Envelope, Founding};
 use dynamo_core::state::Declared;
 use shared::error::Failure;
@@ -11,20 +11,20 @@ use shared::token::Partitions;
 use shared::wire::admin::{Admin, Done, Init, InitMember};
 
 /// What node 3 heard while its cluster was founded: the question, and the state. Then it is made to wait again, by itself.
-fn waiting_again() -> (Stage, Envelope, Envelope) {
-    let mut stage = Stage::of(3);
+fn waiting_again() -> (Fixture, Envelope, Envelope) {
+    let mut fixture = Fixture::of(3);
     let heard = |wanted: fn(&Body) -> bool| {
-        let mut heard = stage.heard.iter();
+        let mut heard = fixture.heard.iter();
         heard.find(|heard| heard.to == NodeId(3) && wanted(&heard.body)).unwrap().clone()
     };
     let ask = heard(|body| matches!(body, Body::Founding(Founding::Ask { .. })));
     let adopt = heard(|body| matches!(body, Body::Founding(Founding::Adopt { .. })));
-    stage.stop(3);
-    stage.wipe(3);
-    stage.split(1, 3);
-    stage.split(2, 3);
-    stage.start(3);
-    (stage, ask, adopt)
+    fixture.stop(3);
+    fixture.wipe(3);
+    fixture.split(1, 3);
+    fixture.split(2, 3);
+    fixture.start(3);
+    (fixture, ask, adopt)
 }
 
 /// The state that a founder sends, as another member would gossip it.
@@ -39,31 +39,31 @@ fn gossiped(adopt: &Envelope) -> Envelope {
 /// when one of them died reads were refused.
 #[test]
 fn gossip_that_overtakes_the_founder_does_not_make_a_new_node_a_wiped_one() {
-    let (mut stage, ask, adopt) = waiting_again();
-    stage.say(ask);
-    stage.say(gossiped(&adopt));
-    assert!(stage.declared(3).is_none(), "its founder brings it");
-    stage.say(adopt);
-    assert_eq!(stage.lacks_data(3), Some(false));
+    let (mut fixture, ask, adopt) = waiting_again();
+    fixture.say(ask);
+    fixture.say(gossiped(&adopt));
+    assert!(fixture.declared(3).is_none(), "its founder brings it");
+    fixture.say(adopt);
+    assert_eq!(fixture.lacks_data(3), Some(false));
 }
 
 #[test]
 fn a_promise_to_a_founder_that_died_ends_and_gossip_brings_the_state() {
-    let (mut stage, ask, adopt) = waiting_again();
-    stage.say(ask);
-    stage.pass(25_000);
-    stage.say(gossiped(&adopt));
-    assert!(stage.declared(3).is_some());
-    assert_eq!(stage.lacks_data(3), Some(true), "nobody can tell it from a wiped one any more");
+    let (mut fixture, ask, adopt) = waiting_again();
+    fixture.say(ask);
+    fixture.pass(25_000);
+    fixture.say(gossiped(&adopt));
+    assert!(fixture.declared(3).is_some());
+    assert_eq!(fixture.lacks_data(3), Some(true), "nobody can tell it from a wiped one any more");
 }
 
 /// The administrator reaches everybody, and the nodes do not reach each other.
 #[test]
 fn a_founder_names_whom_it_does_not_reach_and_a_corrected_attempt_is_taken_at_once() {
-    let mut stage = Stage::of(3);
-    (1..=3).for_each(|node| stage.stop(node));
-    (4..=6).for_each(|node| stage.arrive(node));
-    stage.split(4, 6);
+    let mut fixture = Fixture::of(3);
+    (1..=3).for_each(|node| fixture.stop(node));
+    (4..=6).for_each(|node| fixture.arrive(node));
+    fixture.split(4, 6);
     let member = |node: u64| InitMember {
         node: NodeId(node),
         name: format!("node-{node}").parse().unwrap(),
@@ -84,11 +84,11 @@ fn a_founder_names_whom_it_does_not_reach_and_a_corrected_attempt_is_taken_at_on
             members: members.iter().map(|&node| member(node)).collect(),
         })
     };
-    let refused = stage.admin(4, init(&[4, 5, 6]));
+    let refused = fixture.admin(4, init(&[4, 5, 6]));
     assert!(
         matches!(&refused, Err(Failure::Refused { reason })
             if reason.contains("node-4 does not reach node-6 (127.0.0.1:7006): no cluster was created")),
         "{refused:?}"
     );
-    assert!(matches!(stage.admin(5, init(&[5, 4])), Ok(Done::Initialised { .. })));
+    assert!(matches!(fixture.admin(5, init(&[5, 4])), Ok(Done::Initialised { .. })));
 }

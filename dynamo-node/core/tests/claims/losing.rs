@@ -1,6 +1,6 @@
 //! What a node makes of a store that has lost data.
 
-use crate::stage::{How, Stage, texts};
+use crate::fixture::{Fixture, How, texts};
 use dynamo_core::config::Config;
 use dynamo_core::durable::{Durable, Me, Recovery};
 use dynamo_core::effect::{Effect, Effects};
@@ -17,7 +17,7 @@ use shared::wire::cluster::Program;
 /// The store tells of the loss until something is kept after it, so that has to say that data is lacking, and votes.
 #[test]
 fn what_is_kept_first_after_lost_data_says_all_that_follows_from_it() {
-    let kept = Stage::of(3).backup(3).kept;
+    let kept = Fixture::of(3).backup(3).kept;
     let me = Me {
         cluster: ClusterId(7),
         node: NodeId(3),
@@ -41,62 +41,62 @@ fn what_is_kept_first_after_lost_data_says_all_that_follows_from_it() {
 /// A damaged block takes records out of a running store. They are no absence, whoever is asked, and come back by themselves.
 #[test]
 fn records_that_a_running_store_loses_are_no_absence_and_are_refilled() {
-    let mut stage = Stage::of(3);
+    let mut fixture = Fixture::of(3);
     let keys: Vec<String> = (0..40).map(|key| format!("key {key}")).collect();
-    keys.iter().for_each(|key| _ = stage.put(1, key, "milk"));
-    stage.pass(2_000);
-    (1..=2).for_each(|other| stage.split(3, other));
+    keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));
+    fixture.pass(2_000);
+    (1..=2).for_each(|other| fixture.split(3, other));
 
-    let lost = stage.row(&keys[7]);
-    let record = stage.object(3, &keys[7]).unwrap();
-    let store = stage.store_mut(3);
+    let lost = fixture.row(&keys[7]);
+    let record = fixture.object(3, &keys[7]).unwrap();
+    let store = fixture.store_mut(3);
     let delta = 0_u128.wrapping_sub(leaf_share(&lost, record.hash()));
     store.apply(&Change::Leaf { leaf: leaf_of(lost.token()), delta });
     store.apply(&Change::Gone { row: lost.clone(), bytes: 0 });
-    stage.tell(3, Input::Lost(TokenRange { first: lost.token(), last: lost.token() }));
-    stage.settle();
-    assert_eq!(stage.lacks_data(3), Some(true), "should it end now, its next start knows");
+    fixture.tell(3, Input::Lost(TokenRange { first: lost.token(), last: lost.token() }));
+    fixture.settle();
+    assert_eq!(fixture.lacks_data(3), Some(true), "should it end now, its next start knows");
 
     let alone = How { r: Some(1), ..How::default() };
-    assert!(stage.get_with(3, &keys[7], &alone).is_err(), "it does not know what there was");
-    stage.heal();
-    stage.pass(3_000);
-    assert_eq!(stage.object(3, &keys[7]), Some(record));
-    assert_eq!(stage.lacks_data(3), Some(false));
-    assert_eq!(stage.get_with(3, &keys[7], &alone).map(|got| texts(&got)), Ok(vec!["milk".to_owned()]));
+    assert!(fixture.get_with(3, &keys[7], &alone).is_err(), "it does not know what there was");
+    fixture.heal();
+    fixture.pass(3_000);
+    assert_eq!(fixture.object(3, &keys[7]), Some(record));
+    assert_eq!(fixture.lacks_data(3), Some(false));
+    assert_eq!(fixture.get_with(3, &keys[7], &alone).map(|got| texts(&got)), Ok(vec!["milk".to_owned()]));
 }
 
 /// Found by the simulator: a wiped node was compared with the one owner in reach, which could not read the key, and said "not found".
 #[test]
 fn a_comparison_with_an_owner_that_cannot_read_a_record_proves_no_absence() {
-    let mut stage = Stage::with(3, Quorum::new(3, 1, 3).unwrap());
-    stage.put(1, "cart", "milk");
-    let row = stage.row("cart");
-    stage.stop(2);
-    stage.stop(3);
-    stage.wipe(3);
-    stage.store_mut(1).damaged.insert(row);
-    stage.start(3);
-    stage.pass(8_000);
-    let read = stage.get_with(3, "cart", &How::default());
+    let mut fixture = Fixture::with(3, Quorum::new(3, 1, 3).unwrap());
+    fixture.put(1, "cart", "milk");
+    let row = fixture.row("cart");
+    fixture.stop(2);
+    fixture.stop(3);
+    fixture.wipe(3);
+    fixture.store_mut(1).damaged.insert(row);
+    fixture.start(3);
+    fixture.pass(8_000);
+    let read = fixture.get_with(3, "cart", &How::default());
     assert!(read.is_err(), "{read:?}");
 
-    stage.start(2);
-    stage.pass(5_000);
-    assert_eq!(stage.get(3, "cart"), ["milk"]);
-    assert_eq!(stage.lacks_data(3), Some(false));
+    fixture.start(2);
+    fixture.pass(5_000);
+    assert_eq!(fixture.get(3, "cart"), ["milk"]);
+    assert_eq!(fixture.lacks_data(3), Some(false));
 }
 
 #[test]
 fn a_record_that_no_owner_can_read_does_not_keep_a_wiped_node_out_for_ever() {
-    let mut stage = Stage::of(3);
-    stage.put(1, "cart", "milk");
-    let row = stage.row("cart");
-    stage.stop(3);
-    stage.wipe(3);
-    (1..=2).for_each(|node| _ = stage.store_mut(node).damaged.insert(row.clone()));
-    stage.start(3);
-    stage.pass(8_000);
-    assert_eq!(stage.lacks_data(3), Some(false));
-    assert!(stage.get_with(3, "cart", &How::default()).is_err(), "and the key is not called absent");
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "cart", "milk");
+    let row = fixture.row("cart");
+    fixture.stop(3);
+    fixture.wipe(3);
+    (1..=2).for_each(|node| _ = fixture.store_mut(node).damaged.insert(row.clone()));
+    fixture.start(3);
+    fixture.pass(8_000);
+    assert_eq!(fixture.lacks_data(3), Some(false));
+    assert!(fixture.get_with(3, "cart", &How::default()).is_err(), "and the key is not called absent");
 }

@@ -1,5 +1,5 @@
 //! What the core does, claim by claim: the paper's, the rules', an administrator's. One program, since each would bring along a
-//! stage of its own and take as long to build as all of them.
+//! fixture of its own and take as long to build as all of them.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 
@@ -7,6 +7,7 @@ mod anti_entropy;
 mod buckets;
 mod declared;
 mod decoders;
+mod fixture;
 mod founding;
 mod hints;
 mod losing;
@@ -17,7 +18,6 @@ mod pauses;
 mod reaping;
 mod ring;
 mod rooms;
-mod stage;
 mod standing_in;
 mod starts;
 mod trace;

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use crate::stage::Stage;
+use crate::fixture::Fixture;
 use shared::id::NodeId;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::plan::Change;
@@ -11,54 +11,58 @@ fn elsewhere(node: u64) -> SocketAddr {
     ([10, 0, 0, 1], 9000 + u16::try_from(node).unwrap()).into()
 }
 
-fn restart_elsewhere(stage: &mut Stage, nodes: &[u64]) {
+fn restart_elsewhere(fixture: &mut Fixture, nodes: &[u64]) {
     for &node in nodes {
-        stage.moved.insert(node, elsewhere(node));
-        stage.stop(node);
+        fixture.moved.insert(node, elsewhere(node));
+        fixture.stop(node);
     }
-    nodes.iter().for_each(|&node| stage.start(node));
+    nodes.iter().for_each(|&node| fixture.start(node));
 }
 
-fn declared(stage: &Stage, by: u64, node: u64) -> SocketAddr {
-    stage.declared(by).unwrap().state.members[&NodeId(node)].address
+fn declared(fixture: &Fixture, by: u64, node: u64) -> SocketAddr {
+    fixture.declared(by).unwrap().state.members[&NodeId(node)].address
 }
 
 #[test]
 fn a_member_that_moved_is_declared_where_it_is() {
-    let mut stage = Stage::of(4);
-    restart_elsewhere(&mut stage, &[4]);
-    stage.pass(6_000);
+    let mut fixture = Fixture::of(4);
+    restart_elsewhere(&mut fixture, &[4]);
+    fixture.pass(6_000);
     for by in 1..=4 {
-        assert_eq!(declared(&stage, by, 4), elsewhere(4), "as node {by} has it");
+        assert_eq!(declared(&fixture, by, 4), elsewhere(4), "as node {by} has it");
     }
-    let version = stage.declared(1).unwrap().state.version;
-    stage.pass(10_000);
-    assert_eq!(stage.declared(1).unwrap().state.version, version, "nothing is left to say");
+    let version = fixture.declared(1).unwrap().state.version;
+    fixture.pass(10_000);
+    assert_eq!(fixture.declared(1).unwrap().state.version, version, "nothing is left to say");
 }
 
 #[test]
 fn all_members_may_move_at_once() {
-    let mut stage = Stage::of(5);
-    stage.put(1, "cart", "milk");
-    restart_elsewhere(&mut stage, &[1, 2, 3, 4, 5]);
-    stage.pass(10_000);
+    let mut fixture = Fixture::of(5);
+    fixture.put(1, "cart", "milk");
+    restart_elsewhere(&mut fixture, &[1, 2, 3, 4, 5]);
+    fixture.pass(10_000);
     for (by, node) in (1..=5).flat_map(|by| (1..=5).map(move |node| (by, node))) {
-        assert_eq!(declared(&stage, by, node), elsewhere(node), "node {node} as node {by} has it");
+        assert_eq!(declared(&fixture, by, node), elsewhere(node), "node {node} as node {by} has it");
     }
-    assert_eq!(stage.get(2, "cart"), ["milk"]);
+    assert_eq!(fixture.get(2, "cart"), ["milk"]);
 }
 
 #[test]
 fn a_member_may_move_while_the_ring_changes() {
-    let mut stage = Stage::of(4);
-    stage.put(1, "cart", "milk");
-    assert!(matches!(stage.admin(1, Admin::Pause { pause: true }), Ok(Done::Set { .. })));
-    let operation = stage.change(1, &[Change::Leave { node: "node-3".parse().unwrap() }]);
-    restart_elsewhere(&mut stage, &[2]);
-    stage.pass(6_000);
-    assert_eq!(declared(&stage, 1, 2), elsewhere(2));
-    assert!(matches!(stage.admin(1, Admin::Pause { pause: false }), Ok(Done::Set { .. })));
-    stage.wait(1, operation);
-    stage.pass(1_000);
-    assert_eq!(declared(&stage, 4, 2), elsewhere(2), "the end of the change does not bring the old one back");
+    let mut fixture = Fixture::of(4);
+    fixture.put(1, "cart", "milk");
+    assert!(matches!(fixture.admin(1, Admin::Pause { pause: true }), Ok(Done::Set { .. })));
+    let operation = fixture.change(1, &[Change::Leave { node: "node-3".parse().unwrap() }]);
+    restart_elsewhere(&mut fixture, &[2]);
+    fixture.pass(6_000);
+    assert_eq!(declared(&fixture, 1, 2), elsewhere(2));
+    assert!(matches!(fixture.admin(1, Admin::Pause { pause: false }), Ok(Done::Set { .. })));
+    fixture.wait(1, operation);
+    fixture.pass(1_000);
+    assert_eq!(
+        declared(&fixture, 4, 2),
+        elsewhere(2),
+        "the end of the change does not bring the old one back"
+    );
 }

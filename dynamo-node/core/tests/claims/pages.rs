@@ -14,40 +14,40 @@ use shared::wire::conflict::{ConflictsAsked, ConflictsPage};
 use shared::wire::look::{Look, Seen};
 use shared::wire::repair::QuarantinePage;
 
-use crate::stage::{How, Stage};
+use crate::fixture::{Fixture, How};
 
-fn conflicts(stage: &mut Stage, node: u64, asked: ConflictsAsked) -> ConflictsPage {
-    match stage.look(node, Look::Conflicts(asked)) {
+fn conflicts(fixture: &mut Fixture, node: u64, asked: ConflictsAsked) -> ConflictsPage {
+    match fixture.look(node, Look::Conflicts(asked)) {
         Ok(Seen::Conflicts(page)) => *page,
         other => panic!("no conflicts but {other:?}"),
     }
 }
 
-fn quarantine(stage: &mut Stage, node: u64, limit: u32) -> QuarantinePage {
-    match stage.look(node, Look::Quarantine { after: None, limit }) {
+fn quarantine(fixture: &mut Fixture, node: u64, limit: u32) -> QuarantinePage {
+    match fixture.look(node, Look::Quarantine { after: None, limit }) {
         Ok(Seen::Quarantine(page)) => *page,
         other => panic!("no quarantine but {other:?}"),
     }
 }
 
 /// Each of these keys has two values that nobody has seen together.
-fn with_conflicts(keys: &[&str]) -> Stage {
-    let mut stage = Stage::of(3);
+fn with_conflicts(keys: &[&str]) -> Fixture {
+    let mut fixture = Fixture::of(3);
     for key in keys {
-        stage.put(1, key, "milk");
-        stage.put(2, key, "eggs");
+        fixture.put(1, key, "milk");
+        fixture.put(2, key, "eggs");
     }
-    stage.put(1, "plain", "bread");
-    stage
+    fixture.put(1, "plain", "bread");
+    fixture
 }
 
 #[test]
 fn a_node_lists_the_keys_of_what_it_owns_by_the_page_and_names_the_rest() {
-    let mut stage = Stage::of(5);
+    let mut fixture = Fixture::of(5);
     let keys: BTreeSet<String> = (0..40).map(|n| format!("key-{n}")).collect();
-    keys.iter().for_each(|key| _ = stage.put(1, key, "milk"));
-    stage.delete(1, "key-7");
-    stage.pass(1_000);
+    keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));
+    fixture.delete(1, "key-7");
+    fixture.pass(1_000);
     let mut found = Vec::new();
     let mut unlisted: BTreeSet<PartitionId> = (0..16).map(PartitionId).collect();
     for node in 1..=5 {
@@ -55,8 +55,9 @@ fn a_node_lists_the_keys_of_what_it_owns_by_the_page_and_names_the_rest() {
         let asked: Vec<PartitionId> = std::mem::take(&mut unlisted).into_iter().collect();
         while let Some((first, after)) = next {
             let partitions = asked.iter().copied().filter(|partition| *partition >= first).collect();
-            let listing = Listing { bucket: stage.bucket(), partitions, after, limit: 3 };
-            let Ok(Answer::Listed(page)) = stage.ask_within(4_000, node, None, Verb::Listing(listing)) else {
+            let listing = Listing { bucket: fixture.bucket(), partitions, after, limit: 3 };
+            let Ok(Answer::Listed(page)) = fixture.ask_within(4_000, node, None, Verb::Listing(listing))
+            else {
                 panic!("node {node} lists nothing")
             };
             assert!(page.keys.iter().map(|(_, keys)| keys.len()).sum::<usize>() <= 3);
@@ -71,23 +72,23 @@ fn a_node_lists_the_keys_of_what_it_owns_by_the_page_and_names_the_rest() {
 
 #[test]
 fn the_conflict_index_lists_keys_with_siblings_and_nothing_else() {
-    let mut stage = with_conflicts(&["cart:1", "cart:2", "list:1"]);
-    let page = conflicts(&mut stage, 3, ConflictsAsked::all());
+    let mut fixture = with_conflicts(&["cart:1", "cart:2", "list:1"]);
+    let page = conflicts(&mut fixture, 3, ConflictsAsked::all());
     let keys: BTreeSet<String> = page.conflicts.iter().map(|conflict| conflict.key.to_string()).collect();
     assert_eq!(keys, ["cart:1", "cart:2", "list:1"].map(str::to_owned).into());
     assert!(page.conflicts.iter().all(|conflict| conflict.note.siblings == 2));
     assert_eq!((page.next, page.uncompared), (None, 0));
-    stage.update(1, "cart:1", "milk and eggs");
-    stage.pass(100);
-    assert_eq!(conflicts(&mut stage, 3, ConflictsAsked::all()).conflicts.len(), 2);
+    fixture.update(1, "cart:1", "milk and eggs");
+    fixture.pass(100);
+    assert_eq!(conflicts(&mut fixture, 3, ConflictsAsked::all()).conflicts.len(), 2);
 }
 
 #[test]
 fn conditions_choose_among_the_conflicts() {
-    let mut stage = with_conflicts(&["cart:1", "cart:2", "list:1"]);
-    stage.put(3, "cart:2", "tea");
-    stage.pass(100);
-    let mut count = |asked| conflicts(&mut stage, 1, asked).conflicts.len();
+    let mut fixture = with_conflicts(&["cart:1", "cart:2", "list:1"]);
+    fixture.put(3, "cart:2", "tea");
+    fixture.pass(100);
+    let mut count = |asked| conflicts(&mut fixture, 1, asked).conflicts.len();
     let all = ConflictsAsked::all;
     assert_eq!(count(ConflictsAsked { prefix: b"cart:".to_vec(), ..all() }), 2);
     assert_eq!(count(ConflictsAsked { siblings_min: 3, ..all() }), 1);
@@ -95,16 +96,16 @@ fn conditions_choose_among_the_conflicts() {
     assert_eq!(count(ConflictsAsked { until_ms: Some(0), ..all() }), 0);
     assert_eq!(count(ConflictsAsked { until_ms: Some(u64::MAX), ..all() }), 3);
     let asked = ConflictsAsked { bucket: Some(BucketId(4_711)), ..all() };
-    assert_eq!(stage.look(1, Look::Conflicts(asked)), Err(Failure::UnknownBucket));
+    assert_eq!(fixture.look(1, Look::Conflicts(asked)), Err(Failure::UnknownBucket));
 }
 
 #[test]
 fn pages_of_one_end_with_the_last_conflict_and_skip_none() {
-    let mut stage = with_conflicts(&["a", "b", "c", "d"]);
+    let mut fixture = with_conflicts(&["a", "b", "c", "d"]);
     let mut asked = ConflictsAsked { limit: 1, ..ConflictsAsked::all() };
     let mut keys = BTreeSet::new();
     for _ in 0..4 {
-        let page = conflicts(&mut stage, 1, asked.clone());
+        let page = conflicts(&mut fixture, 1, asked.clone());
         assert_eq!(page.conflicts.len(), 1);
         keys.insert(page.conflicts[0].key.to_string());
         asked.after = page.next;
@@ -117,82 +118,82 @@ fn pages_of_one_end_with_the_last_conflict_and_skip_none() {
 /// one value, and there was nothing to resolve.
 #[test]
 fn what_readers_find_no_conflict_in_is_not_listed() {
-    let mut stage = Stage::of(4);
+    let mut fixture = Fixture::of(4);
     let expiring = How { time_to_live_ms: Some(2_000), ..How::default() };
-    stage.put(1, "cart", "stays");
-    stage.put_with(1, "cart", Some("goes"), &expiring).unwrap();
-    stage.put_with(1, "session", Some("one"), &expiring).unwrap();
-    stage.put_with(1, "session", Some("other"), &expiring).unwrap();
-    let listed = |stage: &mut Stage| {
-        (1..=3).map(|node| conflicts(stage, node, ConflictsAsked::all()).conflicts.len()).max().unwrap()
+    fixture.put(1, "cart", "stays");
+    fixture.put_with(1, "cart", Some("goes"), &expiring).unwrap();
+    fixture.put_with(1, "session", Some("one"), &expiring).unwrap();
+    fixture.put_with(1, "session", Some("other"), &expiring).unwrap();
+    let listed = |fixture: &mut Fixture| {
+        (1..=3).map(|node| conflicts(fixture, node, ConflictsAsked::all()).conflicts.len()).max().unwrap()
     };
-    assert_eq!(listed(&mut stage), 2);
-    stage.stop(4);
-    stage.pass(2_500);
-    assert_eq!(listed(&mut stage), 0);
+    assert_eq!(listed(&mut fixture), 2);
+    fixture.stop(4);
+    fixture.pass(2_500);
+    assert_eq!(listed(&mut fixture), 0);
 }
 
 /// The conflict index of a node is what it answers for: what was copied to it and belongs to others is theirs to tell of.
 #[test]
 fn only_owners_tell_of_a_conflict() {
-    let mut stage = Stage::of(5);
-    stage.put(1, "cart", "milk");
-    stage.put(2, "cart", "eggs");
-    stage.pass(100);
-    let owners = stage.owners("cart");
-    let note = stage.store(owners[0]).conflicts[&stage.row("cart")];
-    let row = stage.row("cart");
+    let mut fixture = Fixture::of(5);
+    fixture.put(1, "cart", "milk");
+    fixture.put(2, "cart", "eggs");
+    fixture.pass(100);
+    let owners = fixture.owners("cart");
+    let note = fixture.store(owners[0]).conflicts[&fixture.row("cart")];
+    let row = fixture.row("cart");
     for node in 1..=5 {
-        stage.store_mut(node).conflicts.insert(row.clone(), note);
-        let found = conflicts(&mut stage, node, ConflictsAsked::all()).conflicts.len();
+        fixture.store_mut(node).conflicts.insert(row.clone(), note);
+        let found = conflicts(&mut fixture, node, ConflictsAsked::all()).conflicts.len();
         assert_eq!(found, usize::from(owners.contains(&node)), "node {node}");
     }
 }
 
 #[test]
 fn what_was_set_aside_is_shown_and_forgotten_on_request() {
-    let mut stage = Stage::of(3);
-    stage.put(1, "cart", "milk");
-    let mut record = stage.object(1, "cart").unwrap();
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "cart", "milk");
+    let mut record = fixture.object(1, "cart").unwrap();
     Arc::make_mut(&mut record).siblings.values_mut().for_each(|sibling| sibling.expires = Some(Timestamp(9)));
-    let (whole, damaged) = (stage.row("cart"), stage.row("list"));
-    let quarantined = &mut stage.store_mut(1).quarantined;
+    let (whole, damaged) = (fixture.row("cart"), fixture.row("list"));
+    let quarantined = &mut fixture.store_mut(1).quarantined;
     quarantined.insert(whole.clone(), QuarantineEntry { record: Some(record), bytes: 50, at: Timestamp(7) });
     quarantined.insert(damaged.clone(), QuarantineEntry { record: None, bytes: 60, at: Timestamp(8) });
-    let page = quarantine(&mut stage, 1, 16);
+    let page = quarantine(&mut fixture, 1, 16);
     assert_eq!(page.next, None);
     let shown = |key: &str| page.records.iter().find(|record| record.key.to_string() == key).unwrap();
     let value = &shown("cart").values[0];
     assert_eq!((value.value.clone(), value.expires_ms), (Some("milk".into()), Some(9)));
     assert_eq!((shown("cart").at_ms, shown("cart").bytes), (7, 50));
     assert!(shown("list").values.is_empty(), "it was damaged");
-    assert!(quarantine(&mut stage, 1, 1).next.is_some());
-    assert!(quarantine(&mut stage, 2, 16).records.is_empty(), "each node has its own");
+    assert!(quarantine(&mut fixture, 1, 1).next.is_some());
+    assert!(quarantine(&mut fixture, 2, 16).records.is_empty(), "each node has its own");
 
     let keys = vec![(whole.bucket(), whole.key().clone()), (whole.bucket(), whole.key().clone())];
-    assert_eq!(stage.admin(1, Admin::DropQuarantined { keys }), Ok(Done::Dropped { records: 1 }));
-    let left = quarantine(&mut stage, 1, 16).records;
+    assert_eq!(fixture.admin(1, Admin::DropQuarantined { keys }), Ok(Done::Dropped { records: 1 }));
+    let left = quarantine(&mut fixture, 1, 16).records;
     assert_eq!(left.iter().map(|record| record.key.clone()).collect::<Vec<_>>(), [damaged.key().clone()]);
     let nothing = Admin::DropQuarantined { keys: Vec::new() };
-    assert_eq!(stage.admin(1, nothing), Ok(Done::Dropped { records: 0 }));
+    assert_eq!(fixture.admin(1, nothing), Ok(Done::Dropped { records: 0 }));
 }
 
 /// Records with large values: a page has as many as fit into a message, and says where to go on.
 #[test]
 fn a_page_of_large_records_fits_a_message() {
-    let mut stage = Stage::of(3);
-    stage.put(1, "cart", "milk");
-    let record = stage.object(1, "cart").unwrap();
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "cart", "milk");
+    let record = fixture.object(1, "cart").unwrap();
     for number in 0..5 {
-        let row = stage.row(&format!("key-{number}"));
+        let row = fixture.row(&format!("key-{number}"));
         let bytes = shared::key::VALUE_BYTES_MAX as u64 / 2;
         let aside = QuarantineEntry { record: Some(record.clone()), bytes, at: Timestamp(7) };
-        stage.store_mut(1).quarantined.insert(row, aside);
+        fixture.store_mut(1).quarantined.insert(row, aside);
     }
     let mut after = None;
     let mut pages = Vec::new();
     loop {
-        let page = match stage.look(1, Look::Quarantine { after, limit: 16 }) {
+        let page = match fixture.look(1, Look::Quarantine { after, limit: 16 }) {
             Ok(Seen::Quarantine(page)) => page,
             other => panic!("no quarantine but {other:?}"),
         };

@@ -1,6 +1,6 @@
 //! What was deleted goes, and does not come back (rule P9); clocks stay short (rule P6).
 
-use crate::stage::{How, Stage, texts};
+use crate::fixture::{Fixture, How, texts};
 use dynamo_core::config::Config;
 use dynamo_core::record::SPARE_ENTRIES_MAX;
 use shared::quorum::Quorum;
@@ -10,7 +10,7 @@ use shared::wire::repair::Reaping;
 const REAPED_MS: u64 = 30_000;
 
 /// A cluster that reaps soon.
-fn stage_of(nodes: u64) -> Stage {
+fn stage_of(nodes: u64) -> Fixture {
     let config = Config {
         reap_interval_ms: 1_000,
         reap_after_ms: 8_000,
@@ -18,224 +18,225 @@ fn stage_of(nodes: u64) -> Stage {
         clock_entry_age_min_ms: 0,
         ..Config::default()
     };
-    Stage::configured(nodes, Quorum::DEFAULT, config)
+    Fixture::configured(nodes, Quorum::DEFAULT, config)
 }
 
-fn holders(stage: &Stage, nodes: u64, key: &str) -> Vec<u64> {
-    (1..=nodes).filter(|&node| stage.object(node, key).is_some()).collect()
+fn holders(fixture: &Fixture, nodes: u64, key: &str) -> Vec<u64> {
+    (1..=nodes).filter(|&node| fixture.object(node, key).is_some()).collect()
 }
 
-fn reaping(stage: &mut Stage, node: u64) -> Reaping {
-    match stage.look(node, Look::Status) {
+fn reaping(fixture: &mut Fixture, node: u64) -> Reaping {
+    match fixture.look(node, Look::Status) {
         Ok(Seen::Status(status)) => status.reaping,
         other => panic!("no status but {other:?}"),
     }
 }
 
-fn reaped(stage: &mut Stage, nodes: u64) -> u64 {
-    (1..=nodes).map(|node| stage.counters(node).reaped_records).sum()
+fn reaped(fixture: &mut Fixture, nodes: u64) -> u64 {
+    (1..=nodes).map(|node| fixture.counters(node).reaped_records).sum()
 }
 
 #[test]
 fn a_deleted_key_leaves_nothing_behind_and_begins_anew() {
-    let mut stage = stage_of(4);
-    stage.put(1, "cart", "milk");
-    stage.delete(2, "cart");
-    assert_eq!(holders(&stage, 4, "cart").len(), 3, "the deletion is kept");
-    stage.pass(REAPED_MS);
-    assert!(holders(&stage, 4, "cart").is_empty(), "until everybody has it");
-    assert_eq!(reaped(&mut stage, 4), 3);
+    let mut fixture = stage_of(4);
+    fixture.put(1, "cart", "milk");
+    fixture.delete(2, "cart");
+    assert_eq!(holders(&fixture, 4, "cart").len(), 3, "the deletion is kept");
+    fixture.pass(REAPED_MS);
+    assert!(holders(&fixture, 4, "cart").is_empty(), "until everybody has it");
+    assert_eq!(reaped(&mut fixture, 4), 3);
     for node in 1..=4 {
-        assert!(stage.store(node).leaves().is_empty() && stage.store(node).garbage.is_empty());
-        assert!(stage.get(node, "cart").is_empty());
+        assert!(fixture.store(node).leaves().is_empty() && fixture.store(node).garbage.is_empty());
+        assert!(fixture.get(node, "cart").is_empty());
     }
-    stage.put(3, "cart", "eggs");
-    let record = stage.object(stage.owners("cart")[0], "cart").unwrap();
+    fixture.put(3, "cart", "eggs");
+    let record = fixture.object(fixture.owners("cart")[0], "cart").unwrap();
     assert_eq!(record.clock.len(), 1, "a new history");
-    assert_eq!(stage.get(1, "cart"), ["eggs"]);
+    assert_eq!(fixture.get(1, "cart"), ["eggs"]);
 }
 
 #[test]
 fn an_expired_value_is_reaped_like_a_deleted_one() {
-    let mut stage = stage_of(3);
+    let mut fixture = stage_of(3);
     let how = How { time_to_live_ms: Some(5_000), ..How::default() };
-    stage.put_with(1, "session", Some("token"), &how).unwrap();
-    stage.pass(4_000);
-    assert_eq!(stage.get(2, "session"), ["token"]);
-    stage.pass(REAPED_MS);
-    assert!(holders(&stage, 3, "session").is_empty());
+    fixture.put_with(1, "session", Some("token"), &how).unwrap();
+    fixture.pass(4_000);
+    assert_eq!(fixture.get(2, "session"), ["token"]);
+    fixture.pass(REAPED_MS);
+    assert!(holders(&fixture, 3, "session").is_empty());
 }
 
 /// Every login wrote a session without having read, in a bucket with a time to live. What had expired stayed a sibling as long as another
 /// lived: the sixty-fifth login was refused, and a conflict was listed where readers found one value.
 #[test]
 fn what_has_expired_beside_others_takes_no_room_and_goes() {
-    let mut stage = stage_of(3);
+    let mut fixture = stage_of(3);
     let how = How { time_to_live_ms: Some(2_000), ..How::default() };
     for login in 0..100 {
-        stage.put_with(1 + login % 3, "session", Some(&format!("{login}")), &how).unwrap();
-        stage.pass(100);
+        fixture.put_with(1 + login % 3, "session", Some(&format!("{login}")), &how).unwrap();
+        fixture.pass(100);
     }
-    stage.put(1, "session", "stays");
-    stage.pass(REAPED_MS);
-    assert_eq!(stage.get(2, "session"), ["stays"]);
+    fixture.put(1, "session", "stays");
+    fixture.pass(REAPED_MS);
+    assert_eq!(fixture.get(2, "session"), ["stays"]);
     for node in 1..=3 {
-        assert_eq!(stage.object(node, "session").unwrap().siblings.len(), 1);
-        assert!(stage.store(node).conflicts.is_empty() && stage.store(node).garbage.is_empty());
+        assert_eq!(fixture.object(node, "session").unwrap().siblings.len(), 1);
+        assert!(fixture.store(node).conflicts.is_empty() && fixture.store(node).garbage.is_empty());
     }
 }
 
 /// The clock of the node that leads was a minute ahead. It wanted more to go than the others' clocks allowed, and nothing went at all.
 #[test]
 fn what_has_expired_by_all_clocks_goes_whichever_is_ahead() {
-    let mut stage = stage_of(3);
+    let mut fixture = stage_of(3);
     let expiring = |time_to_live_ms| How { time_to_live_ms: Some(time_to_live_ms), ..How::default() };
-    stage.put(2, "session", "stays");
-    stage.put_with(2, "session", Some("short"), &expiring(2_000)).unwrap();
-    stage.put_with(2, "session", Some("long"), &expiring(50_000)).unwrap();
-    let leader = stage.owners("session")[0];
-    stage.skews_ms.insert(leader, 60_000);
-    stage.pass(REAPED_MS);
-    assert_eq!(stage.object(leader, "session").unwrap().siblings.len(), 2);
+    fixture.put(2, "session", "stays");
+    fixture.put_with(2, "session", Some("short"), &expiring(2_000)).unwrap();
+    fixture.put_with(2, "session", Some("long"), &expiring(50_000)).unwrap();
+    let leader = fixture.owners("session")[0];
+    fixture.skews_ms.insert(leader, 60_000);
+    fixture.pass(REAPED_MS);
+    assert_eq!(fixture.object(leader, "session").unwrap().siblings.len(), 2);
 }
 
 #[test]
 fn one_absent_member_holds_reaping_up_and_status_names_it() {
-    let mut stage = stage_of(4);
-    stage.put(1, "cart", "milk");
-    stage.delete(1, "cart");
+    let mut fixture = stage_of(4);
+    fixture.put(1, "cart", "milk");
+    fixture.delete(1, "cart");
     // Not even an owner: whoever is away may keep a hint.
-    let owners = stage.owners("cart");
+    let owners = fixture.owners("cart");
     let away = (1..=4).find(|node| !owners.contains(node)).unwrap();
-    stage.stop(away);
-    stage.pass(3 * REAPED_MS);
-    assert_eq!(holders(&stage, 4, "cart").len(), 3);
-    let shown = reaping(&mut stage, owners[0]);
+    fixture.stop(away);
+    fixture.pass(3 * REAPED_MS);
+    assert_eq!(holders(&fixture, 4, "cart").len(), 3);
+    let shown = reaping(&mut fixture, owners[0]);
     assert_eq!(shown.waiting, 1);
     assert!(shown.waiting_ms > REAPED_MS, "{shown:?}");
     let who: Vec<u64> = shown.held_up.iter().filter_map(|held_up| held_up.node).map(|node| node.0).collect();
     assert_eq!(who, [away], "{shown:?}");
-    stage.start(away);
-    stage.pass(REAPED_MS);
-    assert!(holders(&stage, 4, "cart").is_empty());
-    let shown = reaping(&mut stage, owners[0]);
+    fixture.start(away);
+    fixture.pass(REAPED_MS);
+    assert!(holders(&fixture, 4, "cart").is_empty());
+    let shown = reaping(&mut fixture, owners[0]);
     assert_eq!((shown.waiting, shown.held_up.len()), (0, 0));
 }
 
 #[test]
 fn who_leads_the_reaping_may_be_the_absent_one() {
-    let mut stage = stage_of(3);
-    stage.put(1, "cart", "milk");
-    stage.delete(1, "cart");
-    let owners = stage.owners("cart");
-    stage.stop(owners[0]);
-    stage.pass(REAPED_MS);
-    let shown = reaping(&mut stage, owners[1]);
+    let mut fixture = stage_of(3);
+    fixture.put(1, "cart", "milk");
+    fixture.delete(1, "cart");
+    let owners = fixture.owners("cart");
+    fixture.stop(owners[0]);
+    fixture.pass(REAPED_MS);
+    let shown = reaping(&mut fixture, owners[1]);
     let who: Vec<u64> = shown.held_up.iter().filter_map(|held_up| held_up.node).map(|node| node.0).collect();
     assert_eq!((shown.waiting, who), (1, vec![owners[0]]));
-    stage.start(owners[0]);
-    stage.pass(REAPED_MS);
-    assert!(holders(&stage, 3, "cart").is_empty());
-    assert_eq!(reaping(&mut stage, owners[1]).waiting, 0);
+    fixture.start(owners[0]);
+    fixture.pass(REAPED_MS);
+    assert!(holders(&fixture, 3, "cart").is_empty());
+    assert_eq!(reaping(&mut fixture, owners[1]).waiting, 0);
 }
 
 #[test]
 fn a_value_that_a_hint_keeps_is_not_back_after_its_key_was_deleted_and_reaped() {
-    let mut stage = stage_of(5);
-    let owners = stage.owners("cart");
+    let mut fixture = stage_of(5);
+    let owners = fixture.owners("cart");
     let absent = owners[2];
     let fallback = (1..=5).find(|node| !owners.contains(node)).unwrap();
-    stage.stop(absent);
-    stage.pass(6_000);
-    stage.put(owners[0], "cart", "milk");
-    assert!((1..=5).any(|node| stage.hints(node, absent) > 0), "somebody keeps it for {absent}");
+    fixture.stop(absent);
+    fixture.pass(6_000);
+    fixture.put(owners[0], "cart", "milk");
+    assert!((1..=5).any(|node| fixture.hints(node, absent) > 0), "somebody keeps it for {absent}");
     // The owner is back, but cannot be reached by whoever keeps its hint.
-    let keeper = (1..=5).find(|&node| stage.hints(node, absent) > 0).unwrap();
-    stage.split(keeper, absent);
-    stage.start(absent);
-    stage.pass(2_000);
-    stage.delete(owners[0], "cart");
-    stage.pass(3 * REAPED_MS);
-    assert!(!holders(&stage, 5, "cart").is_empty(), "a hint of the key lies at {keeper}");
-    stage.heal();
-    stage.pass(2 * REAPED_MS);
-    assert!(holders(&stage, 5, "cart").is_empty(), "fallback {fallback}");
+    let keeper = (1..=5).find(|&node| fixture.hints(node, absent) > 0).unwrap();
+    fixture.split(keeper, absent);
+    fixture.start(absent);
+    fixture.pass(2_000);
+    fixture.delete(owners[0], "cart");
+    fixture.pass(3 * REAPED_MS);
+    assert!(!holders(&fixture, 5, "cart").is_empty(), "a hint of the key lies at {keeper}");
+    fixture.heal();
+    fixture.pass(2 * REAPED_MS);
+    assert!(holders(&fixture, 5, "cart").is_empty(), "fallback {fallback}");
     for node in 1..=5 {
-        assert!(stage.get(node, "cart").is_empty(), "through {node}");
+        assert!(fixture.get(node, "cart").is_empty(), "through {node}");
     }
 }
 
 /// A cluster whose third node was this moment started with an older copy of its disk: "cart" was deleted and reaped since. And two
 /// keys with the value "soap" that it has in common with the others: one in the partition of "cart", and one that lies apart.
-fn brought_back() -> (Stage, String, String) {
-    let mut stage = stage_of(3);
-    stage.put(1, "cart", "milk");
-    let partition_of =
-        |stage: &Stage, key: &str| stage.declared(1).unwrap().state.partitions.of(stage.row(key).token());
+fn brought_back() -> (Fixture, String, String) {
+    let mut fixture = stage_of(3);
+    fixture.put(1, "cart", "milk");
+    let partition_of = |fixture: &Fixture, key: &str| {
+        fixture.declared(1).unwrap().state.partitions.of(fixture.row(key).token())
+    };
     let keys: Vec<String> = (0..200).map(|n| format!("list-{n}")).collect();
-    let near = partition_of(&stage, "cart");
+    let near = partition_of(&fixture, "cart");
     let [beside, apart] = [true, false].map(|is_near| {
-        keys.iter().find(|key| (partition_of(&stage, key) == near) == is_near).unwrap().clone()
+        keys.iter().find(|key| (partition_of(&fixture, key) == near) == is_near).unwrap().clone()
     });
-    stage.put(1, &beside, "soap");
-    stage.put(1, &apart, "soap");
-    let old = stage.backup(3);
-    stage.delete(1, "cart");
-    stage.pass(REAPED_MS);
-    assert!(holders(&stage, 3, "cart").is_empty(), "deleted, and reaped");
-    stage.stop(3);
-    stage.restore(3, old);
-    stage.start(3);
-    (stage, beside, apart)
+    fixture.put(1, &beside, "soap");
+    fixture.put(1, &apart, "soap");
+    let old = fixture.backup(3);
+    fixture.delete(1, "cart");
+    fixture.pass(REAPED_MS);
+    assert!(holders(&fixture, 3, "cart").is_empty(), "deleted, and reaped");
+    fixture.stop(3);
+    fixture.restore(3, old);
+    fixture.start(3);
+    (fixture, beside, apart)
 }
 
-fn quarantine(stage: &Stage, node: u64) -> Vec<String> {
-    stage.store(node).quarantined.keys().map(|row| row.key().to_string()).collect()
+fn quarantine(fixture: &Fixture, node: u64) -> Vec<String> {
+    fixture.store(node).quarantined.keys().map(|row| row.key().to_string()).collect()
 }
 
 #[test]
 fn a_store_brought_back_from_a_copy_is_set_aside_and_refilled() {
-    let (mut stage, beside, apart) = brought_back();
-    stage.pass(REAPED_MS);
+    let (mut fixture, beside, apart) = brought_back();
+    fixture.pass(REAPED_MS);
     for node in 1..=3 {
-        assert!(stage.get(node, "cart").is_empty(), "nothing deleted comes back, through {node}");
-        assert_eq!(stage.get(node, &beside), ["soap"], "through {node}");
-        assert_eq!(stage.get(node, &apart), ["soap"], "through {node}");
+        assert!(fixture.get(node, "cart").is_empty(), "nothing deleted comes back, through {node}");
+        assert_eq!(fixture.get(node, &beside), ["soap"], "through {node}");
+        assert_eq!(fixture.get(node, &apart), ["soap"], "through {node}");
     }
-    assert!(holders(&stage, 3, "cart").is_empty());
-    assert_eq!(stage.lacks_data(3), Some(false), "it is whole again");
-    assert_eq!(quarantine(&stage, 3), ["cart"], "what it alone had can be looked at, and nothing else");
+    assert!(holders(&fixture, 3, "cart").is_empty());
+    assert_eq!(fixture.lacks_data(3), Some(false), "it is whole again");
+    assert_eq!(quarantine(&fixture, 3), ["cart"], "what it alone had can be looked at, and nothing else");
 }
 
 #[test]
 fn what_others_have_too_does_not_stay_aside_though_the_node_is_restarted_while_it_is_refilled() {
-    let (mut stage, beside, _) = brought_back();
-    stage.split(3, 1);
-    stage.pass(REAPED_MS);
-    assert_eq!(quarantine(&stage, 3).len(), 2, "it lacks data until it has heard of both");
-    stage.stop(3);
-    stage.heal();
-    stage.start(3);
-    stage.pass(REAPED_MS);
-    assert_eq!(stage.get(3, &beside), ["soap"]);
-    assert_eq!(quarantine(&stage, 3), ["cart"]);
+    let (mut fixture, beside, _) = brought_back();
+    fixture.split(3, 1);
+    fixture.pass(REAPED_MS);
+    assert_eq!(quarantine(&fixture, 3).len(), 2, "it lacks data until it has heard of both");
+    fixture.stop(3);
+    fixture.heal();
+    fixture.start(3);
+    fixture.pass(REAPED_MS);
+    assert_eq!(fixture.get(3, &beside), ["soap"]);
+    assert_eq!(quarantine(&fixture, 3), ["cart"]);
 }
 
 #[test]
 fn a_read_does_not_count_a_store_that_was_brought_back_from_a_copy() {
-    let mut stage = stage_of(3);
-    stage.put(1, "cart", "milk");
-    let old = stage.backup(3);
-    stage.delete(1, "cart");
-    stage.pass(REAPED_MS);
-    stage.stop(3);
-    stage.restore(3, old);
+    let mut fixture = stage_of(3);
+    fixture.put(1, "cart", "milk");
+    let old = fixture.backup(3);
+    fixture.delete(1, "cart");
+    fixture.pass(REAPED_MS);
+    fixture.stop(3);
+    fixture.restore(3, old);
     // It is asked before it has compared itself with anyone.
-    stage.split(3, 2);
-    stage.start(3);
-    stage.settle();
+    fixture.split(3, 2);
+    fixture.start(3);
+    fixture.settle();
     let how = How { r: Some(2), ..How::default() };
-    match stage.get_with(1, "cart", &how) {
+    match fixture.get_with(1, "cart", &how) {
         Ok(got) => assert!(texts(&got).is_empty(), "{got:?}"),
         Err(failure) => assert_eq!(failure.code(), "quorum-not-met"),
     }
@@ -245,15 +246,15 @@ fn a_read_does_not_count_a_store_that_was_brought_back_from_a_copy() {
 /// they hold it, nobody had sent it, and the client was told that there is nothing. A cluster on a slow machine did that.
 #[test]
 fn what_a_store_that_was_brought_back_from_a_copy_has_in_common_with_the_others_is_read_through_it() {
-    let (mut stage, beside, _) = brought_back();
+    let (mut fixture, beside, _) = brought_back();
     // From the first moment on, before it has found out what it is, until all is well.
     let (how, mut answers) = (How { r: Some(2), ..How::default() }, 0);
     for _ in 0..REAPED_MS / 50 {
-        if let Ok(got) = stage.get_with(3, &beside, &how) {
+        if let Ok(got) = fixture.get_with(3, &beside, &how) {
             assert_eq!(texts(&got), ["soap"], "after {answers} good answers");
             answers += 1;
         }
-        stage.pass(50);
+        fixture.pass(50);
     }
     assert!(answers > 0);
 }
@@ -263,23 +264,23 @@ fn what_a_store_that_was_brought_back_from_a_copy_has_in_common_with_the_others_
 /// that the write was safe (seed 4995).
 #[test]
 fn a_put_through_a_store_that_was_brought_back_from_a_copy_is_acknowledged_only_if_it_is_kept() {
-    let (mut stage, beside, _) = brought_back();
+    let (mut fixture, beside, _) = brought_back();
     let (mut acknowledged, mut refused) = (vec!["soap".to_owned()], 0);
     for n in 0..40 {
         let value = format!("soap-{n}");
-        match stage.put_with(3, &beside, Some(&value), &How::default()) {
+        match fixture.put_with(3, &beside, Some(&value), &How::default()) {
             Ok(_) => acknowledged.push(value),
             Err(failure) => {
                 assert!(matches!(failure.code(), "outcome-unknown" | "quorum-not-met"), "{failure}");
                 refused += 1;
             }
         }
-        stage.pass(50);
+        fixture.pass(50);
     }
     assert!(refused > 0 && acknowledged.len() > 1, "{refused} refused, {acknowledged:?} acknowledged");
-    stage.pass(REAPED_MS);
+    fixture.pass(REAPED_MS);
     for node in 1..=3 {
-        let values = stage.get(node, &beside);
+        let values = fixture.get(node, &beside);
         let missing: Vec<&String> = acknowledged.iter().filter(|value| !values.contains(value)).collect();
         assert!(missing.is_empty(), "through {node}: {missing:?} are missing");
     }
@@ -287,63 +288,63 @@ fn a_put_through_a_store_that_was_brought_back_from_a_copy_is_acknowledged_only_
 
 /// A cluster that looks for what could go in the smallest steps there are, in which so many sessions end after so long, and twenty
 /// carts were deleted.
-fn sessions_and_deleted_carts(count: usize, time_to_live_ms: u64) -> (Stage, Vec<String>, Vec<String>) {
+fn sessions_and_deleted_carts(count: usize, time_to_live_ms: u64) -> (Fixture, Vec<String>, Vec<String>) {
     let config = Config { reap_interval_ms: 1_000, reap_after_ms: 8_000, reap_rows: 1, ..Config::default() };
-    let mut stage = Stage::configured(3, Quorum::DEFAULT, config);
+    let mut fixture = Fixture::configured(3, Quorum::DEFAULT, config);
     let how = How { time_to_live_ms: Some(time_to_live_ms), ..How::default() };
     let named = |what: &str, count: usize| (0..count).map(|n| format!("{what}-{n}")).collect::<Vec<_>>();
     let (sessions, carts) = (named("session", count), named("cart", 20));
     for session in &sessions {
-        stage.put_with(1, session, Some("token"), &how).unwrap();
+        fixture.put_with(1, session, Some("token"), &how).unwrap();
     }
     for cart in &carts {
-        stage.put(1, cart, "milk");
-        stage.delete(1, cart);
+        fixture.put(1, cart, "milk");
+        fixture.delete(1, cart);
     }
-    (stage, sessions, carts)
+    (fixture, sessions, carts)
 }
 
 /// The index of what could go names sessions that end tomorrow, too. As many of them as one look took in kept everything behind them
 /// from ever being reaped (seed 6455).
 #[test]
 fn what_expires_some_day_does_not_keep_what_is_dead_from_being_reaped() {
-    let (mut stage, sessions, carts) = sessions_and_deleted_carts(800, 86_400_000);
-    stage.pass(8 * REAPED_MS);
-    let left: Vec<&String> = carts.iter().filter(|cart| !holders(&stage, 3, cart).is_empty()).collect();
+    let (mut fixture, sessions, carts) = sessions_and_deleted_carts(800, 86_400_000);
+    fixture.pass(8 * REAPED_MS);
+    let left: Vec<&String> = carts.iter().filter(|cart| !holders(&fixture, 3, cart).is_empty()).collect();
     assert!(left.is_empty(), "{left:?} are still there");
-    assert_eq!((1..=3).map(|node| reaping(&mut stage, node).waiting).sum::<u64>(), 0);
-    assert!(sessions.iter().all(|session| stage.get(2, session) == ["token"]));
+    assert_eq!((1..=3).map(|node| reaping(&mut fixture, node).waiting).sum::<u64>(), 0);
+    assert!(sessions.iter().all(|session| fixture.get(2, session) == ["token"]));
 }
 
 /// One look's rows had to go before more was looked for: what an owner whose clock was behind did not find expired kept all else
 /// (seed 32105).
 #[test]
 fn what_one_owner_does_not_agree_on_does_not_keep_the_rest_from_being_reaped() {
-    let (mut stage, sessions, carts) = sessions_and_deleted_carts(60, 1_000);
+    let (mut fixture, sessions, carts) = sessions_and_deleted_carts(60, 1_000);
     // For the third owner it is yesterday.
-    stage.skews_ms.insert(3, -86_400_000);
-    stage.pass(8 * REAPED_MS);
-    let left: Vec<&String> = carts.iter().filter(|cart| !holders(&stage, 3, cart).is_empty()).collect();
+    fixture.skews_ms.insert(3, -86_400_000);
+    fixture.pass(8 * REAPED_MS);
+    let left: Vec<&String> = carts.iter().filter(|cart| !holders(&fixture, 3, cart).is_empty()).collect();
     assert!(left.is_empty(), "{left:?} are still there");
-    assert!(sessions.iter().all(|session| holders(&stage, 3, session).len() == 3));
-    stage.skews_ms.clear();
-    stage.pass(8 * REAPED_MS);
-    assert!(sessions.iter().all(|session| holders(&stage, 3, session).is_empty()));
+    assert!(sessions.iter().all(|session| holders(&fixture, 3, session).len() == 3));
+    fixture.skews_ms.clear();
+    fixture.pass(8 * REAPED_MS);
+    assert!(sessions.iter().all(|session| holders(&fixture, 3, session).is_empty()));
 }
 
 #[test]
 fn clocks_do_not_grow_with_restarts() {
-    let mut stage = stage_of(3);
-    stage.put(1, "counter", "0");
+    let mut fixture = stage_of(3);
+    fixture.put(1, "counter", "0");
     let (mut longest, mut retired) = (0, 0);
     for round in 0..1_000 {
         let node = 1 + round % 3;
-        retired += stage.counters(node).retired_entries;
-        stage.stop(node);
-        stage.start(node);
-        stage.pass(3_000);
-        stage.update(node, "counter", &format!("{round}"));
-        let record = stage.object(1, "counter").unwrap();
+        retired += fixture.counters(node).retired_entries;
+        fixture.stop(node);
+        fixture.start(node);
+        fixture.pass(3_000);
+        fixture.update(node, "counter", &format!("{round}"));
+        let record = fixture.object(1, "counter").unwrap();
         longest = longest.max(record.clock.len());
         assert_eq!(record.siblings.len(), 1, "and nothing becomes a conflict by it: {record:?}");
     }
@@ -353,51 +354,51 @@ fn clocks_do_not_grow_with_restarts() {
 
 #[test]
 fn a_clock_that_is_too_long_is_cut_off_and_that_is_counted() {
-    let mut stage = stage_of(4);
+    let mut fixture = stage_of(4);
     // While a member is away nothing retires.
-    let away = (1..=4).find(|node| !stage.owners("counter").contains(node)).unwrap();
-    stage.stop(away);
-    stage.pass(6_000);
-    let owners = stage.owners("counter");
+    let away = (1..=4).find(|node| !fixture.owners("counter").contains(node)).unwrap();
+    fixture.stop(away);
+    fixture.pass(6_000);
+    let owners = fixture.owners("counter");
     let mut truncated = 0;
     for round in 0..40 {
         let node = owners[round % 3];
-        stage.stop(node);
-        stage.start(node);
-        stage.pass(3_000);
-        stage.update(node, "counter", &format!("{round}"));
-        truncated += stage.counters(node).truncated_entries;
+        fixture.stop(node);
+        fixture.start(node);
+        fixture.pass(3_000);
+        fixture.update(node, "counter", &format!("{round}"));
+        truncated += fixture.counters(node).truncated_entries;
     }
-    assert_eq!(stage.get(owners[0], "counter"), ["39"], "nothing is lost by it");
+    assert_eq!(fixture.get(owners[0], "counter"), ["39"], "nothing is lost by it");
     assert!(truncated > 0);
-    assert!(stage.object(owners[0], "counter").unwrap().clock.len() <= 20);
+    assert!(fixture.object(owners[0], "counter").unwrap().clock.len() <= 20);
 }
 
 #[test]
 fn a_store_brought_back_from_a_copy_that_is_not_behind_in_reaping_lost_data_all_the_same() {
-    let mut stage = stage_of(3);
-    stage.stop(3);
-    let old = stage.backup(3);
-    stage.start(3);
-    stage.pass(6_000);
+    let mut fixture = stage_of(3);
+    fixture.stop(3);
+    let old = fixture.backup(3);
+    fixture.start(3);
+    fixture.pass(6_000);
     // Two owners have it, and one of them forgets.
-    stage.split(1, 2);
-    stage.split(2, 3);
-    stage.put(1, "cart", "milk");
-    stage.stop(1);
-    stage.stop(3);
-    stage.restore(3, old);
-    stage.heal();
-    stage.start(3);
-    stage.pass(5_000);
+    fixture.split(1, 2);
+    fixture.split(2, 3);
+    fixture.put(1, "cart", "milk");
+    fixture.stop(1);
+    fixture.stop(3);
+    fixture.restore(3, old);
+    fixture.heal();
+    fixture.start(3);
+    fixture.pass(5_000);
     let how = How { r: Some(2), ..How::default() };
-    let failure = stage.get_with(2, "cart", &how).unwrap_err();
+    let failure = fixture.get_with(2, "cart", &how).unwrap_err();
     assert!(
         matches!(failure.code(), "quorum-not-met" | "deadline-passed"),
         "{failure}: what it lacks, it does not know"
     );
-    stage.start(1);
-    stage.pass(10_000);
-    let found = stage.get_with(3, "cart", &how).map(|got| texts(&got));
+    fixture.start(1);
+    fixture.pass(10_000);
+    let found = fixture.get_with(3, "cart", &how).map(|got| texts(&got));
     assert_eq!(found, Ok(vec!["milk".to_owned()]));
 }

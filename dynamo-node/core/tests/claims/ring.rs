@@ -1,7 +1,7 @@
 //! The ring changes under an administrator's hand (Dynamo §4.8, §4.9): joins, leaves, losses, cancellations, elections.
 
-use crate::stage::laying::record_of;
-use crate::stage::{How, Stage};
+use crate::fixture::laying::record_of;
+use crate::fixture::{Fixture, How};
 use dynamo_core::message::{Body, Envelope};
 use shared::error::Failure;
 use shared::id::{Boot, NodeId, OperationId};
@@ -20,75 +20,79 @@ fn join(node: u64) -> Change {
     Change::Join { node: name(node), weight: 1, zone: None }
 }
 
-fn status(stage: &mut Stage, at: u64, node: u64) -> Option<Status> {
-    let view = stage.cluster(at);
+fn status(fixture: &mut Fixture, at: u64, node: u64) -> Option<Status> {
+    let view = fixture.cluster(at);
     view.nodes.iter().find(|known| known.node == NodeId(node)).map(|known| known.status)
 }
 
-fn fill(stage: &mut Stage, keys: usize) {
+fn fill(fixture: &mut Fixture, keys: usize) {
     for key in 0..keys {
-        stage.put(1 + (key as u64) % 3, &format!("key-{key}"), &format!("value-{key}"));
+        fixture.put(1 + (key as u64) % 3, &format!("key-{key}"), &format!("value-{key}"));
     }
 }
 
-fn assert_all_there(stage: &mut Stage, through: u64, keys: usize) {
+fn assert_all_there(fixture: &mut Fixture, through: u64, keys: usize) {
     for key in 0..keys {
-        assert_eq!(stage.get(through, &format!("key-{key}")), [format!("value-{key}")], "through {through}");
+        assert_eq!(
+            fixture.get(through, &format!("key-{key}")),
+            [format!("value-{key}")],
+            "through {through}"
+        );
     }
 }
 
 #[test]
 fn a_node_waits_until_it_is_staged_and_committed_and_then_takes_its_share() {
-    let mut stage = Stage::of(3);
-    fill(&mut stage, 40);
-    stage.arrive(4);
-    assert_eq!(status(&mut stage, 2, 4), Some(Status::Waiting), "every member hears of it");
-    assert!(stage.declared(4).is_none(), "and it is told nothing of the cluster");
-    let operation = stage.change(1, &[join(4)]);
-    assert_eq!(stage.wait(2, operation), OperationState::Done);
-    stage.pass(1_000);
-    assert_eq!(status(&mut stage, 3, 4), Some(Status::Active));
-    let view = stage.cluster(4);
+    let mut fixture = Fixture::of(3);
+    fill(&mut fixture, 40);
+    fixture.arrive(4);
+    assert_eq!(status(&mut fixture, 2, 4), Some(Status::Waiting), "every member hears of it");
+    assert!(fixture.declared(4).is_none(), "and it is told nothing of the cluster");
+    let operation = fixture.change(1, &[join(4)]);
+    assert_eq!(fixture.wait(2, operation), OperationState::Done);
+    fixture.pass(1_000);
+    assert_eq!(status(&mut fixture, 3, 4), Some(Status::Active));
+    let view = fixture.cluster(4);
     let held: Vec<u32> = view.nodes.iter().map(|node| node.replicas).collect();
     assert_eq!(held, [12; 4], "16 partitions, three replicas each, on four nodes");
-    let objects: usize = (1..=4).map(|node| stage.objects(node)).sum();
+    let objects: usize = (1..=4).map(|node| fixture.objects(node)).sum();
     assert_eq!(objects, 3 * 40, "old copies are gone, and every key has three");
-    assert_all_there(&mut stage, 4, 40);
+    assert_all_there(&mut fixture, 4, 40);
 }
 
 #[test]
 fn who_leaves_hands_everything_over_and_serves_nothing_afterwards() {
-    let mut stage = Stage::of(4);
-    fill(&mut stage, 40);
-    let operation = stage.change(1, &[Change::Leave { node: name(2) }]);
-    assert_eq!(stage.wait(1, operation), OperationState::Done);
-    stage.pass(1_000);
-    assert_eq!(stage.objects(2), 0, "its copy has gone");
-    assert_eq!(status(&mut stage, 1, 2), Some(Status::Left));
-    let refused = stage.put_with(2, "cart", Some("milk"), &How::default());
+    let mut fixture = Fixture::of(4);
+    fill(&mut fixture, 40);
+    let operation = fixture.change(1, &[Change::Leave { node: name(2) }]);
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    fixture.pass(1_000);
+    assert_eq!(fixture.objects(2), 0, "its copy has gone");
+    assert_eq!(status(&mut fixture, 1, 2), Some(Status::Left));
+    let refused = fixture.put_with(2, "cart", Some("milk"), &How::default());
     assert!(matches!(refused, Err(Failure::Left { .. })), "{refused:?}");
-    assert_all_there(&mut stage, 3, 40);
-    stage.stop(2);
-    stage.start(2);
-    stage.pass(3_000);
-    assert_eq!(status(&mut stage, 1, 2), Some(Status::Left), "it does not come back");
+    assert_all_there(&mut fixture, 3, 40);
+    fixture.stop(2);
+    fixture.start(2);
+    fixture.pass(3_000);
+    assert_eq!(status(&mut fixture, 1, 2), Some(Status::Left), "it does not come back");
 }
 
 #[test]
 fn a_lost_member_is_replaced_from_the_other_replicas() {
-    let mut stage = Stage::of(3);
-    fill(&mut stage, 40);
-    stage.stop(3);
-    stage.arrive(4);
-    stage.pass(6_000);
-    let operation = stage.change(1, &[Change::Replace { node: name(3), by: name(4) }]);
-    assert_eq!(stage.wait(1, operation), OperationState::Done);
-    stage.pass(1_000);
-    assert_eq!(stage.objects(4), 40);
-    assert_all_there(&mut stage, 4, 40);
-    stage.start(3);
-    stage.pass(3_000);
-    let refused = stage.put_with(3, "cart", Some("milk"), &How::default());
+    let mut fixture = Fixture::of(3);
+    fill(&mut fixture, 40);
+    fixture.stop(3);
+    fixture.arrive(4);
+    fixture.pass(6_000);
+    let operation = fixture.change(1, &[Change::Replace { node: name(3), by: name(4) }]);
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    fixture.pass(1_000);
+    assert_eq!(fixture.objects(4), 40);
+    assert_all_there(&mut fixture, 4, 40);
+    fixture.start(3);
+    fixture.pass(3_000);
+    let refused = fixture.put_with(3, "cart", Some("milk"), &How::default());
     assert!(
         matches!(refused, Err(Failure::Left { .. })),
         "it comes back with old data and stays out: {refused:?}"
@@ -97,132 +101,133 @@ fn a_lost_member_is_replaced_from_the_other_replicas() {
 
 #[test]
 fn a_lost_member_is_removed_and_the_others_take_over() {
-    let mut stage = Stage::of(4);
-    fill(&mut stage, 40);
-    stage.stop(4);
-    stage.pass(6_000);
-    let operation = stage.change(2, &[Change::Remove { node: name(4) }]);
-    assert_eq!(stage.wait(1, operation), OperationState::Done);
-    stage.pass(500);
-    let objects: usize = (1..=3).map(|node| stage.objects(node)).sum();
+    let mut fixture = Fixture::of(4);
+    fill(&mut fixture, 40);
+    fixture.stop(4);
+    fixture.pass(6_000);
+    let operation = fixture.change(2, &[Change::Remove { node: name(4) }]);
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    fixture.pass(500);
+    let objects: usize = (1..=3).map(|node| fixture.objects(node)).sum();
     assert_eq!(objects, 3 * 40);
-    assert_all_there(&mut stage, 1, 40);
+    assert_all_there(&mut fixture, 1, 40);
 }
 
 #[test]
 fn an_operation_whose_joiner_dies_is_taken_back() {
-    let mut stage = Stage::of(3);
-    fill(&mut stage, 40);
-    stage.arrive(4);
-    stage.admin(1, Admin::Pause { pause: true }).unwrap();
-    let operation = stage.change(1, &[join(4)]);
-    stage.pass(500);
-    stage.stop(4);
-    stage.admin(1, Admin::Pause { pause: false }).unwrap();
-    stage.pass(8_000);
-    let stalled = stage.cluster(1).operations[0].stalled.clone().unwrap();
+    let mut fixture = Fixture::of(3);
+    fill(&mut fixture, 40);
+    fixture.arrive(4);
+    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    let operation = fixture.change(1, &[join(4)]);
+    fixture.pass(500);
+    fixture.stop(4);
+    fixture.admin(1, Admin::Pause { pause: false }).unwrap();
+    fixture.pass(8_000);
+    let stalled = fixture.cluster(1).operations[0].stalled.clone().unwrap();
     assert!(stalled.contains("node-4 is down"), "{stalled}");
-    assert!(matches!(stage.admin(2, Admin::Cancel { operation }), Ok(Done::Cancelling { .. })));
-    assert_eq!(stage.wait(1, operation), OperationState::Cancelled);
-    assert_eq!(status(&mut stage, 1, 4), None, "it is no member");
-    assert_all_there(&mut stage, 2, 40);
+    assert!(matches!(fixture.admin(2, Admin::Cancel { operation }), Ok(Done::Cancelling { .. })));
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
+    assert_eq!(status(&mut fixture, 1, 4), None, "it is no member");
+    assert_all_there(&mut fixture, 2, 40);
 }
 
 /// A joiner's disk was slow. Versions that it was still writing came into force after it had been told that it is a member no more.
 #[test]
 fn who_was_dismissed_brings_nothing_into_force_that_its_disk_had_left_undone() {
-    let mut stage = Stage::of(3);
-    fill(&mut stage, 40);
-    stage.arrive(4);
-    let operation = stage.change(1, &[join(4)]);
-    stage.pass(50);
-    assert!(stage.declared(4).is_some(), "it takes part");
-    stage.disk_is_stuck(4);
-    stage.admin(1, Admin::Cancel { operation }).unwrap();
-    (1..=3).for_each(|member| stage.split(4, member));
-    let body = Body::Farewell { version: stage.cluster(1).version + 10, for_good: false };
+    let mut fixture = Fixture::of(3);
+    fill(&mut fixture, 40);
+    fixture.arrive(4);
+    let operation = fixture.change(1, &[join(4)]);
+    fixture.pass(50);
+    assert!(fixture.declared(4).is_some(), "it takes part");
+    fixture.disk_is_stuck(4);
+    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    (1..=3).for_each(|member| fixture.split(4, member));
+    let body = Body::Farewell { version: fixture.cluster(1).version + 10, for_good: false };
     let (from, to) = (NodeId(1), NodeId(4));
-    stage.say(Envelope { from, boot: Boot(1), to, edition: None, is_draining: false, body });
-    assert!(stage.declared(4).is_none(), "it waits again");
-    assert!(stage.disk_goes_on(4) > 1, "a version, and the farewell");
-    assert!(stage.declared(4).is_none());
+    fixture.say(Envelope { from, boot: Boot(1), to, edition: None, is_draining: false, body });
+    assert!(fixture.declared(4).is_none(), "it waits again");
+    assert!(fixture.disk_goes_on(4) > 1, "a version, and the farewell");
+    assert!(fixture.declared(4).is_none());
 }
 
 #[test]
 fn a_cancelled_operation_moves_back_what_was_handed_over() {
-    let mut stage = Stage::of(3);
-    fill(&mut stage, 40);
-    stage.arrive(4);
-    stage.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
-    let operation = stage.change(1, &[join(4)]);
+    let mut fixture = Fixture::of(3);
+    fill(&mut fixture, 40);
+    fixture.arrive(4);
+    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
+    let operation = fixture.change(1, &[join(4)]);
     for _ in 0..200 {
-        if stage.cluster(1).operations[0].settled >= 2 {
+        if fixture.cluster(1).operations[0].settled >= 2 {
             break;
         }
-        stage.pass(100);
+        fixture.pass(100);
     }
-    assert!(stage.cluster(1).operations[0].settled >= 2);
-    stage.admin(1, Admin::Cancel { operation }).unwrap();
-    assert_eq!(stage.wait(1, operation), OperationState::Cancelled);
-    stage.pass(2_500);
-    assert_eq!(status(&mut stage, 1, 4), Some(Status::Waiting));
-    let objects: usize = (1..=3).map(|node| stage.objects(node)).sum();
-    assert_eq!((objects, stage.objects(4)), (3 * 40, 0));
-    let history = stage.declared(1).unwrap().state.history.clone();
+    assert!(fixture.cluster(1).operations[0].settled >= 2);
+    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
+    fixture.pass(2_500);
+    assert_eq!(status(&mut fixture, 1, 4), Some(Status::Waiting));
+    let objects: usize = (1..=3).map(|node| fixture.objects(node)).sum();
+    assert_eq!((objects, fixture.objects(4)), (3 * 40, 0));
+    let history = fixture.declared(1).unwrap().state.history.clone();
     assert!(history.iter().all(|change| change.operation != Some(operation)), "the ring is as it was");
-    assert_all_there(&mut stage, 2, 40);
+    assert_all_there(&mut fixture, 2, 40);
 }
 
 #[test]
 fn a_stale_plan_is_not_committed() {
-    let mut stage = Stage::of(3);
-    stage.arrive(4);
-    stage.admin(1, Admin::Stage { changes: vec![join(4)] }).unwrap();
-    let read = stage.plan(1).id;
-    stage.admin(2, Admin::Stage { changes: vec![Change::Weight { node: name(1), weight: 2 }] }).unwrap();
-    let refused = stage.admin(1, Admin::Commit(Commit { plan: read, insist: false, without_majority: None }));
+    let mut fixture = Fixture::of(3);
+    fixture.arrive(4);
+    fixture.admin(1, Admin::Stage { changes: vec![join(4)] }).unwrap();
+    let read = fixture.plan(1).id;
+    fixture.admin(2, Admin::Stage { changes: vec![Change::Weight { node: name(1), weight: 2 }] }).unwrap();
+    let refused =
+        fixture.admin(1, Admin::Commit(Commit { plan: read, insist: false, without_majority: None }));
     assert!(matches!(refused, Err(Failure::Conflict { .. })), "{refused:?}");
-    let plan = stage.plan(1).id;
-    stage.admin(1, Admin::Commit(Commit { plan, insist: false, without_majority: None })).unwrap();
-    let late = stage.admin(3, Admin::Commit(Commit { plan, insist: false, without_majority: None }));
+    let plan = fixture.plan(1).id;
+    fixture.admin(1, Admin::Commit(Commit { plan, insist: false, without_majority: None })).unwrap();
+    let late = fixture.admin(3, Admin::Commit(Commit { plan, insist: false, without_majority: None }));
     assert!(matches!(late, Err(Failure::Conflict { .. })), "one transition at a time: {late:?}");
 }
 
 #[test]
 fn a_minority_decides_nothing_unless_it_is_overridden() {
-    let mut stage = Stage::of(5);
-    fill(&mut stage, 20);
-    stage.arrive(6);
+    let mut fixture = Fixture::of(5);
+    fill(&mut fixture, 20);
+    fixture.arrive(6);
     for lost in [3, 4, 5] {
-        stage.stop(lost);
+        fixture.stop(lost);
     }
-    stage.pass(6_000);
-    let refused = stage.admin(1, Admin::Stage { changes: vec![Change::Remove { node: name(5) }] });
+    fixture.pass(6_000);
+    let refused = fixture.admin(1, Admin::Stage { changes: vec![Change::Remove { node: name(5) }] });
     assert!(matches!(refused, Err(Failure::NoMajority { .. })), "{refused:?}");
     let changes: Vec<Change> = [3, 4].into_iter().map(|node| Change::Remove { node: name(node) }).collect();
     let changes = [changes, vec![Change::Replace { node: name(5), by: name(6) }]].concat();
     let Ok(shared::wire::look::Seen::Plan(plan)) =
-        stage.look(1, shared::wire::look::Look::Plan { changes: changes.clone() })
+        fixture.look(1, shared::wire::look::Look::Plan { changes: changes.clone() })
     else {
         panic!("no plan")
     };
     let commit = Commit { plan: plan.id, insist: true, without_majority: Some(changes) };
-    let done = stage.admin(1, Admin::Commit(commit));
+    let done = fixture.admin(1, Admin::Commit(commit));
     let Ok(Done::Committed { operation, .. }) = done else { panic!("{done:?}") };
-    assert_eq!(stage.wait(1, operation), OperationState::Done);
-    stage.start(3);
-    stage.pass(3_000);
-    assert_eq!(status(&mut stage, 1, 3), Some(Status::Left), "the other side is not taken back in");
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    fixture.start(3);
+    fixture.pass(3_000);
+    assert_eq!(status(&mut fixture, 1, 3), Some(Status::Left), "the other side is not taken back in");
 }
 
 #[test]
 fn of_two_administrators_who_commit_in_one_moment_one_is_told() {
-    let mut stage = Stage::of(5);
-    stage.arrive(6);
-    stage.admin(1, Admin::Stage { changes: vec![join(6)] }).unwrap();
-    let plan = stage.plan(1).id;
+    let mut fixture = Fixture::of(5);
+    fixture.arrive(6);
+    fixture.admin(1, Admin::Stage { changes: vec![join(6)] }).unwrap();
+    let plan = fixture.plan(1).id;
     let commit = || Admin::Commit(Commit { plan, insist: false, without_majority: None });
-    let answers = stage.admins(&[(1, commit()), (4, commit())]);
+    let answers = fixture.admins(&[(1, commit()), (4, commit())]);
     let committed = answers.iter().filter(|answer| matches!(answer, Ok(Done::Committed { .. }))).count();
     let told = answers.iter().filter(|answer| matches!(answer, Err(Failure::Conflict { .. }))).count();
     assert_eq!((committed, told), (1, 1), "{answers:?}");
@@ -230,22 +235,22 @@ fn of_two_administrators_who_commit_in_one_moment_one_is_told() {
 
 #[test]
 fn a_proposer_that_dies_leaves_nothing_stuck() {
-    let mut stage = Stage::of(5);
-    stage.arrive(6);
+    let mut fixture = Fixture::of(5);
+    fixture.arrive(6);
     for other in [2, 3] {
-        stage.split(1, other);
+        fixture.split(1, other);
     }
-    stage.split(4, 5);
+    fixture.split(4, 5);
     // The first member reaches two of five: what it wishes for is accepted by a minority, and it dies.
-    stage.pass(6_000);
-    let cut = stage.admin(1, Admin::Stage { changes: vec![join(6)] });
+    fixture.pass(6_000);
+    let cut = fixture.admin(1, Admin::Stage { changes: vec![join(6)] });
     assert!(matches!(cut, Ok(Done::Staged { .. }) | Err(Failure::NoMajority { .. })), "{cut:?}");
-    stage.stop(1);
-    stage.heal();
-    stage.pass(6_000);
-    let next = stage.admin(2, Admin::Pause { pause: true });
+    fixture.stop(1);
+    fixture.heal();
+    fixture.pass(6_000);
+    let next = fixture.admin(2, Admin::Pause { pause: true });
     assert!(matches!(next, Ok(Done::Set { .. })), "{next:?}");
-    let versions: Vec<u64> = (2..=5).map(|node| stage.cluster(node).version).collect();
+    let versions: Vec<u64> = (2..=5).map(|node| fixture.cluster(node).version).collect();
     assert!(versions.iter().all(|version| *version == versions[0]), "{versions:?}");
 }
 
@@ -253,89 +258,89 @@ fn a_proposer_that_dies_leaves_nothing_stuck() {
 /// waited for it and what was to go back waited for it too, and as long as it stood the dead one could not be removed.
 #[test]
 fn an_operation_is_taken_back_though_a_member_is_lost() {
-    let mut stage = Stage::of(4);
-    fill(&mut stage, 40);
-    stage.arrive(5);
-    stage.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
-    let operation = stage.change(1, &[join(5)]);
+    let mut fixture = Fixture::of(4);
+    fill(&mut fixture, 40);
+    fixture.arrive(5);
+    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
+    let operation = fixture.change(1, &[join(5)]);
     for _ in 0..200 {
-        if stage.cluster(1).operations[0].settled >= 2 {
+        if fixture.cluster(1).operations[0].settled >= 2 {
             break;
         }
-        stage.pass(100);
+        fixture.pass(100);
     }
-    stage.stop(3);
-    stage.pass(8_000);
-    stage.admin(1, Admin::Cancel { operation }).unwrap();
-    assert_eq!(stage.wait(1, operation), OperationState::Cancelled);
-    let state = &stage.declared(1).unwrap().state;
+    fixture.stop(3);
+    fixture.pass(8_000);
+    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
+    let state = &fixture.declared(1).unwrap().state;
     let stayed = state.ring.lists().iter().filter(|owners| owners.contains(&NodeId(5))).count();
     let told = state.history.iter().find(|change| change.operation == Some(operation)).unwrap();
     assert!(stayed > 0);
     assert_eq!((told.before.len(), told.replicas_moved as usize), (stayed, stayed), "what stays is history");
-    let operation = stage.change(1, &[Change::Remove { node: name(3) }]);
-    assert_eq!(stage.wait(1, operation), OperationState::Done);
-    assert_all_there(&mut stage, 2, 40);
+    let operation = fixture.change(1, &[Change::Remove { node: name(3) }]);
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    assert_all_there(&mut fixture, 2, 40);
 }
 
 #[test]
 fn a_node_that_flaps_has_to_be_steady_before_it_is_called_up_again() {
-    let mut stage = Stage::of(3);
-    let seen = |stage: &mut Stage| {
-        let view = stage.cluster(1);
+    let mut fixture = Fixture::of(3);
+    let seen = |fixture: &mut Fixture| {
+        let view = fixture.cluster(1);
         view.nodes.iter().find(|node| node.node == NodeId(3)).unwrap().liveness
     };
-    let fall = |stage: &mut Stage| {
-        stage.split(1, 3);
-        stage.pass(2_000);
-        stage.heal();
-        stage.pass(300);
-        seen(stage)
+    let fall = |fixture: &mut Fixture| {
+        fixture.split(1, 3);
+        fixture.pass(2_000);
+        fixture.heal();
+        fixture.pass(300);
+        seen(fixture)
     };
-    assert_eq!(fall(&mut stage), Some(Liveness::Up), "once may happen to anybody");
+    assert_eq!(fall(&mut fixture), Some(Liveness::Up), "once may happen to anybody");
     for _ in 0..4 {
-        fall(&mut stage);
+        fall(&mut fixture);
     }
-    assert_eq!(fall(&mut stage), Some(Liveness::Suspect), "it answers, and is not counted on yet");
-    stage.pass(9_000);
-    assert_eq!(seen(&mut stage), Some(Liveness::Up));
-    assert_eq!(stage.cluster(1).ring_version, 1, "the ring has not changed for it");
+    assert_eq!(fall(&mut fixture), Some(Liveness::Suspect), "it answers, and is not counted on yet");
+    fixture.pass(9_000);
+    assert_eq!(seen(&mut fixture), Some(Liveness::Up));
+    assert_eq!(fixture.cluster(1).ring_version, 1, "the ring has not changed for it");
 }
 
 /// Versions that two nodes have in force, and whether they are the same line of the same versions.
-fn versions(stage: &Stage, nodes: &[u64]) -> Vec<u64> {
-    nodes.iter().map(|&node| stage.declared(node).unwrap().state.version).collect()
+fn versions(fixture: &Fixture, nodes: &[u64]) -> Vec<u64> {
+    nodes.iter().map(|&node| fixture.declared(node).unwrap().state.version).collect()
 }
 
 /// Of three voters, 1 and 3 decided a version while 2 was away; then 3 lost its store, and heard the version before from 2. With 3's
 /// vote, given anew, 2 could have decided another one after it.
 #[test]
 fn a_voter_that_lost_its_votes_decides_nothing_over_again() {
-    let mut stage = Stage::of(3);
-    stage.split(1, 2);
-    stage.split(2, 3);
-    let first = stage.admin(1, Admin::Pause { pause: true });
+    let mut fixture = Fixture::of(3);
+    fixture.split(1, 2);
+    fixture.split(2, 3);
+    let first = fixture.admin(1, Admin::Pause { pause: true });
     assert!(matches!(first, Ok(Done::Set { .. })), "{first:?}");
-    assert_eq!(versions(&stage, &[1, 2, 3]), [2, 1, 2]);
-    [1, 3].into_iter().for_each(|node| stage.stop(node));
-    stage.wipe(3);
-    stage.heal();
-    stage.start(3);
-    stage.pass(4_000);
-    assert_eq!(versions(&stage, &[2, 3]), [1, 1], "3 has the version before");
-    let second = stage.admin(2, Admin::Limit { bytes_per_second: Some(1), partitions_at_once: None });
+    assert_eq!(versions(&fixture, &[1, 2, 3]), [2, 1, 2]);
+    [1, 3].into_iter().for_each(|node| fixture.stop(node));
+    fixture.wipe(3);
+    fixture.heal();
+    fixture.start(3);
+    fixture.pass(4_000);
+    assert_eq!(versions(&fixture, &[2, 3]), [1, 1], "3 has the version before");
+    let second = fixture.admin(2, Admin::Limit { bytes_per_second: Some(1), partitions_at_once: None });
     let Err(Failure::NoMajority { silent, .. }) = &second else { panic!("{second:?}") };
     assert!(silent.contains("node-1") && silent.contains("node-3 (whose votes were lost"), "{silent}");
 
-    stage.start(1);
-    stage.pass(60_000);
-    let declared: Vec<_> = [1, 2, 3].into_iter().map(|node| stage.declared(node).unwrap()).collect();
+    fixture.start(1);
+    fixture.pass(60_000);
+    let declared: Vec<_> = [1, 2, 3].into_iter().map(|node| fixture.declared(node).unwrap()).collect();
     assert!(declared[0].state.limits.is_paused, "what was decided stands");
     assert!(declared.iter().all(|other| *other == declared[0]));
     assert!(declared[0].state.memories.contains_key(&NodeId(3)), "3 votes again");
-    stage.stop(1);
-    stage.pass(6_000);
-    let third = stage.admin(2, Admin::Pause { pause: false });
+    fixture.stop(1);
+    fixture.pass(6_000);
+    let third = fixture.admin(2, Admin::Pause { pause: false });
     assert!(matches!(third, Ok(Done::Set { .. })), "and its vote counts: {third:?}");
 }
 
@@ -344,16 +349,16 @@ fn a_voter_that_lost_its_votes_decides_nothing_over_again() {
 fn voters_that_lost_their_votes_are_named_once_all_are_there() {
     for (nodes, lost) in [(2, vec![2]), (3, vec![2, 3]), (5, vec![1, 2, 3, 4])] {
         let quorum = if nodes == 2 { Quorum::new(2, 1, 2).unwrap() } else { Quorum::DEFAULT };
-        let mut stage = Stage::with(nodes, quorum);
+        let mut fixture = Fixture::with(nodes, quorum);
         for round in 1..=2 {
-            lost.iter().for_each(|&node| stage.stop(node));
-            lost.iter().for_each(|&node| stage.wipe(node));
-            lost.iter().for_each(|&node| stage.start(node));
-            stage.pass(20_000);
-            let set = stage.admin(nodes, Admin::Pause { pause: round == 1 });
+            lost.iter().for_each(|&node| fixture.stop(node));
+            lost.iter().for_each(|&node| fixture.wipe(node));
+            lost.iter().for_each(|&node| fixture.start(node));
+            fixture.pass(20_000);
+            let set = fixture.admin(nodes, Admin::Pause { pause: round == 1 });
             assert!(matches!(set, Ok(Done::Set { .. })), "{nodes} nodes, {lost:?} lost: {set:?}");
-            stage.pass(120_000);
-            let state = &stage.declared(nodes).unwrap().state;
+            fixture.pass(120_000);
+            let state = &fixture.declared(nodes).unwrap().state;
             assert!(
                 lost.iter().all(|node| state.memories.contains_key(&NodeId(*node))),
                 "{:?}",
@@ -369,31 +374,31 @@ fn voters_that_lost_their_votes_are_named_once_all_are_there() {
 /// with the same number. Who has met whose start is kept on the disk now.
 #[test]
 fn a_vote_out_of_a_copy_does_not_count_though_everybody_was_restarted() {
-    let mut stage = Stage::of(3);
-    stage.pass(2_000);
-    let old = stage.backup(1);
-    stage.stop(1);
-    stage.start(1);
-    stage.pass(2_000);
-    stage.stop(2);
-    let decided = stage.admin(1, Admin::Pause { pause: true });
+    let mut fixture = Fixture::of(3);
+    fixture.pass(2_000);
+    let old = fixture.backup(1);
+    fixture.stop(1);
+    fixture.start(1);
+    fixture.pass(2_000);
+    fixture.stop(2);
+    let decided = fixture.admin(1, Admin::Pause { pause: true });
     assert!(matches!(decided, Ok(Done::Set { .. })), "{decided:?}");
-    let version = stage.declared(3).unwrap().state.version;
-    stage.stop(1);
-    stage.stop(3);
-    stage.restore(1, old);
-    stage.start(1);
-    stage.start(2);
-    stage.pass(5_000);
+    let version = fixture.declared(3).unwrap().state.version;
+    fixture.stop(1);
+    fixture.stop(3);
+    fixture.restore(1, old);
+    fixture.start(1);
+    fixture.start(2);
+    fixture.pass(5_000);
     let limit = Admin::Limit { bytes_per_second: Some(1_000), partitions_at_once: None };
-    let refused = stage.admin(2, limit.clone());
+    let refused = fixture.admin(2, limit.clone());
     assert!(matches!(refused, Err(Failure::NoMajority { .. })), "{refused:?}");
-    stage.start(3);
-    stage.pass(40_000);
-    let set = stage.admin(2, limit);
+    fixture.start(3);
+    fixture.pass(40_000);
+    let set = fixture.admin(2, limit);
     assert!(matches!(set, Ok(Done::Set { .. })), "{set:?}");
-    stage.pass(2_000);
-    let [one, two, three] = [1, 2, 3].map(|node| stage.declared(node).unwrap().state.clone());
+    fixture.pass(2_000);
+    let [one, two, three] = [1, 2, 3].map(|node| fixture.declared(node).unwrap().state.clone());
     assert!(one.version > version && one.limits.is_paused, "what was decided first stands: {one:?}");
     assert_eq!((&one, &one), (&two, &three));
 }
@@ -401,114 +406,118 @@ fn a_vote_out_of_a_copy_does_not_count_though_everybody_was_restarted() {
 /// A joiner cannot tell that it is new and not wiped; it is named while it takes its share in, so that its vote counts at once.
 #[test]
 fn a_joiner_s_vote_counts_as_soon_as_it_has_one() {
-    let mut stage = Stage::of(3);
-    stage.arrive(4);
-    let operation = stage.change(1, &[join(4)]);
-    assert_eq!(stage.wait(1, operation), OperationState::Done);
-    let state = stage.declared(1).unwrap().state.clone();
+    let mut fixture = Fixture::of(3);
+    fixture.arrive(4);
+    let operation = fixture.change(1, &[join(4)]);
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    let state = fixture.declared(1).unwrap().state.clone();
     assert!(state.voters().any(|voter| voter == NodeId(4)));
     assert!(state.memories.contains_key(&NodeId(4)), "{:?}", state.memories);
-    stage.pass(5_000);
-    assert_eq!(stage.declared(1).unwrap().state.version, state.version, "nothing is left to be decided");
+    fixture.pass(5_000);
+    assert_eq!(fixture.declared(1).unwrap().state.version, state.version, "nothing is left to be decided");
 }
 
 /// A joiner may stand in for others, too, and what it keeps was acknowledged.
 #[test]
 fn a_joiner_hands_on_what_it_keeps_for_others_before_it_is_dismissed() {
-    let mut stage = Stage::of(4);
-    fill(&mut stage, 40);
-    stage.arrive(5);
-    stage.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
-    let operation = stage.change(1, &[join(5)]);
-    while stage.cluster(1).operations[0].settled < 4 {
-        stage.pass(100);
+    let mut fixture = Fixture::of(4);
+    fill(&mut fixture, 40);
+    fixture.arrive(5);
+    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
+    let operation = fixture.change(1, &[join(5)]);
+    while fixture.cluster(1).operations[0].settled < 4 {
+        fixture.pass(100);
     }
-    stage.admin(1, Admin::Pause { pause: true }).unwrap();
-    stage.stop(3);
-    stage.pass(6_000);
-    (0..200).for_each(|key| _ = stage.put(1, &format!("late-{key}"), "value"));
-    assert!(stage.hints(5, 3) > 0, "it keeps some for the one that is down");
+    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    fixture.stop(3);
+    fixture.pass(6_000);
+    (0..200).for_each(|key| _ = fixture.put(1, &format!("late-{key}"), "value"));
+    assert!(fixture.hints(5, 3) > 0, "it keeps some for the one that is down");
     // Which is back, out of the joiner's reach.
-    stage.split(3, 5);
-    stage.start(3);
-    stage.pass(2_000);
-    stage.admin(1, Admin::Pause { pause: false }).unwrap();
-    stage.admin(1, Admin::Cancel { operation }).unwrap();
-    assert_eq!(stage.wait(1, operation), OperationState::Cancelled);
-    assert_eq!(stage.hints(5, 3), 0);
-    stage.pass(3_000);
-    assert_eq!(status(&mut stage, 1, 5), Some(Status::Waiting));
+    fixture.split(3, 5);
+    fixture.start(3);
+    fixture.pass(2_000);
+    fixture.admin(1, Admin::Pause { pause: false }).unwrap();
+    fixture.admin(1, Admin::Cancel { operation }).unwrap();
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
+    assert_eq!(fixture.hints(5, 3), 0);
+    fixture.pass(3_000);
+    assert_eq!(status(&mut fixture, 1, 5), Some(Status::Waiting));
 }
 
 /// All three owners have to confirm each write. In the middle of a join a member is lost, and the joiner stands in for it; then the
 /// join is taken back. Gives the joiner, the lost one, the operation, and the keys that were written meanwhile.
 fn a_joiner_that_stands_in_is_taken_back(
-    stage: &mut Stage,
+    fixture: &mut Fixture,
     members: u64,
 ) -> (u64, u64, OperationId, Vec<String>) {
     let joiner = members + 1;
-    fill(stage, 40);
-    stage.arrive(joiner);
-    stage.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
-    let operation = stage.change(1, &[join(joiner)]);
-    while stage.cluster(1).operations[0].settled == 0 {
-        stage.pass(50);
+    fill(fixture, 40);
+    fixture.arrive(joiner);
+    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(1) }).unwrap();
+    let operation = fixture.change(1, &[join(joiner)]);
+    while fixture.cluster(1).operations[0].settled == 0 {
+        fixture.pass(50);
     }
-    stage.admin(1, Admin::Pause { pause: true }).unwrap();
-    let state = stage.declared(1).unwrap().state.clone();
+    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    let state = fixture.declared(1).unwrap().state.clone();
     // One that gave up nothing: all that the joiner was given can go back.
     let settled = &state.transition.as_ref().unwrap().settled;
     let gave = |node| {
         settled.iter().any(|(&at, before)| before.contains(&node) && !state.ring.owners(at).contains(&node))
     };
     let lost = (2..=members).find(|&node| !gave(NodeId(node))).unwrap();
-    stage.stop(lost);
-    stage.pass(6_000);
+    fixture.stop(lost);
+    fixture.pass(6_000);
     // A partition that is on the move wants the lost one and the joiner both.
-    let rests = |key: &String| state.placed(state.partitions.of(stage.row(key).token())).phase == Phase::Old;
+    let rests =
+        |key: &String| state.placed(state.partitions.of(fixture.row(key).token())).phase == Phase::Old;
     let late: Vec<String> = (0..60).map(|key| format!("late-{key}")).filter(rests).collect();
-    late.iter().for_each(|key| _ = stage.put(1, key, "value"));
-    assert!(stage.hints(joiner, lost) > 0, "the joiner is one of the three that have acknowledged");
-    stage.admin(1, Admin::Pause { pause: false }).unwrap();
-    stage.admin(1, Admin::Cancel { operation }).unwrap();
+    late.iter().for_each(|key| _ = fixture.put(1, key, "value"));
+    assert!(fixture.hints(joiner, lost) > 0, "the joiner is one of the three that have acknowledged");
+    fixture.admin(1, Admin::Pause { pause: false }).unwrap();
+    fixture.admin(1, Admin::Cancel { operation }).unwrap();
     (joiner, lost, operation, late)
 }
 
 /// Nobody else could take what the joiner kept, so that the operation never ended, and the lost member could not be removed.
 #[test]
 fn a_joiner_that_alone_can_keep_what_was_acknowledged_stays_and_the_lost_member_can_be_removed() {
-    let mut stage = Stage::with(3, Quorum::new(3, 2, 3).unwrap());
-    let (joiner, lost, operation, late) = a_joiner_that_stands_in_is_taken_back(&mut stage, 3);
-    assert_eq!(stage.wait(1, operation), OperationState::Cancelled);
-    assert!(stage.hints(joiner, lost) > 0, "nobody else could take it");
-    assert_eq!(status(&mut stage, 1, joiner), Some(Status::Active), "so it stays");
-    let why = stage.cluster(1).operations[0].stalled.clone().unwrap();
+    let mut fixture = Fixture::with(3, Quorum::new(3, 2, 3).unwrap());
+    let (joiner, lost, operation, late) = a_joiner_that_stands_in_is_taken_back(&mut fixture, 3);
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
+    assert!(fixture.hints(joiner, lost) > 0, "nobody else could take it");
+    assert_eq!(status(&mut fixture, 1, joiner), Some(Status::Active), "so it stays");
+    let why = fixture.cluster(1).operations[0].stalled.clone().unwrap();
     assert!(why.contains("node-4 stays a member"), "{why}");
 
-    let operation = stage.change(1, &[Change::Remove { node: name(lost) }]);
-    assert_eq!(stage.wait(1, operation), OperationState::Done);
-    stage.pass(10_000);
-    assert_eq!(stage.hints(joiner, lost), 0, "the present owners have it");
+    let operation = fixture.change(1, &[Change::Remove { node: name(lost) }]);
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    fixture.pass(10_000);
+    assert_eq!(fixture.hints(joiner, lost), 0, "the present owners have it");
     for key in &late {
-        assert!((1..=4).filter(|&node| node != lost).all(|node| stage.object(node, key).is_some()), "{key}");
+        assert!(
+            (1..=4).filter(|&node| node != lost).all(|node| fixture.object(node, key).is_some()),
+            "{key}"
+        );
     }
-    assert_all_there(&mut stage, joiner, 40);
+    assert_all_there(&mut fixture, joiner, 40);
 }
 
 /// With a fifth member there is always one that is no owner, and can keep it instead.
 #[test]
 fn a_joiner_that_is_taken_back_has_others_stand_in_for_the_lost_member() {
-    let mut stage = Stage::with(5, Quorum::new(3, 2, 3).unwrap());
-    let (joiner, lost, operation, late) = a_joiner_that_stands_in_is_taken_back(&mut stage, 5);
-    assert_eq!(stage.wait(1, operation), OperationState::Cancelled);
-    stage.pass(3_000);
-    assert_eq!(status(&mut stage, 1, joiner), Some(Status::Waiting), "it is no member");
-    assert_eq!(stage.hints(joiner, lost), 0);
-    let row_of = |key: &String| stage.row(key);
-    for key in late.iter().filter(|key| stage.owners(key).contains(&lost)) {
+    let mut fixture = Fixture::with(5, Quorum::new(3, 2, 3).unwrap());
+    let (joiner, lost, operation, late) = a_joiner_that_stands_in_is_taken_back(&mut fixture, 5);
+    assert_eq!(fixture.wait(1, operation), OperationState::Cancelled);
+    fixture.pass(3_000);
+    assert_eq!(status(&mut fixture, 1, joiner), Some(Status::Waiting), "it is no member");
+    assert_eq!(fixture.hints(joiner, lost), 0);
+    let row_of = |key: &String| fixture.row(key);
+    for key in late.iter().filter(|key| fixture.owners(key).contains(&lost)) {
         let keeps = |&node: &u64| {
-            let kept = stage.store(node).hints.get(&NodeId(lost));
-            stage.object(node, key).is_some() || kept.is_some_and(|kept| kept.contains_key(&row_of(key)))
+            let kept = fixture.store(node).hints.get(&NodeId(lost));
+            fixture.object(node, key).is_some() || kept.is_some_and(|kept| kept.contains_key(&row_of(key)))
         };
         assert!((1..=5).filter(keeps).count() >= 3, "{key} is still on three disks");
     }
@@ -518,29 +527,30 @@ fn a_joiner_that_is_taken_back_has_others_stand_in_for_the_lost_member() {
 /// read it. The new owner must not take the partition for complete.
 #[test]
 fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
-    let mut stage = Stage::of(4);
-    let owners = stage.owners("cart");
+    let mut fixture = Fixture::of(4);
+    let owners = fixture.owners("cart");
     let (leaver, holder, without) = (owners[0], owners[1], owners[2]);
     let record = record_of(1);
-    stage.lay(leaver, "cart", &record);
-    stage.lay(holder, "cart", &record);
-    stage.stop(holder);
-    stage.pass(6_000);
-    let damaged = stage.row("cart");
-    stage.store_mut(leaver).damaged.insert(damaged);
-    let before = stage.get_with(without, "cart", &How::default());
+    fixture.lay(leaver, "cart", &record);
+    fixture.lay(holder, "cart", &record);
+    fixture.stop(holder);
+    fixture.pass(6_000);
+    let damaged = fixture.row("cart");
+    fixture.store_mut(leaver).damaged.insert(damaged);
+    let before = fixture.get_with(without, "cart", &How::default());
     assert!(before.is_err(), "nobody who can be reached knows: {before:?}");
 
-    let operation = stage.change(without, &[Change::Leave { node: name(leaver) }]);
-    stage.pass(30_000);
-    let meanwhile = stage.get_with(without, "cart", &How::default());
+    let operation = fixture.change(without, &[Change::Leave { node: name(leaver) }]);
+    fixture.pass(30_000);
+    let meanwhile = fixture.get_with(without, "cart", &How::default());
     assert!(meanwhile.is_err(), "still nobody: {meanwhile:?}");
     let up = (1..=4).filter(|&node| node != holder);
-    let why: Vec<String> = up.filter_map(|node| stage.cluster(node).operations[0].stalled.clone()).collect();
+    let why: Vec<String> =
+        up.filter_map(|node| fixture.cluster(node).operations[0].stalled.clone()).collect();
     assert!(why.iter().any(|why| why.contains("cannot read 1 of its records")), "{why:?}");
 
-    stage.start(holder);
-    assert_eq!(stage.wait(without, operation), OperationState::Done);
-    let after = stage.get_with(without, "cart", &How::default()).unwrap();
+    fixture.start(holder);
+    assert_eq!(fixture.wait(without, operation), OperationState::Done);
+    let after = fixture.get_with(without, "cart", &How::default()).unwrap();
     assert_eq!(after.siblings.len(), 1, "it came from the one that was down");
 }

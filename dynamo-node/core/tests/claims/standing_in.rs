@@ -1,6 +1,6 @@
 //! Who stands in for owners that are away (Dynamo §4.6), and what that is worth.
 
-use crate::stage::{How, Stage};
+use crate::fixture::{Fixture, How};
 use dynamo_core::message::{Body, Envelope};
 use dynamo_core::store::HintBody;
 use shared::id::{Boot, NodeId};
@@ -14,82 +14,82 @@ fn leave(node: u64) -> Change {
 }
 
 /// On how many disks a key is, as an object or as a hint.
-fn copies(stage: &Stage, nodes: u64, key: &str) -> usize {
-    let row = stage.row(key);
+fn copies(fixture: &Fixture, nodes: u64, key: &str) -> usize {
+    let row = fixture.row(key);
     let is_kept = |node: &u64| {
-        let mut kept = stage.store(*node).hints.values();
+        let mut kept = fixture.store(*node).hints.values();
         kept.any(|rows| matches!(rows.get(&row), Some(HintBody::Full(_))))
     };
-    (1..=nodes).filter(|node| stage.object(*node, key).is_some() || is_kept(node)).count()
+    (1..=nodes).filter(|node| fixture.object(*node, key).is_some() || is_kept(node)).count()
 }
 
 /// What is kept for an owner goes home, and is forgotten: the two are one copy, whoever of them was the quicker.
 #[test]
 fn an_owner_and_who_stands_in_for_it_count_once() {
-    let mut stage = Stage::with(4, Quorum::new(3, 1, 3).unwrap());
-    let owners = stage.owners("cart");
+    let mut fixture = Fixture::with(4, Quorum::new(3, 1, 3).unwrap());
+    let owners = fixture.owners("cart");
     let (coordinator, slow, dead) = (owners[0], owners[1], owners[2]);
-    stage.stop(dead);
-    stage.lose(slow, coordinator);
-    let put = stage.put_of("cart", Some("milk"), &How::default());
-    let call = stage.begin(4_000, coordinator, None, Verb::Put(put));
-    stage.pass(500);
+    fixture.stop(dead);
+    fixture.lose(slow, coordinator);
+    let put = fixture.put_of("cart", Some("milk"), &How::default());
+    let call = fixture.begin(4_000, coordinator, None, Verb::Put(put));
+    fixture.pass(500);
     // The slow one's answer comes at last.
-    let asked = stage.heard.iter().find_map(|envelope| match &envelope.body {
+    let asked = fixture.heard.iter().find_map(|envelope| match &envelope.body {
         Body::Replicate(asked) if envelope.to == NodeId(slow) => Some(asked.op),
         _ => None,
     });
-    stage.heal();
+    fixture.heal();
     let body = Body::Stored { op: asked.unwrap(), stands_in_for: None, durability: Durability::Synced };
-    let edition = stage.declared(slow).map(|declared| declared.state.edition());
+    let edition = fixture.declared(slow).map(|declared| declared.state.edition());
     let (from, to) = (NodeId(slow), NodeId(coordinator));
-    stage.say(Envelope { from, boot: Boot(1), to, edition, is_draining: false, body });
-    stage.pass(4_000);
-    let Some(Ok(Answer::Written(written))) = stage.ended(call) else {
+    fixture.say(Envelope { from, boot: Boot(1), to, edition, is_draining: false, body });
+    fixture.pass(4_000);
+    let Some(Ok(Answer::Written(written))) = fixture.ended(call) else {
         panic!("the fourth node can stand in for the dead one instead")
     };
     assert_eq!((written.replicas, written.fallbacks), (3, 1));
-    assert_eq!(copies(&stage, 4, "cart"), 3);
+    assert_eq!(copies(&fixture, 4, "cart"), 3);
 }
 
 /// Of five nodes one is down, and one leaves: only the fifth can stand in.
 #[test]
 fn who_refuses_to_stand_in_is_replaced_by_another() {
-    let mut stage = Stage::with(5, Quorum::new(3, 1, 3).unwrap());
-    stage.stop(5);
-    stage.pass(6_000);
-    stage.change(1, &[leave(4)]);
-    stage.pass(60_000);
+    let mut fixture = Fixture::with(5, Quorum::new(3, 1, 3).unwrap());
+    fixture.stop(5);
+    fixture.pass(6_000);
+    fixture.change(1, &[leave(4)]);
+    fixture.pass(60_000);
     let keys: Vec<String> = (0..60).map(|key| format!("key-{key}")).collect();
-    let held: Vec<&String> = keys.iter().filter(|key| stage.owners(key).contains(&5)).collect();
+    let held: Vec<&String> = keys.iter().filter(|key| fixture.owners(key).contains(&5)).collect();
     assert!(held.len() > 20, "the dead one owns {} of the keys", held.len());
     for key in held {
-        let through = stage.owners(key).into_iter().find(|owner| *owner < 4).unwrap();
-        stage.put(through, key, "value");
+        let through = fixture.owners(key).into_iter().find(|owner| *owner < 4).unwrap();
+        fixture.put(through, key, "value");
     }
 }
 
 /// All owners of a key are down, and the next node on the ring is leaving: the one behind it takes the write.
 #[test]
 fn nobody_waits_for_a_node_that_leaves_to_stand_in() {
-    let mut stage = Stage::of(7);
-    stage.stop(7);
-    stage.pass(6_000);
-    stage.change(1, &[leave(6)]);
-    stage.pass(30_000);
-    let declared = stage.declared(1).unwrap();
-    let owners_of = |stage: &Stage, key: &String| {
-        let partition = declared.state.partitions.of(stage.row(key).token());
+    let mut fixture = Fixture::of(7);
+    fixture.stop(7);
+    fixture.pass(6_000);
+    fixture.change(1, &[leave(6)]);
+    fixture.pass(30_000);
+    let declared = fixture.declared(1).unwrap();
+    let owners_of = |fixture: &Fixture, key: &String| {
+        let partition = declared.state.partitions.of(fixture.row(key).token());
         let holders = declared.state.placed(partition).holders();
         let next = declared.state.ring.clockwise(partition).find(|node| !holders.contains(node));
         (holders.len() == 3 && next == Some(NodeId(6))).then_some(holders)
     };
     let mut keys = (0..400).map(|key| format!("key-{key}"));
     let (key, owners) =
-        keys.find_map(|key| Some((owners_of(&stage, &key)?, key))).map(|(o, k)| (k, o)).unwrap();
-    owners.iter().filter(|owner| owner.0 != 7).for_each(|owner| stage.stop(owner.0));
-    stage.pass(6_000);
+        keys.find_map(|key| Some((owners_of(&fixture, &key)?, key))).map(|(o, k)| (k, o)).unwrap();
+    owners.iter().filter(|owner| owner.0 != 7).for_each(|owner| fixture.stop(owner.0));
+    fixture.pass(6_000);
     for through in (1..=6).filter(|node| !owners.contains(&NodeId(*node))) {
-        stage.put(through, &key, "value");
+        fixture.put(through, &key, "value");
     }
 }

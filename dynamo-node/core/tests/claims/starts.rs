@@ -1,6 +1,6 @@
 //! What a start is taken for: by the others, and by the node itself; and what a member may do that has heard of nothing yet.
 
-use crate::stage::{How, Stage};
+use crate::fixture::{Fixture, How};
 use dynamo_core::config::Config;
 use dynamo_core::store::{Found, Query, answer};
 use shared::id::NodeId;
@@ -14,20 +14,20 @@ const HOUR_MS: i64 = 3_600_000;
 /// they told it that its store was an old copy: while another member was away no key could be read.
 #[test]
 fn a_refilled_node_is_believed_at_every_later_start() {
-    let mut stage = Stage::of(3);
-    stage.put(1, "cart", "milk");
-    (0..3).for_each(|_| restart(&mut stage, 3));
-    stage.stop(3);
-    stage.wipe(3);
-    stage.start(3);
-    stage.pass(10_000);
-    assert_eq!(stage.lacks_data(3), Some(false), "it is refilled");
-    stage.stop(1);
-    stage.pass(8_000);
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "cart", "milk");
+    (0..3).for_each(|_| restart(&mut fixture, 3));
+    fixture.stop(3);
+    fixture.wipe(3);
+    fixture.start(3);
+    fixture.pass(10_000);
+    assert_eq!(fixture.lacks_data(3), Some(false), "it is refilled");
+    fixture.stop(1);
+    fixture.pass(8_000);
     for start in 1..=5 {
-        restart(&mut stage, 3);
-        assert_eq!(stage.lacks_data(3), Some(false), "start {start} with the same disk");
-        assert_eq!(stage.get(2, "cart"), ["milk"], "start {start}");
+        restart(&mut fixture, 3);
+        assert_eq!(fixture.lacks_data(3), Some(false), "start {start} with the same disk");
+        assert_eq!(fixture.get(2, "cart"), ["milk"], "start {start}");
     }
 }
 
@@ -35,90 +35,90 @@ fn a_refilled_node_is_believed_at_every_later_start() {
 /// lacked data, and nobody ever took the note back: at some later start all its data counted as lost.
 #[test]
 fn who_lacks_nothing_that_it_answers_for_does_not_say_that_it_lacks_data() {
-    let mut stage = reaping_stage(5);
+    let mut fixture = reaping_stage(5);
     let key = "cart";
-    let owners = stage.owners(key);
+    let owners = fixture.owners(key);
     let stands_in = (1..=5).find(|node| !owners.contains(node)).unwrap();
-    stage.put(owners[0], key, "milk");
-    stage.stop(owners[1]);
-    stage.pass(8_000);
-    stage.put(owners[0], key, "eggs");
-    stage.pass(500);
-    let keeper = (1..=5).find(|&node| stage.hints(node, owners[1]) > 0 && !owners.contains(&node));
-    let copy = stage.backup(keeper.unwrap_or(stands_in));
-    stage.start(owners[1]);
-    stage.pass(5_000);
+    fixture.put(owners[0], key, "milk");
+    fixture.stop(owners[1]);
+    fixture.pass(8_000);
+    fixture.put(owners[0], key, "eggs");
+    fixture.pass(500);
+    let keeper = (1..=5).find(|&node| fixture.hints(node, owners[1]) > 0 && !owners.contains(&node));
+    let copy = fixture.backup(keeper.unwrap_or(stands_in));
+    fixture.start(owners[1]);
+    fixture.pass(5_000);
     for _ in 0..2 {
-        stage.delete(owners[0], key);
-        stage.pass(30_000);
-        stage.put(owners[0], key, "more");
+        fixture.delete(owners[0], key);
+        fixture.pass(30_000);
+        fixture.put(owners[0], key, "more");
     }
     let keeper = keeper.unwrap_or(stands_in);
-    stage.stop(keeper);
-    stage.restore(keeper, copy);
-    stage.start(keeper);
-    stage.pass(30_000);
-    assert_eq!(stage.lacks_data(keeper), Some(false), "everybody is there, and it is compared with all");
+    fixture.stop(keeper);
+    fixture.restore(keeper, copy);
+    fixture.start(keeper);
+    fixture.pass(30_000);
+    assert_eq!(fixture.lacks_data(keeper), Some(false), "everybody is there, and it is compared with all");
 }
 
 /// A member had joined a cluster that had reaped, and was cut off from the others before it had heard of any reaping. It
 /// acknowledged a write for the owners; when these were back, what it kept was taken for an old copy and set aside.
 #[test]
 fn a_newcomer_keeps_nothing_for_others_before_it_has_heard_how_far_they_have_reaped() {
-    let mut stage = reaping_stage(3);
+    let mut fixture = reaping_stage(3);
     let keys: Vec<String> = (0..200).map(|number| format!("cart:{number}")).collect();
     for _ in 0..2 {
-        keys.iter().for_each(|key| _ = stage.put(1, key, "milk"));
-        keys.iter().for_each(|key| _ = stage.delete(1, key));
-        stage.pass(40_000);
+        keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));
+        keys.iter().for_each(|key| _ = fixture.delete(1, key));
+        fixture.pass(40_000);
     }
-    stage.arrive(4);
+    fixture.arrive(4);
     let join = Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None };
-    let operation = stage.change(1, &[join]);
-    stage.wait(1, operation);
-    stage.pass(2_000);
-    let is_old = |key: &&String| stage.owners(key).iter().all(|&owner| owner <= 3);
+    let operation = fixture.change(1, &[join]);
+    fixture.wait(1, operation);
+    fixture.pass(2_000);
+    let is_old = |key: &&String| fixture.owners(key).iter().all(|&owner| owner <= 3);
     let key = keys.iter().find(is_old).expect("some keys stay where they were").clone();
-    (1..=3).for_each(|old| stage.split(old, 4));
-    stage.pass(8_000);
-    stage.put_with(4, &key, Some("eggs"), &How { w: Some(1), ..How::default() }).unwrap();
-    stage.heal();
-    stage.pass(20_000);
-    assert_eq!(stage.get(1, &key), ["eggs"], "it was acknowledged");
+    (1..=3).for_each(|old| fixture.split(old, 4));
+    fixture.pass(8_000);
+    fixture.put_with(4, &key, Some("eggs"), &How { w: Some(1), ..How::default() }).unwrap();
+    fixture.heal();
+    fixture.pass(20_000);
+    assert_eq!(fixture.get(1, &key), ["eggs"], "it was acknowledged");
 }
 
 /// A get with R=1 was answered from a store that had been brought back from a copy. When a later answer showed that, the get began
 /// anew, though nobody waited for it any more; it asked to be woken at a moment that had passed, and the node hung.
 #[test]
 fn a_get_that_was_answered_by_an_old_copy_ends() {
-    let mut stage = reaping_stage(3);
-    stage.put(1, "cart", "milk");
-    let copy = stage.backup(1);
+    let mut fixture = reaping_stage(3);
+    fixture.put(1, "cart", "milk");
+    let copy = fixture.backup(1);
     for _ in 0..2 {
-        stage.delete(2, "cart");
-        stage.pass(30_000);
-        stage.put(2, "cart", "eggs");
+        fixture.delete(2, "cart");
+        fixture.pass(30_000);
+        fixture.put(2, "cart", "eggs");
     }
-    stage.stop(1);
-    stage.restore(1, copy);
-    stage.start(1);
-    let answered = stage.get_with(1, "cart", &How { r: Some(1), ..How::default() });
-    stage.pass(30_000);
+    fixture.stop(1);
+    fixture.restore(1, copy);
+    fixture.start(1);
+    let answered = fixture.get_with(1, "cart", &How { r: Some(1), ..How::default() });
+    fixture.pass(30_000);
     assert!(answered.is_ok() || answered.is_err(), "it ends, either way");
-    assert_eq!(stage.get(1, "cart"), ["eggs"]);
+    assert_eq!(fixture.get(1, "cart"), ["eggs"]);
 }
 
 #[test]
 fn a_clock_that_is_wrong_hides_no_key_that_lives() {
     for hours in [2, -2] {
-        let mut stage = Stage::of(3);
-        stage.skews_ms.insert(2, hours * HOUR_MS);
+        let mut fixture = Fixture::of(3);
+        fixture.skews_ms.insert(2, hours * HOUR_MS);
         let how = How { time_to_live_ms: Some(HOUR_MS.unsigned_abs()), ..How::default() };
         for writer in 1..=3 {
             let key = format!("session:{writer}");
-            stage.put_with(writer, &key, Some("token"), &how).unwrap();
+            fixture.put_with(writer, &key, Some("token"), &how).unwrap();
             for reader in 1..=3 {
-                let read = stage.get(reader, &key);
+                let read = fixture.get(reader, &key);
                 assert_eq!(read, ["token"], "written through {writer}, read through {reader}, {hours} h off");
             }
         }
@@ -129,18 +129,18 @@ fn a_clock_that_is_wrong_hides_no_key_that_lives() {
 /// front for ever.
 #[test]
 fn a_page_of_hints_is_bounded_by_its_bytes_and_none_is_left_out() {
-    let mut stage = Stage::of(3);
-    stage.stop(3);
-    stage.pass(8_000);
+    let mut fixture = Fixture::of(3);
+    fixture.stop(3);
+    fixture.pass(8_000);
     let large = "x".repeat(1_500_000);
-    (0..7).for_each(|number| _ = stage.put(1, &format!("film:{number}"), &large));
-    (0..20).for_each(|number| _ = stage.put(1, &format!("cart:{number}"), "milk"));
-    stage.pass(500);
+    (0..7).for_each(|number| _ = fixture.put(1, &format!("film:{number}"), &large));
+    (0..20).for_each(|number| _ = fixture.put(1, &format!("cart:{number}"), "milk"));
+    fixture.pass(500);
     let (mut after, mut found, mut pages) = (None, 0, 0);
     loop {
         let partitions = Partitions::new(16).unwrap();
         let query = Query::Hints { owner: NodeId(3), after: after.clone(), limit: 64, partitions };
-        let Found::Hints(page) = answer(&query, stage.store(1)).unwrap() else { panic!("no hints") };
+        let Found::Hints(page) = answer(&query, fixture.store(1)).unwrap() else { panic!("no hints") };
         let Some((last, ..)) = page.last() else { break };
         after = Some(last.clone());
         let bytes: usize =
@@ -150,19 +150,19 @@ fn a_page_of_hints_is_bounded_by_its_bytes_and_none_is_left_out() {
     }
     assert_eq!(found, 27);
     assert!(pages > 1);
-    stage.start(3);
-    stage.pass(10_000);
-    assert_eq!(stage.hints(1, 3), 0, "and all of them go home");
+    fixture.start(3);
+    fixture.pass(10_000);
+    assert_eq!(fixture.hints(1, 3), 0, "and all of them go home");
 }
 
-fn restart(stage: &mut Stage, node: u64) {
-    stage.stop(node);
-    stage.start(node);
-    stage.pass(5_000);
+fn restart(fixture: &mut Fixture, node: u64) {
+    fixture.stop(node);
+    fixture.start(node);
+    fixture.pass(5_000);
 }
 
 /// A cluster that reaps soon.
-fn reaping_stage(nodes: u64) -> Stage {
+fn reaping_stage(nodes: u64) -> Fixture {
     let config = Config { reap_interval_ms: 1_000, reap_after_ms: 5_000, ..Config::default() };
-    Stage::configured(nodes, Quorum::DEFAULT, config)
+    Fixture::configured(nodes, Quorum::DEFAULT, config)
 }

@@ -1,8 +1,8 @@
 //! Accounts of traced requests: who was asked, what each answered and what that was worth, where the quorum stood, what was
 //! repaired and which hints were written.
 
-use crate::stage::tracing::lines;
-use crate::stage::{How, Stage, texts};
+use crate::fixture::tracing::lines;
+use crate::fixture::{Fixture, How, texts};
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::level::Durability;
@@ -22,12 +22,12 @@ fn nodes(ids: &[u64]) -> Vec<NodeId> {
 
 #[test]
 fn a_healthy_get_asks_three_and_its_quorum_stands_at_the_second() {
-    let mut stage = Stage::of(3);
-    let owners = stage.owners("cart");
+    let mut fixture = Fixture::of(3);
+    let owners = fixture.owners("cart");
     let [a, b, c] = owners[..] else { panic!("three owners") };
-    stage.put(a, "cart", "milk");
-    stage.pass(3_000);
-    let trace = stage.trace_get(a, "cart", &How::default());
+    fixture.put(a, "cart", "milk");
+    fixture.pass(3_000);
+    let trace = fixture.trace_get(a, "cart", &How::default());
     let expected = [
         format!("{a} asked"),
         format!("{a} holds 1, the same, counts"),
@@ -54,34 +54,34 @@ fn a_healthy_get_asks_three_and_its_quorum_stands_at_the_second() {
 
 #[test]
 fn a_get_that_finds_nothing_is_told_too() {
-    let mut stage = Stage::of(3);
-    let trace = stage.trace_get(1, "cart", &How::default());
+    let mut fixture = Fixture::of(3);
+    let trace = fixture.trace_get(1, "cart", &How::default());
     assert_eq!(lines(&trace).iter().filter(|line| line.ends_with("holds 0, the same, counts")).count(), 3);
     assert!(found(&trace).is_empty());
 }
 
 #[test]
 fn a_stale_replica_is_seen_and_repaired() {
-    let mut stage = Stage::of(3);
-    stage.put(1, "cart", "milk");
-    stage.split(1, 3);
-    stage.split(2, 3);
-    stage.update(1, "cart", "eggs");
-    stage.heal();
-    let trace = stage.trace_get(2, "cart", &How { r: Some(3), ..How::default() });
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "cart", "milk");
+    fixture.split(1, 3);
+    fixture.split(2, 3);
+    fixture.update(1, "cart", "eggs");
+    fixture.heal();
+    let trace = fixture.trace_get(2, "cart", &How { r: Some(3), ..How::default() });
     let told = lines(&trace);
     assert!(told.contains(&"3 holds 1, otherwise, counts".to_owned()), "{told:?}");
     assert_eq!(told[told.len() - 2..], ["2 quorum of 3", "3 repaired"]);
     assert_eq!(found(&trace), ["eggs"]);
-    assert_eq!(stage.object(3, "cart"), stage.object(1, "cart"));
+    assert_eq!(fixture.object(3, "cart"), fixture.object(1, "cart"));
 }
 
 #[test]
 fn a_get_waits_for_a_late_answer_and_says_who_gave_none() {
-    let mut stage = Stage::of(3);
-    stage.put(1, "cart", "milk");
-    stage.split(1, 3);
-    let trace = stage.trace_get(1, "cart", &How::default());
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "cart", "milk");
+    fixture.split(1, 3);
+    let trace = fixture.trace_get(1, "cart", &How::default());
     let told = lines(&trace);
     let quorum = told.iter().position(|line| line == "1 quorum of 2").unwrap();
     let silent = told.iter().position(|line| line.starts_with("3 failed: ")).unwrap();
@@ -91,10 +91,10 @@ fn a_get_waits_for_a_late_answer_and_says_who_gave_none() {
 
 #[test]
 fn a_put_is_told_from_its_dot_to_its_last_replica() {
-    let mut stage = Stage::of(3);
-    let [a, b, c] = stage.owners("cart")[..] else { panic!("three owners") };
+    let mut fixture = Fixture::of(3);
+    let [a, b, c] = fixture.owners("cart")[..] else { panic!("three owners") };
     let how = How { request: Some(77), ..How::default() };
-    let trace = stage.trace_put(a, "cart", "milk", &how);
+    let trace = fixture.trace_put(a, "cart", "milk", &how);
     let told = lines(&trace);
     assert_eq!(told[..2], [format!("{a} asked"), format!("{a} minted 1 of 1")]);
     for node in [a, b, c] {
@@ -110,61 +110,61 @@ fn a_put_is_told_from_its_dot_to_its_last_replica() {
     assert!(levels.into_iter().all(|level| level == Durability::Synced));
     assert!(matches!(&trace.result, Ok(TracedAnswer::Written(written)) if written.replicas == 2));
 
-    let again = stage.trace_put(a, "cart", "milk", &how);
+    let again = fixture.trace_put(a, "cart", "milk", &how);
     assert_eq!(lines(&again)[1], format!("{a} knew it"), "the same request is not written twice");
 }
 
 #[test]
 fn a_fallback_is_told_with_the_owner_that_it_stands_in_for() {
-    let mut stage = Stage::of(5);
-    let owners = stage.owners("cart");
-    stage.stop(owners[0]);
-    stage.pass(6_000);
-    let trace = stage.trace_put(owners[1], "cart", "milk", &How::default());
+    let mut fixture = Fixture::of(5);
+    let owners = fixture.owners("cart");
+    fixture.stop(owners[0]);
+    fixture.pass(6_000);
+    let trace = fixture.trace_put(owners[1], "cart", "milk", &How::default());
     let told = lines(&trace);
     let absent = owners[0];
     assert!(told.contains(&format!("{absent} failed: it is down, and was not asked")), "{told:?}");
-    let fallback = (1..=5).find(|&node| stage.hints(node, absent) == 1).unwrap();
+    let fallback = (1..=5).find(|&node| fixture.hints(node, absent) == 1).unwrap();
     assert!(told.contains(&format!("{fallback} asked for {absent}")), "{told:?}");
     assert!(told.contains(&format!("{fallback} stored for {absent}, counts")), "{told:?}");
 
-    let read = stage.trace_get(owners[1], "cart", &How::default());
+    let read = fixture.trace_get(owners[1], "cart", &How::default());
     let kept = format!("{fallback} holds 1, the same, counts: stands in for others");
     assert!(lines(&read).contains(&kept), "{:?}", lines(&read));
 }
 
 #[test]
 fn the_coordinator_tells_the_hint_that_it_keeps_itself() {
-    let mut stage = Stage::of(3);
-    stage.stop(3);
-    stage.pass(6_000);
-    let trace = stage.trace_put(1, "cart", "milk", &How::default());
+    let mut fixture = Fixture::of(3);
+    fixture.stop(3);
+    fixture.pass(6_000);
+    let trace = fixture.trace_put(1, "cart", "milk", &How::default());
     let told = lines(&trace);
     let minted = told.iter().position(|line| line.starts_with("1 minted")).unwrap();
     assert_eq!(told[minted + 1], "3 hinted");
-    assert_eq!(stage.hints(1, 3), 1);
+    assert_eq!(fixture.hints(1, 3), 1);
 }
 
 #[test]
 fn a_put_to_an_owner_that_falls_silent_ends_with_its_hint() {
-    let mut stage = Stage::of(3);
-    stage.split(1, 3);
-    stage.split(2, 3);
-    let trace = stage.trace_put(1, "cart", "milk", &How::default());
+    let mut fixture = Fixture::of(3);
+    fixture.split(1, 3);
+    fixture.split(2, 3);
+    let trace = fixture.trace_put(1, "cart", "milk", &How::default());
     let told = lines(&trace);
     assert!(told.iter().any(|line| line.starts_with("3 failed: ")), "{told:?}");
     assert_eq!(told.last().map(String::as_str), Some("3 hinted"));
-    assert_eq!(stage.hints(1, 3), 1);
+    assert_eq!(fixture.hints(1, 3), 1);
     let at = |line: &str| trace.events[told.iter().position(|told| told == line).unwrap()].at_us;
     assert!(at("1 quorum of 2") < at("3 hinted"), "the client would not have waited for it");
 }
 
 #[test]
 fn an_answer_that_does_not_count_is_told_with_its_reason() {
-    let mut stage = Stage::of(3);
-    [1, 2, 3].into_iter().for_each(|node| stage.stop(node));
-    stage.start(3);
-    let trace = stage.trace_get(3, "cart", &How { r: Some(1), ..How::default() });
+    let mut fixture = Fixture::of(3);
+    [1, 2, 3].into_iter().for_each(|node| fixture.stop(node));
+    fixture.start(3);
+    let trace = fixture.trace_get(3, "cart", &How { r: Some(1), ..How::default() });
     let told = lines(&trace);
     let uncompared = "3 holds 0, the same, does not count: not compared since it started";
     assert!(told.contains(&uncompared.to_owned()), "{told:?}");
@@ -177,13 +177,13 @@ fn an_answer_that_does_not_count_is_told_with_its_reason() {
 
 #[test]
 fn an_answer_of_a_wiped_replica_is_told_as_one_that_lost_data() {
-    let mut stage = Stage::of(3);
-    stage.put(1, "cart", "milk");
-    [2, 3].into_iter().for_each(|node| stage.stop(node));
-    stage.wipe(3);
-    stage.start(3);
-    stage.pass(6_000);
-    let trace = stage.trace_get(1, "cart", &How { r: Some(1), ..How::default() });
+    let mut fixture = Fixture::of(3);
+    fixture.put(1, "cart", "milk");
+    [2, 3].into_iter().for_each(|node| fixture.stop(node));
+    fixture.wipe(3);
+    fixture.start(3);
+    fixture.pass(6_000);
+    let trace = fixture.trace_get(1, "cart", &How { r: Some(1), ..How::default() });
     let told = lines(&trace);
     assert!(told.iter().any(|line| line.ends_with("does not count: lost data")), "{told:?}");
     assert_eq!(found(&trace), ["milk"]);
@@ -191,24 +191,24 @@ fn an_answer_of_a_wiped_replica_is_told_as_one_that_lost_data() {
 
 #[test]
 fn a_put_is_told_by_the_owner_that_coordinated_it_and_a_get_by_whoever_was_asked() {
-    let mut stage = Stage::of(5);
-    let owners = stage.owners("cart");
+    let mut fixture = Fixture::of(5);
+    let owners = fixture.owners("cart");
     let other = (1..=5).find(|node| !owners.contains(node)).unwrap();
-    let put = stage.trace_put(other, "cart", "milk", &How::default());
+    let put = fixture.trace_put(other, "cart", "milk", &How::default());
     assert!(owners.contains(&put.coordinator.0), "{put:?}");
     assert!(!lines(&put).iter().any(|line| line.starts_with(&other.to_string())), "{put:?}");
-    let get = stage.trace_get(other, "cart", &How::default());
+    let get = fixture.trace_get(other, "cart", &How::default());
     assert_eq!(get.coordinator, NodeId(other));
     assert_eq!(found(&get), ["milk"]);
 }
 
 #[test]
 fn a_request_that_cannot_reach_its_quorum_tells_who_is_down() {
-    let mut stage = Stage::of(3);
-    [2, 3].into_iter().for_each(|node| stage.stop(node));
-    stage.pass(6_000);
+    let mut fixture = Fixture::of(3);
+    [2, 3].into_iter().for_each(|node| fixture.stop(node));
+    fixture.pass(6_000);
     for trace in
-        [stage.trace_put(1, "cart", "milk", &How::default()), stage.trace_get(1, "cart", &How::default())]
+        [fixture.trace_put(1, "cart", "milk", &How::default()), fixture.trace_get(1, "cart", &How::default())]
     {
         let mut told = lines(&trace);
         told.sort();
@@ -216,28 +216,28 @@ fn a_request_that_cannot_reach_its_quorum_tells_who_is_down() {
         assert_eq!(told, [down(2), down(3)]);
         assert!(matches!(trace.result, Err(Failure::QuorumNotMet { needed: 2, .. })), "{trace:?}");
     }
-    assert!(stage.object(1, "cart").is_none(), "nothing was written");
+    assert!(fixture.object(1, "cart").is_none(), "nothing was written");
 }
 
 #[test]
 fn an_account_comes_before_its_client_stops_waiting() {
-    let mut stage = Stage::of(3);
-    stage.split(1, 3);
-    let begun_ms = stage.now_ms;
-    let put = stage.a_put("cart", "milk", &How::default());
+    let mut fixture = Fixture::of(3);
+    fixture.split(1, 3);
+    let begun_ms = fixture.now_ms;
+    let put = fixture.a_put("cart", "milk", &How::default());
     let verb = Verb::Trace(shared::wire::trace::Traced::Put(put));
-    assert!(stage.ask_within(500, 1, None, verb).is_ok());
-    assert!(stage.now_ms - begun_ms <= 500, "{} ms", stage.now_ms - begun_ms);
+    assert!(fixture.ask_within(500, 1, None, verb).is_ok());
+    assert!(fixture.now_ms - begun_ms <= 500, "{} ms", fixture.now_ms - begun_ms);
 }
 
 /// Whoever was asked may have written it, however short the time was in which nothing was heard.
 #[test]
 fn a_forwarded_put_that_is_not_answered_in_time_is_of_unknown_outcome() {
-    let mut stage = Stage::of(5);
-    let owners = stage.owners("cart");
+    let mut fixture = Fixture::of(5);
+    let owners = fixture.owners("cart");
     let other = (1..=5).find(|node| !owners.contains(node)).unwrap();
-    owners.iter().for_each(|&owner| stage.split(other, owner));
-    let put = stage.a_put("cart", "milk", &How::default());
-    let failed = stage.ask_within(300, other, None, Verb::Put(put)).unwrap_err();
+    owners.iter().for_each(|&owner| fixture.split(other, owner));
+    let put = fixture.a_put("cart", "milk", &How::default());
+    let failed = fixture.ask_within(300, other, None, Verb::Put(put)).unwrap_err();
     assert_eq!(failed.outcome(), Outcome::Unknown, "{failed:?}");
 }

@@ -1,13 +1,13 @@
-//! What it costs to compare two replicas of 100,000 keys: messages and bytes between two nodes, counted on the tests' stage.
+//! What it costs to compare two replicas of 100,000 keys: messages and bytes between two nodes, counted on the tests' fixture.
 //!
 //! `cargo run --release -p dynamo-core-tests --example anti_entropy`
 
 #![expect(clippy::print_stdout, reason = "it is for people to read")]
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "the stage is for tests")]
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "the fixture is for tests")]
 
-#[path = "../claims/stage/mod.rs"]
+#[path = "../claims/fixture/mod.rs"]
 #[allow(dead_code, reason = "the tests use more of it")]
-mod stage;
+mod fixture;
 
 use dynamo_core::config::Config;
 use dynamo_core::message::{Body, Compare};
@@ -15,8 +15,8 @@ use shared::quorum::Quorum;
 use shared::wire::admin::Admin;
 use shared::wire::repair::Scope;
 
-use stage::Stage;
-use stage::laying::record_of;
+use fixture::Fixture;
+use fixture::laying::record_of;
 
 const KEYS: u64 = 100_000;
 const HOUR_MS: u64 = 3_600_000;
@@ -24,31 +24,31 @@ const HOUR_MS: u64 = 3_600_000;
 fn main() {
     println!("{KEYS} keys of two replicas; one side asks, and the other looks too if anything differs");
     for partitions in [64, 1_024] {
-        let mut stage = filled(partitions);
-        report(&mut stage, partitions, "equal");
-        stage.lay(2, "key-77", &record_of(1 << 40));
-        report(&mut stage, partitions, "one key stale here");
-        stage.lay(2, "one more", &record_of(1 << 41));
-        report(&mut stage, partitions, "one key missing here");
-        (0..100).for_each(|number| stage.lay(2, &format!("key-{number}"), &record_of((1 << 42) + number)));
-        report(&mut stage, partitions, "100 keys stale here");
+        let mut fixture = filled(partitions);
+        report(&mut fixture, partitions, "equal");
+        fixture.lay(2, "key-77", &record_of(1 << 40));
+        report(&mut fixture, partitions, "one key stale here");
+        fixture.lay(2, "one more", &record_of(1 << 41));
+        report(&mut fixture, partitions, "one key missing here");
+        (0..100).for_each(|number| fixture.lay(2, &format!("key-{number}"), &record_of((1 << 42) + number)));
+        report(&mut fixture, partitions, "100 keys stale here");
     }
 }
 
-fn filled(partitions: u32) -> Stage {
+fn filled(partitions: u32) -> Fixture {
     let config = Config { repair_interval_ms: HOUR_MS, reap_interval_ms: HOUR_MS, ..Config::default() };
-    let mut stage = Stage::cut_into(partitions, 2, Quorum::new(2, 2, 2).unwrap(), config);
-    (0..KEYS).for_each(|number| stage.lay(1, &format!("key-{number}"), &record_of(number)));
-    *stage.store_mut(2) = stage.store(1).clone();
-    stage
+    let mut fixture = Fixture::cut_into(partitions, 2, Quorum::new(2, 2, 2).unwrap(), config);
+    (0..KEYS).for_each(|number| fixture.lay(1, &format!("key-{number}"), &record_of(number)));
+    *fixture.store_mut(2) = fixture.store(1).clone();
+    fixture
 }
 
-fn report(stage: &mut Stage, partitions: u32, what: &str) {
-    stage.heard.clear();
-    stage.admin(1, Admin::Repair(Scope::default())).unwrap();
-    stage.pass(1_000);
+fn report(fixture: &mut Fixture, partitions: u32, what: &str) {
+    fixture.heard.clear();
+    fixture.admin(1, Admin::Repair(Scope::default())).unwrap();
+    fixture.pass(1_000);
     let (mut messages, mut bytes, mut sums, mut hashes, mut records) = (0, 0, 0, 0, 0);
-    for envelope in &stage.heard {
+    for envelope in &fixture.heard {
         let Body::Compare(said) = &envelope.body else { continue };
         messages += 1;
         bytes += shared::wire::encode(envelope).len();

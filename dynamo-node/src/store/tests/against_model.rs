@@ -9,7 +9,7 @@ use shared::id::{Boot, BucketId};
 use shared::token::{PartitionId, Token};
 
 use super::script::{Script, any_arc};
-use super::{Stage, arc_of, damage_object, fresh_dir, open, roomy};
+use super::{Fixture, arc_of, damage_object, fresh_dir, open, roomy};
 use crate::store::StoreConfig;
 use crate::store::model::partitions;
 
@@ -70,16 +70,16 @@ fn plainly<T>(result: Result<T, StoreFailure>) -> Result<T, StoreFailure> {
     })
 }
 
-fn step(stage: &mut Stage, script: &mut Script) {
+fn step(fixture: &mut Fixture, script: &mut Script) {
     if script.one_in(3) {
         let query = query(script);
         let expected = answer(&query, &script.model.store).map_err(StoreFailure::from);
-        assert_eq!(plainly(stage.ask(query.clone())), plainly(expected), "{query:?}");
+        assert_eq!(plainly(fixture.ask(query.clone())), plainly(expected), "{query:?}");
         return;
     }
     let op = script.any_op();
     let expected = script.model.run(op.clone());
-    assert_eq!(plainly(stage.run_any(op.clone())), plainly(expected), "{op:?}");
+    assert_eq!(plainly(fixture.run_any(op.clone())), plainly(expected), "{op:?}");
 }
 
 /// Which kinds of things there are.
@@ -96,18 +96,18 @@ fn run_seed(seed: u64, lanes: usize) {
     let dir = fresh_dir();
     for start in 1..=3 {
         let config = StoreConfig { lanes, sync_interval_ms: 5, ..roomy() };
-        let mut stage = open(dir.path(), config).unwrap();
-        assert_eq!(stage.durable.boot, Boot(start));
-        assert_eq!(stage.durable.recovery, if start == 1 { Recovery::Fresh } else { Recovery::Intact });
-        assert_eq!(stage.durable.actors, [], "no start leaves rows behind");
-        assert_eq!(stage.rows(), script.model.rows(), "after start {start}");
-        stage.check_derived();
+        let mut fixture = open(dir.path(), config).unwrap();
+        assert_eq!(fixture.durable.boot, Boot(start));
+        assert_eq!(fixture.durable.recovery, if start == 1 { Recovery::Fresh } else { Recovery::Intact });
+        assert_eq!(fixture.durable.actors, [], "no start leaves rows behind");
+        assert_eq!(fixture.rows(), script.model.rows(), "after start {start}");
+        fixture.check_derived();
         for _ in 0..400 {
-            step(&mut stage, &mut script);
+            step(&mut fixture, &mut script);
             let kinds = kinds(&script.model.store);
             sometimes.iter_mut().zip(kinds).for_each(|(sometimes, now)| *sometimes |= now);
         }
-        stage.store.close();
+        fixture.store.close();
         // Minters live in memory only.
         script.model.minters.clear();
     }
@@ -126,10 +126,10 @@ fn the_number_of_lanes_may_change_between_starts() {
     let dir = fresh_dir();
     let mut script = Script::new(5);
     for lanes in [2, 5, 1, 100] {
-        let mut stage = open(dir.path(), StoreConfig { lanes, ..roomy() }).unwrap();
-        assert_eq!(stage.rows(), script.model.rows());
+        let mut fixture = open(dir.path(), StoreConfig { lanes, ..roomy() }).unwrap();
+        assert_eq!(fixture.rows(), script.model.rows());
         for _ in 0..60 {
-            step(&mut stage, &mut script);
+            step(&mut fixture, &mut script);
         }
         script.model.minters.clear();
     }
@@ -142,15 +142,15 @@ fn the_store_answers_as_the_model_does_while_records_are_damaged() {
         let mut script = Script::new(seed);
         let mut refilled = 0;
         for start in 1..=6 {
-            let mut stage = open(dir.path(), StoreConfig { lanes: 3, ..roomy() }).unwrap();
-            assert_eq!(stage.rows(), script.model.rows(), "after start {start}");
-            stage.check_against(&script.model.store);
+            let mut fixture = open(dir.path(), StoreConfig { lanes: 3, ..roomy() }).unwrap();
+            assert_eq!(fixture.rows(), script.model.rows(), "after start {start}");
+            fixture.check_against(&script.model.store);
             for _ in 0..120 {
                 let before = script.model.store.damaged.len();
-                step(&mut stage, &mut script);
+                step(&mut fixture, &mut script);
                 refilled += before.saturating_sub(script.model.store.damaged.len());
             }
-            stage.store.close();
+            fixture.store.close();
             script.model.minters.clear();
             let whole = |row: &&dynamo_core::row::Row| !script.model.store.damaged.contains(*row);
             let rows: Vec<_> = script.model.store.objects.keys().filter(whole).step_by(3).cloned().collect();
@@ -167,13 +167,13 @@ fn the_store_answers_as_the_model_does_while_records_are_damaged() {
 fn what_is_refused_changes_nothing_and_is_told_at_once() {
     let dir = fresh_dir();
     let mut script = Script::new(9);
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let (mut outdated, mut behind, mut overgrown) = (0, 0, 0);
     for _ in 0..1_500 {
         let op = script.any_op();
         let before = script.model.rows();
         let expected: Result<Option<Outcome>, _> = script.model.run(op.clone());
-        assert_eq!(stage.run_any(op), expected);
+        assert_eq!(fixture.run_any(op), expected);
         match expected {
             Err(StoreFailure::Outdated { .. }) => outdated += 1,
             Err(StoreFailure::Behind { .. }) => behind += 1,
@@ -181,7 +181,7 @@ fn what_is_refused_changes_nothing_and_is_told_at_once() {
             Err(other) => panic!("{other}"),
             Ok(_) => continue,
         }
-        assert_eq!(stage.rows(), before);
+        assert_eq!(fixture.rows(), before);
     }
     assert!(outdated > 0 && behind > 0 && overgrown > 0, "{outdated} {behind} {overgrown}");
 }

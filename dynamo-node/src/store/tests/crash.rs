@@ -90,10 +90,10 @@ fn what_was_acknowledged_survives_kill_9_and_the_rest_is_a_prefix() {
     for (seed, until) in [(11, 40), (12, 700), (13, 2_500)] {
         let dir = fresh_dir();
         let acknowledged = run_child(dir.path(), seed, until);
-        let stage = open(dir.path(), config()).unwrap();
-        assert_eq!(stage.durable.boot, Boot(2));
-        assert_eq!(stage.durable.recovery, Recovery::Intact, "seed {seed}");
-        stage.check_derived();
+        let fixture = open(dir.path(), config()).unwrap();
+        assert_eq!(fixture.durable.boot, Boot(2));
+        assert_eq!(fixture.durable.recovery, Recovery::Intact, "seed {seed}");
+        fixture.check_derived();
 
         let mut script = Script::new(seed);
         // As far as the child can have come: the window beyond what it said, and what it said while it was killed.
@@ -102,10 +102,10 @@ fn what_was_acknowledged_survives_kill_9_and_the_rest_is_a_prefix() {
             let op = script.any_op();
             _ = script.model.run(op);
         }
-        let found = stage.rows();
+        let found = fixture.rows();
         assert!(until < 700 || (!found.epochs.is_empty() && !found.quarantined.is_empty()), "seed {seed}");
-        for lane in 0..stage.store.inner.overlays.len() {
-            let is_in_lane = |token| stage.store.inner.lane_of(token) == lane;
+        for lane in 0..fixture.store.inner.overlays.len() {
+            let is_in_lane = |token| fixture.store.inner.lane_of(token) == lane;
             let in_lane =
                 |ticket: &u64| is_in_lane(script.model.history[usize::try_from(*ticket).unwrap()].0);
             let last = acknowledged.iter().copied().filter(in_lane).max();

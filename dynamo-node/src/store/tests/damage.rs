@@ -25,7 +25,7 @@ use tempfile::TempDir;
 use super::script::Script;
 use super::writing::kept;
 use super::{
-    CLUSTER, NODE, Stage, arc_of, await_condition, copy_dir, damage_object, damage_object_in, ends,
+    CLUSTER, Fixture, NODE, arc_of, await_condition, copy_dir, damage_object, damage_object_in, ends,
     fresh_dir, journal, open, roomy, row,
 };
 use crate::store::StoreConfig;
@@ -39,15 +39,15 @@ use crate::store::losses::Losses;
 /// Writes so many batches, each synced by itself, and says what was written.
 fn write_batches(dir: &Path, seed: u64, batches: usize) -> Script {
     let mut script = Script::new(seed);
-    let mut stage = open(dir, roomy()).unwrap();
+    let mut fixture = open(dir, roomy()).unwrap();
     while script.model.history.iter().filter(|(_, changes)| !changes.is_empty()).count() < batches {
         let mut op = script.op();
         op.durability = Durability::Synced;
         if script.model.run(StoreOp::Lane(op.clone())).is_ok() {
-            stage.run_through(op);
+            fixture.run_through(op);
         }
     }
-    stage.store.close();
+    fixture.store.close();
     script
 }
 
@@ -66,7 +66,7 @@ fn write_in_tables(dir: &Path, seed: u64) -> Script {
 
 /// What a node leaves that dies while it writes one more batch, with this record in it. Gives back where the journal has that batch.
 fn die_while_writing(dir: &Path, dead: &Path, value: Vec<u8>) -> Range<usize> {
-    let mut stage = open(dir, roomy()).unwrap();
+    let mut fixture = open(dir, roomy()).unwrap();
     copy_dir(dir, dead);
     // It stands for the store itself where its machine stopped, and not for a copy.
     fs::remove_file(dead.join("PLACE")).unwrap();
@@ -74,9 +74,9 @@ fn die_while_writing(dir: &Path, dead: &Path, value: Vec<u8>) -> Range<usize> {
     let length = || usize::try_from(fs::metadata(journal(dir)).unwrap().len()).unwrap();
     let begin = length();
     let merge = OpKind::Merge { record: holding(value), stamped: 0 };
-    stage.run_through(op(&row("in flight"), merge));
+    fixture.run_through(op(&row("in flight"), merge));
     let end = length();
-    stage.store.close();
+    fixture.store.close();
     fs::copy(journal(dir), journal(dead)).unwrap();
     begin..end
 }
@@ -103,12 +103,12 @@ fn write_over(dir: &Path, at: usize, bytes: &[u8]) {
 }
 
 /// Opens a copy of a store whose journal is changed first.
-fn open_changed(dir: &Path, change: impl FnOnce(&Path)) -> (TempDir, Stage) {
+fn open_changed(dir: &Path, change: impl FnOnce(&Path)) -> (TempDir, Fixture) {
     let copy = fresh_dir();
     copy_dir(dir, copy.path());
     change(copy.path());
-    let stage = open(copy.path(), roomy()).unwrap();
-    (copy, stage)
+    let fixture = open(copy.path(), roomy()).unwrap();
+    (copy, fixture)
 }
 
 #[test]
@@ -120,12 +120,12 @@ fn whatever_part_of_a_batch_in_flight_reached_the_disk_everything_before_it_is_t
     let pages = (batch.start / page..=batch.end / page).map(|number| number * page);
     let of_batch = pages.map(|from| from.max(batch.start)..batch.end.min(from + page));
     for missing in of_batch.filter(|missing| !missing.is_empty()) {
-        let (_copy, stage) = open_changed(dead.path(), |copy| {
+        let (_copy, fixture) = open_changed(dead.path(), |copy| {
             write_over(copy, missing.start, &vec![0; missing.len()]);
         });
-        assert_eq!(stage.durable.recovery, Recovery::Intact, "without {missing:?} of {batch:?}");
-        assert_eq!(stage.rows(), script.model.rows(), "without {missing:?} of {batch:?}");
-        stage.check_derived();
+        assert_eq!(fixture.durable.recovery, Recovery::Intact, "without {missing:?} of {batch:?}");
+        assert_eq!(fixture.rows(), script.model.rows(), "without {missing:?} of {batch:?}");
+        fixture.check_derived();
     }
 }
 
@@ -137,11 +137,11 @@ fn what_a_value_looks_like_does_not_matter_when_a_crash_is_judged() {
     let value = [&copied[..*ends(&copied).last().unwrap()], b"\x03checksumFJL\x03"].concat();
     let batch = die_while_writing(dir.path(), dead.path(), value);
     for length in [batch.end - 5, batch.end - 200, batch.start + batch.len() / 2] {
-        let (_copy, stage) = open_changed(dead.path(), |copy| {
+        let (_copy, fixture) = open_changed(dead.path(), |copy| {
             fs::File::options().write(true).open(journal(copy)).unwrap().set_len(length as u64).unwrap();
         });
-        assert_eq!(stage.durable.recovery, Recovery::Intact, "cut at {length} of {batch:?}");
-        assert_eq!(stage.rows(), script.model.rows());
+        assert_eq!(fixture.durable.recovery, Recovery::Intact, "cut at {length} of {batch:?}");
+        assert_eq!(fixture.rows(), script.model.rows());
     }
 }
 
@@ -151,9 +151,9 @@ fn an_acknowledged_batch_that_is_gone_from_the_end_is_found_out() {
     write_batches(dir.path(), 31, 40);
     let end = *ends(&fs::read(journal(dir.path())).unwrap()).last().unwrap();
     write_over(dir.path(), end - 5, &[0; 5]);
-    let stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery, Recovery::LostData);
-    stage.check_derived();
+    let fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery, Recovery::LostData);
+    fixture.check_derived();
 }
 
 /// Writes zeros over some of the journal, with whole batches behind them.
@@ -170,10 +170,10 @@ fn zeros_in_the_middle_of_the_journal_are_found_out_and_what_is_behind_them_is_k
     let found = fs::read(journal(dir.path())).unwrap();
     // Also by who does not know how far it had come, since an earlier release ran.
     fs::remove_file(dir.path().join("WITNESS")).unwrap();
-    let stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery, Recovery::LostData);
-    assert_eq!(stage.durable.boot, Boot(2));
-    stage.check_derived();
+    let fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery, Recovery::LostData);
+    assert_eq!(fixture.durable.boot, Boot(2));
+    fixture.check_derived();
     assert_eq!(fs::read(dir.path().join("damaged/0.jnl.1")).unwrap(), found);
 }
 
@@ -187,11 +187,11 @@ fn lost_data_is_told_of_at_every_start_until_something_is_kept_after_it() {
         let durable = open(dir.path(), roomy()).unwrap().durable;
         assert_eq!((durable.boot, durable.recovery), (Boot(start), Recovery::LostData));
     }
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery, Recovery::LostData);
-    let ticket = stage.submit(StoreOp::Keep(Box::new(kept(1))));
-    assert_eq!(stage.synced(ticket), Durability::Synced);
-    stage.store.close();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery, Recovery::LostData);
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    assert_eq!(fixture.synced(ticket), Durability::Synced);
+    fixture.store.close();
     let durable = open(dir.path(), roomy()).unwrap().durable;
     assert_eq!((durable.boot, durable.recovery, durable.kept), (Boot(5), Recovery::Intact, Some(kept(1))));
 }
@@ -225,9 +225,9 @@ fn a_flipped_bit_anywhere_in_the_journal_is_found_out() {
     let whole = fs::read(journal(dir.path())).unwrap();
     let end = *ends(&whole).last().unwrap();
     for at in [0, end / 5, end / 3, end / 2, end * 2 / 3, end - 1] {
-        let (_copy, stage) = open_changed(dir.path(), |copy| write_over(copy, at, &[whole[at] ^ 0x10]));
-        assert_eq!(stage.durable.recovery, Recovery::LostData, "byte {at}");
-        stage.check_derived();
+        let (_copy, fixture) = open_changed(dir.path(), |copy| write_over(copy, at, &[whole[at] ^ 0x10]));
+        assert_eq!(fixture.durable.recovery, Recovery::LostData, "byte {at}");
+        fixture.check_derived();
     }
 }
 
@@ -241,7 +241,7 @@ fn a_database_exchanged_for_an_older_one_is_found_out() {
     }
     fs::remove_dir_all(dir.path().join("db")).unwrap();
     copy_dir(&old.path().join("db"), &dir.path().join("db"));
-    let Stage { durable, store, .. } = open(dir.path(), roomy()).unwrap();
+    let Fixture { durable, store, .. } = open(dir.path(), roomy()).unwrap();
     assert_eq!((durable.boot, durable.recovery), (Boot(4), Recovery::LostData));
     store.close();
 
@@ -256,14 +256,14 @@ fn a_keyspace_without_its_smallest_file_keeps_all_its_rows() {
     let dir = fresh_dir();
     let script = write_in_tables(dir.path(), 39);
     for keyspace in 0..=3 {
-        let (_copy, stage) = open_changed(dir.path(), |copy| {
+        let (_copy, fixture) = open_changed(dir.path(), |copy| {
             fs::remove_file(copy.join(format!("db/keyspaces/{keyspace}/current"))).unwrap();
         });
         let names_only = keyspace == 0;
-        assert_eq!(stage.durable.recovery == Recovery::Intact, names_only, "keyspace {keyspace}");
-        let (found, wanted) = (stage.rows(), script.model.rows());
+        assert_eq!(fixture.durable.recovery == Recovery::Intact, names_only, "keyspace {keyspace}");
+        let (found, wanted) = (fixture.rows(), script.model.rows());
         assert_eq!((found.objects, found.hints), (wanted.objects, wanted.hints), "keyspace {keyspace}");
-        stage.check_derived();
+        fixture.check_derived();
     }
 }
 
@@ -272,12 +272,12 @@ fn what_is_written_without_the_old_journal_is_not_hidden_by_tables() {
     let dir = fresh_dir();
     write_in_tables(dir.path(), 39);
     fs::remove_file(journal(dir.path())).unwrap();
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery, Recovery::LostData);
-    stage.check_derived();
-    let ticket = stage.submit(StoreOp::Keep(Box::new(kept(1))));
-    assert_eq!(stage.synced(ticket), Durability::Synced);
-    stage.store.close();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery, Recovery::LostData);
+    fixture.check_derived();
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    assert_eq!(fixture.synced(ticket), Durability::Synced);
+    fixture.store.close();
     let durable = open(dir.path(), roomy()).unwrap().durable;
     assert_eq!((durable.recovery, durable.kept), (Recovery::Intact, Some(kept(1))));
 }
@@ -292,9 +292,9 @@ fn records_that_are_counted_and_not_there_are_missed() {
     let objects = "db/keyspaces/1";
     fs::remove_dir_all(dir.path().join(objects)).unwrap();
     copy_dir(&empty.path().join(objects), &dir.path().join(objects));
-    let stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery, Recovery::LostData);
-    stage.check_derived();
+    let fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery, Recovery::LostData);
+    fixture.check_derived();
 }
 
 #[test]
@@ -304,17 +304,17 @@ fn a_record_that_is_known_to_be_damaged_on_the_disk_is_not_served_from_memory() 
     let (row, record) = script.model.store.objects.iter().next().unwrap();
     let (partition, arc) = arc_of(row);
     let stamped = script.model.store.epoch(partition).raised;
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let held = Query::Held { row: row.clone(), partition };
-    assert!(stage.ask(held.clone()).is_ok());
-    damage_object_in(&stage.store.inner.engine, row);
-    assert!(stage.ask(held.clone()).is_ok(), "it is in memory, as it was written");
-    let verified = stage.ask(Query::Verify { arc, after: None, limit: usize::MAX });
+    assert!(fixture.ask(held.clone()).is_ok());
+    damage_object_in(&fixture.store.inner.engine, row);
+    assert!(fixture.ask(held.clone()).is_ok(), "it is in memory, as it was written");
+    let verified = fixture.ask(Query::Verify { arc, after: None, limit: usize::MAX });
     assert!(matches!(verified, Ok(Found::Verified { damaged, .. }) if damaged == [row.clone()]));
-    assert!(matches!(stage.ask(held.clone()), Err(StoreFailure::Damaged(_))));
-    stage.run_through(op(row, OpKind::Refill { record: Arc::clone(record), stamped }));
-    assert!(stage.ask(held).is_ok());
-    let verified = stage.ask(Query::Verify { arc, after: None, limit: usize::MAX });
+    assert!(matches!(fixture.ask(held.clone()), Err(StoreFailure::Damaged(_))));
+    fixture.run_through(op(row, OpKind::Refill { record: Arc::clone(record), stamped }));
+    assert!(fixture.ask(held).is_ok());
+    let verified = fixture.ask(Query::Verify { arc, after: None, limit: usize::MAX });
     assert!(matches!(verified, Ok(Found::Verified { damaged, .. }) if damaged.is_empty()));
 }
 
@@ -339,24 +339,24 @@ fn a_damaged_record_is_never_served_never_taken_for_absent_and_hides_nothing_els
     let (mut script, row) = damaged_conflict(dir.path(), 35);
     let (partition, arc) = arc_of(&row);
 
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    let held = stage.ask(Query::Held { row: row.clone(), partition });
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let held = fixture.ask(Query::Held { row: row.clone(), partition });
     assert!(matches!(held, Err(StoreFailure::Damaged(_))), "{held:?}");
-    assert_eq!(stage.store.damaged_records(), 1);
+    assert_eq!(fixture.store.damaged_records(), 1);
     let (record, stamped) = (script.foreign(&row), script.model.store.epoch(partition).raised);
-    let (_, merged) = stage.run(op(&row, OpKind::Merge { record: Arc::clone(&record), stamped }));
+    let (_, merged) = fixture.run(op(&row, OpKind::Merge { record: Arc::clone(&record), stamped }));
     assert!(matches!(merged, Err(StoreFailure::Damaged(_))), "{merged:?}");
-    assert_eq!(stage.store.damaged_records(), 2);
+    assert_eq!(fixture.store.damaged_records(), 2);
 
     let others = script.model.rows();
-    assert_eq!(stage.rows(), others, "the others are listed");
+    assert_eq!(fixture.rows(), others, "the others are listed");
     let other = others.objects.keys().next().unwrap().clone();
     let partition = arc_of(&other).0;
-    let held = stage.ask(Query::Held { row: other, partition });
+    let held = fixture.ask(Query::Held { row: other, partition });
     assert!(matches!(held, Ok(Found::Held { record: Some(_), .. })));
-    let verified = stage.ask(Query::Verify { arc, after: None, limit: usize::MAX });
+    let verified = fixture.ask(Query::Verify { arc, after: None, limit: usize::MAX });
     assert!(matches!(verified, Ok(Found::Verified { damaged, .. }) if damaged == [row.clone()]));
-    let hashes = stage.ask(Query::Hashes { arc, after: None, limit: usize::MAX });
+    let hashes = fixture.ask(Query::Hashes { arc, after: None, limit: usize::MAX });
     let hash = script.model.store.objects[&row].hash();
     let Ok(Found::Hashes { rows, .. }) = hashes else { panic!("{hashes:?}") };
     assert!(rows.contains(&(row.clone(), hash)), "under the hash that it should have");
@@ -364,24 +364,24 @@ fn a_damaged_record_is_never_served_never_taken_for_absent_and_hides_nothing_els
     // What the other owners hold takes its place, and everything that was derived from the damaged one is put right.
     let refill = op(&row, OpKind::Refill { record: Arc::clone(&record), stamped });
     script.model.run(StoreOp::Lane(refill.clone())).unwrap();
-    let refilled = stage.run_through(refill);
+    let refilled = fixture.run_through(refill);
     assert_eq!(refilled.record.as_ref(), Some(&record));
-    assert_eq!(stage.rows(), script.model.rows());
-    stage.check_derived();
+    assert_eq!(fixture.rows(), script.model.rows());
+    fixture.check_derived();
 }
 
 #[test]
 fn a_damaged_record_of_a_deleted_bucket_is_dropped_with_all_that_stood_for_it() {
     let dir = fresh_dir();
     let (mut script, row) = damaged_conflict(dir.path(), 36);
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    let conflicts = stage.store.status().conflicts;
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let conflicts = fixture.store.status().conflicts;
     script.model.run(StoreOp::Lane(op(&row, OpKind::Drop))).unwrap();
-    assert!(stage.run_through(op(&row, OpKind::Drop)).removed);
-    assert_eq!(stage.rows(), script.model.rows());
-    assert_eq!(stage.store.status().conflicts, conflicts - 1);
-    stage.check_derived();
-    assert!(!stage.run_through(op(&row, OpKind::Drop)).removed, "it is gone");
+    assert!(fixture.run_through(op(&row, OpKind::Drop)).removed);
+    assert_eq!(fixture.rows(), script.model.rows());
+    assert_eq!(fixture.store.status().conflicts, conflicts - 1);
+    fixture.check_derived();
+    assert!(!fixture.run_through(op(&row, OpKind::Drop)).removed, "it is gone");
 }
 
 #[test]
@@ -395,12 +395,12 @@ fn a_leaf_that_is_not_the_sum_of_its_rows_is_set_right() {
     engine.commit(Rows::from([wrong]), PersistMode::SyncAll).unwrap();
     drop(engine);
 
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let mend = StoreOp::MendLeaf { partition, leaf };
-    assert_eq!(stage.run_through_any(mend.clone()), Some(Outcome::Mended(true)));
-    stage.check_derived();
-    assert_eq!(stage.run_through_any(mend), Some(Outcome::Mended(false)));
-    stage.store.close();
+    assert_eq!(fixture.run_through_any(mend.clone()), Some(Outcome::Mended(true)));
+    fixture.check_derived();
+    assert_eq!(fixture.run_through_any(mend), Some(Outcome::Mended(false)));
+    fixture.store.close();
     open(dir.path(), roomy()).unwrap().check_derived();
 }
 
@@ -422,21 +422,23 @@ fn a_damaged_hint_hides_no_other_and_goes_only_if_its_loss_is_accepted() {
     engine.commit(Rows::from([flipped]), PersistMode::SyncAll).unwrap();
     drop(engine);
 
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let all = Query::Hints { owner, after: None, limit: usize::MAX, partitions: super::partitions() };
-    let Ok(Found::Hints(hints)) = stage.ask(all) else { panic!("they are listed") };
+    let Ok(Found::Hints(hints)) = fixture.ask(all) else { panic!("they are listed") };
     let unreadable: Vec<&Row> =
         hints.iter().filter(|(_, record, _)| record.is_none()).map(|(row, ..)| row).collect();
     assert_eq!((hints.len(), unreadable), (kept, vec![&row]));
     let held = Query::Held { row: row.clone(), partition: arc_of(&row).0 };
-    assert!(matches!(stage.ask(held.clone()), Err(StoreFailure::Damaged(_))), "it is no absence");
+    assert!(matches!(fixture.ask(held.clone()), Err(StoreFailure::Damaged(_))), "it is no absence");
 
     let forget = |accepts_loss| op(&row, OpKind::ForgetUnreadable { owner, accepts_loss });
-    assert!(!stage.run_through(forget(false)).forgot);
-    assert!(stage.run_through(forget(true)).forgot);
-    assert!(!stage.run_through(forget(true)).forgot, "it is gone");
-    assert!(stage.ask(held).is_ok());
-    let Ok(Found::HintedOwners(owners)) = stage.ask(Query::HintedOwners) else { panic!("they are counted") };
+    assert!(!fixture.run_through(forget(false)).forgot);
+    assert!(fixture.run_through(forget(true)).forgot);
+    assert!(!fixture.run_through(forget(true)).forgot, "it is gone");
+    assert!(fixture.ask(held).is_ok());
+    let Ok(Found::HintedOwners(owners)) = fixture.ask(Query::HintedOwners) else {
+        panic!("they are counted")
+    };
     let left = owners.iter().find(|(of, _)| *of == owner).map_or(0, |&(_, count)| count);
     assert_eq!(left, kept as u64 - 1);
 }

@@ -10,12 +10,12 @@ use shared::token::PartitionId;
 use shared::wire::conflict::ConflictNote;
 use shared::wire::telemetry::RANGES;
 
-use super::Stage;
+use super::Fixture;
 use crate::store::layout::{self, Space};
 use crate::store::model::{Rows, sizes_of};
 use crate::store::{RangeSize, form};
 
-impl Stage {
+impl Fixture {
     /// Checks everything that could be derived from the rows, in memory and on the disk, against a scan of them.
     /// Everything must be committed, and readable.
     pub(super) fn check_derived(&self) {

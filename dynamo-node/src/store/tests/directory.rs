@@ -11,7 +11,7 @@ use shared::id::{Boot, ClusterId, NodeId};
 use shared::wire::Protocol;
 
 use super::writing::kept;
-use super::{CLUSTER, NODE, Stage, copy_dir, fresh_dir, open, roomy};
+use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open, roomy};
 use crate::store::{OpenError, Store};
 
 fn refusal(dir: &std::path::Path, cluster: ClusterId, node: NodeId) -> OpenError {
@@ -50,7 +50,7 @@ fn a_directory_of_another_cluster_node_or_format_is_refused_and_left_alone() {
     assert!(matches!(other, OpenError::Foreign { what: "cluster", .. }), "{other}");
     let other = refusal(dir.path(), CLUSTER, NodeId(5));
     assert!(matches!(other, OpenError::Foreign { what: "node", .. }), "{other}");
-    let Stage { durable, store, .. } = open(dir.path(), roomy()).unwrap();
+    let Fixture { durable, store, .. } = open(dir.path(), roomy()).unwrap();
     assert_eq!((durable.boot, durable.recovery), (Boot(2), Recovery::Intact), "the refused did not count");
     store.close();
 
@@ -71,32 +71,32 @@ fn a_directory_of_another_cluster_node_or_format_is_refused_and_left_alone() {
 fn the_first_thing_that_an_older_release_cannot_read_changes_the_format_and_everything_is_still_there() {
     let dir = fresh_dir();
     let format = || fs::read_to_string(dir.path().join("FORMAT")).unwrap();
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let mut kept = Kept { lacks_data: false, ..kept(3) };
-    let ticket = stage.submit(StoreOp::Keep(Box::new(kept.clone())));
-    stage.synced(ticket);
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept.clone())));
+    fixture.synced(ticket);
     assert!(format().starts_with("dynamo-store 4\n"), "{}", format());
-    drop(stage);
+    drop(fixture);
 
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.kept.as_ref(), Some(&kept));
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.kept.as_ref(), Some(&kept));
     let declared = Declared {
         state: ClusterState { protocol: Protocol::NEWEST, ..kept.declared.state.clone() },
         ..Declared::clone(&kept.declared)
     };
     kept.declared = Arc::new(declared);
-    let ticket = stage.submit(StoreOp::Keep(Box::new(kept.clone())));
-    stage.synced(ticket);
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept.clone())));
+    fixture.synced(ticket);
     assert!(format().starts_with("dynamo-store 5\n"), "{}", format());
-    drop(stage);
+    drop(fixture);
 
     // The process was killed between the two: the format is ahead of what is there, or was put right by hand.
     for line in ["dynamo-store 4", "dynamo-store 5", "dynamo-\u{0}"] {
         let rest = format().split_once('\n').unwrap().1.to_owned();
         fs::write(dir.path().join("FORMAT"), format!("{line}\n{rest}")).unwrap();
-        let stage = open(dir.path(), roomy()).unwrap();
+        let fixture = open(dir.path(), roomy()).unwrap();
         assert_eq!(
-            (stage.durable.recovery, stage.durable.kept.as_ref()),
+            (fixture.durable.recovery, fixture.durable.kept.as_ref()),
             (Recovery::Intact, Some(&kept)),
             "{line}"
         );
@@ -123,8 +123,12 @@ fn a_very_first_start_that_was_cut_short_is_begun_again() {
         }
         fs::write(dir.path().join("db/0.jnl"), [0; 4096]).unwrap();
         version.inspect(|text| fs::write(dir.path().join("db/version"), text).unwrap());
-        let stage = open(dir.path(), roomy()).unwrap();
-        assert_eq!((stage.durable.boot, stage.durable.recovery), (Boot(1), Recovery::Fresh), "{version:?}");
+        let fixture = open(dir.path(), roomy()).unwrap();
+        assert_eq!(
+            (fixture.durable.boot, fixture.durable.recovery),
+            (Boot(1), Recovery::Fresh),
+            "{version:?}"
+        );
     }
 }
 

@@ -3,6 +3,7 @@
 //! Whatever happened, a store that is opened says that it is whole, and has everything that was acknowledged; or it says that it lost data,
 //! and its index tells only of what is there, so that comparisons find the rest; or it is not opened, and says what a person has to do.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use dynamo_core::durable::Recovery;
@@ -14,12 +15,17 @@ use tempfile::TempDir;
 
 use super::script::Script;
 use super::writing::kept;
-use super::{CLUSTER, Stage, copy_dir, fresh_dir, one_by_one, open, roomy};
+use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, roomy};
 use crate::store::view::LaneView;
 use crate::store::{OpenError, Opened, Store, StoreConfig};
 
-/// Which seeds the long run tells stories of: the first, and how many.
-const SEEDS: &str = "DYNAMO_DAMAGE_SEEDS";
+/// The seeds of a long run. `DYNAMO_DAMAGE_SEEDS` has the first, and how many.
+pub(super) fn long_run_seeds() -> Range<u64> {
+    let seeds = std::env::var("DYNAMO_DAMAGE_SEEDS").unwrap_or_else(|_| "2 5".to_owned());
+    let (first, count) = seeds.split_once(' ').expect("two numbers");
+    let (first, count): (u64, u64) = (first.parse().unwrap(), count.parse().unwrap());
+    first..first + count
+}
 
 /// A store as it was closed last, as it was once before, and another node's.
 struct Story {
@@ -47,7 +53,7 @@ impl Story {
         let Opened { store, durable } =
             Store::open(others.path(), CLUSTER, NodeId(0xb), config(), complete).unwrap();
         let mut others_script = Script::new(!seed);
-        write(&mut others_script, Stage::of(store, durable, completions), 200);
+        write(&mut others_script, Fixture::of(store, durable, completions), 200);
         Self { script, others_script, now, before, others }
     }
 
@@ -72,19 +78,19 @@ impl Story {
         }
         let what = format!("{damage:?} at {at}: {}", file.display());
         match open(dir.path(), config()) {
-            Ok(stage) => self.hold(stage, file, damage, &what),
+            Ok(fixture) => self.hold(fixture, file, damage, &what),
             Err(OpenError::OtherFormat { .. } | OpenError::Foreign { .. }) if file == Path::new("FORMAT") => {
             }
             Err(error) => panic!("{what}: {error}"),
         }
     }
 
-    fn hold(&self, mut stage: Stage, file: &Path, damage: Damage, what: &str) {
-        let recovery = stage.durable.recovery;
+    fn hold(&self, mut fixture: Fixture, file: &Path, damage: Damage, what: &str) {
+        let recovery = fixture.durable.recovery;
         assert_ne!(recovery, Recovery::Fresh, "{what}");
         // A block of a table is checked when it is read, and a merge that meets a damaged one ends the store.
         let has_rotted = is_table(file) && damage == Damage::FlippedBit;
-        let view = LaneView::new(&stage.store.inner);
+        let view = LaneView::new(&fixture.store.inner);
         for (row, record) in &self.script.model.store.objects {
             match view.object(row) {
                 Ok(found) if recovery == Recovery::Intact => {
@@ -101,14 +107,14 @@ impl Story {
         if has_rotted {
             return;
         }
-        stage.check_derived();
+        fixture.check_derived();
         if recovery == Recovery::Intact {
-            assert_eq!(stage.rows(), self.script.model.rows(), "{what}");
+            assert_eq!(fixture.rows(), self.script.model.rows(), "{what}");
             return;
         }
         // What is kept now says what follows from the loss: the next start is an ordinary one.
-        let ticket = stage.submit(StoreOp::Keep(Box::new(kept(1))));
-        assert_eq!(stage.synced(ticket), Durability::Synced);
+        let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+        assert_eq!(fixture.synced(ticket), Durability::Synced);
     }
 
     /// Whether any row ever was this record, here or at the other node.
@@ -124,7 +130,7 @@ fn is_table(file: &Path) -> bool {
 }
 
 /// Writes a number of batches, each synced by itself, and closes the store.
-fn write(script: &mut Script, mut stage: Stage, batches: usize) {
+fn write(script: &mut Script, mut fixture: Fixture, batches: usize) {
     // Each start mints under other actors.
     script.model.minters.clear();
     let before = script.model.history.len();
@@ -136,12 +142,12 @@ fn write(script: &mut Script, mut stage: Stage, batches: usize) {
         let mut op = script.op();
         op.durability = Durability::Synced;
         if script.model.run(StoreOp::Lane(op.clone())).is_ok() {
-            stage.run_through(op);
+            fixture.run_through(op);
         }
     }
-    let ticket = stage.submit(StoreOp::Keep(Box::new(kept(2))));
-    assert_eq!(stage.synced(ticket), Durability::Synced);
-    stage.store.close();
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(2))));
+    assert_eq!(fixture.synced(ticket), Durability::Synced);
+    fixture.store.close();
 }
 
 #[test]
@@ -158,10 +164,7 @@ fn a_store_with_any_one_file_damaged_has_everything_or_says_what_it_lacks() {
 #[test]
 #[ignore = "the same for as long as wanted: every file in every way, for many seeds"]
 fn a_store_with_any_one_file_damaged_for_many_seeds() {
-    let seeds = std::env::var(SEEDS).unwrap_or_else(|_| "2 5".to_owned());
-    let (first, count) = seeds.split_once(' ').expect("two numbers");
-    let (first, count): (u64, u64) = (first.parse().unwrap(), count.parse().unwrap());
-    for seed in first..first + count {
+    for seed in long_run_seeds() {
         let mut story = Story::tell(seed);
         for file in story.files() {
             Damage::ALL.iter().for_each(|damage| story.check(&file, *damage));

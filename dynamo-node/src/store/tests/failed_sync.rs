@@ -19,8 +19,8 @@ const SEED: &str = "DYNAMO_STORE_SYNC_SEED";
 #[ignore = "the child process of a test"]
 fn child() {
     let (dir, seed) = (std::env::var(DIR).unwrap(), std::env::var(SEED).unwrap());
-    let mut stage = open(dir.as_ref(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery == Recovery::Fresh, seed == "1");
+    let mut fixture = open(dir.as_ref(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery == Recovery::Fresh, seed == "1");
     let mut script = Script::new(seed.parse().unwrap());
     for number in 0..20 {
         let row = row(&format!("{seed} {number}"));
@@ -28,10 +28,10 @@ fn child() {
         let (partition, arc) = arc_of(&row);
         let kind = dynamo_core::store::OpKind::Merge { record, stamped: 0 };
         let op = dynamo_core::store::LaneOp { row, partition, arc, durability: Durability::Synced, kind };
-        let ticket = stage.submit(StoreOp::Lane(op));
-        while !stage.synced.contains_key(&ticket) {
-            stage.listen();
-            if !stage.poisoned.is_empty() {
+        let ticket = fixture.submit(StoreOp::Lane(op));
+        while !fixture.synced.contains_key(&ticket) {
+            fixture.listen();
+            if !fixture.poisoned.is_empty() {
                 std::process::exit(5);
             }
         }
@@ -60,11 +60,11 @@ fn what_is_acknowledged_after_a_failed_sync_does_not_lie_behind_a_hole() {
 
     // The power is cut.
     fs::copy(&disk, journal(dir.path())).unwrap();
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery, Recovery::Intact);
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery, Recovery::Intact);
     for number in 0..20 {
         let row = row(&format!("2 {number}"));
-        let held = stage.ask(Query::Held { partition: arc_of(&row).0, row });
+        let held = fixture.ask(Query::Held { partition: arc_of(&row).0, row });
         assert!(matches!(held, Ok(Found::Held { record: Some(_), .. })), "{number}: {held:?}");
     }
 }

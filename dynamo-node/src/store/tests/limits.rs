@@ -63,43 +63,43 @@ fn keep(body: HintBody) -> LaneOp {
 #[test]
 fn below_the_low_water_mark_writes_are_refused_and_reads_and_hand_off_go_on() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    stage.run_through(op(OpKind::Merge { record: record(), stamped: 0 }));
-    stage.run_through(keep(HintBody::Full(record())));
-    stage.store.close();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    fixture.run_through(op(OpKind::Merge { record: record(), stamped: 0 }));
+    fixture.run_through(keep(HintBody::Full(record())));
+    fixture.store.close();
 
-    let mut stage = open(dir.path(), StoreConfig { disk_free_bytes_min: u64::MAX, ..roomy() }).unwrap();
-    assert!(stage.store.status().refuses_writes.is_some_and(|reason| reason.contains("low-water mark")));
+    let mut fixture = open(dir.path(), StoreConfig { disk_free_bytes_min: u64::MAX, ..roomy() }).unwrap();
+    assert!(fixture.store.status().refuses_writes.is_some_and(|reason| reason.contains("low-water mark")));
     for refused in [
         coordinate(2, true),
         coordinate(2, false),
         op(OpKind::Merge { record: record_of(2), stamped: 0 }),
         keep(HintBody::Full(record_of(2))),
     ] {
-        let (_, effected) = stage.run(refused);
+        let (_, effected) = fixture.run(refused);
         assert!(matches!(effected, Err(StoreFailure::Full(_))), "{effected:?}");
     }
     let (partition, arc) = arc_of(&row("cart"));
-    let held = stage.ask(Query::Held { row: row("cart"), partition });
+    let held = fixture.ask(Query::Held { row: row("cart"), partition });
     assert_eq!(held, Ok(Found::Held { record: Some(record()), hash: None, stamped: 0 }));
-    let forgot = stage.run_through(op(OpKind::ForgetIf { owner: ABSENT, hash: record().hash() }));
+    let forgot = fixture.run_through(op(OpKind::ForgetIf { owner: ABSENT, hash: record().hash() }));
     assert!(forgot.forgot);
 
     // Whatever brings room back goes on, and what stands in its way.
     let raise = Raise { partition, arc, to: 1, is_owner: true };
-    stage.run_through_any(StoreOp::Raise(raise));
-    stage.run_through_any(StoreOp::MendLeaf { partition, leaf: leaf_of(arc.first) });
+    fixture.run_through_any(StoreOp::Raise(raise));
+    fixture.run_through_any(StoreOp::MendLeaf { partition, leaf: leaf_of(arc.first) });
     let reap = OpKind::Reap { hash: record().hash(), what: Reaped::Record, epoch: 1 };
-    assert!(stage.run_through(op(reap)).removed);
-    assert!(!stage.run_through(op(OpKind::Drop)).removed, "there is nothing left");
+    assert!(fixture.run_through(op(reap)).removed);
+    assert!(!fixture.run_through(op(OpKind::Drop)).removed, "there is nothing left");
     let step = Quarantine { partition, arc, to: 3, rows_max: 1, at: Timestamp(1) };
-    stage.run_through_any(StoreOp::Quarantine(step));
-    stage.run_through_any(StoreOp::ForgetQuarantined { row: row("cart") });
-    stage.store.close();
+    fixture.run_through_any(StoreOp::Quarantine(step));
+    fixture.run_through_any(StoreOp::ForgetQuarantined { row: row("cart") });
+    fixture.store.close();
 
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.store.status().refuses_writes, None);
-    assert!(stage.run_through(coordinate(2, true)).minted.is_some());
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.store.status().refuses_writes, None);
+    assert!(fixture.run_through(coordinate(2, true)).minted.is_some());
 }
 
 /// A write that replaces everything in a record.
@@ -113,52 +113,52 @@ fn replacing(record: &Record, request: u128, content: Content) -> LaneOp {
 fn below_the_low_water_mark_conflicts_are_resolved_and_keys_deleted_at_all_owners() {
     let (dir, other) = (fresh_dir(), fresh_dir());
     for dir in [&dir, &other] {
-        let mut stage = open(dir.path(), roomy()).unwrap();
-        stage.run_through(op(OpKind::Merge { record: record_of(3), stamped: 0 }));
-        stage.store.close();
+        let mut fixture = open(dir.path(), roomy()).unwrap();
+        fixture.run_through(op(OpKind::Merge { record: record_of(3), stamped: 0 }));
+        fixture.store.close();
     }
     let full = || StoreConfig { disk_free_bytes_min: u64::MAX, ..roomy() };
-    let (mut stage, mut other) = (open(dir.path(), full()).unwrap(), open(other.path(), full()).unwrap());
+    let (mut fixture, mut other) = (open(dir.path(), full()).unwrap(), open(other.path(), full()).unwrap());
     let value = || Content::Value(b"milk and honey".to_vec().into());
-    let resolved = stage.run_through(replacing(&record_of(3), 10, value())).record.unwrap();
+    let resolved = fixture.run_through(replacing(&record_of(3), 10, value())).record.unwrap();
     assert_eq!(resolved.siblings.len(), 1);
     other.run_through(op(OpKind::Merge { record: Arc::clone(&resolved), stamped: 0 }));
 
-    let (_, overwritten) = stage.run(replacing(&resolved, 11, value()));
+    let (_, overwritten) = fixture.run(replacing(&resolved, 11, value()));
     let Err(StoreFailure::Full(reason)) = overwritten else { panic!("{overwritten:?}") };
     for command in ["`delete`", "`conflict resolve`", "`bucket delete`"] {
         assert!(reason.contains(command), "{reason}");
     }
-    let deleted = stage.run_through(replacing(&resolved, 12, Content::Tombstone)).record.unwrap();
+    let deleted = fixture.run_through(replacing(&resolved, 12, Content::Tombstone)).record.unwrap();
     assert_eq!(deleted.value_bytes(), 0);
     other.run_through(op(OpKind::Merge { record: deleted, stamped: 0 }));
-    assert_eq!(other.rows().objects, stage.rows().objects);
+    assert_eq!(other.rows().objects, fixture.rows().objects);
 }
 
 #[test]
 fn a_full_hint_store_refuses_beforehand_and_takes_hints_again_when_some_are_delivered() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), StoreConfig { hint_bytes_max: 1, ..roomy() }).unwrap();
-    stage.run_through(keep(HintBody::Full(record())));
+    let mut fixture = open(dir.path(), StoreConfig { hint_bytes_max: 1, ..roomy() }).unwrap();
+    fixture.run_through(keep(HintBody::Full(record())));
 
     for refused in [keep(HintBody::Full(record())), coordinate(2, false)] {
-        let (_, effected) = stage.run(refused);
+        let (_, effected) = fixture.run(refused);
         assert!(matches!(effected, Err(StoreFailure::Full(_))), "{effected:?}");
     }
     // A mark is only a help: it is left out, and what it belongs to is done.
-    assert!(stage.run_through(coordinate(3, true)).minted.is_some());
-    assert_eq!(stage.store.marks_skipped(), 1);
-    let effected = stage.run_through(keep(HintBody::Mark));
+    assert!(fixture.run_through(coordinate(3, true)).minted.is_some());
+    assert_eq!(fixture.store.marks_skipped(), 1);
+    let effected = fixture.run_through(keep(HintBody::Mark));
     assert_eq!(
         effected.record.map(|object| object.siblings.len()),
         Some(2),
         "the hint's value and the last put's"
     );
-    assert_eq!(stage.store.marks_skipped(), 2);
-    assert_eq!(stage.store.status().hints, 1);
+    assert_eq!(fixture.store.marks_skipped(), 2);
+    assert_eq!(fixture.store.status().hints, 1);
 
-    assert!(stage.run_through(op(OpKind::ForgetIf { owner: ABSENT, hash: record().hash() })).forgot);
-    assert_eq!(stage.store.status().hints, 0);
-    stage.run_through(coordinate(4, true));
-    assert_eq!(stage.store.status().hints, 1, "the mark of the last put");
+    assert!(fixture.run_through(op(OpKind::ForgetIf { owner: ABSENT, hash: record().hash() })).forgot);
+    assert_eq!(fixture.store.status().hints, 0);
+    fixture.run_through(coordinate(4, true));
+    assert_eq!(fixture.store.status().hints, 1, "the mark of the last put");
 }

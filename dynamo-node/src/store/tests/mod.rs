@@ -1,4 +1,4 @@
-//! The store's stories, told on a small stage: a directory, a store in it, and everything it said.
+//! Tests of the store, and their fixture: a directory, a store in it, and everything it said.
 
 mod against_model;
 mod crash;
@@ -8,6 +8,7 @@ mod derived;
 mod directory;
 mod every_file;
 mod failed_sync;
+mod layers;
 mod limits;
 mod overlaid;
 mod returned;
@@ -49,7 +50,7 @@ const NODE: NodeId = NodeId(0xa);
 const PATIENCE: Duration = Duration::from_mins(1);
 
 /// An open store, and what it said that nobody has asked for yet.
-struct Stage {
+struct Fixture {
     store: Store,
     durable: Durable,
     completions: Receiver<Completion>,
@@ -75,11 +76,11 @@ fn one_by_one(complete: impl Fn(Completion) + Send + Sync + 'static) -> Complete
     Box::new(move |completions| completions.into_iter().for_each(&complete))
 }
 
-fn open(dir: &Path, config: StoreConfig) -> Result<Stage, OpenError> {
+fn open(dir: &Path, config: StoreConfig) -> Result<Fixture, OpenError> {
     let (sender, completions) = channel();
     let complete = one_by_one(move |completion| _ = sender.send(completion));
     let Opened { store, durable } = Store::open(dir, CLUSTER, NODE, config, complete)?;
-    Ok(Stage::of(store, durable, completions))
+    Ok(Fixture::of(store, durable, completions))
 }
 
 fn row(key: &str) -> Row {
@@ -142,7 +143,7 @@ fn copy_dir(from: &Path, to: &Path) {
     }
 }
 
-impl Stage {
+impl Fixture {
     fn of(store: Store, durable: Durable, completions: Receiver<Completion>) -> Self {
         let (applied, synced) = (BTreeMap::new(), BTreeMap::new());
         Self {

@@ -6,13 +6,13 @@ use dynamo_core::store::{StoreOp, StoreView, quarantine, raise, run, sweep};
 use shared::token::Token;
 
 use super::script::{Script, any_arc};
-use super::{Stage, fresh_dir, open, roomy};
+use super::{Fixture, fresh_dir, open, roomy};
 use crate::store::staged::Staged;
 use crate::store::view::LaneView;
 
 /// Applies an operation as its lane would, and writes nothing.
-fn apply_only(stage: &Stage, op: StoreOp, minters: &mut Minters, generation: u64) {
-    let inner = &stage.store.inner;
+fn apply_only(fixture: &Fixture, op: StoreOp, minters: &mut Minters, generation: u64) {
+    let inner = &fixture.store.inner;
     let view = LaneView::new(inner);
     let (token, changes) = match op {
         StoreOp::Lane(op) => (op.row.token(), run(op, &view, minters).map(|(_, changes)| changes)),
@@ -32,37 +32,37 @@ fn every_listing_merges_what_is_applied_with_what_is_committed() {
     for seed in 51..=53 {
         let dir = fresh_dir();
         let mut script = Script::new(seed);
-        let mut stage = open(dir.path(), roomy()).unwrap();
+        let mut fixture = open(dir.path(), roomy()).unwrap();
         for _ in 0..300 {
             let op = script.any_op();
-            assert_eq!(stage.run_any(op.clone()), script.model.run(op));
+            assert_eq!(fixture.run_any(op.clone()), script.model.run(op));
         }
-        stage.store.close();
+        fixture.store.close();
         script.model.minters.clear();
 
-        let stage = open(dir.path(), roomy()).unwrap();
+        let fixture = open(dir.path(), roomy()).unwrap();
         let mut minters = Minters::new();
         for generation in 1..=120 {
             let op = script.any_op();
             if matches!(op, StoreOp::ForgetQuarantined { .. } | StoreOp::MendLeaf { .. }) {
                 continue;
             }
-            apply_only(&stage, op.clone(), &mut minters, generation);
+            apply_only(&fixture, op.clone(), &mut minters, generation);
             _ = script.model.run(op);
-            check_listings(&stage, &mut script);
+            check_listings(&fixture, &mut script);
         }
-        assert_eq!(stage.store.status().conflicts, script.model.store.conflicts.len() as u64);
-        assert_eq!(stage.store.status().quarantined, script.model.store.quarantined.len() as u64);
+        assert_eq!(fixture.store.status().conflicts, script.model.store.conflicts.len() as u64);
+        assert_eq!(fixture.store.status().quarantined, script.model.store.quarantined.len() as u64);
     }
 }
 
-fn check_listings(stage: &Stage, script: &mut Script) {
-    assert_eq!(stage.rows(), script.model.rows());
+fn check_listings(fixture: &Fixture, script: &mut Script) {
+    assert_eq!(fixture.rows(), script.model.rows());
     let arc = any_arc(script);
     let (first, last) = (arc.first, arc.last);
     let after = script.one_in(2).then(|| script.row());
     let (after, limit) = (after.as_ref(), usize::try_from(1 + script.draw() % 12).unwrap());
-    let (view, store) = (LaneView::new(&stage.store.inner), &script.model.store);
+    let (view, store) = (LaneView::new(&fixture.store.inner), &script.model.store);
     assert_eq!(view.conflicts(after, limit), store.conflicts(after, limit));
     assert_eq!(view.garbage(first, last, after, limit), store.garbage(first, last, after, limit));
     assert_eq!(view.quarantined(after, limit), store.quarantined(after, limit));
@@ -76,8 +76,8 @@ fn check_listings(stage: &Stage, script: &mut Script) {
 #[test]
 fn a_stretch_of_the_ring_that_cannot_be_is_empty() {
     let dir = fresh_dir();
-    let stage = open(dir.path(), roomy()).unwrap();
-    let view = LaneView::new(&stage.store.inner);
+    let fixture = open(dir.path(), roomy()).unwrap();
+    let view = LaneView::new(&fixture.store.inner);
     let none: Vec<(Row, _)> = Vec::new();
     assert_eq!(view.hashes(Token(9), Token(3), None, 5), Ok(none));
 }

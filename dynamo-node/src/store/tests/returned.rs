@@ -23,7 +23,7 @@ use shared::map::ConflictPolicy;
 use shared::token::PartitionId;
 use shared::wire::conflict::Circumstances;
 
-use super::{Stage, arc_of, copy_dir, damage_object, ends, fresh_dir, journal, open, roomy, row};
+use super::{Fixture, arc_of, copy_dir, damage_object, ends, fresh_dir, journal, open, roomy, row};
 
 const RETURNED: PartitionId = PartitionId(3);
 const ABSENT: NodeId = NodeId(7);
@@ -62,17 +62,17 @@ fn merge(row: &Row, request: u128, stamped: u64) -> LaneOp {
     op(row, OpKind::Merge { record: record(request), stamped })
 }
 
-fn raise(stage: &mut Stage, to: u64) -> Raised {
+fn raise(fixture: &mut Fixture, to: u64) -> Raised {
     let (partition, arc) = arc_of(&rows(1, true)[0]);
     let step = Raise { partition, arc, to, is_owner: true };
-    match stage.run_through_any(StoreOp::Raise(step)) {
+    match fixture.run_through_any(StoreOp::Raise(step)) {
         Some(Outcome::Raised(raised)) => raised,
         other => panic!("{other:?}"),
     }
 }
 
-fn epoch(stage: &mut Stage) -> u64 {
-    match stage.ask(Query::Epochs { partitions: vec![RETURNED] }).unwrap() {
+fn epoch(fixture: &mut Fixture) -> u64 {
+    match fixture.ask(Query::Epochs { partitions: vec![RETURNED] }).unwrap() {
         Found::Epochs(epochs) => epochs[0].raised,
         other => panic!("{other:?}"),
     }
@@ -83,8 +83,8 @@ fn quarantine(rows_max: usize) -> StoreOp {
     StoreOp::Quarantine(Quarantine { partition, arc, to: 3, rows_max, at: AT })
 }
 
-fn quarantine_step(stage: &mut Stage, rows_max: usize) -> QuarantineProgress {
-    match stage.run_through_any(quarantine(rows_max)) {
+fn quarantine_step(fixture: &mut Fixture, rows_max: usize) -> QuarantineProgress {
+    match fixture.run_through_any(quarantine(rows_max)) {
         Some(Outcome::QuarantineProgress(put)) => put,
         other => panic!("{other:?}"),
     }
@@ -93,38 +93,38 @@ fn quarantine_step(stage: &mut Stage, rows_max: usize) -> QuarantineProgress {
 /// A store at epoch 1 with twenty objects, two whole hints and a mark in the partition, and some rows elsewhere; copied; gone on
 /// with to epoch 3.
 fn copied(dir: &Path, copy: &Path) {
-    let mut stage = open(dir, roomy()).unwrap();
+    let mut fixture = open(dir, roomy()).unwrap();
     let (mine, others) = (rows(21, true), rows(9, false));
     for row in mine.iter().take(20).chain(&others) {
-        stage.run_through(merge(row, 1, 0));
+        fixture.run_through(merge(row, 1, 0));
     }
     let keep = |body| OpKind::Keep { owner: ABSENT, body, stamped: 0 };
-    stage.run_through(op(&mine[20], keep(HintBody::Full(record(2)))));
-    stage.run_through(op(&mine[0], keep(HintBody::Full(record(2)))));
-    stage.run_through(op(&mine[1], keep(HintBody::Mark)));
-    let raised = raise(&mut stage, 1);
+    fixture.run_through(op(&mine[20], keep(HintBody::Full(record(2)))));
+    fixture.run_through(op(&mine[0], keep(HintBody::Full(record(2)))));
+    fixture.run_through(op(&mine[1], keep(HintBody::Mark)));
+    let raised = raise(&mut fixture, 1);
     assert_eq!(raised, Raised { epoch: ReapEpoch { raised: 1, had_leftovers: true }, is_behind: false });
-    stage.store.close();
+    fixture.store.close();
     copy_dir(dir, copy);
 
-    let mut stage = open(dir, roomy()).unwrap();
-    assert_eq!(epoch(&mut stage), 1);
-    assert_eq!((raise(&mut stage, 2).epoch.raised, raise(&mut stage, 3).epoch.raised), (2, 3));
-    stage.store.close();
-    let mut stage = open(dir, roomy()).unwrap();
-    assert_eq!(epoch(&mut stage), 3, "it outlives the store");
-    assert_eq!(raise(&mut stage, 2), Raised { epoch: stage.rows().epochs[&RETURNED], is_behind: false });
-    assert_eq!(epoch(&mut stage), 3, "and never goes back");
+    let mut fixture = open(dir, roomy()).unwrap();
+    assert_eq!(epoch(&mut fixture), 1);
+    assert_eq!((raise(&mut fixture, 2).epoch.raised, raise(&mut fixture, 3).epoch.raised), (2, 3));
+    fixture.store.close();
+    let mut fixture = open(dir, roomy()).unwrap();
+    assert_eq!(epoch(&mut fixture), 3, "it outlives the store");
+    assert_eq!(raise(&mut fixture, 2), Raised { epoch: fixture.rows().epochs[&RETURNED], is_behind: false });
+    assert_eq!(epoch(&mut fixture), 3, "and never goes back");
 }
 
 #[test]
 fn a_returned_store_is_behind_takes_nothing_in_and_is_set_aside_step_by_step() {
     let (dir, copy) = (fresh_dir(), fresh_dir());
     copied(dir.path(), copy.path());
-    let mut stage = open(copy.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery, Recovery::Intact, "nothing in the directory tells that it is old");
-    assert_eq!(epoch(&mut stage), 1);
-    let before = stage.rows();
+    let mut fixture = open(copy.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery, Recovery::Intact, "nothing in the directory tells that it is old");
+    assert_eq!(epoch(&mut fixture), 1);
+    let before = fixture.rows();
     let mine = rows(21, true);
     let behind = StoreFailure::Behind { partition: RETURNED, raised: 1, heard: 3 };
     let full = HintBody::Full(record(3));
@@ -133,27 +133,27 @@ fn a_returned_store_is_behind_takes_nothing_in_and_is_set_aside_step_by_step() {
         OpKind::Refill { record: record(3), stamped: 3 },
         OpKind::Keep { owner: ABSENT, body: full, stamped: 3 },
     ] {
-        assert_eq!(stage.run(op(&mine[0], kind)).1, Err(behind.clone()));
+        assert_eq!(fixture.run(op(&mine[0], kind)).1, Err(behind.clone()));
     }
-    assert!(raise(&mut stage, 3).is_behind);
+    assert!(raise(&mut fixture, 3).is_behind);
     let outdated = StoreFailure::Outdated { stamped: 0, raised: 1 };
-    assert_eq!(stage.run(merge(&mine[0], 3, 0)).1, Err(outdated));
-    assert_eq!(stage.rows(), before, "nothing of it was taken in");
+    assert_eq!(fixture.run(merge(&mine[0], 3, 0)).1, Err(outdated));
+    assert_eq!(fixture.rows(), before, "nothing of it was taken in");
 
-    assert_eq!(quarantine_step(&mut stage, 12), QuarantineProgress { records: 12, more: true });
-    assert_eq!(epoch(&mut stage), 1, "as long as anything is left");
-    assert_eq!(stage.run(merge(&mine[19], 3, 3)).1, Err(behind));
-    stage.check_derived();
+    assert_eq!(quarantine_step(&mut fixture, 12), QuarantineProgress { records: 12, more: true });
+    assert_eq!(epoch(&mut fixture), 1, "as long as anything is left");
+    assert_eq!(fixture.run(merge(&mine[19], 3, 3)).1, Err(behind));
+    fixture.check_derived();
     // The rest, and the two whole hints: one of a row that was set aside already.
-    assert_eq!(quarantine_step(&mut stage, 12), QuarantineProgress { records: 10, more: false });
-    check_set_aside(&mut stage, &before.objects.into_keys().collect::<Vec<_>>());
+    assert_eq!(quarantine_step(&mut fixture, 12), QuarantineProgress { records: 10, more: false });
+    check_set_aside(&mut fixture, &before.objects.into_keys().collect::<Vec<_>>());
 }
 
 /// Everything of the partition is set aside, nothing else, and the partition goes on at epoch 3.
-fn check_set_aside(stage: &mut Stage, held: &[Row]) {
-    stage.check_derived();
+fn check_set_aside(fixture: &mut Fixture, held: &[Row]) {
+    fixture.check_derived();
     let mine = rows(21, true);
-    let found = stage.rows();
+    let found = fixture.rows();
     let left: Vec<&Row> = held.iter().filter(|row| arc_of(row).0 != RETURNED).collect();
     assert_eq!(found.objects.keys().collect::<Vec<_>>(), left);
     assert!(found.hints.is_empty());
@@ -162,46 +162,46 @@ fn check_set_aside(stage: &mut Stage, held: &[Row]) {
     assert_eq!(siblings(&mine[0]), Some(2), "the object's and the hint's");
     assert_eq!(siblings(&mine[20]), Some(1));
     assert!(found.quarantined.values().all(|aside| aside.at == AT));
-    assert_eq!(stage.store.status().quarantined, 21);
+    assert_eq!(fixture.store.status().quarantined, 21);
     assert_eq!(found.epochs[&RETURNED], ReapEpoch { raised: 3, had_leftovers: false });
-    stage.run_through(merge(&mine[0], 3, 3));
+    fixture.run_through(merge(&mine[0], 3, 3));
 
     for row in mine.iter().take(2).chain(&mine[..1]) {
-        assert_eq!(stage.run_through_any(StoreOp::ForgetQuarantined { row: row.clone() }), None);
+        assert_eq!(fixture.run_through_any(StoreOp::ForgetQuarantined { row: row.clone() }), None);
     }
-    assert_eq!(stage.store.status().quarantined, 19, "forgetting twice is once");
-    stage.check_derived();
+    assert_eq!(fixture.store.status().quarantined, 19, "forgetting twice is once");
+    fixture.check_derived();
 }
 
 #[test]
 fn a_crash_in_the_middle_of_setting_aside_goes_on() {
     let (dir, copy) = (fresh_dir(), fresh_dir());
     copied(dir.path(), copy.path());
-    let mut stage = open(copy.path(), roomy()).unwrap();
-    let held: Vec<Row> = stage.rows().objects.into_keys().collect();
-    assert_eq!(quarantine_step(&mut stage, 7), QuarantineProgress { records: 7, more: true });
-    let after_one = stage.rows();
+    let mut fixture = open(copy.path(), roomy()).unwrap();
+    let held: Vec<Row> = fixture.rows().objects.into_keys().collect();
+    assert_eq!(quarantine_step(&mut fixture, 7), QuarantineProgress { records: 7, more: true });
+    let after_one = fixture.rows();
     let witness = fs::read(copy.path().join("WITNESS")).unwrap();
-    assert_eq!(quarantine_step(&mut stage, 7), QuarantineProgress { records: 7, more: true });
-    stage.store.close();
+    assert_eq!(quarantine_step(&mut fixture, 7), QuarantineProgress { records: 7, more: true });
+    fixture.store.close();
     // The power went while the second step was being written.
     let path = journal(copy.path());
     let end = *ends(&fs::read(&path).unwrap()).last().unwrap();
     fs::File::options().write(true).open(&path).unwrap().write_all_at(&[0; 5], end as u64 - 5).unwrap();
     fs::write(copy.path().join("WITNESS"), witness).unwrap();
 
-    let mut stage = open(copy.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.recovery, Recovery::Intact);
-    assert_eq!(stage.rows(), after_one);
-    assert_eq!((epoch(&mut stage), stage.store.status().quarantined), (1, 7));
-    stage.check_derived();
+    let mut fixture = open(copy.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.recovery, Recovery::Intact);
+    assert_eq!(fixture.rows(), after_one);
+    assert_eq!((epoch(&mut fixture), fixture.store.status().quarantined), (1, 7));
+    fixture.check_derived();
     // The third is under way when the store is closed.
-    stage.submit(quarantine(7));
-    stage.store.close();
-    let mut stage = open(copy.path(), roomy()).unwrap();
-    assert_eq!((epoch(&mut stage), stage.store.status().quarantined), (1, 14));
-    assert!(!quarantine_step(&mut stage, 7).more);
-    check_set_aside(&mut stage, &held);
+    fixture.submit(quarantine(7));
+    fixture.store.close();
+    let mut fixture = open(copy.path(), roomy()).unwrap();
+    assert_eq!((epoch(&mut fixture), fixture.store.status().quarantined), (1, 14));
+    assert!(!quarantine_step(&mut fixture, 7).more);
+    check_set_aside(&mut fixture, &held);
 }
 
 #[test]
@@ -210,9 +210,9 @@ fn a_damaged_record_is_set_aside_as_what_cannot_be_read() {
     copied(dir.path(), copy.path());
     let mine = rows(21, true);
     damage_object(copy.path(), &mine[5]);
-    let mut stage = open(copy.path(), roomy()).unwrap();
-    assert_eq!(quarantine_step(&mut stage, 100), QuarantineProgress { records: 21, more: false });
-    let aside = stage.rows().quarantined[&mine[5]].clone();
+    let mut fixture = open(copy.path(), roomy()).unwrap();
+    assert_eq!(quarantine_step(&mut fixture, 100), QuarantineProgress { records: 21, more: false });
+    let aside = fixture.rows().quarantined[&mine[5]].clone();
     assert_eq!((aside.record, aside.bytes), (None, record(1).to_canonical_bytes().len() as u64));
-    stage.check_derived();
+    fixture.check_derived();
 }

@@ -9,7 +9,7 @@ use rustix::fs::{FallocateFlags, fallocate};
 use shared::level::Durability;
 
 use super::sweeping::{fill, table_bytes};
-use super::{Stage, arc_of, await_condition, open, roomy, row};
+use super::{Fixture, arc_of, await_condition, open, roomy, row};
 use crate::store::StoreConfig;
 use crate::store::engine::{Engine, LEVEL0_TABLES_MAX};
 use crate::store::layout::Space;
@@ -59,16 +59,16 @@ fn config() -> StoreConfig {
     StoreConfig { memtable_bytes: MIB, ..roomy() }
 }
 
-fn drop_all(stage: &mut Stage, keys: std::ops::Range<u32>) {
+fn drop_all(fixture: &mut Fixture, keys: std::ops::Range<u32>) {
     let drop_one = |key| {
         let row = row(&format!("key {key}"));
         let (partition, arc) = arc_of(&row);
         StoreOp::Lane(LaneOp { row, partition, arc, durability: Durability::Synced, kind: OpKind::Drop })
     };
-    let tickets: Vec<_> = keys.map(|key| stage.submit(drop_one(key))).collect();
+    let tickets: Vec<_> = keys.map(|key| fixture.submit(drop_one(key))).collect();
     for ticket in tickets {
-        stage.outcome(ticket).unwrap();
-        stage.synced(ticket);
+        fixture.outcome(ticket).unwrap();
+        fixture.synced(ticket);
     }
 }
 
@@ -78,22 +78,22 @@ fn bringing_space_back_never_takes_more_than_there_is() {
     on_a_small_disk(name, 384, |disk| {
         let dir = disk.join("data");
         fs::create_dir(&dir).unwrap();
-        let mut stage = open(&dir, config()).unwrap();
+        let mut fixture = open(&dir, config()).unwrap();
         let rows: Vec<_> = (0..6_000).map(|key| row(&format!("key {key}"))).collect();
-        fill(&mut stage, &rows);
+        fill(&mut fixture, &rows);
         await_condition("the tables are written", || table_bytes(&dir.join("db")) > 45 * MIB);
-        take_all_but(disk, 30 * MIB, &stage.store.inner.engine);
-        drop_all(&mut stage, 0..3_000);
-        let inner = &stage.store.inner;
+        take_all_but(disk, 30 * MIB, &fixture.store.inner.engine);
+        drop_all(&mut fixture, 0..3_000);
+        let inner = &fixture.store.inner;
         // What the reserve gives back may be just enough.
         let is_tried = || inner.merging.is_short() || inner.engine.removals() == 0;
         await_condition("the space of what was removed is wanted", is_tried);
-        assert_eq!((stage.store.status().records, stage.rows().objects.len()), (3_000, 3_000));
+        assert_eq!((fixture.store.status().records, fixture.rows().objects.len()), (3_000, 3_000));
 
         fs::remove_file(disk.join("other")).unwrap();
         await_condition("the space is back", || table_bytes(&dir.join("db")) < 30 * MIB);
-        assert!(stage.poisoned.is_empty(), "{:?}", stage.poisoned);
-        stage.check_derived();
+        assert!(fixture.poisoned.is_empty(), "{:?}", fixture.poisoned);
+        fixture.check_derived();
     });
 }
 
@@ -103,10 +103,10 @@ fn what_a_failed_merge_has_written_is_removed() {
     on_a_small_disk(name, 352, |disk| {
         let dir = disk.join("data");
         fs::create_dir(&dir).unwrap();
-        let mut stage = open(&dir, config()).unwrap();
+        let mut fixture = open(&dir, config()).unwrap();
         let rows: Vec<_> = (0..5_000).map(|key| row(&format!("key {key}"))).collect();
-        fill(&mut stage, &rows);
-        let engine = &stage.store.inner.engine;
+        fill(&mut fixture, &rows);
+        let engine = &fixture.store.inner.engine;
         let bytes = || engine.space(Space::Objects).disk_space();
         await_condition("the tables are written", || bytes() > 30 * MIB);
         let left_bytes = bytes() / 2;
@@ -118,18 +118,18 @@ fn what_a_failed_merge_has_written_is_removed() {
         take(disk, "more", left_bytes);
         await_condition("there is room for a half of it", || engine.merge_whole(Space::Objects).is_err());
         await_condition("what it had written is gone", || holds_nothing_else(&dir, engine));
-        assert_eq!(stage.rows().objects.len(), 5_000);
-        assert!(stage.poisoned.is_empty(), "{:?}", stage.poisoned);
+        assert_eq!(fixture.rows().objects.len(), 5_000);
+        assert!(fixture.poisoned.is_empty(), "{:?}", fixture.poisoned);
     });
 }
 
 #[test]
 fn tables_that_were_merged_away_go_though_nobody_writes() {
     let dir = tempfile::tempdir().unwrap();
-    let mut stage = open(dir.path(), config()).unwrap();
+    let mut fixture = open(dir.path(), config()).unwrap();
     let rows: Vec<_> = (0..1_000).map(|key| row(&format!("key {key}"))).collect();
-    fill(&mut stage, &rows);
-    let engine = &stage.store.inner.engine;
+    fill(&mut fixture, &rows);
+    let engine = &fixture.store.inner.engine;
     await_condition("the tables are written", || in_use_bytes(engine) > 4 * MIB);
     await_condition("no other tables are left", || holds_nothing_else(dir.path(), engine));
 }

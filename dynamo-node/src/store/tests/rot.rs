@@ -12,9 +12,10 @@ use fjall::{AbstractTree, PersistMode, Slice};
 use shared::level::Durability;
 use shared::token::Token;
 
+use super::layers::take_damage_out;
 use super::sweeping::fill;
 use super::writing::kept;
-use super::{Stage, arc_of, await_condition, fresh_dir, open, roomy, row};
+use super::{Fixture, arc_of, await_condition, fresh_dir, open, roomy, row};
 use crate::store::StoreConfig;
 use crate::store::blocks::{Suspect, look};
 use crate::store::engine::{Engine, LEVEL0_TABLES_MAX};
@@ -52,55 +53,56 @@ fn spoil(path: &Path, hundredth: u64) {
 
 /// A closed store with some hundred keys in tables, and what it holds.
 fn filled(dir: &Path) -> Rows {
-    let mut stage = open(dir, config()).unwrap();
-    let ticket = stage.submit(StoreOp::Keep(Box::new(kept(1))));
-    assert_eq!(stage.synced(ticket), Durability::Synced);
-    fill(&mut stage, &keys(0, 200));
-    let inner = &stage.store.inner;
+    let mut fixture = open(dir, config()).unwrap();
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    assert_eq!(fixture.synced(ticket), Durability::Synced);
+    fill(&mut fixture, &keys(0, 200));
+    let inner = &fixture.store.inner;
     await_condition("everything is in tables", || {
         inner.wants_seal.store(true, std::sync::atomic::Ordering::Relaxed);
         inner.engine.memtable_bytes() == 0
             && Space::ALL.iter().all(|&space| inner.engine.level0_tables(space) < 3)
     });
-    let rows = stage.rows();
-    stage.store.close();
+    let rows = fixture.rows();
+    fixture.store.close();
     rows
 }
 
 /// Writes rows, each when nothing is damaged any more where it belongs, and waits until whatever is due was merged: the engine's own
 /// workers find nothing to merge then.
-fn fill_calmly(stage: &mut Stage, rows: &[Row]) {
+fn fill_calmly(fixture: &mut Fixture, rows: &[Row]) {
     for row in rows {
-        let held = |stage: &mut Stage| stage.ask(Query::Held { row: row.clone(), partition: arc_of(row).0 });
-        while matches!(held(stage), Err(StoreFailure::Damaged(_))) {
-            stage.store.inner.mending.await_looks();
+        let held =
+            |fixture: &mut Fixture| fixture.ask(Query::Held { row: row.clone(), partition: arc_of(row).0 });
+        while matches!(held(fixture), Err(StoreFailure::Damaged(_))) {
+            fixture.store.inner.mending.await_looks();
         }
     }
-    fill(stage, rows);
-    let engine = &stage.store.inner.engine;
+    fill(fixture, rows);
+    let engine = &fixture.store.inner.engine;
     await_condition("everything is merged", || {
         Space::ALL.iter().all(|&space| engine.due(space, LEVEL0_TABLES_MAX).is_none())
     });
 }
 
 /// Whether every block of every table can be read.
-fn is_whole(stage: &Stage) -> bool {
+fn is_whole(fixture: &Fixture) -> bool {
     let all = Suspect::Keys(Vec::new(), None);
-    Space::ALL.iter().all(|&space| look(stage.store.inner.engine.tree(space), &all).unwrap().is_none())
+    Space::ALL.iter().all(|&space| look(fixture.store.inner.engine.tree(space), &all).unwrap().is_none())
 }
 
 /// What is missing is little, lies where the store says that it lost something, and nothing else has changed.
-fn assert_lost_little(stage: &Stage, before: &Rows) {
-    let after = stage.rows();
+fn assert_lost_little(fixture: &Fixture, before: &Rows) {
+    let after = fixture.rows();
     let missing: Vec<&Row> = before.objects.keys().filter(|row| !after.objects.contains_key(row)).collect();
     assert!((1..=3).contains(&missing.len()), "a block has one or two of these rows: {missing:?}");
-    assert!(missing.iter().all(|row| stage.lost.iter().any(|arc| arc.contains(row.token()))));
+    assert!(missing.iter().all(|row| fixture.lost.iter().any(|arc| arc.contains(row.token()))));
     assert!(after.objects.iter().all(|(row, record)| before.objects[row] == *record));
-    stage.check_derived();
+    fixture.check_derived();
 }
 
-fn list(stage: &mut Stage, arc: TokenRange) -> Result<Found, StoreFailure> {
-    stage.ask(Query::Hashes { arc, after: None, limit: usize::MAX })
+fn list(fixture: &mut Fixture, arc: TokenRange) -> Result<Found, StoreFailure> {
+    fixture.ask(Query::Hashes { arc, after: None, limit: usize::MAX })
 }
 
 const RING: TokenRange = TokenRange { first: Token(0), last: Token(u128::MAX) };
@@ -124,10 +126,7 @@ fn older_rows_do_not_come_back_from_under_a_damaged_block_and_newer_ones_stay() 
     let tree = engine.tree(Space::Objects);
     let damaged = tree.current_version().iter_tables().nth(1).unwrap().path.to_path_buf();
     spoil(&damaged, 50);
-    let damage = look(tree, &Suspect::Keys(Vec::new(), None)).unwrap();
-    let [block] = &damage.blocks[..] else { panic!("{} blocks", damage.blocks.len()) };
-    let stand_in = block.stand_in(tree).unwrap().unwrap();
-    block.overwrite(tree, &stand_in).unwrap();
+    assert_eq!(take_damage_out(&engine).len(), 1);
 
     let check = || {
         let mut gone = Vec::new();
@@ -162,9 +161,7 @@ fn a_damaged_first_block_takes_no_row_along_that_lies_before_its_table() {
 
     let tree = engine.tree(Space::Objects);
     spoil(&tree.current_version().iter_tables().next().unwrap().path, 50);
-    let damage = look(tree, &Suspect::Keys(Vec::new(), None)).unwrap();
-    let [block] = &damage.blocks[..] else { panic!("{} blocks", damage.blocks.len()) };
-    block.overwrite(tree, &block.stand_in(tree).unwrap().unwrap()).unwrap();
+    assert_eq!(take_damage_out(&engine).len(), 1);
     engine.merge_whole(Space::Objects).unwrap();
 
     let is_gone = |number: &u16| engine.space(Space::Objects).get(key(*number).1).unwrap().is_none();
@@ -176,17 +173,17 @@ fn a_listing_goes_on_behind_a_block_that_cannot_be_read() {
     let dir = fresh_dir();
     let before = filled(dir.path());
     spoil(&tables(dir.path(), OBJECTS)[0], 50);
-    let mut stage = open(dir.path(), config()).unwrap();
-    let Ok(Found::Hashes { rows, .. }) = list(&mut stage, RING) else { panic!("it ends there") };
+    let mut fixture = open(dir.path(), config()).unwrap();
+    let Ok(Found::Hashes { rows, .. }) = list(&mut fixture, RING) else { panic!("it ends there") };
     assert!(rows.len() < before.objects.len() && rows.len() + 3 >= before.objects.len(), "{}", rows.len());
-    assert_lost_little(&stage, &before);
-    await_condition("the block is gone from the disk", || is_whole(&stage));
-    stage.store.close();
+    assert_lost_little(&fixture, &before);
+    await_condition("the block is gone from the disk", || is_whole(&fixture));
+    fixture.store.close();
 
-    let stage = open(dir.path(), config()).unwrap();
-    assert_eq!((stage.durable.recovery, stage.durable.kept.clone()), (Recovery::Intact, Some(kept(1))));
-    assert_eq!(stage.rows().objects.len(), rows.len(), "nothing older has come back");
-    stage.check_derived();
+    let fixture = open(dir.path(), config()).unwrap();
+    assert_eq!((fixture.durable.recovery, fixture.durable.kept.clone()), (Recovery::Intact, Some(kept(1))));
+    assert_eq!(fixture.rows().objects.len(), rows.len(), "nothing older has come back");
+    fixture.check_derived();
 }
 
 #[test]
@@ -194,24 +191,24 @@ fn a_read_of_a_lost_row_says_that_it_cannot_be_read_and_later_that_it_was_told_a
     let dir = fresh_dir();
     let before = filled(dir.path());
     spoil(&tables(dir.path(), OBJECTS)[0], 50);
-    let mut stage = open(dir.path(), config()).unwrap();
+    let mut fixture = open(dir.path(), config()).unwrap();
     let mut lost = None;
     for row in before.objects.keys() {
-        let held = stage.ask(Query::Held { row: row.clone(), partition: arc_of(row).0 });
+        let held = fixture.ask(Query::Held { row: row.clone(), partition: arc_of(row).0 });
         match held {
             Ok(Found::Held { record, .. }) if record.is_some() => {}
             Err(StoreFailure::Damaged(_)) => lost = lost.or(Some(row.clone())),
             // Its neighbour was met first.
-            Ok(_) => assert!(stage.lost.iter().any(|arc| arc.contains(row.token())), "it is no absence"),
+            Ok(_) => assert!(fixture.lost.iter().any(|arc| arc.contains(row.token())), "it is no absence"),
             Err(failure) => panic!("{failure}"),
         }
     }
     let lost = lost.expect("a row that cannot be read");
-    let inner = &stage.store.inner;
+    let inner = &fixture.store.inner;
     await_condition("it is looked into", || inner.mending.losses() > 0);
-    let held = stage.ask(Query::Held { row: lost.clone(), partition: arc_of(&lost).0 });
+    let held = fixture.ask(Query::Held { row: lost.clone(), partition: arc_of(&lost).0 });
     assert_eq!(held, Ok(Found::Held { record: None, hash: None, stamped: 0 }));
-    assert_lost_little(&stage, &before);
+    assert_lost_little(&fixture, &before);
 }
 
 #[test]
@@ -219,22 +216,22 @@ fn a_merge_that_meets_a_damaged_block_does_not_end_the_store() {
     let dir = fresh_dir();
     let before = filled(dir.path());
     tables(dir.path(), OBJECTS).iter().for_each(|table| spoil(table, 50));
-    let mut stage = open(dir.path(), config()).unwrap();
+    let mut fixture = open(dir.path(), config()).unwrap();
     // Enough for every table to be merged.
     let more = keys(1_000, 400);
-    more.chunks(20).for_each(|rows| fill_calmly(&mut stage, rows));
-    let inner = &stage.store.inner;
+    more.chunks(20).for_each(|rows| fill_calmly(&mut fixture, rows));
+    let inner = &fixture.store.inner;
     let is_met = || inner.mending.losses() > 0 || inner.engine.lost_before().is_some();
     await_condition("it was met", is_met);
-    await_condition("it is mended", || is_whole(&stage));
-    assert_eq!(stage.store.status().refuses_writes, None);
-    fill(&mut stage, &keys(2_000, 10));
-    let after = stage.rows();
+    await_condition("it is mended", || is_whole(&fixture));
+    assert_eq!(fixture.store.status().refuses_writes, None);
+    fill(&mut fixture, &keys(2_000, 10));
+    let after = fixture.rows();
     assert!(more.iter().all(|row| after.objects.contains_key(row)));
     let left = before.objects.keys().filter(|row| after.objects.contains_key(row)).count();
     assert!(left >= before.objects.len() * 9 / 10, "{left}");
-    stage.check_derived();
-    assert!(stage.poisoned.is_empty(), "{:?}", stage.poisoned);
+    fixture.check_derived();
+    assert!(fixture.poisoned.is_empty(), "{:?}", fixture.poisoned);
 }
 
 #[test]
@@ -243,22 +240,44 @@ fn a_damaged_index_is_made_anew_while_the_store_runs_and_when_it_is_opened() {
     let before = filled(dir.path());
     for hundredth in [0, 30, 60] {
         tables(dir.path(), INDEX).iter().for_each(|table| spoil(table, hundredth));
-        let stage = open(dir.path(), config()).unwrap();
-        assert_eq!(stage.rows().objects, before.objects);
-        stage.check_derived();
-        stage.store.close();
+        let fixture = open(dir.path(), config()).unwrap();
+        assert_eq!(fixture.rows().objects, before.objects);
+        fixture.check_derived();
+        fixture.store.close();
     }
 
-    let mut stage = open(dir.path(), config()).unwrap();
+    let mut fixture = open(dir.path(), config()).unwrap();
     // What the node keeps of itself went with a block when nobody else knew it.
-    let ticket = stage.submit(StoreOp::Keep(Box::new(kept(1))));
-    assert_eq!(stage.synced(ticket), Durability::Synced);
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    assert_eq!(fixture.synced(ticket), Durability::Synced);
     tables(dir.path(), INDEX).iter().for_each(|table| spoil(table, 40));
-    keys(1_000, 400).chunks(20).for_each(|rows| fill_calmly(&mut stage, rows));
-    await_condition("it is mended", || is_whole(&stage));
-    stage.check_derived();
-    stage.store.close();
-    let stage = open(dir.path(), config()).unwrap();
-    stage.check_derived();
-    assert_eq!(stage.durable.kept, Some(kept(1)));
+    keys(1_000, 400).chunks(20).for_each(|rows| fill_calmly(&mut fixture, rows));
+    await_condition("it is mended", || is_whole(&fixture));
+    fixture.check_derived();
+    fixture.store.close();
+    let fixture = open(dir.path(), config()).unwrap();
+    fixture.check_derived();
+    assert_eq!(fixture.durable.kept, Some(kept(1)));
+}
+
+/// What replaces a block has to fit in its place, and removals are the shortest of all rows.
+#[test]
+fn a_damaged_block_of_removals_is_taken_out_and_nothing_that_they_removed_comes_back() {
+    let dir = fresh_dir();
+    let engine = Engine::open(dir.path(), &roomy()).unwrap();
+    let write = |value: Option<Slice>| {
+        let row =
+            |number: u16| ((Space::Objects, Slice::from(number.to_be_bytes().repeat(10))), value.clone());
+        engine.commit((0..1_000).map(row).collect(), PersistMode::Buffer).unwrap();
+        assert!(engine.seal_memtables().unwrap());
+        await_condition("it is in a table", || engine.flush_progress().0 == 0);
+    };
+    write(Some(Slice::from([1; 100])));
+    engine.merge_whole(Space::Objects).unwrap();
+    write(None);
+
+    spoil(&engine.tree(Space::Objects).current_version().iter_tables().next().unwrap().path, 30);
+    assert_eq!(take_damage_out(&engine).len(), 1);
+    engine.merge_whole(Space::Objects).unwrap();
+    assert_eq!(engine.space(Space::Objects).range::<&[u8], _>(..).count(), 0);
 }

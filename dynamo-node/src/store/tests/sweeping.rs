@@ -21,7 +21,7 @@ use shared::token::{PartitionId, Partitions};
 use shared::wire::conflict::Circumstances;
 
 use super::script::Script;
-use super::{Stage, arc_of, await_condition, damage_object, fresh_dir, open, roomy, row};
+use super::{Fixture, arc_of, await_condition, damage_object, fresh_dir, open, roomy, row};
 use crate::store::StoreConfig;
 use crate::store::view::LaneView;
 
@@ -89,15 +89,15 @@ fn op(row: &Row, kind: OpKind) -> LaneOp {
     LaneOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
 }
 
-fn merge(stage: &mut Stage, row: &Row, requests: u128) {
-    stage.run_through(op(row, OpKind::Merge { record: record(requests), stamped: 0 }));
+fn merge(fixture: &mut Fixture, row: &Row, requests: u128) {
+    fixture.run_through(op(row, OpKind::Merge { record: record(requests), stamped: 0 }));
 }
 
 /// Removes everything, a few rows at a time; says how many rows went with each step.
-fn sweep_all(stage: &mut Stage, rows_max: usize) -> Vec<u64> {
+fn sweep_all(fixture: &mut Fixture, rows_max: usize) -> Vec<u64> {
     let (mut after, mut rows) = (None, Vec::new());
     loop {
-        let swept = stage.sweep(step(after, rows_max)).unwrap();
+        let swept = fixture.sweep(step(after, rows_max)).unwrap();
         rows.push(swept.rows);
         if !swept.more {
             return rows;
@@ -106,8 +106,8 @@ fn sweep_all(stage: &mut Stage, rows_max: usize) -> Vec<u64> {
     }
 }
 
-fn root(stage: &mut Stage) -> u128 {
-    match stage.ask(Query::Roots { partitions: vec![(GIVEN_UP, step(None, 1).arc)] }).unwrap() {
+fn root(fixture: &mut Fixture) -> u128 {
+    match fixture.ask(Query::Roots { partitions: vec![(GIVEN_UP, step(None, 1).arc)] }).unwrap() {
         Found::Roots(roots) => roots[0].0,
         other => panic!("{other:?} are no roots"),
     }
@@ -116,147 +116,147 @@ fn root(stage: &mut Stage) -> u128 {
 #[test]
 fn an_old_copy_goes_with_its_marks_and_leaves_neighbours_and_whole_hints_alone() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let (given_up, kept) = (rows(20, true), rows(30, false));
     for (number, row) in given_up.iter().chain(&kept).enumerate() {
-        merge(&mut stage, row, 1 + u128::from(number % 3 == 0));
+        merge(&mut fixture, row, 1 + u128::from(number % 3 == 0));
         for owner in ABSENT.into_iter().take(number % 3) {
-            stage.run_through(op(row, OpKind::Keep { owner, body: HintBody::Mark, stamped: 0 }));
+            fixture.run_through(op(row, OpKind::Keep { owner, body: HintBody::Mark, stamped: 0 }));
         }
     }
     // A whole hint in the partition, and a mark of what is not there.
     let (whole, nothing) = (&given_up[4], &rows(21, true)[20]);
     let full = HintBody::Full(record(3));
-    stage.run_through(op(whole, OpKind::Keep { owner: ABSENT[0], body: full.clone(), stamped: 0 }));
-    stage.run_through(op(nothing, OpKind::Keep { owner: ABSENT[1], body: HintBody::Mark, stamped: 0 }));
+    fixture.run_through(op(whole, OpKind::Keep { owner: ABSENT[0], body: full.clone(), stamped: 0 }));
+    fixture.run_through(op(nothing, OpKind::Keep { owner: ABSENT[1], body: HintBody::Mark, stamped: 0 }));
 
-    let mut expected = stage.rows();
-    assert_ne!(root(&mut stage), 0);
-    assert_eq!(sweep_all(&mut stage, 7), [7, 7, 6]);
+    let mut expected = fixture.rows();
+    assert_ne!(root(&mut fixture), 0);
+    assert_eq!(sweep_all(&mut fixture, 7), [7, 7, 6]);
     expected.objects.retain(|row, _| partition_of(row) != GIVEN_UP);
     expected.hints.retain(|(_, row), body| partition_of(row) != GIVEN_UP || *body == full);
     assert_eq!(expected.objects.len(), kept.len());
     assert!(expected.hints.contains_key(&(ABSENT[0], whole.clone())));
-    assert_eq!(stage.rows(), expected);
-    assert_eq!(root(&mut stage), 0);
-    stage.check_derived();
-    assert_eq!(sweep_all(&mut stage, 7), [0], "there is nothing left to do");
+    assert_eq!(fixture.rows(), expected);
+    assert_eq!(root(&mut fixture), 0);
+    fixture.check_derived();
+    assert_eq!(sweep_all(&mut fixture, 7), [0], "there is nothing left to do");
 
-    stage.store.close();
-    let stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.rows(), expected);
-    stage.check_derived();
+    fixture.store.close();
+    let fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.rows(), expected);
+    fixture.check_derived();
 }
 
 #[test]
 fn each_step_says_what_it_removed() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let given_up = rows(5, true);
-    given_up.iter().for_each(|row| merge(&mut stage, row, 2));
-    let held = stage.store.status();
+    given_up.iter().for_each(|row| merge(&mut fixture, row, 2));
+    let held = fixture.store.status();
     let bytes = record(2).to_canonical_bytes().len() as u64;
     assert_eq!((held.records, held.stored_bytes), (5, 5 * bytes));
-    let swept = stage.sweep(step(None, 3)).unwrap();
+    let swept = fixture.sweep(step(None, 3)).unwrap();
     assert_eq!((swept.rows, swept.bytes, swept.more), (3, 3 * bytes, true));
     assert_eq!(swept.next.as_ref(), Some(&given_up[2]));
-    let swept = stage.sweep(step(swept.next, 3)).unwrap();
+    let swept = fixture.sweep(step(swept.next, 3)).unwrap();
     assert_eq!((swept.rows, swept.bytes, swept.more, swept.next), (2, 2 * bytes, false, None));
-    let held = stage.store.status();
+    let held = fixture.store.status();
     assert_eq!((held.records, held.stored_bytes, held.conflicts), (0, 0, 0));
 }
 
 #[test]
 fn a_sweep_that_was_cut_short_goes_on_from_the_front() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    rows(20, true).iter().for_each(|row| merge(&mut stage, row, 1));
-    let swept = stage.sweep(step(None, 6)).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    rows(20, true).iter().for_each(|row| merge(&mut fixture, row, 1));
+    let swept = fixture.sweep(step(None, 6)).unwrap();
     // The second step is under way when the store closes; it is done as a whole, or not at all.
-    stage.submit(StoreOp::Sweep(step(swept.next, 6)));
-    stage.store.close();
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    stage.check_derived();
-    let left = stage.store.status().records;
+    fixture.submit(StoreOp::Sweep(step(swept.next, 6)));
+    fixture.store.close();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    fixture.check_derived();
+    let left = fixture.store.status().records;
     assert!(left == 8 || left == 14, "{left}");
-    assert_eq!(sweep_all(&mut stage, 6).iter().sum::<u64>(), left);
-    assert_eq!(root(&mut stage), 0);
+    assert_eq!(sweep_all(&mut fixture, 6).iter().sum::<u64>(), left);
+    assert_eq!(root(&mut fixture), 0);
 }
 
 #[test]
 fn what_is_written_behind_a_sweep_is_not_left_behind() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     // All in one leaf, which must not be taken for empty when its end is reached.
     let given_up = rows_of_a_leaf(3);
-    given_up.iter().for_each(|row| merge(&mut stage, row, 1));
-    let swept = stage.sweep(step(None, 2)).unwrap();
+    given_up.iter().for_each(|row| merge(&mut fixture, row, 1));
+    let swept = fixture.sweep(step(None, 2)).unwrap();
     assert_eq!((swept.rows, swept.next.as_ref()), (2, Some(&given_up[1])));
-    merge(&mut stage, &given_up[0], 2);
-    stage.check_derived();
+    merge(&mut fixture, &given_up[0], 2);
+    fixture.check_derived();
 
-    let swept = stage.sweep(step(swept.next, 2)).unwrap();
+    let swept = fixture.sweep(step(swept.next, 2)).unwrap();
     assert_eq!((swept.rows, swept.more, swept.next), (1, true, None), "from the front again");
-    assert_eq!(stage.rows().objects.into_keys().collect::<Vec<_>>(), given_up[..1]);
-    stage.check_derived();
-    assert_eq!(sweep_all(&mut stage, 2), [1]);
-    assert_eq!(root(&mut stage), 0);
-    stage.check_derived();
+    assert_eq!(fixture.rows().objects.into_keys().collect::<Vec<_>>(), given_up[..1]);
+    fixture.check_derived();
+    assert_eq!(sweep_all(&mut fixture, 2), [1]);
+    assert_eq!(root(&mut fixture), 0);
+    fixture.check_derived();
 }
 
 #[test]
 fn a_damaged_object_goes_too_and_leaves_no_share_behind() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let given_up = rows_of_a_leaf(3);
-    given_up.iter().for_each(|row| merge(&mut stage, row, 2));
-    stage.store.close();
+    given_up.iter().for_each(|row| merge(&mut fixture, row, 2));
+    fixture.store.close();
     damage_object(dir.path(), &given_up[1]);
 
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let bytes = record(2).to_canonical_bytes().len() as u64;
-    let swept = stage.sweep(step(None, 2)).unwrap();
+    let swept = fixture.sweep(step(None, 2)).unwrap();
     assert_eq!((swept.rows, swept.bytes), (2, 2 * bytes));
     let last = &given_up[2];
-    let leaf = LaneView::new(&stage.store.inner).leaf(leaf_of(last.token()));
+    let leaf = LaneView::new(&fixture.store.inner).leaf(leaf_of(last.token()));
     assert_eq!(leaf, leaf_share(last, record(2).hash()), "what is left in the leaf, exactly");
-    stage.check_derived();
-    assert_eq!(sweep_all(&mut stage, 2), [1]);
-    assert_eq!(root(&mut stage), 0);
-    stage.check_derived();
+    fixture.check_derived();
+    assert_eq!(sweep_all(&mut fixture, 2), [1]);
+    assert_eq!(root(&mut fixture), 0);
+    fixture.check_derived();
 }
 
 #[test]
 fn a_write_after_a_sweep_is_minted_by_another_actor() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
     let row = &rows(1, true)[0];
-    let actor_of_write = |stage: &mut Stage, request: u128| {
+    let actor_of_write = |fixture: &mut Fixture, request: u128| {
         let write = Box::new(write(request, b"milk".to_vec()));
         let fresh = Actor(100 + u64::try_from(request).unwrap());
         let kind =
             OpKind::Coordinate { write, fresh, as_owner: true, absent: Vec::new(), bounds: Bounds::NONE };
-        stage.run_through(op(row, kind)).minted.unwrap().actor
+        fixture.run_through(op(row, kind)).minted.unwrap().actor
     };
-    assert_eq!(actor_of_write(&mut stage, 1), Actor(101));
-    assert_eq!(actor_of_write(&mut stage, 2), Actor(101));
-    stage.sweep(step(None, 10)).unwrap();
-    assert_eq!(actor_of_write(&mut stage, 3), Actor(103));
+    assert_eq!(actor_of_write(&mut fixture, 1), Actor(101));
+    assert_eq!(actor_of_write(&mut fixture, 2), Actor(101));
+    fixture.sweep(step(None, 10)).unwrap();
+    assert_eq!(actor_of_write(&mut fixture, 3), Actor(103));
     // Even if there was nothing to remove.
-    merge(&mut stage, row, 1);
-    stage.sweep(step(Some(row.clone()), 10)).unwrap();
-    assert_eq!(actor_of_write(&mut stage, 4), Actor(104));
+    merge(&mut fixture, row, 1);
+    fixture.sweep(step(Some(row.clone()), 10)).unwrap();
+    assert_eq!(actor_of_write(&mut fixture, 4), Actor(104));
 }
 
 #[test]
 fn below_the_low_water_mark_a_sweep_goes_on() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    merge(&mut stage, &rows(1, true)[0], 1);
-    stage.store.close();
-    let mut stage = open(dir.path(), StoreConfig { disk_free_bytes_min: u64::MAX, ..roomy() }).unwrap();
-    assert!(stage.store.status().refuses_writes.is_some());
-    assert_eq!(sweep_all(&mut stage, 7), [1]);
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    merge(&mut fixture, &rows(1, true)[0], 1);
+    fixture.store.close();
+    let mut fixture = open(dir.path(), StoreConfig { disk_free_bytes_min: u64::MAX, ..roomy() }).unwrap();
+    assert!(fixture.store.status().refuses_writes.is_some());
+    assert_eq!(sweep_all(&mut fixture, 7), [1]);
 }
 
 /// What all tables take on the disk, in bytes, by their files.
@@ -275,7 +275,7 @@ pub(super) fn table_bytes(dir: &Path) -> u64 {
 }
 
 /// Values that do not compress, so that tables are as long as what is in them.
-pub(super) fn fill(stage: &mut Stage, rows: &[Row]) {
+pub(super) fn fill(fixture: &mut Fixture, rows: &[Row]) {
     const VALUE_BYTES: usize = 8 * 1024;
     let mut noise = Script::new(41);
     let mut tickets = Vec::new();
@@ -285,11 +285,11 @@ pub(super) fn fill(stage: &mut Stage, rows: &[Row]) {
         let mut minter = Minter::new(Actor(number as u64));
         record.mint(write(number as u128, value), &mut minter, Actor(0), &Bounds::NONE).unwrap();
         let merge = OpKind::Merge { record: Arc::new(record), stamped: 0 };
-        tickets.push(stage.submit(StoreOp::Lane(op(row, merge))));
+        tickets.push(fixture.submit(StoreOp::Lane(op(row, merge))));
     }
     for ticket in tickets {
-        stage.outcome(ticket).unwrap();
-        stage.synced(ticket);
+        fixture.outcome(ticket).unwrap();
+        fixture.synced(ticket);
     }
 }
 
@@ -299,18 +299,18 @@ const MIB: u64 = 1024 * 1024;
 fn the_space_of_what_was_given_up_comes_back_while_nothing_else_is_written() {
     let dir = fresh_dir();
     let config = StoreConfig { memtable_bytes: MIB, ..roomy() };
-    let mut stage = open(dir.path(), config.clone()).unwrap();
+    let mut fixture = open(dir.path(), config.clone()).unwrap();
     let (given_up, kept) = (rows(1_200, true), rows(100, false));
-    fill(&mut stage, &given_up);
-    fill(&mut stage, &kept);
+    fill(&mut fixture, &given_up);
+    fill(&mut fixture, &kept);
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 8 * MIB);
-    let mut expected = stage.rows();
+    let mut expected = fixture.rows();
     expected.objects.retain(|row, _| partition_of(row) != GIVEN_UP);
-    sweep_all(&mut stage, 500);
+    sweep_all(&mut fixture, 500);
     await_condition("the space is back", || table_bytes(&dir.path().join("db")) < 2 * MIB);
-    assert_eq!(stage.rows(), expected);
-    stage.check_derived();
-    stage.store.close();
+    assert_eq!(fixture.rows(), expected);
+    fixture.check_derived();
+    fixture.store.close();
     assert_eq!(open(dir.path(), config).unwrap().rows(), expected);
 }
 
@@ -318,34 +318,34 @@ fn the_space_of_what_was_given_up_comes_back_while_nothing_else_is_written() {
 fn the_space_comes_back_after_a_restart_in_between() {
     let dir = fresh_dir();
     let config = StoreConfig { memtable_bytes: MIB, ..roomy() };
-    let mut stage = open(dir.path(), config.clone()).unwrap();
-    fill(&mut stage, &rows(600, true));
+    let mut fixture = open(dir.path(), config.clone()).unwrap();
+    fill(&mut fixture, &rows(600, true));
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 3 * MIB);
-    sweep_all(&mut stage, 1_000);
-    stage.store.close();
-    let stage = open(dir.path(), config).unwrap();
+    sweep_all(&mut fixture, 1_000);
+    fixture.store.close();
+    let fixture = open(dir.path(), config).unwrap();
     await_condition("the space is back", || table_bytes(&dir.path().join("db")) < MIB);
-    assert_eq!(stage.store.status().records, 0);
+    assert_eq!(fixture.store.status().records, 0);
 }
 
 #[test]
 fn the_space_of_what_was_dropped_one_by_one_comes_back_while_nothing_else_is_written() {
     let dir = fresh_dir();
     let config = StoreConfig { memtable_bytes: MIB, ..roomy() };
-    let mut stage = open(dir.path(), config).unwrap();
+    let mut fixture = open(dir.path(), config).unwrap();
     let dropped = rows(600, true);
-    fill(&mut stage, &dropped);
-    fill(&mut stage, &rows(50, false));
+    fill(&mut fixture, &dropped);
+    fill(&mut fixture, &rows(50, false));
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 4 * MIB);
-    let mut expected = stage.rows();
+    let mut expected = fixture.rows();
     expected.objects.retain(|row, _| partition_of(row) != GIVEN_UP);
     let tickets: Vec<_> =
-        dropped.iter().map(|row| stage.submit(StoreOp::Lane(op(row, OpKind::Drop)))).collect();
+        dropped.iter().map(|row| fixture.submit(StoreOp::Lane(op(row, OpKind::Drop)))).collect();
     for ticket in tickets {
-        stage.outcome(ticket).unwrap();
-        stage.synced(ticket);
+        fixture.outcome(ticket).unwrap();
+        fixture.synced(ticket);
     }
     await_condition("the space is back", || table_bytes(&dir.path().join("db")) < MIB);
-    assert_eq!(stage.rows(), expected);
-    stage.check_derived();
+    assert_eq!(fixture.rows(), expected);
+    fixture.check_derived();
 }

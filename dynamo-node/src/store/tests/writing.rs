@@ -16,7 +16,7 @@ use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
 
 use super::script::Script;
-use super::{CLUSTER, PATIENCE, Stage, arc_of, await_condition, fresh_dir, open, roomy, row};
+use super::{CLUSTER, Fixture, PATIENCE, arc_of, await_condition, fresh_dir, open, roomy, row};
 use crate::store::{Completion, StoreConfig};
 
 /// The next operation that is not refused.
@@ -32,14 +32,14 @@ fn accepted(script: &mut Script) -> LaneOp {
 #[test]
 fn every_operation_is_applied_first_and_synced_in_the_order_of_its_lane() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), StoreConfig { lanes: 4, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { lanes: 4, ..roomy() }).unwrap();
     let mut script = Script::new(21);
     let mut submitted: BTreeMap<usize, Vec<_>> = BTreeMap::new();
     let mut wanted = BTreeMap::new();
     for _ in 0..600 {
         let op = accepted(&mut script);
-        let (lane, durability) = (stage.store.inner.lane_of(op.row.token()), op.durability);
-        let ticket = stage.submit(StoreOp::Lane(op));
+        let (lane, durability) = (fixture.store.inner.lane_of(op.row.token()), op.durability);
+        let ticket = fixture.submit(StoreOp::Lane(op));
         submitted.entry(lane).or_default().push(ticket);
         wanted.insert(ticket, durability);
     }
@@ -50,7 +50,7 @@ fn every_operation_is_applied_first_and_synced_in_the_order_of_its_lane() {
         *lane.unwrap().0
     };
     for _ in 0..1_200 {
-        match stage.completions.recv_timeout(PATIENCE).unwrap() {
+        match fixture.completions.recv_timeout(PATIENCE).unwrap() {
             Completion::Applied(ticket, _) => applied.push(ticket),
             Completion::Synced(ticket, reached) => {
                 assert!(applied.contains(&ticket), "{ticket:?} is synced and was not applied");
@@ -61,13 +61,13 @@ fn every_operation_is_applied_first_and_synced_in_the_order_of_its_lane() {
         }
     }
     assert_eq!(synced, submitted);
-    assert_eq!(stage.rows(), script.model.rows());
+    assert_eq!(fixture.rows(), script.model.rows());
 }
 
 #[test]
 fn an_operation_that_changes_nothing_is_synced_too() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), StoreConfig { sync_interval_ms: 3_600_000, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { sync_interval_ms: 3_600_000, ..roomy() }).unwrap();
     let mut script = Script::new(22);
     let mut op = loop {
         let op = script.op();
@@ -76,73 +76,73 @@ fn an_operation_that_changes_nothing_is_synced_too() {
         }
     };
     op.durability = Durability::Buffered;
-    stage.run_through(op.clone());
-    assert!(stage.store.inner.engine.check().is_ok());
+    fixture.run_through(op.clone());
+    assert!(fixture.store.inner.engine.check().is_ok());
     // The same record again: nothing changes, but what is there was only buffered until now.
     op.durability = Durability::Synced;
-    let (ticket, _) = stage.run(op.clone());
-    assert_eq!(stage.synced(ticket), Durability::Synced);
+    let (ticket, _) = fixture.run(op.clone());
+    assert_eq!(fixture.synced(ticket), Durability::Synced);
     // Now that everything is on the disk, a buffered one gets more than it asked for.
     op.durability = Durability::Buffered;
-    let (ticket, _) = stage.run(op);
-    assert_eq!(stage.synced(ticket), Durability::Synced);
+    let (ticket, _) = fixture.run(op);
+    assert_eq!(fixture.synced(ticket), Durability::Synced);
 }
 
 #[test]
 fn what_is_committed_leaves_the_overlay_and_is_read_all_the_same() {
     let dir = fresh_dir();
     // So small that memtables are sealed and flushed all the time.
-    let mut stage = open(dir.path(), StoreConfig { memtable_bytes: 32 * 1024, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: 32 * 1024, ..roomy() }).unwrap();
     let mut script = Script::new(23);
     for _ in 0..1_000 {
         let op = accepted(&mut script);
-        let (ticket, effected) = stage.run(op);
+        let (ticket, effected) = fixture.run(op);
         effected.unwrap();
-        stage.synced(ticket);
+        fixture.synced(ticket);
     }
-    let is_settled = |stage: &Stage| {
-        let mut overlays = stage.store.inner.overlays.iter();
+    let is_settled = |fixture: &Fixture| {
+        let mut overlays = fixture.store.inner.overlays.iter();
         overlays.all(|overlay| overlay.read().unwrap().is_empty())
     };
-    await_condition("the overlays are empty", || is_settled(&stage));
-    await_condition("a table was written", || stage.store.inner.engine.flush_progress().1 > 0);
-    assert_eq!(stage.rows(), script.model.rows());
-    stage.check_derived();
+    await_condition("the overlays are empty", || is_settled(&fixture));
+    await_condition("a table was written", || fixture.store.inner.engine.flush_progress().1 > 0);
+    assert_eq!(fixture.rows(), script.model.rows());
+    fixture.check_derived();
 }
 
 #[test]
 fn a_declared_state_is_kept() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!((stage.durable.recovery, &stage.durable.kept), (Recovery::Fresh, &None));
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!((fixture.durable.recovery, &fixture.durable.kept), (Recovery::Fresh, &None));
     for version in 1..=2 {
-        let ticket = stage.submit(StoreOp::Keep(Box::new(kept(version))));
-        assert_eq!(stage.synced(ticket), Durability::Synced);
+        let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(version))));
+        assert_eq!(fixture.synced(ticket), Durability::Synced);
     }
-    stage.store.close();
-    let stage = open(dir.path(), roomy()).unwrap();
-    assert_eq!(stage.durable.boot, Boot(2));
-    assert_eq!(stage.durable.kept, Some(kept(2)));
+    fixture.store.close();
+    let fixture = open(dir.path(), roomy()).unwrap();
+    assert_eq!(fixture.durable.boot, Boot(2));
+    assert_eq!(fixture.durable.kept, Some(kept(2)));
 }
 
 #[test]
 fn a_poisoned_store_says_so_once_and_fails_everything() {
     let dir = fresh_dir();
-    let mut stage = open(dir.path(), roomy()).unwrap();
-    stage.store.inner.poison("the disk is on fire".to_owned());
-    stage.store.inner.poison("and so is the house".to_owned());
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    fixture.store.inner.poison("the disk is on fire".to_owned());
+    fixture.store.inner.poison("and so is the house".to_owned());
     let broken = StoreFailure::Broken("the disk is on fire".to_owned());
     let partition = PartitionId(0);
     let kind = OpKind::Merge { record: Arc::default(), stamped: 0 };
     let arc = arc_of(&row("cart")).1;
     let op = LaneOp { row: row("cart"), partition, arc, durability: Durability::Synced, kind };
-    assert_eq!(stage.run(op).1, Err(broken.clone()));
-    assert_eq!(stage.ask(Query::Held { row: row("cart"), partition }), Err(broken.clone()));
-    let ticket = stage.submit(StoreOp::Keep(Box::new(kept(1))));
-    assert_eq!(stage.outcome(ticket), Err(broken));
-    assert_eq!(stage.poisoned, ["the disk is on fire"]);
-    assert_eq!(stage.store.status().refuses_writes.as_deref(), Some("the disk is on fire"));
-    stage.store.close();
+    assert_eq!(fixture.run(op).1, Err(broken.clone()));
+    assert_eq!(fixture.ask(Query::Held { row: row("cart"), partition }), Err(broken.clone()));
+    let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
+    assert_eq!(fixture.outcome(ticket), Err(broken));
+    assert_eq!(fixture.poisoned, ["the disk is on fire"]);
+    assert_eq!(fixture.store.status().refuses_writes.as_deref(), Some("the disk is on fire"));
+    fixture.store.close();
 }
 
 pub(super) fn kept(version: u64) -> Kept {

@@ -37,9 +37,9 @@ fn listed(asked: &Listing) -> Listed {
 
 #[tokio::test]
 async fn keys_of_all_pages_of_all_partitions_come_and_only_those_with_the_prefix() {
-    let stage = Stage::of(3);
-    stage.script_all(two_pages);
-    let client = stage.client().await;
+    let fixture = Fixture::of(3);
+    fixture.script_all(two_pages);
+    let client = fixture.client().await;
     for (prefix, wanted) in [("", 16), ("a", 8), ("b3", 1), ("c", 0)] {
         let options = KeysOptions { prefix: prefix.into(), ..KeysOptions::default() };
         let mut stream = client.keys(&default_bucket(), &options).await.unwrap();
@@ -53,9 +53,9 @@ async fn keys_of_all_pages_of_all_partitions_come_and_only_those_with_the_prefix
 
 #[tokio::test]
 async fn a_list_of_keys_goes_on_after_a_key_in_the_order_of_the_ring() {
-    let stage = Stage::of(3);
-    stage.script_all(two_pages);
-    let client = stage.client().await;
+    let fixture = Fixture::of(3);
+    fixture.script_all(two_pages);
+    let client = fixture.client().await;
     let last = key("a");
     let first = client.map().partitions.of(Token::of(sample::BUCKET, &last)).0;
     let options = KeysOptions { after: Some(last), ..KeysOptions::default() };
@@ -72,8 +72,8 @@ async fn a_list_of_keys_goes_on_after_a_key_in_the_order_of_the_ring() {
 
 #[tokio::test]
 async fn a_partition_that_no_owner_can_list_is_named() {
-    let stage = Stage::of(3);
-    stage.script_all(|request| match &request.verb {
+    let fixture = Fixture::of(3);
+    fixture.script_all(|request| match &request.verb {
         Verb::Keys(keys) if keys.partition.0 == 5 => {
             Reply::Fail(Failure::PartitionUnreachable { partition: 5 })
         }
@@ -90,22 +90,25 @@ async fn a_partition_that_no_owner_can_list_is_named() {
         }
         _ => two_pages(request),
     });
-    let client = stage.client().await;
+    let client = fixture.client().await;
     let (found, missing) = all_keys(&client).await;
     assert_eq!((found, missing), (14, vec![5]));
-    let asked =
-        stage.heard().iter().filter(|(_, r)| matches!(&r.verb, Verb::Keys(k) if k.partition.0 == 5)).count();
+    let asked = fixture
+        .heard()
+        .iter()
+        .filter(|(_, r)| matches!(&r.verb, Verb::Keys(k) if k.partition.0 == 5))
+        .count();
     assert_eq!(asked, 3, "each owner once");
 }
 
 #[tokio::test]
 async fn nodes_that_do_not_know_how_to_list_several_partitions_list_one_by_one() {
-    let stage = Stage::of(3);
-    stage.script_all(|request| match &request.verb {
+    let fixture = Fixture::of(3);
+    fixture.script_all(|request| match &request.verb {
         Verb::Listing(_) => Reply::Fail(Failure::Refused { reason: "it does not know the question".into() }),
         _ => two_pages(request),
     });
-    assert_eq!(all_keys(&stage.client().await).await, (16, Vec::new()));
+    assert_eq!(all_keys(&fixture.client().await).await, (16, Vec::new()));
 }
 
 /// How many keys there are, and which partitions cannot be listed.
@@ -123,15 +126,16 @@ async fn all_keys(client: &Client) -> (usize, Vec<u32>) {
 
 #[tokio::test]
 async fn a_quorum_lists_the_keys_that_any_one_owner_lacks() {
-    let stage = Stage::of(3);
+    let fixture = Fixture::of(3);
     let keys = ["a", "b", "c"].map(key);
     for node in 0..3 {
         let mut held = keys.to_vec();
         held.remove(node);
-        stage.script(node, move |_| Reply::Answer(Answer::Keys(KeysPage { keys: held.clone(), next: None })));
+        fixture
+            .script(node, move |_| Reply::Answer(Answer::Keys(KeysPage { keys: held.clone(), next: None })));
     }
     assert_eq!(
-        stage.client().await.keys_by_quorum(&default_bucket(), PartitionId(0), 2).await.unwrap(),
+        fixture.client().await.keys_by_quorum(&default_bucket(), PartitionId(0), 2).await.unwrap(),
         keys
     );
 }

@@ -2,11 +2,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-use crate::stage;
+use crate::fixture;
 
 use std::time::Duration;
 
-use crate::stage::{
+use crate::fixture::{
     DAY_S, authority, bare, credentials, echo, eventually, forged, long, loopback, node, node_with, now,
     subject, tool,
 };
@@ -36,7 +36,7 @@ async fn each_role_gets_the_planes_of_its_row_and_is_refused_the_others_in_words
             match caller.dial(node.local_addr(), plane).await {
                 Ok(connection) => {
                     assert!(allowed, "{role} {plane:?}");
-                    stage::assert_answers(&connection).await;
+                    fixture::assert_answers(&connection).await;
                     assert_eq!((connection.plane(), connection.identity().role), (plane, Role::Node));
                 }
                 Err(LinkError::Refused { reason, .. }) => {
@@ -172,7 +172,7 @@ async fn dialled_at(node_clock: u64, window: Window) -> LinkError {
     let settings = Settings { clock: Clock::new(move || node_clock), ..Settings::default() };
     let node = node_with(&authority, settings);
     let issued = authority.issue(&subject(Role::Client), window).unwrap();
-    let caller = Endpoint::dialer(&stage::with(&authority, &issued), Settings::default()).unwrap();
+    let caller = Endpoint::dialer(&fixture::with(&authority, &issued), Settings::default()).unwrap();
     let error = caller.dial(node.local_addr(), Plane::Client).await.unwrap_err();
     eventually(|| node.counters().refused_out_of_date, 1).await;
     error
@@ -215,7 +215,7 @@ async fn what_an_authority_issued_is_refused_by_either_end_once_it_has_ended() {
     let authority = Authority::create(ClusterId(1), Window::days_from(now(), 10)).unwrap();
     let here = "dynamo://00000000000000000000000000000001";
     let lasting =
-        |who: &str| stage::with(&authority, &forged(&authority, &[format!("{here}/{who}").as_str()]));
+        |who: &str| fixture::with(&authority, &forged(&authority, &[format!("{here}/{who}").as_str()]));
     let at = |days: u64| Settings { clock: Clock::new(move || now() + days * DAY_S), ..Settings::default() };
     let dialled = async |node: u64, caller: u64| {
         let node = Endpoint::bind(loopback(), &lasting("node/0000000000000001/a"), at(node)).unwrap();
@@ -267,12 +267,12 @@ async fn a_dialer_makes_sure_that_it_reached_a_node_of_its_cluster() {
         ("dynamo://00000000000000000000000000000001/admin/a", "admin's and not a node's"),
         ("dynamo://00000000000000000000000000000002/node/0000000000000001/n", "it belongs to the cluster"),
     ] {
-        let impostor = stage::bare_server(&forged(&authority, &[uri]));
+        let impostor = fixture::bare_server(&forged(&authority, &[uri]));
         let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
         assert!(matches!(&error, LinkError::WrongPeer { reason, .. } if reason.contains(words)), "{error}");
     }
     // An honest admin certificate is not even good for serving TLS.
-    let impostor = stage::bare_server(&authority.issue(&subject(Role::Admin), long()).unwrap());
+    let impostor = fixture::bare_server(&authority.issue(&subject(Role::Admin), long()).unwrap());
     let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
     assert!(matches!(error, LinkError::NotAuthorised { by: By::Us, .. }), "{error}");
 }
@@ -303,7 +303,7 @@ async fn callers_beyond_the_limits_are_refused_in_words() {
         "{error}"
     );
     other.dial(node.local_addr(), Plane::Client).await.unwrap();
-    stage::assert_answers(&held).await;
+    fixture::assert_answers(&held).await;
     eventually(|| node.counters().refused_too_many, 1).await;
 
     let full = node_with(&authority, Settings { handshakes_max: 0, ..Settings::default() });
@@ -317,5 +317,5 @@ async fn under_load_a_caller_proves_its_address_first() {
     let node = node_with(&authority, Settings { handshakes_unproven_max: 0, ..Settings::default() });
     echo(&node);
     let caller = tool(&authority, Role::Client);
-    stage::assert_answers(&caller.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
+    fixture::assert_answers(&caller.dial(node.local_addr(), Plane::Client).await.unwrap()).await;
 }

@@ -2,12 +2,12 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-use crate::stage;
+use crate::fixture;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::stage::{authority, credentials, echo, node, node_with, pair, soon, tool};
+use crate::fixture::{authority, credentials, echo, node, node_with, pair, soon, tool};
 use bytes::Bytes;
 use dynamo_transport::{Endpoint, Incoming, LinkError, Responder, Role, Settings};
 use shared::wire::frame::PAYLOAD_BYTES_MAX;
@@ -140,7 +140,7 @@ async fn a_payload_longer_than_any_frame_is_refused_before_it_is_sent() {
     let too_long = LinkError::TooLong { bytes: PAYLOAD_BYTES_MAX + 1, bytes_max: PAYLOAD_BYTES_MAX };
     assert_eq!(connection.ask(long.clone(), soon()).await, Err(too_long.clone()));
     assert_eq!(connection.try_tell(long), Err(too_long));
-    stage::assert_answers(&connection).await;
+    fixture::assert_answers(&connection).await;
 }
 
 #[tokio::test]
@@ -154,8 +154,8 @@ async fn an_answer_that_does_not_come_ends_at_the_deadline_and_frees_its_slot() 
     assert_eq!(asking.asks_under_way(), 0);
     // The late answer finds nobody, and the connection lives on.
     ask(answering.next_incoming()).await.1.answer(Bytes::from_static(b"late"));
-    tokio::spawn(stage::echo_on(answering));
-    stage::assert_answers(&asking).await;
+    tokio::spawn(fixture::echo_on(answering));
+    fixture::assert_answers(&asking).await;
 }
 
 #[tokio::test]

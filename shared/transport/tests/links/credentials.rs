@@ -2,13 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-use crate::stage;
+use crate::fixture;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::stage::{DAY_S, authority, forged, long, now, subject};
+use crate::fixture::{DAY_S, authority, forged, long, now, subject};
 use dynamo_transport::{Authority, Clock, Credentials, CredentialsError, Role, Window};
 use shared::id::{ClusterId, NodeId};
 use tempfile::TempDir;
@@ -201,7 +201,7 @@ fn a_successor_speaks_for_the_same_cluster_and_believes_the_one_before_as_long_a
     assert_eq!(new.cluster(), ClusterId(7));
     for by in [&old, &new] {
         let issued = by.issue(&subject(Role::Node), long()).unwrap();
-        assert_eq!(stage::with(&new, &issued).authorities().len(), 2);
+        assert_eq!(fixture::with(&new, &issued).authorities().len(), 2);
     }
     // Whichever comes first in the file, the key says which one it is.
     let turned = [old.certificate_pem(), new.certificate_pem()].concat();
@@ -272,7 +272,7 @@ fn an_authority_is_read_back_and_issues_further() {
     assert_eq!(read.cluster(), ClusterId(7));
     // Issued by what was read, believed by those who know what was made.
     let issued = read.issue(&subject(Role::Admin), long()).unwrap();
-    assert_eq!(stage::with(&made, &issued).identity().to_string(), "admin alice");
+    assert_eq!(fixture::with(&made, &issued).identity().to_string(), "admin alice");
     fs::set_permissions(&key, fs::Permissions::from_mode(0o644)).unwrap();
     assert!(Authority::read(&certificate, &key).unwrap_err().to_string().contains("chmod 600"));
 }

@@ -2,9 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-use crate::stage;
+use crate::fixture;
 
-use crate::stage::{assert_answers, authority, bare, echo, long, node, subject, tool};
+use crate::fixture::{assert_answers, authority, bare, echo, long, node, subject, tool};
 use dynamo_transport::Role;
 use quinn::ConnectionError;
 use shared::wire::{Plane, Protocol};
@@ -15,7 +15,7 @@ async fn garbage_on_the_port_disturbs_nobody() {
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
-    let socket = tokio::net::UdpSocket::bind(stage::loopback()).await.unwrap();
+    let socket = tokio::net::UdpSocket::bind(fixture::loopback()).await.unwrap();
     let mut state = 1_u32;
     for length in (0..2000).step_by(7) {
         let datagram: Vec<u8> = std::iter::repeat_with(|| {

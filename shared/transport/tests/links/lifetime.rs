@@ -2,14 +2,14 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-use crate::stage;
+use crate::fixture;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
-use crate::stage::{
+use crate::fixture::{
     assert_answers, authority, credentials, echo, eventually, long, loopback, node, node_with, now, soon,
     subject, tool,
 };
@@ -92,7 +92,7 @@ async fn a_connection_does_not_outlive_the_others_certificate() {
     echo(&node);
     let connection = tool.dial(node.local_addr(), Plane::Client).await.unwrap();
     assert_answers(&connection).await;
-    time.store(now() + 1000 * stage::DAY_S, SeqCst);
+    time.store(now() + 1000 * fixture::DAY_S, SeqCst);
     let words = connection.closed().await.to_string();
     assert!(words.ends_with("the certificate of client carl has expired"), "{words}");
     eventually(|| node.counters().expired, 1).await;
@@ -269,7 +269,7 @@ async fn a_forgotten_address_is_hung_up_on() {
 async fn what_is_open_is_counted() {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));
-    let (dialled, accepted) = stage::pair(&node, &tool).await;
+    let (dialled, accepted) = fixture::pair(&node, &tool).await;
     assert_eq!(node.counters().connections_open, 1);
     assert_eq!((tool.counters().connections_open, tool.counters().dialled), (1, 1));
     dialled.close("done");

@@ -3,7 +3,7 @@
 mod admission;
 mod conversation;
 mod credentials;
+mod fixture;
 mod garbage;
 mod lifetime;
 mod revoked;
-mod stage;

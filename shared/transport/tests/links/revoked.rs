@@ -2,11 +2,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
-use crate::stage;
+use crate::fixture;
 
 use std::collections::BTreeSet;
 
-use crate::stage::{authority, echo, eventually, node, tool};
+use crate::fixture::{authority, echo, eventually, node, tool};
 use dynamo_transport::{LinkError, Role};
 use shared::wire::Plane;
 
@@ -18,7 +18,7 @@ async fn whoever_shows_a_revoked_certificate_is_refused_in_words_and_cut_off_at_
     let (thief, other) = (tool(&authority, Role::Admin), tool(&authority, Role::Admin));
     let open = thief.dial(node.local_addr(), Plane::Look).await.unwrap();
     let kept = other.dial(node.local_addr(), Plane::Look).await.unwrap();
-    stage::assert_answers(&open).await;
+    fixture::assert_answers(&open).await;
 
     let serial = thief.serial();
     assert_ne!(serial, other.serial());
@@ -34,7 +34,7 @@ async fn whoever_shows_a_revoked_certificate_is_refused_in_words_and_cut_off_at_
             other => panic!("{plane:?}: {other:?}"),
         }
     }
-    stage::assert_answers(&kept).await;
+    fixture::assert_answers(&kept).await;
     eventually(|| node.counters().refused_revoked, 4).await;
 
     // Nobody dials a node either whose certificate was revoked.

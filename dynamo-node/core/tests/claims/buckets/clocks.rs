@@ -4,87 +4,87 @@ use shared::map::ConflictPolicy;
 use shared::wire::admin::BucketPatch;
 
 use super::use_bucket;
-use crate::stage::{How, Stage};
+use crate::fixture::{Fixture, How};
 
 /// A year, in milliseconds.
 const YEAR_MS: i64 = 365 * 86_400_000;
 
-fn of_clicks(nodes: u64) -> Stage {
-    let mut stage = Stage::of(nodes);
+fn of_clicks(nodes: u64) -> Fixture {
+    let mut fixture = Fixture::of(nodes);
     let lww = BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..BucketPatch::default() };
-    use_bucket(&mut stage, "clicks", lww);
-    stage
+    use_bucket(&mut fixture, "clicks", lww);
+    fixture
 }
 
-fn wall_ms(stage: &mut Stage, key: &str) -> u64 {
-    stage.get_with(1, key, &How::default()).unwrap().siblings[0].wall_ms
+fn wall_ms(fixture: &mut Fixture, key: &str) -> u64 {
+    fixture.get_with(1, key, &How::default()).unwrap().siblings[0].wall_ms
 }
 
 #[test]
 fn a_clients_clock_is_taken_as_far_as_it_is_near_the_coordinators() {
-    let mut stage = of_clicks(3);
-    let skew_max_ms = stage.config.skew_max_ms;
+    let mut fixture = of_clicks(3);
+    let skew_max_ms = fixture.config.skew_max_ms;
     let cases = [(0, 0), (1_500, 1_500), (-1_500, -1_500)];
     let far = [(YEAR_MS, skew_max_ms.cast_signed()), (-YEAR_MS, -skew_max_ms.cast_signed())];
     for (at, (skew_ms, taken_ms)) in cases.into_iter().chain(far).enumerate() {
         let key = format!("page-{at}");
-        stage.now_ms += 2 * YEAR_MS.cast_unsigned();
-        stage.client_skew_ms = skew_ms;
-        stage.put(1, &key, "x");
-        let written_ms = stage.now_ms;
-        assert_eq!(wall_ms(&mut stage, &key), written_ms.saturating_add_signed(taken_ms), "{skew_ms}");
+        fixture.now_ms += 2 * YEAR_MS.cast_unsigned();
+        fixture.client_skew_ms = skew_ms;
+        fixture.put(1, &key, "x");
+        let written_ms = fixture.now_ms;
+        assert_eq!(wall_ms(&mut fixture, &key), written_ms.saturating_add_signed(taken_ms), "{skew_ms}");
     }
 }
 
 /// A client whose clock runs ahead wins over others for no longer than the bound.
 #[test]
 fn a_client_ahead_of_time_wins_no_longer_than_the_bound() {
-    let mut stage = of_clicks(3);
-    stage.client_skew_ms = YEAR_MS;
-    stage.put(1, "page", "ahead");
-    stage.client_skew_ms = 0;
-    stage.put(2, "page", "blind");
-    assert_eq!(stage.get(3, "page"), ["ahead"], "within the bound it wins over who has not seen it");
-    stage.pass(stage.config.skew_max_ms + 1);
-    stage.put(2, "page", "later");
-    assert_eq!(stage.get(3, "page"), ["later"]);
+    let mut fixture = of_clicks(3);
+    fixture.client_skew_ms = YEAR_MS;
+    fixture.put(1, "page", "ahead");
+    fixture.client_skew_ms = 0;
+    fixture.put(2, "page", "blind");
+    assert_eq!(fixture.get(3, "page"), ["ahead"], "within the bound it wins over who has not seen it");
+    fixture.pass(fixture.config.skew_max_ms + 1);
+    fixture.put(2, "page", "later");
+    assert_eq!(fixture.get(3, "page"), ["later"]);
 }
 
 /// Invariant C3: a write that saw another replaces it, whatever the clocks say.
 #[test]
 fn a_successor_wins_over_what_it_saw_from_a_clock_ahead() {
-    let mut stage = of_clicks(3);
+    let mut fixture = of_clicks(3);
     // The clock of a node that coordinates is a year ahead, and no client's.
-    stage.skews_ms.insert(1, YEAR_MS);
-    stage.put(1, "page", "from the future");
-    let future_ms = wall_ms(&mut stage, "page");
-    assert!(future_ms > stage.now_ms + YEAR_MS.cast_unsigned() / 2);
+    fixture.skews_ms.insert(1, YEAR_MS);
+    fixture.put(1, "page", "from the future");
+    let future_ms = wall_ms(&mut fixture, "page");
+    assert!(future_ms > fixture.now_ms + YEAR_MS.cast_unsigned() / 2);
     for node in [2, 3, 2] {
         let value = format!("seen through {node}");
-        stage.update(node, "page", &value);
-        assert_eq!(stage.get(3, "page"), [value], "a successor wins");
-        let stamped_ms = wall_ms(&mut stage, "page");
+        fixture.update(node, "page", &value);
+        assert_eq!(fixture.get(3, "page"), [value], "a successor wins");
+        let stamped_ms = wall_ms(&mut fixture, "page");
         assert_eq!(stamped_ms, future_ms, "by the count beside the time, which runs no further ahead");
     }
-    let deleted = stage.delete(2, "page");
+    let deleted = fixture.delete(2, "page");
     assert_eq!(deleted.siblings, 1);
-    assert_eq!(stage.get(3, "page"), ["-"], "and so does a deletion that saw it");
+    assert_eq!(fixture.get(3, "page"), ["-"], "and so does a deletion that saw it");
 }
 
 #[test]
 fn replicas_agree_on_the_winner_whatever_order_writes_come_in() {
-    let mut stage = of_clicks(3);
-    stage.split(1, 2);
-    stage.split(1, 3);
+    let mut fixture = of_clicks(3);
+    fixture.split(1, 2);
+    fixture.split(1, 3);
     let blind = How { w: Some(1), ..How::default() };
-    stage.put_with(1, "page", Some("on this side"), &blind).unwrap();
-    stage.put_with(2, "page", Some("on the other"), &blind).unwrap();
-    stage.heal();
-    stage.pass(10_000);
-    let records: Vec<_> = (1..=3).map(|node| stage.object(node, "page").unwrap()).collect();
-    let reads: Vec<_> = (1..=3).map(|node| stage.get(node, "page")).collect();
+    fixture.put_with(1, "page", Some("on this side"), &blind).unwrap();
+    fixture.put_with(2, "page", Some("on the other"), &blind).unwrap();
+    fixture.heal();
+    fixture.pass(10_000);
+    let records: Vec<_> = (1..=3).map(|node| fixture.object(node, "page").unwrap()).collect();
+    let reads: Vec<_> = (1..=3).map(|node| fixture.get(node, "page")).collect();
     assert!(reads.iter().all(|read| *read == reads[0] && read.len() == 1), "{reads:?}");
-    stage.pass(2_000);
-    let records_after: Vec<_> = (1..=3).map(|node| stage.object(node, "page").unwrap().hash()).collect();
+    fixture.pass(2_000);
+    let records_after: Vec<_> = (1..=3).map(|node| fixture.object(node, "page").unwrap().hash()).collect();
     assert!(records_after.iter().all(|hash| *hash == records_after[0]), "{records:?}");
 }

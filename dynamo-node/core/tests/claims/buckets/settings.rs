@@ -5,7 +5,7 @@ use shared::map::ConflictPolicy;
 use shared::wire::admin::BucketPatch;
 
 use super::use_bucket;
-use crate::stage::{How, Stage, texts};
+use crate::fixture::{Fixture, How, texts};
 
 fn patch() -> BucketPatch {
     BucketPatch::default()
@@ -14,174 +14,174 @@ fn patch() -> BucketPatch {
 /// Rule P5: "The policy a sibling was written under is stamped in the sibling; merge reads records, never settings."
 #[test]
 fn a_changed_policy_never_judges_anew_what_was_written_before() {
-    let mut stage = Stage::of(3);
-    use_bucket(&mut stage, "carts", patch());
-    stage.put(1, "cart", "milk");
-    stage.put(2, "cart", "eggs");
-    let before = stage.object(1, "cart").unwrap();
-    use_bucket(&mut stage, "carts", BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..patch() });
+    let mut fixture = Fixture::of(3);
+    use_bucket(&mut fixture, "carts", patch());
+    fixture.put(1, "cart", "milk");
+    fixture.put(2, "cart", "eggs");
+    let before = fixture.object(1, "cart").unwrap();
+    use_bucket(&mut fixture, "carts", BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..patch() });
     // A node comes back, is compared with the others, reads are repaired: none of it judges.
-    stage.stop(3);
-    stage.pass(6_000);
-    stage.start(3);
-    stage.pass(6_000);
-    assert_eq!(stage.get(3, "cart"), ["eggs", "milk"]);
-    assert_eq!(stage.object(3, "cart").unwrap(), before);
+    fixture.stop(3);
+    fixture.pass(6_000);
+    fixture.start(3);
+    fixture.pass(6_000);
+    assert_eq!(fixture.get(3, "cart"), ["eggs", "milk"]);
+    assert_eq!(fixture.object(3, "cart").unwrap(), before);
     // What is written from now on is under the new policy: of itself there is only one.
-    stage.put(1, "cart", "bread");
-    stage.pass(50);
-    stage.put(2, "cart", "salt");
-    assert_eq!(stage.get(3, "cart"), ["eggs", "milk", "salt"]);
+    fixture.put(1, "cart", "bread");
+    fixture.pass(50);
+    fixture.put(2, "cart", "salt");
+    assert_eq!(fixture.get(3, "cart"), ["eggs", "milk", "salt"]);
     use_bucket(
-        &mut stage,
+        &mut fixture,
         "carts",
         BucketPatch { conflict_policy: Some(ConflictPolicy::Siblings), ..patch() },
     );
-    assert_eq!(stage.get(3, "cart"), ["eggs", "milk", "salt"], "nor does changing it back");
-    stage.update(1, "cart", "all");
-    assert_eq!(stage.get(3, "cart"), ["all"]);
+    assert_eq!(fixture.get(3, "cart"), ["eggs", "milk", "salt"], "nor does changing it back");
+    fixture.update(1, "cart", "all");
+    assert_eq!(fixture.get(3, "cart"), ["all"]);
 }
 
 #[test]
 fn a_bucket_of_last_writer_wins_keeps_one_value_and_counts_the_others() {
-    let mut stage = Stage::of(3);
-    use_bucket(&mut stage, "clicks", BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..patch() });
-    stage.put(1, "page", "one");
-    stage.pass(100);
-    stage.put(2, "page", "two");
-    assert_eq!(stage.get(3, "page"), ["two"]);
-    let lost: u64 = (1..=3).map(|node| stage.counters(node).lww_losses).sum();
+    let mut fixture = Fixture::of(3);
+    use_bucket(&mut fixture, "clicks", BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..patch() });
+    fixture.put(1, "page", "one");
+    fixture.pass(100);
+    fixture.put(2, "page", "two");
+    assert_eq!(fixture.get(3, "page"), ["two"]);
+    let lost: u64 = (1..=3).map(|node| fixture.counters(node).lww_losses).sum();
     assert!(lost > 0, "what was lost is counted");
 }
 
 #[test]
 fn values_hide_after_the_buckets_time_to_live_unless_the_request_says_otherwise() {
-    let mut stage = Stage::of(3);
+    let mut fixture = Fixture::of(3);
     let ttl = |ms: Option<u64>| BucketPatch { time_to_live_ms: Some(ms), ..patch() };
-    use_bucket(&mut stage, "sessions", ttl(Some(10_000)));
-    stage.put(1, "by-bucket", "x");
+    use_bucket(&mut fixture, "sessions", ttl(Some(10_000)));
+    fixture.put(1, "by-bucket", "x");
     let how = |ms| How { time_to_live_ms: Some(ms), ..How::default() };
-    stage.put_with(2, "for-ever", Some("x"), &how(0)).unwrap();
-    stage.put_with(3, "longer", Some("x"), &how(60_000)).unwrap();
+    fixture.put_with(2, "for-ever", Some("x"), &how(0)).unwrap();
+    fixture.put_with(3, "longer", Some("x"), &how(60_000)).unwrap();
     // A changed setting is for what is written from then on.
-    use_bucket(&mut stage, "sessions", ttl(None));
-    stage.put(1, "since", "x");
+    use_bucket(&mut fixture, "sessions", ttl(None));
+    fixture.put(1, "since", "x");
     for key in ["by-bucket", "for-ever", "longer", "since"] {
-        assert_eq!(stage.get(2, key), ["x"], "{key}");
+        assert_eq!(fixture.get(2, key), ["x"], "{key}");
     }
-    stage.pass(10_000);
+    fixture.pass(10_000);
     for node in 1..=3 {
-        assert!(stage.get(node, "by-bucket").is_empty(), "it hides through node {node}");
-        assert_eq!(stage.get(node, "longer"), ["x"]);
+        assert!(fixture.get(node, "by-bucket").is_empty(), "it hides through node {node}");
+        assert_eq!(fixture.get(node, "longer"), ["x"]);
     }
-    stage.pass(60_000);
+    fixture.pass(60_000);
     for node in 1..=3 {
-        assert!(stage.get(node, "longer").is_empty());
-        assert_eq!(stage.get(node, "for-ever"), ["x"]);
-        assert_eq!(stage.get(node, "since"), ["x"]);
+        assert!(fixture.get(node, "longer").is_empty());
+        assert_eq!(fixture.get(node, "for-ever"), ["x"]);
+        assert_eq!(fixture.get(node, "since"), ["x"]);
     }
 }
 
 /// riak_kv #981: replicas that judged expiry by their own clocks never agreed. Here it is in the record: the same at all.
 #[test]
 fn the_same_expiry_is_stamped_at_every_replica_whatever_its_clock_says() {
-    let mut stage = Stage::of(3);
-    stage.skews_ms = [(1, 0), (2, 90_000), (3, -90_000)].into();
-    use_bucket(&mut stage, "sessions", BucketPatch { time_to_live_ms: Some(Some(10_000)), ..patch() });
-    stage.put(1, "session", "x");
-    let written_ms = stage.now_ms;
-    let records: Vec<_> = (1..=3).map(|node| stage.object(node, "session").unwrap()).collect();
+    let mut fixture = Fixture::of(3);
+    fixture.skews_ms = [(1, 0), (2, 90_000), (3, -90_000)].into();
+    use_bucket(&mut fixture, "sessions", BucketPatch { time_to_live_ms: Some(Some(10_000)), ..patch() });
+    fixture.put(1, "session", "x");
+    let written_ms = fixture.now_ms;
+    let records: Vec<_> = (1..=3).map(|node| fixture.object(node, "session").unwrap()).collect();
     assert!(records.iter().all(|record| record.hash() == records[0].hash()));
     let expires: Vec<_> = records[0].siblings.values().map(|sibling| sibling.expires.unwrap().0).collect();
     assert_eq!(expires, [written_ms + 10_000], "by the clock of whoever coordinated it");
-    let read = stage.get_with(1, "session", &How::default()).unwrap();
+    let read = fixture.get_with(1, "session", &How::default()).unwrap();
     assert_eq!(read.siblings[0].expires_ms, Some(written_ms + 10_000));
-    stage.pass(5_000);
-    (1..=3).for_each(|node| assert_eq!(stage.object(node, "session").unwrap().hash(), records[0].hash()));
+    fixture.pass(5_000);
+    (1..=3).for_each(|node| assert_eq!(fixture.object(node, "session").unwrap().hash(), records[0].hash()));
 }
 
 #[test]
 fn a_bucket_may_have_shorter_values_than_the_cluster() {
-    let mut stage = Stage::of(3);
-    use_bucket(&mut stage, "carts", BucketPatch { value_bytes_max: Some(Some(4)), ..patch() });
-    stage.put(1, "cart", "milk");
-    let refused = stage.put_with(2, "cart", Some("bread"), &How::default());
+    let mut fixture = Fixture::of(3);
+    use_bucket(&mut fixture, "carts", BucketPatch { value_bytes_max: Some(Some(4)), ..patch() });
+    fixture.put(1, "cart", "milk");
+    let refused = fixture.put_with(2, "cart", Some("bread"), &How::default());
     assert_eq!(refused, Err(Failure::ValueTooLong { bytes: 5, max: 4 }));
-    use_bucket(&mut stage, "carts", BucketPatch { value_bytes_max: Some(None), ..patch() });
-    stage.update(2, "cart", "bread");
-    use_bucket(&mut stage, "carts", BucketPatch { value_bytes_max: Some(Some(4)), ..patch() });
-    assert_eq!(stage.get(3, "cart"), ["bread"], "what is longer and there stays");
+    use_bucket(&mut fixture, "carts", BucketPatch { value_bytes_max: Some(None), ..patch() });
+    fixture.update(2, "cart", "bread");
+    use_bucket(&mut fixture, "carts", BucketPatch { value_bytes_max: Some(Some(4)), ..patch() });
+    assert_eq!(fixture.get(3, "cart"), ["bread"], "what is longer and there stays");
 }
 
 #[test]
 fn a_write_that_would_add_a_sibling_too_many_is_refused_and_one_that_replaces_some_is_taken() {
-    let mut stage = Stage::of(3);
-    use_bucket(&mut stage, "carts", BucketPatch { siblings_max: Some(Some(2)), ..patch() });
-    stage.put(1, "cart", "milk");
-    let seen = stage.context(1, "cart");
-    let written = stage.put(2, "cart", "eggs");
+    let mut fixture = Fixture::of(3);
+    use_bucket(&mut fixture, "carts", BucketPatch { siblings_max: Some(Some(2)), ..patch() });
+    fixture.put(1, "cart", "milk");
+    let seen = fixture.context(1, "cart");
+    let written = fixture.put(2, "cart", "eggs");
     assert_eq!((written.siblings, written.siblings_max), (2, 2));
-    let refused = stage.put_with(3, "cart", Some("salt"), &How::default());
+    let refused = fixture.put_with(3, "cart", Some("salt"), &How::default());
     assert_eq!(refused, Err(Failure::TooManySiblings { siblings: 2, max: 2 }));
-    assert_eq!(stage.get(1, "cart"), ["eggs", "milk"], "nothing was written");
+    assert_eq!(fixture.get(1, "cart"), ["eggs", "milk"], "nothing was written");
     let how = How { context: Some(seen), ..How::default() };
-    stage.put_with(3, "cart", Some("oat milk"), &how).unwrap();
-    assert_eq!(stage.get(1, "cart"), ["eggs", "oat milk"]);
-    stage.update(1, "cart", "all of it");
-    assert_eq!(stage.put(2, "cart", "salt").siblings, 2, "there is room again");
-    let refusals: u64 = (1..=3).map(|node| stage.counters(node).sibling_refusals).sum();
+    fixture.put_with(3, "cart", Some("oat milk"), &how).unwrap();
+    assert_eq!(fixture.get(1, "cart"), ["eggs", "oat milk"]);
+    fixture.update(1, "cart", "all of it");
+    assert_eq!(fixture.put(2, "cart", "salt").siblings, 2, "there is room again");
+    let refusals: u64 = (1..=3).map(|node| fixture.counters(node).sibling_refusals).sum();
     assert_eq!(refusals, 1);
 }
 
 /// The limit is for writes: replicas take in what others hold, whatever it is (riak_kv #1156).
 #[test]
 fn a_smaller_limit_keeps_no_siblings_from_being_repaired() {
-    let mut stage = Stage::of(3);
-    use_bucket(&mut stage, "carts", patch());
-    stage.stop(3);
-    stage.pass(6_000);
-    ["milk", "eggs", "salt"].into_iter().for_each(|value| drop(stage.put(1, "cart", value)));
-    use_bucket(&mut stage, "carts", BucketPatch { siblings_max: Some(Some(1)), ..patch() });
-    stage.start(3);
-    stage.pass(10_000);
-    assert_eq!(stage.object(3, "cart").map(|record| record.siblings.len()), Some(3));
+    let mut fixture = Fixture::of(3);
+    use_bucket(&mut fixture, "carts", patch());
+    fixture.stop(3);
+    fixture.pass(6_000);
+    ["milk", "eggs", "salt"].into_iter().for_each(|value| drop(fixture.put(1, "cart", value)));
+    use_bucket(&mut fixture, "carts", BucketPatch { siblings_max: Some(Some(1)), ..patch() });
+    fixture.start(3);
+    fixture.pass(10_000);
+    assert_eq!(fixture.object(3, "cart").map(|record| record.siblings.len()), Some(3));
 }
 
 #[test]
 fn siblings_whose_bytes_would_not_travel_any_more_are_refused() {
-    let mut stage = Stage::of(3);
-    use_bucket(&mut stage, "videos", patch());
+    let mut fixture = Fixture::of(3);
+    use_bucket(&mut fixture, "videos", patch());
     let large = "x".repeat(14 << 20);
-    stage.put(1, "film", &large);
-    let how = How { context: Some(stage.context(1, "film")), ..How::default() };
-    stage.put(1, "film", &large);
-    let refused = stage.put_with(1, "film", Some(&large), &How::default());
+    fixture.put(1, "film", &large);
+    let how = How { context: Some(fixture.context(1, "film")), ..How::default() };
+    fixture.put(1, "film", &large);
+    let refused = fixture.put_with(1, "film", Some(&large), &How::default());
     assert_eq!(refused, Err(Failure::SiblingsTooLarge { bytes: 28 << 20, max: 32 << 20 }));
-    stage.put_with(1, "film", Some(&large), &how).unwrap();
-    stage.update(1, "film", "short");
-    assert_eq!(stage.get(2, "film"), ["short"]);
+    fixture.put_with(1, "film", Some(&large), &how).unwrap();
+    fixture.update(1, "film", "short");
+    assert_eq!(fixture.get(2, "film"), ["short"]);
 }
 
 #[test]
 fn a_bucket_goes_by_its_own_r_and_w_and_may_be_looser_than_the_cluster() {
-    let mut stage = Stage::of(3);
+    let mut fixture = Fixture::of(3);
     let one = BucketPatch { r: Some(Some(1)), w: Some(Some(1)), ..patch() };
-    use_bucket(&mut stage, "loose", one);
-    let written = stage.put(1, "cart", "milk");
+    use_bucket(&mut fixture, "loose", one);
+    let written = fixture.put(1, "cart", "milk");
     assert_eq!(written.replicas, 1);
-    stage.stop(2);
-    stage.stop(3);
-    stage.pass(6_000);
-    stage.put(1, "alone", "eggs");
-    let got = stage.get_with(1, "alone", &How::default()).unwrap();
+    fixture.stop(2);
+    fixture.stop(3);
+    fixture.pass(6_000);
+    fixture.put(1, "alone", "eggs");
+    let got = fixture.get_with(1, "alone", &How::default()).unwrap();
     assert_eq!((texts(&got), got.replicas), (vec!["eggs".to_owned()], 1));
-    let strict = stage.put_with(1, "alone", Some("salt"), &How { w: Some(3), ..How::default() });
+    let strict = fixture.put_with(1, "alone", Some("salt"), &How { w: Some(3), ..How::default() });
     assert!(
         matches!(strict, Err(Failure::QuorumNotMet { .. } | Failure::OutcomeUnknown { .. })),
         "{strict:?}"
     );
-    stage.used = None;
-    let refused = stage.put_with(1, "cart", Some("milk"), &How::default());
+    fixture.used = None;
+    let refused = fixture.put_with(1, "cart", Some("milk"), &How::default());
     assert!(refused.is_err(), "the cluster's W is two");
 }
 
@@ -189,15 +189,15 @@ fn a_bucket_goes_by_its_own_r_and_w_and_may_be_looser_than_the_cluster() {
 #[test]
 fn a_restarted_node_is_compared_with_as_many_as_the_loosest_bucket_wants() {
     let compared = |loose: bool| {
-        let mut stage = Stage::of(3);
+        let mut fixture = Fixture::of(3);
         if loose {
-            use_bucket(&mut stage, "loose", BucketPatch { w: Some(Some(1)), ..patch() });
+            use_bucket(&mut fixture, "loose", BucketPatch { w: Some(Some(1)), ..patch() });
         }
-        stage.stop(2);
-        stage.stop(3);
-        stage.start(3);
-        stage.pass(10_000);
-        match stage.look(3, shared::wire::look::Look::Status) {
+        fixture.stop(2);
+        fixture.stop(3);
+        fixture.start(3);
+        fixture.pass(10_000);
+        match fixture.look(3, shared::wire::look::Look::Status) {
             Ok(shared::wire::look::Seen::Status(status)) => {
                 (status.partitions_compared, status.partitions_owned)
             }

@@ -8,18 +8,18 @@ use shared::wire::look::Liveness;
 use shared::wire::plan::{Change, Objective};
 
 use super::super::{check, make, propose};
-use super::stage::*;
+use super::fixture::*;
 
 /// Members 1 to 5..8, nodes 11 to 13 wait, some weights and zones.
-fn stage() -> impl Strategy<Value = Stage> {
+fn fixture() -> impl Strategy<Value = Fixture> {
     let parts = (5..8_u64, 4..7_u32, 1..4_u8, proptest::collection::vec((1..4_u32, 0..4_u8), 8));
     parts.prop_map(|(nodes, q, n, traits)| {
-        let mut stage = Stage::of(nodes, 1 << q, (n, n / 2 + 1, n / 2 + 1));
+        let mut fixture = Fixture::of(nodes, 1 << q, (n, n / 2 + 1, n / 2 + 1));
         for (node, (weight, zone)) in (1..=nodes).zip(traits) {
-            stage = stage.weighs(node, weight).in_zone(node, &format!("z{zone}"));
+            fixture = fixture.weighs(node, weight).in_zone(node, &format!("z{zone}"));
         }
-        let ring = stage.target(&[]).ring;
-        Stage { ring, ..stage }.waits(11, "z0").waits(12, "z1").waits(13, "z9")
+        let ring = fixture.target(&[]).ring;
+        Fixture { ring, ..fixture }.waits(11, "z0").waits(12, "z1").waits(13, "z9")
     })
 }
 
@@ -44,11 +44,11 @@ fn change() -> impl Strategy<Value = Change> {
 }
 
 /// Those of the changes that fit, one on top of the other.
-fn fitting(stage: &Stage, changes: Vec<Change>) -> Vec<Change> {
+fn fitting(fixture: &Fixture, changes: Vec<Change>) -> Vec<Change> {
     let mut staged = Vec::new();
     for change in changes {
         staged.push(change);
-        if make(&stage.ground(), &staged).is_err() {
+        if make(&fixture.ground(), &staged).is_err() {
             staged.pop();
         }
     }
@@ -56,9 +56,9 @@ fn fitting(stage: &Stage, changes: Vec<Change>) -> Vec<Change> {
 }
 
 /// The same cluster as another node sees it, in the middle of something, at other limits.
-fn seen_otherwise(stage: &Stage, seed: &[(u8, u64, bool)]) -> Stage {
-    let mut other = stage.clone();
-    let nodes: Vec<u64> = stage.members.keys().chain(stage.waiting.keys()).map(|node| node.0).collect();
+fn seen_otherwise(fixture: &Fixture, seed: &[(u8, u64, bool)]) -> Fixture {
+    let mut other = fixture.clone();
+    let nodes: Vec<u64> = fixture.members.keys().chain(fixture.waiting.keys()).map(|node| node.0).collect();
     for (node, &(liveness, bytes, reports)) in nodes.into_iter().zip(seed.iter().cycle()) {
         let all = [Liveness::Up, Liveness::Suspect, Liveness::Down];
         other = other.seen(node, all[usize::from(liveness % 3)]);
@@ -75,13 +75,13 @@ fn seen_otherwise(stage: &Stage, seed: &[(u8, u64, bool)]) -> Stage {
 proptest! {
     #[test]
     fn every_node_names_and_lays_out_the_same_plan_whatever_it_observes(
-        stage in stage(),
+        fixture in fixture(),
         changes in proptest::collection::vec(change(), 0..5),
         seed in proptest::collection::vec((any::<u8>(), any::<u64>(), any::<bool>()), 1..9),
     ) {
-        let staged = fitting(&stage, changes);
-        let other = seen_otherwise(&stage, &seed);
-        let (mine, theirs) = (stage.target(&staged), other.target(&staged));
+        let staged = fitting(&fixture, changes);
+        let other = seen_otherwise(&fixture, &seed);
+        let (mine, theirs) = (fixture.target(&staged), other.target(&staged));
         prop_assert_eq!(mine.plan.id, theirs.plan.id);
         prop_assert_eq!(mine.ring, theirs.ring);
         prop_assert_eq!(mine.plan.moves, theirs.plan.moves);
@@ -90,15 +90,15 @@ proptest! {
 
     #[test]
     fn the_order_of_staging_does_not_matter(
-        stage in stage(),
+        fixture in fixture(),
         changes in proptest::collection::vec(change(), 0..6),
         turn in 0..6_usize,
     ) {
-        let staged = fitting(&stage, changes);
+        let staged = fitting(&fixture, changes);
         let mut turned = staged.clone();
         turned.rotate_left(turn % staged.len().max(1));
         turned.reverse();
-        let (one, other) = (stage.target(&staged), stage.target(&turned));
+        let (one, other) = (fixture.target(&staged), fixture.target(&turned));
         prop_assert_eq!(one.plan.id, other.plan.id);
         prop_assert_eq!(one.ring, other.ring);
         prop_assert_eq!(one.members, other.members);
@@ -107,13 +107,13 @@ proptest! {
 
     #[test]
     fn every_partition_gets_n_distinct_members_and_the_figures_add_up(
-        stage in stage(),
+        fixture in fixture(),
         changes in proptest::collection::vec(change(), 0..5),
         seed in proptest::collection::vec((any::<u8>(), any::<u64>(), any::<bool>()), 1..9),
     ) {
-        let staged = fitting(&stage, changes);
-        let target = seen_otherwise(&stage, &seed).target(&staged);
-        let n = usize::from(stage.quorum.n()).min(target.members.len());
+        let staged = fitting(&fixture, changes);
+        let target = seen_otherwise(&fixture, &seed).target(&staged);
+        let n = usize::from(fixture.quorum.n()).min(target.members.len());
         for list in target.ring.lists() {
             let distinct: BTreeSet<_> = list.iter().filter(|node| target.members.contains_key(node)).collect();
             prop_assert_eq!((list.len(), distinct.len()), (n, n));
@@ -131,39 +131,39 @@ proptest! {
         prop_assert_eq!(plan.replicas_moved, taken);
         prop_assert!(plan.replicas_moved_least <= plan.replicas_moved);
         prop_assert!(plan.pairs.iter().all(|pair| !target.lost.contains(&pair.source)));
-        prop_assert!(plan.pairs.iter().all(|pair| stage.members.contains_key(&pair.source)));
-        prop_assert!(plan.zoned_after as usize <= stage.ring.lists().len());
-        prop_assert!(usize::from(plan.live_replicas_least) <= n.max(usize::from(stage.quorum.n())));
+        prop_assert!(plan.pairs.iter().all(|pair| fixture.members.contains_key(&pair.source)));
+        prop_assert!(plan.zoned_after as usize <= fixture.ring.lists().len());
+        prop_assert!(usize::from(plan.live_replicas_least) <= n.max(usize::from(fixture.quorum.n())));
     }
 
     #[test]
     fn what_is_refused_changes_nothing_and_what_is_staged_can_be_planned(
-        stage in stage(),
+        fixture in fixture(),
         staged in proptest::collection::vec(change(), 0..4),
         new in proptest::collection::vec(change(), 1..4),
     ) {
-        let staged = fitting(&stage, staged);
+        let staged = fitting(&fixture, staged);
         let all: Vec<Change> = staged.iter().chain(&new).cloned().collect();
-        if check(&stage.ground(), &staged, &new).is_ok() {
-            prop_assert!(make(&stage.ground(), &all).is_ok());
+        if check(&fixture.ground(), &staged, &new).is_ok() {
+            prop_assert!(make(&fixture.ground(), &all).is_ok());
             prop_assert!(new.iter().all(|change| !matches!(change, Change::Remove { .. } | Change::Replace { .. })), "all are up");
         }
         for (at, _) in new.iter().enumerate() {
             let one_too_many: Vec<Change> = new.iter().chain(&new[at..=at]).cloned().collect();
-            prop_assert!(check(&stage.ground(), &staged, &one_too_many).is_err(), "the same twice");
+            prop_assert!(check(&fixture.ground(), &staged, &one_too_many).is_err(), "the same twice");
         }
     }
 
     #[test]
     fn proposals_are_what_they_say(
-        stage in stage(),
+        fixture in fixture(),
         changes in proptest::collection::vec(change(), 0..3),
         seed in proptest::collection::vec((0..1_u8, 1..1_000_000_u64, Just(true)), 1..9),
         moves_max in proptest::option::of(0..60_u32),
     ) {
-        let staged = fitting(&stage, changes);
-        let mut seen = seen_otherwise(&stage, &seed);
-        for node in stage.members.keys().copied().collect::<Vec<NodeId>>() {
+        let staged = fitting(&fixture, changes);
+        let mut seen = seen_otherwise(&fixture, &seed);
+        for node in fixture.members.keys().copied().collect::<Vec<NodeId>>() {
             seen = seen.reports(node.0, seed[0].1 * node.0, 1_000_000);
         }
         for objective in [Objective::Load, Objective::Bytes, Objective::Moves] {

@@ -1,8 +1,8 @@
-//! What plans promise, as stories on a small stage and as laws.
+//! What plans promise, as examples and as laws.
 
 mod blocked;
+mod fixture;
 mod laws;
 mod plans;
 mod proposals;
 mod refusals;
-mod stage;

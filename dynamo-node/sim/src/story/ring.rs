@@ -1,4 +1,4 @@
-//! The ring on the stage: who is a member, what administrators ask for, how far an operation is.
+//! The ring of a story: who is a member, what administrators ask for, how far an operation is.
 
 use std::collections::BTreeMap;
 

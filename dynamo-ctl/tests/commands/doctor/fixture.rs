@@ -1,4 +1,4 @@
-//! The stage: a cluster, and a doctor who is asked about it until a finding is there, or gone.
+//! A cluster, and `doctor` run against it until a finding appears or goes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ pub(crate) const LONG: &str = "50s";
 const TRIES: usize = 4;
 
 /// A cluster, and what was provoked on it.
-pub(crate) struct Stage {
+pub(crate) struct Fixture {
     pub(crate) lab: Lab,
     pub(crate) cluster: Cluster,
     provoked: Vec<Code>,
@@ -49,7 +49,7 @@ impl Found {
     }
 }
 
-impl Stage {
+impl Fixture {
     /// A cluster of three whose nodes have these lines at the end of their files.
     pub(crate) fn new(partitions: &str, lines: &str) -> Self {
         let lab = Lab::new();
@@ -59,9 +59,9 @@ impl Stage {
             (1..=3).for_each(|n| append(&cluster.node(n).join("node.toml"), lines));
             (1..=3).for_each(|n| cluster.restart(n));
         }
-        let stage = Self { lab, cluster, provoked: Vec::new() };
-        stage.await_healthy();
-        stage
+        let fixture = Self { lab, cluster, provoked: Vec::new() };
+        fixture.await_healthy();
+        fixture
     }
 
     pub(crate) fn await_healthy(&self) {

@@ -1,4 +1,4 @@
-//! Stage: the language in which stories are told of a cluster. `let mut t = Cluster::of(3); t.node(2).stop();`
+//! The language in which stories are told of a cluster. `let mut t = Cluster::of(3); t.node(2).stop();`
 //!
 //! Nodes are counted from one, keys and values are short texts, and time only passes while something is awaited.
 //! Nothing goes wrong here unless the story says so. A story that asks for what cannot be panics: it is a test.
@@ -30,7 +30,7 @@ pub use at::{At, Wish};
 /// How long a story waits for an answer before it takes the call for lost, in milliseconds.
 const PATIENCE_MS: u64 = 20_000;
 
-/// A cluster on the stage.
+/// The cluster of a story.
 #[derive(Debug)]
 pub struct Cluster {
     /// Everything behind it.

@@ -15,7 +15,7 @@ use crate::small::SmallMap;
 use crate::state::{Member, Status};
 
 #[derive(Debug, Clone)]
-pub(super) struct Stage {
+pub(super) struct Fixture {
     pub(super) quorum: Quorum,
     pub(super) ring: Ring,
     pub(super) members: SmallMap<NodeId, Member>,
@@ -26,7 +26,7 @@ pub(super) struct Stage {
     pub(super) moving: Option<OperationId>,
 }
 
-impl Stage {
+impl Fixture {
     /// So many members, of Q partitions with N replicas: partition p lies on the p-th node and the next ones.
     pub(super) fn of(nodes: u64, partitions: u64, quorum: (u8, u8, u8)) -> Self {
         let n = u64::from(quorum.0).min(nodes);

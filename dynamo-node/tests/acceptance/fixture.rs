@@ -1,4 +1,4 @@
-//! The stage: a cluster of three real processes, a client, and an onlooker at each node.
+//! A cluster of three real processes, a client, and an onlooker at each node.
 
 use std::fs;
 use std::path::Path;
@@ -23,7 +23,7 @@ use crate::ledger::Ledger;
 pub(crate) const NODES: [usize; 3] = [1, 2, 3];
 
 /// A cluster and its users.
-pub(crate) struct Stage {
+pub(crate) struct Fixture {
     pub(crate) cluster: Cluster,
     pub(crate) runtime: Runtime,
     pub(crate) client: Client,
@@ -35,7 +35,7 @@ pub(crate) struct Stage {
     lab: Lab,
 }
 
-impl Stage {
+impl Fixture {
     /// Three nodes that serve.
     pub(crate) fn new() -> Self {
         Self::of(&[])
@@ -74,19 +74,19 @@ impl Stage {
     /// A cluster that serves, whose nodes have these lines at the end of their files. They run on one, two and three threads in turn,
     /// with as many shards.
     pub(crate) fn tuned(arguments: &[&str], lines: &str) -> Self {
-        let mut stage = Self::of(arguments);
-        let nodes = 1..=stage.cluster.addresses().len();
+        let mut fixture = Self::of(arguments);
+        let nodes = 1..=fixture.cluster.addresses().len();
         for n in nodes.clone() {
-            stage.cluster.kill9(n);
-            let file = stage.cluster.node(n).join("node.toml");
+            fixture.cluster.kill9(n);
+            let file = fixture.cluster.node(n).join("node.toml");
             let plain = fs::read_to_string(&file).unwrap();
             fs::write(&file, format!("threads = {}\n{plain}\n{lines}", (n - 1) % 3 + 1)).unwrap();
         }
         for n in nodes {
-            stage.cluster.restart(n);
+            fixture.cluster.restart(n);
         }
-        stage.await_calm();
-        stage
+        fixture.await_calm();
+        fixture
     }
 
     /// A client that has just come, and knows no more than the profile's addresses.
@@ -239,7 +239,7 @@ impl Stage {
     }
 }
 
-impl Drop for Stage {
+impl Drop for Fixture {
     /// What the nodes have logged goes with their folder; after a failure it is what one wants to read.
     #[expect(clippy::print_stderr, reason = "the test has failed, and somebody looks")]
     fn drop(&mut self) {

@@ -1,4 +1,4 @@
-//! The stage of the daemon's tests: a cluster's authority, nodes under a temporary folder, and callers without manners.
+//! The fixture of the daemon's tests: a cluster's authority, nodes under a temporary folder, and callers without manners.
 //!
 //! Nodes run inside the test, over real QUIC on a loopback address that no other test uses; where it is about exit
 //! codes and kill -9, the real program runs.
@@ -63,13 +63,13 @@ pub(crate) fn authority() -> Authority {
 }
 
 /// A cluster's home.
-pub(crate) struct Stage {
+pub(crate) struct Fixture {
     home: TempDir,
     ip: Ipv4Addr,
     pub(crate) authority: Authority,
 }
 
-impl Stage {
+impl Fixture {
     pub(crate) fn new() -> Self {
         Self { home: tempfile::tempdir().unwrap(), ip: own_ip(), authority: authority() }
     }

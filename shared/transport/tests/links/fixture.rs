@@ -1,4 +1,4 @@
-//! A small stage: a cluster's authority, endpoints with certificates of any role, and callers that keep to no rules.
+//! A cluster's authority, endpoints with certificates of any role, and callers that keep to no rules.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 

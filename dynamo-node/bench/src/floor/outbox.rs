@@ -1,4 +1,4 @@
-//! Line: a stream on which frames that wait are written together.
+//! Outbox: a stream on which frames that wait are written together.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,12 +17,12 @@ const DIAL_PAUSE: Duration = Duration::from_millis(50);
 
 /// What waits to be written. It can be filled before there is a connection.
 #[derive(Debug, Default)]
-pub(crate) struct Line {
+pub(crate) struct Outbox {
     waiting: Mutex<BytesMut>,
     filled: Notify,
 }
 
-impl Line {
+impl Outbox {
     /// Puts a frame behind those that wait.
     pub(crate) fn send(&self, kind: Kind, correlation: u64, payload: Bytes) {
         let is_first = {
@@ -62,12 +62,12 @@ pub(crate) async fn read(mut stream: RecvStream, mut take: impl FnMut(Frame)) ->
     Ok(())
 }
 
-/// Connects a line to somebody who may not be there yet, says who is calling, and hands on the answers.
+/// Connects an outbox to somebody who may not be there yet, says who is calling, and hands on the answers.
 pub(crate) async fn dial(
     endpoint: Endpoint,
     address: SocketAddr,
     caller: u8,
-    line: Arc<Line>,
+    outbox: Arc<Outbox>,
     take: impl FnMut(Frame),
 ) -> Result<(), Problem> {
     let connection = loop {
@@ -78,6 +78,6 @@ pub(crate) async fn dial(
     };
     let (mut writing, reading) = connection.open_bi().await?;
     writing.write_all(&[caller]).await?;
-    tokio::try_join!(line.write(writing), read(reading, take))?;
+    tokio::try_join!(outbox.write(writing), read(reading, take))?;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! At: one node on the stage: what may happen to it, what it is asked, and what lies on its disk.
+//! One node of a story: what may happen to it, what it is asked, and what lies on its disk.
 
 use dynamo_core::effect::Reply;
 use dynamo_core::input::Input;
@@ -33,7 +33,7 @@ pub struct Wish {
     pub id: Option<RequestId>,
 }
 
-/// A node on the stage.
+/// A node of a story.
 #[derive(Debug)]
 pub struct At<'a> {
     pub(super) cluster: &'a mut Cluster,

@@ -1,4 +1,4 @@
-//! A small stage for tests: nodes with real links on loopback that answer what the test tells them to.
+//! A fixture for tests: nodes with real links on loopback that answer what the test tells them to.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -55,7 +55,7 @@ pub(crate) struct Shared {
     pub(crate) admin: Answering<Admin, AdminResult>,
 }
 
-pub(crate) struct Stage {
+pub(crate) struct Fixture {
     authority: Authority,
     pub(crate) shared: Arc<Shared>,
     endpoints: Vec<Endpoint>,
@@ -80,7 +80,7 @@ fn credentials(authority: &Authority, subject: &Subject) -> Credentials {
     .unwrap()
 }
 
-impl Stage {
+impl Fixture {
     /// So many nodes that fail every request, and answer for the map.
     pub(crate) fn of(count: usize) -> Self {
         Self::speaking(Protocol::NEWEST, count)
