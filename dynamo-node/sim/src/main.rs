@@ -10,9 +10,6 @@ use dynamo_sim::run::{Report, run};
 use dynamo_sim::sometimes::Sometimes;
 use dynamo_sim::trace::Trace;
 
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 /// Runs simulated clusters, each from one seed, and checks what their clients saw.
 #[derive(Debug, Parser)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own on the command line")]

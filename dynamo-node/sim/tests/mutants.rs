@@ -28,46 +28,37 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
 /// How many mutants are judged at once.
 const THREADS: usize = 2;
 
-fn is_caught(mutant: Mutant, meant: &[Check]) -> bool {
+/// What is wrong with how a mutant is caught; `None`: nothing.
+fn judge(mutant: Mutant, meant: &[Check]) -> Option<String> {
     let first = CAUGHT_BY.iter().find(|(caught, _)| *caught == mutant).map_or(0, |&(_, seed)| seed);
-    (first..SEEDS_MAX).chain(0..first).any(|seed| {
-        let report = run(Options::for_mutant(seed, mutant), Trace::default());
+    let catches = |seed: &u64| {
+        let report = run(Options::for_mutant(*seed, mutant), Trace::default());
         report.violations.iter().any(|violation| meant.contains(&violation.check))
-    })
-}
-
-/// Those of all mutants that are not caught, by name. Whoever has judged one takes the next: some take a thousand times as long as
-/// others.
-fn at_large() -> Vec<&'static str> {
-    let next = AtomicUsize::new(0);
-    let judge = || {
-        let mut at_large = Vec::new();
-        while let Some((mutant, name, meant)) = Mutant::ALL.get(next.fetch_add(1, Ordering::Relaxed)) {
-            if !is_caught(*mutant, meant) {
-                at_large.push(*name);
-            }
-        }
-        at_large
     };
-    thread::scope(|scope| {
-        let judges: Vec<_> = (0..THREADS).map(|_| scope.spawn(judge)).collect();
-        judges.into_iter().flat_map(|judge| judge.join().unwrap()).collect()
-    })
+    let Some(seed) = (first..SEEDS_MAX).chain(0..first).find(catches) else {
+        return Some("it is not caught".to_owned());
+    };
+    // The same run without the flaw shows that the flaw was caught, and not the faults that expose it.
+    let mut sound = Options { mutant: None, ..Options::for_mutant(seed, mutant) };
+    sound.setup.config.flaws = Flaws::default();
+    let report = run(sound, Trace::default());
+    (!report.violations.is_empty()).then(|| format!("a sound cluster is blamed too: {report}"))
 }
 
 #[test]
-fn every_mutant_is_caught_by_a_check_that_is_meant_for_it() {
-    assert_eq!(at_large(), Vec::<&str>::new());
-}
-
-#[test]
-fn on_the_stage_of_a_mutant_a_sound_cluster_is_found_sound() {
-    for (mutant, name, _) in Mutant::ALL {
-        for seed in 0..3 {
-            let mut sound = Options { mutant: None, ..Options::for_mutant(seed, *mutant) };
-            sound.setup.config.flaws = Flaws::default();
-            let report = run(sound, Trace::default());
-            assert!(report.violations.is_empty(), "on the stage of {name}: {report}");
+fn every_mutant_is_caught_by_a_check_that_is_meant_for_it_and_that_passes_without_it() {
+    // Whoever has judged one takes the next: some take a thousand times as long as others.
+    let next = AtomicUsize::new(0);
+    let judge_some = || {
+        let mut wrongs = Vec::new();
+        while let Some((mutant, name, meant)) = Mutant::ALL.get(next.fetch_add(1, Ordering::Relaxed)) {
+            wrongs.extend(judge(*mutant, meant).map(|wrong| format!("{name}: {wrong}")));
         }
-    }
+        wrongs
+    };
+    let wrongs: Vec<String> = thread::scope(|scope| {
+        let judges: Vec<_> = (0..THREADS).map(|_| scope.spawn(judge_some)).collect();
+        judges.into_iter().flat_map(|judge| judge.join().unwrap()).collect()
+    });
+    assert!(wrongs.is_empty(), "{}", wrongs.join("\n"));
 }
