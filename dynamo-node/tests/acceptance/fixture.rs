@@ -43,7 +43,7 @@ impl Fixture {
 
     /// A cluster that serves, made with these arguments of `dynamo-node dev`.
     pub(crate) fn of(arguments: &[&str]) -> Self {
-        let lab = Lab::new();
+        let lab = Lab::on_disk();
         let cluster = lab.dev(arguments);
         let profiles = Profiles::load(Some(&lab.config_home().join("dynamo/config.toml"))).unwrap();
         let profile = profiles.get(&cluster.profile().parse().unwrap()).unwrap();

@@ -121,7 +121,7 @@ fn mode(path: &Path) -> u32 {
 /// The whole story of an afternoon with a cluster: one test, as each chapter needs the one before.
 #[test]
 fn a_cluster_serves_through_a_crash_stops_and_comes_back_with_its_data() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let mut cluster = lab.dev(&[]);
     assert_eq!(cluster.profile(), "dev");
     assert_eq!(cluster.addresses().len(), 3);
@@ -184,7 +184,7 @@ fn a_cluster_serves_through_a_crash_stops_and_comes_back_with_its_data() {
 
 #[test]
 fn what_it_says_to_try_can_be_pasted_and_works() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     for program in ["dynamo-ctl", "dynamo-top"] {
         assert!(lab.bin(program).is_file());
     }
@@ -211,7 +211,7 @@ fn what_it_says_to_try_can_be_pasted_and_works() {
 
 #[test]
 fn a_frozen_node_holds_up_neither_data_nor_the_end() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let cluster = lab.dev(&["--name", "frozen"]);
     assert_eq!(cluster.profile(), "dev-frozen");
     let user = User::of(&lab, &cluster);
@@ -229,7 +229,7 @@ fn a_frozen_node_holds_up_neither_data_nor_the_end() {
 
 #[test]
 fn what_a_killed_dev_left_running_is_stopped_by_the_next_one() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let cluster = lab.dev(&[]);
     User::of(&lab, &cluster).put("k", "v");
     let left = [1, 2, 3].map(|n| cluster.pid(n));
@@ -241,7 +241,7 @@ fn what_a_killed_dev_left_running_is_stopped_by_the_next_one() {
 
 #[test]
 fn a_node_that_cannot_start_ends_it_with_what_the_node_said() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let cluster = lab.dev(&["--nodes", "2"]);
     let (address, file) = (cluster.addresses()[1], cluster.node(2).join("node.toml"));
     cluster.stop().expect_code(0);
@@ -261,7 +261,7 @@ fn a_node_that_cannot_start_ends_it_with_what_the_node_said() {
 
 #[test]
 fn only_its_own_folders_are_cleaned_and_other_clusters_profiles_stay() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let precious = lab.path().join("precious");
     fs::create_dir(&precious).unwrap();
     fs::write(precious.join("thesis.tex"), "").unwrap();
@@ -279,7 +279,7 @@ fn only_its_own_folders_are_cleaned_and_other_clusters_profiles_stay() {
 
 #[test]
 fn a_real_cluster_stays_the_current_one() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let file = lab.config_home().join("dynamo/config.toml");
     fs::create_dir_all(file.parent().unwrap()).unwrap();
     fs::write(
@@ -296,7 +296,7 @@ fn a_real_cluster_stays_the_current_one() {
 
 #[test]
 fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let refused = lab.run("dynamo-node", &["dev", "--join"]).expect_code(3);
     assert!(refused.stderr.contains("there is no development cluster in"), "{}", refused.stderr);
 
@@ -364,7 +364,7 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
 
 #[test]
 fn a_signal_while_it_starts_is_an_orderly_end() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let mut dev = lab.command("dynamo-node");
     let mut dev = dev.args(["dev", "--base-port", "0"]).stdin(Stdio::null()).spawn().unwrap();
     let node = lab.state_home().join("dynamo/dev/node-1");
@@ -381,7 +381,7 @@ fn a_signal_while_it_starts_is_an_orderly_end() {
 
 #[test]
 fn an_added_member_that_was_wiped_is_not_said_to_wait() {
-    let lab = Lab::new();
+    let lab = Lab::on_disk();
     let cluster = lab.dev(&["--partitions", "16"]);
     let four = Added::start(&lab, &[]);
     assert!(await_until(PATIENCE, || lab.ctl(&["node", "join", "node-4"]).code == 0));

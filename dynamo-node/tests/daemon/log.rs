@@ -93,7 +93,7 @@ fn fill(pipe: &mut PipeWriter) -> usize {
 
 #[test]
 fn a_development_cluster_outlives_whoever_reads_what_it_says() {
-    let lab = dynamo_testkit::Lab::new();
+    let lab = dynamo_testkit::Lab::on_disk();
     let mut dev = lab.command("dynamo-node");
     dev.args(["dev", "--nodes", "1", "--base-port", "0"]);
     let full = || File::options().write(true).open("/dev/full").unwrap();

@@ -4,11 +4,15 @@
 //! ever released has a number, the [`Protocol`], and both sides of a conversation use the same.
 //!
 //! - **On a link**, the TLS handshake names the plane with its protocol (`dynamo-peer/2`). Whoever dials offers all that it speaks,
-//!   and the newest that both speak holds for as long as the link does.
+//!   and the newest that both speak holds for as long as the link does. A message that an older end would get wrong is not sent, and
+//!   whoever asked is told which node is too old.
 //! - **In what a node keeps of itself, and wherever bytes are hashed**, [`encode_oldest`] takes the oldest protocol that can say it, and the row's first byte
 //!   names the form. What uses nothing new is written as it always was, so that an older release can still open the store.
-//! - **In a cluster**, the declared state names the oldest protocol that every member has to speak. It is raised by an administrator once
-//!   all of them do, when nobody wants to go back. Before that no version of the state may say what only a newer protocol can.
+//! - **In a cluster**, the declared state names the oldest protocol that every member has to speak. `upgrade finish` raises it once
+//!   all of them do, when nobody wants to go back. Before that no version of the state may say what only a newer protocol can. A node that
+//!   joins has to speak it too. A new cluster begins with what all its nodes speak.
+//! - **Records**, and whatever else is compared by its bytes, cannot grow: two releases would take equal replicas for different ones. What
+//!   they lack needs a form of its own, and the cluster's protocol before anybody writes it.
 //!
 //! # What changes a message
 //! What was released stays as it is: no field is taken away, moved, or given another type. What is new comes at the end of its structure or

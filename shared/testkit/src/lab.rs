@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use rustix::fs::{StatVfsMountFlags, statvfs};
 use tempfile::TempDir;
 
 use crate::binaries;
@@ -16,6 +17,9 @@ use crate::cluster::Cluster;
 use crate::output::{Output, run};
 use crate::patience::{PATIENCE, await_until};
 use crate::process::{self, MARK, Signal};
+
+/// Each node of a cluster reserves some room, and several clusters run at once.
+const MEMORY_FREE_BYTES_MIN: u64 = 8 << 30;
 
 /// A home of its own. Clusters started in it keep it until they are dropped too.
 #[derive(Debug)]
@@ -30,9 +34,14 @@ impl Default for Lab {
 }
 
 impl Lab {
-    /// An empty home.
+    /// An empty home, in memory if the system has room there and `TMPDIR` names no other place. Syncs cost nothing there.
     pub fn new() -> Self {
         Self { home: Arc::new(Home::new()) }
+    }
+
+    /// An empty home in the temporary folder, for tests of what nodes do with a real disk.
+    pub fn on_disk() -> Self {
+        Self { home: Arc::new(Home::within(&env::temp_dir())) }
     }
 
     /// The folder that programs started here take for their user's home.
@@ -149,7 +158,22 @@ pub(crate) struct Home {
 
 impl Home {
     fn new() -> Self {
-        let folder = tempfile::Builder::new().prefix("dynamo-lab-").tempdir().expect("a temporary folder");
+        let memory = Path::new("/dev/shm");
+        let is_usable = statvfs(memory).is_ok_and(|found| {
+            let is_restricted =
+                found.f_flag.intersects(StatVfsMountFlags::NOEXEC | StatVfsMountFlags::RDONLY);
+            !is_restricted && found.f_bavail.saturating_mul(found.f_frsize) >= MEMORY_FREE_BYTES_MIN
+        });
+        if is_usable && env::var_os("TMPDIR").is_none() {
+            Self::within(memory)
+        } else {
+            Self::within(&env::temp_dir())
+        }
+    }
+
+    fn within(parent: &Path) -> Self {
+        let folder =
+            tempfile::Builder::new().prefix("dynamo-lab-").tempdir_in(parent).expect("a temporary folder");
         let path = fs::canonicalize(folder.path()).expect("it was just made");
         let home = Self { path, installed: Mutex::default(), _folder: folder };
         for place in ["config", "state", "cache", "data"] {
