@@ -2,7 +2,7 @@
 //!
 //! Hand-off and comparisons, transfers among them, go on from page to page. Reading the next one waits here for its turn: one at a time,
 //! with a pause after each, so that only a share of the time is theirs. The share follows what the foreground feels: how long the store
-//! takes for requests altogether, against how long it takes while nothing in the background is under way.
+//! takes for requests now, against how long it took while no job ran. A small share also makes pages short.
 //!
 //! Whatever waits gets its turn before long in any case, so that every job ends. Where there are hardly any requests, nothing waits.
 //! Only reads do: a change that came late might meet a ring that has changed meanwhile.
@@ -36,6 +36,13 @@ const REQUESTS_MIN: u32 = 200;
 /// By how many percent the 99th percentile of the foreground may be above what it is without background work.
 const SLOWER_PERCENT_MAX: u64 = 10;
 
+/// Beside requests a page has a record for each so many thousandths of the share, and at least that many.
+const SHARE_A_RECORD: u32 = 4;
+const PAGE_RECORDS_MIN: u32 = 16;
+
+/// A job counts as running for so long after a page: the page is still being sent, merged and synced, or the next one waits.
+const AFTER_PAGE_MS: u64 = 1_000;
+
 /// How background work shares the store with requests.
 #[derive(Debug)]
 pub(crate) struct Admission {
@@ -50,8 +57,12 @@ pub(crate) struct Admission {
     judged: Instant,
     /// How long requests took.
     always: Latencies,
-    /// Those of them that met no background work.
+    /// How long they took while no job ran. It is remembered for as long as one does.
     undisturbed: Latencies,
+    /// Whether `undisturbed` was added to since the share was judged.
+    is_undisturbed_new: bool,
+    /// Until when a job counts as running.
+    job_until: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -72,6 +83,8 @@ impl Default for Admission {
             judged: Instant::default(),
             always: Latencies::default(),
             undisturbed: Latencies::default(),
+            is_undisturbed_new: false,
+            job_until: None,
         }
     }
 }
@@ -80,6 +93,14 @@ impl Admission {
     /// How much of the time background work may have, in percent.
     pub(crate) fn percent(&self) -> u8 {
         u8::try_from(self.share.div_ceil(10)).unwrap_or(100)
+    }
+
+    /// How many records a page may have, of so many that are wanted. Requests wait behind a whole page, here and where it is sent.
+    pub(crate) fn page_records(&self, wanted: usize) -> usize {
+        if self.share == WHOLE {
+            return wanted;
+        }
+        wanted.min((self.share / SHARE_A_RECORD).max(PAGE_RECORDS_MIN) as usize)
     }
 
     /// A page is to be read.
@@ -110,14 +131,17 @@ impl Admission {
     /// The store has answered a request after so long, beside background work or not.
     pub(crate) fn answered(&mut self, took_us: u64, is_disturbed: bool) {
         self.always.add(took_us);
-        if !is_disturbed {
+        // What is left at the least share is not the job's doing. So a load that has grown does not hold a job back for good.
+        if !is_disturbed && (self.job_until.is_none() || self.share == LEAST) {
             self.undisturbed.add(took_us);
+            self.is_undisturbed_new = true;
         }
     }
 
     /// Lets in whose turn it is. `longest_ms`: after how long everybody's has come.
     pub(crate) fn admit(&mut self, now: Instant, longest_ms: u64, effects: &mut Effects) {
         self.judge(now);
+        self.job_until.take_if(|until| *until <= now);
         while let Some(first) = self.waiting.front() {
             let is_free = self.share == WHOLE || (self.turn.is_none() && now >= self.pause_until);
             if !is_free && now < first.since.plus_ms(longest_ms) {
@@ -125,6 +149,10 @@ impl Admission {
             }
             let Some(Waiting { ticket, query, .. }) = self.waiting.pop_front() else { break };
             self.turn = Some((ticket, now));
+            // What the share grew to while no job ran says nothing of this one.
+            if self.job_until.replace(now.plus_ms(AFTER_PAGE_MS)).is_none() && self.share != WHOLE {
+                self.share = self.share.min(FIRST);
+            }
             self.under_way.insert(ticket);
             effects.push(Effect::Store(ticket, StoreOp::Query(query)));
         }
@@ -149,13 +177,15 @@ impl Admission {
             WHOLE
         } else if self.share == WHOLE {
             FIRST
-        } else if may_take_us.is_some_and(|may_take_us| takes_us > Some(may_take_us)) {
+        } else if may_take_us.is_none_or(|may_take_us| takes_us > Some(may_take_us)) {
             (self.share / 2).max(LEAST)
         } else {
             (self.share + self.share / 4 + 1).min(MOST)
         };
         self.always.fade();
-        self.undisturbed.fade();
+        if std::mem::take(&mut self.is_undisturbed_new) {
+            self.undisturbed.fade();
+        }
     }
 }
 

@@ -118,6 +118,14 @@ impl Context<'_> {
         }
     }
 
+    /// How many records background work may read at once, of so many that it wants.
+    pub(crate) fn page_records(&self, wanted: usize) -> usize {
+        match &self.background {
+            Background::Admitted(admission) => admission.page_records(wanted),
+            Background::HandedOver(_) => wanted,
+        }
+    }
+
     /// Gives a read-merge-write of one row to the store.
     pub(crate) fn lane(&mut self, op: LaneOp, pending: Pending) {
         self.store(StoreOp::Lane(op), pending);

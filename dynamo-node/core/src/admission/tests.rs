@@ -36,6 +36,21 @@ impl Scene {
 
     /// Some seconds of two requests a millisecond, and pages that take two milliseconds each.
     fn pass(&mut self, seconds: u64, disturbed_us: u64) {
+        self.pass_with(seconds, |_, is_reading| if is_reading { disturbed_us } else { 1_000 });
+    }
+
+    /// Some seconds of requests that take a millisecond, without a job.
+    fn rest(&mut self, seconds: u64) {
+        self.admission.waiting.clear();
+        for _ in 0..seconds * 1_000 {
+            self.now = self.now.plus_ms(1);
+            self.admission.answered(1_000, false);
+            assert_eq!(self.admitted(), []);
+        }
+    }
+
+    /// The same as `pass`. `took_us` is told the share, and whether a page is being read.
+    fn pass_with(&mut self, seconds: u64, took_us: impl Fn(u32, bool) -> u64) {
         let mut reading: Option<(Ticket, Instant)> = None;
         for _ in 0..seconds * 1_000 {
             self.now = self.now.plus_ms(1);
@@ -43,7 +58,7 @@ impl Scene {
                 self.admission.ended(self.now, ticket);
                 self.pages += 1;
             }
-            let took_us = if reading.is_some() { disturbed_us } else { 1_000 };
+            let took_us = took_us(self.admission.share, reading.is_some());
             (0..2).for_each(|_| self.admission.answered(took_us, self.admission.is_under_way()));
             if reading.is_none() && self.admission.waiting.is_empty() {
                 self.ask();
@@ -51,6 +66,9 @@ impl Scene {
             for ticket in self.admitted() {
                 reading = Some((ticket, self.now.plus_ms(2)));
             }
+        }
+        if let Some((ticket, _)) = reading {
+            self.admission.ended(self.now, ticket);
         }
     }
 }
@@ -80,6 +98,35 @@ fn a_job_that_slows_requests_down_steps_back_and_ends_all_the_same() {
     scene.pass(60, 8_000);
     let a_minute = scene.pages - before;
     assert!(a_minute >= 60_000 / u32::try_from(LONGEST_MS).unwrap(), "{a_minute} pages in a minute");
+}
+
+/// Most of what a page costs comes after it was read: it is sent, merged and synced.
+#[test]
+fn a_job_that_slows_requests_down_between_its_pages_steps_back_too() {
+    let mut scene = Scene::new();
+    scene.rest(20);
+    scene.pass_with(60, |share, _| 1_000 + u64::from(share - LEAST) * 20);
+    let share = scene.admission.share;
+    assert!(share <= 2 * LEAST, "{share}");
+    assert!(scene.admission.page_records(256) <= 25);
+}
+
+#[test]
+fn a_job_is_not_held_back_for_good_by_requests_that_became_slower_without_it() {
+    let mut scene = Scene::new();
+    scene.rest(20);
+    scene.pass_with(60, |_, _| 5_000);
+    assert_eq!(scene.admission.share, MOST);
+}
+
+#[test]
+fn a_job_begins_with_short_pages_beside_requests_and_with_whole_ones_alone() {
+    let mut scene = Scene::new();
+    assert_eq!(scene.admission.page_records(256), 256);
+    scene.rest(30);
+    scene.ask();
+    assert_eq!(scene.admitted().len(), 1);
+    assert_eq!((scene.admission.percent(), scene.admission.page_records(256)), (10, 25));
 }
 
 #[test]

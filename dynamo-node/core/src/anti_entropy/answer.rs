@@ -48,7 +48,7 @@ pub(super) fn ask(
         }
         Compare::Fetch { op, partition, rows } => {
             let rows = rows.into_iter().filter(|row| view.partition_of(row) == partition).collect();
-            (Query::HeldMany { rows, partition }, op, About::Records)
+            (Query::HeldMany { rows, partition, limit: cx.page_records(usize::MAX) }, op, About::Records)
         }
         answer => return Some(answer),
     };

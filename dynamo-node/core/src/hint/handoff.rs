@@ -120,7 +120,8 @@ impl Handoff {
     /// Reads the next page.
     pub(super) fn read_on(&mut self, cx: &mut Context<'_>) {
         self.is_reading = true;
-        let (owner, after, limit) = (self.owner, self.cursor.clone(), cx.config.handoff_window);
+        let (owner, after, limit) =
+            (self.owner, self.cursor.clone(), cx.page_records(cx.config.handoff_window));
         let query = Query::Hints { owner, after, limit, partitions: self.partitions };
         cx.query(query, Pending::Handoff(HandoffStep::Page { owner: self.owner }));
     }

@@ -151,7 +151,7 @@ impl Verifying {
                 if let Some(&partition) = self.ahead.last() {
                     let rows = mending.rows.iter().cloned().collect();
                     let pending = Pending::Repair(RepairStep::Refilled { task: self.id });
-                    cx.query(Query::HeldMany { rows, partition }, pending);
+                    cx.query(Query::HeldMany { rows, partition, limit: usize::MAX }, pending);
                 }
             }
             _ => {}
@@ -219,7 +219,8 @@ impl Verifying {
         while let Some(&partition) = self.ahead.last() {
             if is_held(partition) {
                 self.stage = VerifyState::Reading { since: cx.now.monotonic };
-                let (arc, after, limit) = (view.arc(partition), self.after.clone(), self.rows_max);
+                let (arc, after, limit) =
+                    (view.arc(partition), self.after.clone(), cx.page_records(self.rows_max));
                 let pending = Pending::Repair(RepairStep::Page { task: self.id });
                 return cx.query(Query::Verify { arc, after, limit }, pending);
             }

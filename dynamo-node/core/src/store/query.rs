@@ -41,6 +41,8 @@ pub enum Query {
         rows: Vec<Row>,
         /// The partition that they lie in.
         partition: PartitionId,
+        /// At most so many records.
+        limit: usize,
     },
     /// The keys of a bucket in an arc that have a visible value.
     Keys {
@@ -184,8 +186,8 @@ pub enum Found {
         /// The reap epoch before it was read.
         stamped: u64,
     },
-    /// To [`Query::HeldMany`]; rows of which nothing is held are left out, and so are the last ones if all of them would not fit
-    /// into one message.
+    /// To [`Query::HeldMany`]; rows of which nothing is held are left out, and so are the last ones beyond the limit, or if all of them
+    /// would not fit into one message.
     HeldMany {
         /// What.
         records: Vec<(Row, Arc<Record>)>,
@@ -310,9 +312,9 @@ pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, 
                 Found::Held { record, hash: None, stamped }
             }
         }
-        Query::HeldMany { rows, partition } => {
+        Query::HeldMany { rows, partition, limit } => {
             let stamped = store.epoch(*partition).raised;
-            let (records, damaged) = held_many(store, rows);
+            let (records, damaged) = held_many(store, rows, *limit);
             Found::HeldMany { records, damaged, stamped }
         }
         Query::Keys { arc, bucket, after, limit, wall } => {
@@ -485,7 +487,7 @@ fn page_of_bucket<S: StoreView + ?Sized>(
 
 /// The first of them, up to what one message should carry, and one in any case: whoever wants the rest asks again. A damaged one
 /// must not hold the others up.
-fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row]) -> (Objects, Vec<Row>) {
+fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row], limit: usize) -> (Objects, Vec<Row>) {
     let (mut found, mut damaged): (Objects, Vec<Row>) = (Vec::new(), Vec::new());
     let mut bytes = 0;
     for row in rows {
@@ -498,7 +500,7 @@ fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row]) -> (Objects, Vec<Ro
             }
         };
         bytes += record.value_bytes();
-        if bytes > VALUE_BYTES_MAX && !found.is_empty() {
+        if (bytes > VALUE_BYTES_MAX || found.len() >= limit) && !found.is_empty() {
             break;
         }
         found.push((row.clone(), record));

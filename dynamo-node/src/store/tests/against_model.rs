@@ -34,7 +34,11 @@ fn query(script: &mut Script) -> Query {
             Query::HeldUnless { row, partition, known }
         }
         0 => Query::Held { row, partition },
-        1 => Query::HeldMany { rows: (0..limit).map(|_| script.row()).collect(), partition },
+        1 => Query::HeldMany {
+            rows: (0..limit).map(|_| script.row()).collect(),
+            partition,
+            limit: limit / 2 + 1,
+        },
         2 => Query::Keys { arc, bucket: BucketId(1), after, limit, wall: WALL },
         3 => Query::Hints { owner: script.owner(), after, limit, partitions: partitions() },
         4 => Query::HintedOwners,
