@@ -16,13 +16,15 @@ use dynamo_sim::trace::Trace;
 const SEEDS_MAX: u64 = 250;
 
 /// Mutants that few seeds catch, with one that does: the search begins there.
+/// A change of the core can move these. Then the test takes minutes, and `dynamo-sim --mutant NAME --seeds 250` names the new seed.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 114),
-    (Mutant::RestoresUnnoticed, 13),
+    (Mutant::IgnoresAccepted, 239),
+    (Mutant::ReapsOverLeftovers, 85),
+    (Mutant::RestoresUnnoticed, 22),
     (Mutant::AbsenceAlwaysCounts, 8),
     (Mutant::UnknownSaidToBeRefused, 7),
     (Mutant::MinterOutlivesForgetting, 7),
-    (Mutant::ReapsOnATimer, 6),
+    (Mutant::ReapsOnATimer, 3),
 ];
 
 /// How many mutants are judged at once.
