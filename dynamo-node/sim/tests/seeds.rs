@@ -99,3 +99,10 @@ fn a_put_does_not_count_a_copy_that_was_refilled_without_it() {
 fn a_drained_owner_coordinates_when_no_other_has_room() {
     assert_clean(Options::of_seed(95_000_377));
 }
+
+/// A wiped member heard an old version first, in which it was still joining. Under the present one it did not know that it lacked data.
+#[test]
+fn a_wiped_member_that_hears_an_old_version_first_knows_what_it_lacks() {
+    let report = run_seed(98_000_679);
+    assert!(report.violations.is_empty(), "{report}");
+}

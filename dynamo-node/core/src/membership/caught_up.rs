@@ -32,6 +32,8 @@ type Comparisons = SmallMap<NodeId, Coverage>;
 #[derive(Debug, Default)]
 pub(crate) struct CaughtUp {
     lost_data: bool,
+    /// Whether this start began without a declared state. Its disk may be new, though the first version that it heard gives it nothing.
+    began_empty: bool,
     /// Partitions whose data was set aside since the start (rule P9).
     lost: BTreeSet<PartitionId>,
     /// Partitions in which data was lacking, and that are whole again, until somebody takes note.
@@ -56,6 +58,25 @@ impl CaughtUp {
         self.lost.retain(|partition| self.answered.contains(partition));
         self.hintless.clear();
         self.asked = None;
+    }
+
+    /// The same for a start that was told its first version by another node.
+    pub(crate) fn begin_empty(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
+        self.begin(state, me, lost_data);
+        self.began_empty = true;
+    }
+
+    /// Whether a version shows that this node was wiped: it began empty, and is to answer for a partition that it has not filled.
+    pub(crate) fn is_wiped_under(
+        &self,
+        state: &ClusterState,
+        me: NodeId,
+        is_filled: impl Fn(PartitionId) -> bool,
+    ) -> bool {
+        self.began_empty
+            && state
+                .answered_by(me)
+                .any(|partition| !self.answered.contains(&partition) && !is_filled(partition))
     }
 
     /// What was here of a partition is set aside: nothing that this node answers for it counts until it is refilled. False if it
@@ -97,6 +118,7 @@ impl CaughtUp {
         for &partition in answered.difference(&self.answered) {
             if !is_filled(partition) {
                 self.waiting.insert(partition, Comparisons::new());
+                self.lost.extend(self.began_empty.then_some(partition));
             }
         }
         self.answered = answered;

@@ -45,7 +45,11 @@ impl Node {
     pub(super) fn lacks_data_under(&self, newer: &Declared) -> bool {
         match self.durable_state.submitted() {
             None => newer.state.answered_by(self.me.node).next().is_some(),
-            Some(_) if self.declared.is_some() => self.members.caught_up.lacks_data(),
+            Some(_) if self.declared.is_some() => {
+                let (caught_up, is_filled) =
+                    (&self.members.caught_up, |partition| self.transfers.is_whole(partition));
+                caught_up.lacks_data() || caught_up.is_wiped_under(&newer.state, self.me.node, is_filled)
+            }
             Some(kept) => kept.lacks_data,
         }
     }
@@ -64,7 +68,7 @@ impl Node {
             let lacks_data = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
             match origin {
                 Origin::Decided => {
-                    self.members.caught_up.begin(state, me, lacks_data);
+                    self.members.caught_up.begin_empty(state, me, lacks_data);
                     self.members.unheard.begin(state);
                 }
                 _ => self.members.caught_up.begin_founded(state, me),
