@@ -108,7 +108,7 @@ fn revoke(lab: &Lab, cluster: &dynamo_testkit::Cluster) {
             .any(|node| node["name"] == "node-3" && node["liveness"] == "down")
     };
     assert!(await_until(PATIENCE, is_down), "{:?}", lab.ctl(&["node", "list"]));
-    assert!(cluster.log(1).contains("was revoked"), "{}", cluster.log(1));
+    assert!(await_until(PATIENCE, || cluster.log(1).contains("was revoked")), "{}", cluster.log(1));
     expect(lab, 0, &["put", "without", "node-3"]);
     assert_eq!(expect(lab, 0, &["get", "without"]).text(), "node-3");
 }

@@ -36,7 +36,7 @@ pub(super) struct Directory {
     protocol: AtomicU16,
     pub(super) witness: Witness,
     /// Locked until dropped; the system unlocks it too when the process dies.
-    _lock: File,
+    _lock: Lock,
 }
 
 impl Directory {
@@ -317,8 +317,19 @@ fn is_other_format(text: &str) -> bool {
     number.is_some() && !Protocol::all().any(|protocol| line == format_of(protocol))
 }
 
+/// The locked file.
+#[derive(Debug)]
+struct Lock(File);
+
+impl Drop for Lock {
+    /// Closing is not enough: a child that was just forked shares the lock until it runs its program.
+    fn drop(&mut self) {
+        _ = self.0.unlock();
+    }
+}
+
 /// Locks the directory and writes this process into the lock file.
-fn lock(dir: &Path) -> Result<File, OpenError> {
+fn lock(dir: &Path) -> Result<Lock, OpenError> {
     let path = dir.join("LOCK");
     let open = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(&path);
     let mut file = open.map_err(OpenError::at(&path))?;
@@ -339,5 +350,5 @@ fn lock(dir: &Path) -> Result<File, OpenError> {
         writeln!(file, "{}", std::process::id())
     };
     sign().map_err(OpenError::at(&path))?;
-    Ok(file)
+    Ok(Lock(file))
 }

@@ -57,7 +57,9 @@ impl Fixture {
             is_so
         });
         assert!(says_so, "{} still answers {last:?}", Self::name(n));
-        let log = self.cluster.log(n);
-        assert!(log.contains("no member of its cluster any more"), "{log}");
+        // A thread of its own writes the log.
+        let is_logged =
+            await_until(LONG, || self.cluster.log(n).contains("no member of its cluster any more"));
+        assert!(is_logged, "{}", self.cluster.log(n));
     }
 }
