@@ -36,8 +36,10 @@ const REQUESTS_MIN: u32 = 200;
 /// By how many percent the 99th percentile of the foreground may be above what it is without background work.
 const SLOWER_PERCENT_MAX: u64 = 10;
 
-/// Beside requests a page has a record for each so many thousandths of the share, and at least that many.
+/// Beside requests, a page's records are the share divided by this: 25 at a tenth of the time.
 const SHARE_A_RECORD: u32 = 4;
+
+/// The shortest page. Below it, round trips cost more than records.
 const PAGE_RECORDS_MIN: u32 = 16;
 
 /// A job counts as running for so long after a page: the page is still being sent, merged and synced, or the next one waits.

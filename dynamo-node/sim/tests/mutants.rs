@@ -27,6 +27,9 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::ReapsOnATimer, 3),
 ];
 
+/// So many seeds run without the flaw, beside the one that caught it.
+const SOUND_SEEDS: u64 = 3;
+
 /// How many mutants are judged at once.
 const THREADS: usize = 2;
 
@@ -40,11 +43,13 @@ fn judge(mutant: Mutant, meant: &[Check]) -> Option<String> {
     let Some(seed) = (first..SEEDS_MAX).chain(0..first).find(catches) else {
         return Some("it is not caught".to_owned());
     };
-    // The same run without the flaw shows that the flaw was caught, and not the faults that expose it.
-    let mut sound = Options { mutant: None, ..Options::for_mutant(seed, mutant) };
-    sound.setup.config.flaws = Flaws::default();
-    let report = run(sound, Trace::default());
-    (!report.violations.is_empty()).then(|| format!("a sound cluster is blamed too: {report}"))
+    // Runs without the flaw show that the flaw was caught, and not the faults that expose it.
+    (0..SOUND_SEEDS).chain((seed >= SOUND_SEEDS).then_some(seed)).find_map(|seed| {
+        let mut sound = Options { mutant: None, ..Options::for_mutant(seed, mutant) };
+        sound.setup.config.flaws = Flaws::default();
+        let report = run(sound, Trace::default());
+        (!report.violations.is_empty()).then(|| format!("a sound cluster is blamed too: {report}"))
+    })
 }
 
 #[test]

@@ -352,3 +352,18 @@ fn lock(dir: &Path) -> Result<Lock, OpenError> {
     sign().map_err(OpenError::at(&path))?;
     Ok(Lock(file))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lock_is_released_though_a_forked_child_still_has_its_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let held = lock(dir.path()).unwrap();
+        let _inherited = held.0.try_clone().unwrap();
+        assert!(matches!(lock(dir.path()), Err(OpenError::InUse { .. })));
+        drop(held);
+        assert!(lock(dir.path()).is_ok());
+    }
+}
