@@ -42,6 +42,7 @@ impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
     }
 
     /// The entries, by ascending key.
+    #[inline]
     pub fn iter(&self) -> Iter<'_, K, V> {
         self.0.iter().map(|(key, value)| (key, value))
     }
@@ -125,6 +126,7 @@ impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
         self.0.clear();
     }
 
+    #[inline]
     fn position(&self, key: &K) -> Result<usize, usize> {
         self.0.binary_search_by(|(known, _)| known.cmp(key))
     }

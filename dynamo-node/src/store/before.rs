@@ -4,12 +4,10 @@
 //! So the tables that they would take first are read back, and what opening the store reads in any case. Only if something is damaged,
 //! the engine is opened without workers to mend it.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use dynamo_core::durable::Kept;
 use dynamo_core::store::TokenRange;
-use dynamo_core::store::change::leaf_of;
 use fjall::{AbstractTree, PersistMode};
 use lsm_tree::{AnyTree, Config, SequenceNumberCounter, Table};
 use shared::order::InsertAll;
@@ -18,6 +16,7 @@ use super::blocks::{self, Doubtful, Suspect};
 use super::config::StoreConfig;
 use super::engine::{Engine, LEVEL0_TABLES_MAX, due_of};
 use super::layout::{self, Space};
+use super::ledger::Ledger;
 use super::losing;
 use super::{form, restoring};
 
@@ -79,7 +78,7 @@ fn try_mend(database: &Path, config: &StoreConfig) -> fjall::Result<Option<LostB
     let hints = damaged(&engine, Space::Hints)?;
     blocks::take_out(&engine, Space::Hints, &hints, &commit)?;
     let index = damaged(&engine, Space::Index)?;
-    index.iter().try_for_each(|(block, _)| commit(restoring::from_objects(&engine, block)?))?;
+    commit(restoring::from_objects(&engine, &index)?)?;
     blocks::take_out(&engine, Space::Index, &index, &commit)?;
     let objects = damaged(&engine, Space::Objects)?;
     for (block, _) in hints.iter().chain(&index).chain(&objects) {
@@ -94,7 +93,9 @@ fn try_mend(database: &Path, config: &StoreConfig) -> fjall::Result<Option<LostB
     let kept = engine.space(Space::Index).get(layout::KEPT)?;
     let kept = kept.and_then(|row| form::decode_kept(&row));
     let lacking = kept.clone().map(|kept| Kept { lacks_data: true, ..kept });
-    losing::lose(&engine, &objects, &leaves(&engine, &objects)?, lacking.as_ref(), commit)?;
+    // An index that cannot be read is made anew afterwards.
+    let mut ledger = Ledger::read(&engine).unwrap_or_default();
+    losing::lose(&engine, &mut ledger, &objects, lacking.as_ref(), commit)?;
     Ok(Some(LostBefore { arcs: objects.iter().map(|(block, _)| losing::arc_of(block)).collect(), kept }))
 }
 
@@ -107,18 +108,4 @@ fn damaged(engine: &Engine, space: Space) -> fjall::Result<Doubtful> {
         Space::Hints | Space::Index => blocks::look(tree, &suspect)?,
     };
     Ok(blocks::doubtful(tree, damage.blocks)?)
-}
-
-/// The leaves that blocks of objects had a part in, as far as they are not zero.
-fn leaves(engine: &Engine, blocks: &Doubtful) -> fjall::Result<BTreeSet<u32>> {
-    let mut found = BTreeSet::new();
-    for arc in blocks.iter().map(|(block, _)| losing::arc_of(block)) {
-        let keys = layout::leaf_key(leaf_of(arc.first))..=layout::leaf_key(leaf_of(arc.last));
-        for row in engine.space(Space::Index).range(keys) {
-            let key = row.key()?;
-            let leaf = key.strip_prefix(layout::LEAF).and_then(|leaf| leaf.try_into().ok());
-            found.extend(leaf.map(u32::from_be_bytes));
-        }
-    }
-    Ok(found)
 }

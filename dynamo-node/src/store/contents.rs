@@ -9,36 +9,22 @@ use dynamo_core::version::Actor;
 use fjall::{Guard, Slice};
 use shared::id::Boot;
 use shared::token::PartitionId;
-use shared::wire::telemetry::RANGES;
 
 use super::engine::Engine;
 use super::form;
 use super::layout::{self, Space};
-use super::sizes::{RANGES_A_ROW, RangeSize};
+use super::ledger::Ledger;
 use super::tally::Tally;
-use super::tree::Leaves;
 
 /// What the index keeps.
+#[derive(Default)]
 pub(super) struct Index {
     pub(super) kept: Option<Kept>,
-    pub(super) sizes: Box<[RangeSize; RANGES]>,
+    pub(super) ledger: Ledger,
     pub(super) conflicts: u64,
     pub(super) quarantined: u64,
     pub(super) epochs: BTreeMap<PartitionId, ReapEpoch>,
     pub(super) actors: Vec<Actor>,
-}
-
-impl Default for Index {
-    fn default() -> Self {
-        Self {
-            kept: None,
-            sizes: Box::new([RangeSize::default(); RANGES]),
-            conflicts: 0,
-            quarantined: 0,
-            epochs: BTreeMap::new(),
-            actors: Vec::new(),
-        }
-    }
 }
 
 /// How many starts the database has counted; `None`: none yet.
@@ -49,35 +35,32 @@ pub(super) fn counted(engine: &Engine) -> Result<Option<Boot>, String> {
 }
 
 /// Reads the index, but for what could be reaped: there may be much of it, and nothing has to be known of it.
-pub(super) fn read_index(engine: &Engine, leaves: &Leaves) -> Result<Index, String> {
-    let mut index = Index::default();
-    let space = engine.space(Space::Index);
-    let before = space.range::<&[u8], _>(..layout::GARBAGE);
-    let behind = match layout::beyond(layout::GARBAGE) {
-        Bound::Excluded(end) => space.range(end..),
-        Bound::Included(_) | Bound::Unbounded => space.range::<&[u8], _>(layout::GARBAGE..),
-    };
-    for guard in before.chain(behind) {
-        let (key, value) = guard.into_inner().map_err(|error| error.to_string())?;
-        let read = index.take(&key, &value, leaves);
-        read.ok_or_else(|| format!("the index has a damaged row, `{}`", key.escape_ascii()))?;
+pub(super) fn read_index(engine: &Engine) -> Result<Index, String> {
+    let mut index = Index { ledger: Ledger::read(engine)?, ..Index::default() };
+    // Whatever lies between the kinds that are passed over.
+    let passed_over = [layout::GARBAGE, layout::LEAF, layout::RANGE, layout::LEDGER];
+    let begins = passed_over.map(|kind| match layout::beyond(kind) {
+        Bound::Excluded(end) => Bound::Included(end),
+        other => other,
+    });
+    let ends = passed_over.map(|kind| Bound::Excluded(kind.to_vec()));
+    for keys in [Bound::Unbounded].into_iter().chain(begins).zip(ends.into_iter().chain([Bound::Unbounded])) {
+        for guard in engine.space(Space::Index).range(keys) {
+            let (key, value) = guard.into_inner().map_err(|error| error.to_string())?;
+            let read = index.take(&key, &value);
+            read.ok_or_else(|| format!("the index has a damaged row, `{}`", key.escape_ascii()))?;
+        }
     }
     Ok(index)
 }
 
 impl Index {
     /// Takes in one row; `None`: it is none that was ever written.
-    fn take(&mut self, key: &[u8], value: &[u8], leaves: &Leaves) -> Option<()> {
+    fn take(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
         if key == layout::BOOT {
             // It was read before.
         } else if key == layout::KEPT {
             self.kept = Some(form::decode_kept(value)?);
-        } else if let Some(leaf) = key.strip_prefix(layout::LEAF) {
-            let leaf = u32::from_be_bytes(leaf.try_into().ok()?);
-            leaves.add(leaf, u128::from_be_bytes(value.try_into().ok()?));
-        } else if let Some(range) = key.strip_prefix(layout::RANGE) {
-            let (row, sizes) = form::decode_ranges(range, value)?;
-            self.sizes.chunks_mut(RANGES_A_ROW).nth(usize::from(row))?.copy_from_slice(&sizes);
         } else if key.starts_with(layout::ACTOR) {
             self.actors.push(form::decode_actor(value)?);
         } else if let Some(partition) = key.strip_prefix(layout::EPOCH) {

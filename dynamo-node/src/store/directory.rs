@@ -81,6 +81,11 @@ impl Directory {
         Ok(())
     }
 
+    /// The protocol that it takes to read what is there.
+    pub(super) fn protocol(&self) -> Protocol {
+        Protocol::numbered(self.protocol.load(Relaxed))
+    }
+
     /// Where the database lies.
     pub(super) fn database(&self) -> PathBuf {
         self.path.join("db")

@@ -1,4 +1,4 @@
-//! Lane: one thread that reads, merges and applies, one operation after the other (rule P2).
+//! Lane: reads, merges and applies, one operation after the other (rule P2). `backlog` says on which thread.
 //!
 //! It never waits for the disk to sync: what it applied goes into its overlay, where reads see it at once, and on to
 //! the writer. What it refuses (no room) it refuses before anything is changed.
@@ -8,7 +8,7 @@
 //! It stands still while damage is mended: a thread of its own changes then what all lanes read (`mending`).
 
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::mpsc::{Receiver, SendError, Sender};
+use std::sync::mpsc::{SendError, Sender};
 use std::sync::{Arc, RwLockReadGuard};
 
 use dynamo_core::durable::Kept;
@@ -46,7 +46,6 @@ pub(super) enum Task {
 /// A lane's own things.
 pub(super) struct Lane {
     pub(super) inner: Arc<Inner>,
-    pub(super) tasks: Receiver<Vec<Task>>,
     pub(super) writer: Sender<Vec<Job>>,
     pub(super) minters: Minters,
     /// What came of tasks, and what is to be written of them, until it is handed on.
@@ -64,37 +63,32 @@ const TOLD_MAX: usize = 32;
 type Done = Result<(Option<Outcome>, Vec<Change>), StoreFailure>;
 
 impl Lane {
-    /// Works until nobody can give it anything to do any more.
-    pub(super) fn work(mut self) {
-        let inner = Arc::clone(&self.inner);
-        while let Ok(tasks) = self.tasks.recv() {
-            // Until everything is handed on: whoever mends waits for the writer to have written it.
-            let mut at_work = self.begin(&inner);
-            for task in tasks {
-                if self.told.len() >= TOLD_MAX || task.may_take_long() {
-                    self.hand_on();
-                }
-                at_work = match inner.poison.reason() {
-                    Some(reason) => {
-                        self.fail(task.ticket(), StoreFailure::Broken(reason));
-                        at_work
-                    }
-                    None => self.work_on(&inner, task, at_work),
-                };
+    /// Runs tasks. `at_work` keeps away whoever mends until everything is handed on, since they wait for the writer to have written it.
+    pub(super) fn run<'a>(
+        &mut self,
+        inner: &'a Inner,
+        mut at_work: RwLockReadGuard<'a, ()>,
+        tasks: Vec<Task>,
+    ) {
+        self.notice_losses();
+        for task in tasks {
+            if self.told.len() >= TOLD_MAX || task.may_take_long() {
+                self.hand_on();
             }
-            self.hand_on();
+            match inner.poison.reason() {
+                Some(reason) => self.fail(task.ticket(), StoreFailure::Broken(reason)),
+                None => at_work = self.work_on(inner, task, at_work),
+            }
         }
+        self.hand_on();
     }
 
-    /// Keeps those away who mend.
-    fn begin<'a>(&mut self, inner: &'a Inner) -> RwLockReadGuard<'a, ()> {
-        let at_work = inner.mending.at_work();
-        if self.losses != inner.mending.losses() {
-            // What was minted for may have been among what was lost (rule P1).
-            self.losses = inner.mending.losses();
+    /// What was minted for may have been among what was lost (rule P1).
+    fn notice_losses(&mut self) {
+        let losses = self.inner.mending.losses();
+        if std::mem::replace(&mut self.losses, losses) != losses {
             self.minters.clear();
         }
-        at_work
     }
 
     fn work_on<'a>(
@@ -146,7 +140,8 @@ impl Lane {
                     self.hand_on();
                     drop(at_work);
                     let was_mended = inner.mending.await_looks();
-                    at_work = self.begin(inner);
+                    at_work = inner.mending.at_work();
+                    self.notice_losses();
                     if was_mended {
                         found = answer(&query, &LaneView::new(inner));
                     }

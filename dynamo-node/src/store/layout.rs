@@ -11,6 +11,7 @@
 //! | `index` | `e`, partition 4 | the partition's reap epoch, 8, and whether there were leftovers, 1 |
 //! | `index` | `a`, sequence 4 | an actor that release 0.1 drew, only read: partition 4, actor 8, start 8 |
 //! | `index` | `r`, range 1 | how many records a range of the ring holds, 8, and how many bytes they have, 8 |
+//! | `index` | `t`, place 2 | from format 5 on: an entry of the `ledger`, which holds over `l` and `r` |
 //! | `index` | `m`, name | what there is one of: the start, the declared state |
 //!
 //! Few keyspaces, since each costs a file set and a flush of its own. Numbers are big-endian, so that rows lie in the
@@ -54,6 +55,7 @@ pub(super) const QUARANTINE: &[u8] = b"s";
 pub(super) const EPOCH: &[u8] = b"e";
 pub(super) const ACTOR: &[u8] = b"a";
 pub(super) const RANGE: &[u8] = b"r";
+pub(super) const LEDGER: &[u8] = b"t";
 
 /// What there is one of.
 pub(super) const BOOT: &[u8] = b"mboot";
@@ -106,6 +108,16 @@ pub(super) fn leaf_key(leaf: u32) -> Vec<u8> {
 /// The key of the sizes of some neighbouring ranges.
 pub(super) fn ranges_key(row: u8) -> Vec<u8> {
     [RANGE, &[row]].concat()
+}
+
+/// The key of a place in the ledger.
+pub(super) fn ledger_key(place: u16) -> Vec<u8> {
+    [LEDGER, &place.to_be_bytes()].concat()
+}
+
+/// All keys of one kind in the index.
+pub(super) fn keys_of(kind: &[u8]) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
+    (Bound::Included(kind.to_vec()), beyond(kind))
 }
 
 /// The key of a row under a prefix.

@@ -16,8 +16,9 @@ use super::blocks::{self, Doubtful, Suspect, Unreadable};
 use super::completion::Completion;
 use super::engine::{Engine, Rows};
 use super::layout::{self, Space};
+use super::ledger::Ledger;
 use super::recent::Recent;
-use super::sizes::{Growth, RANGES_A_ROW};
+use super::sizes::Growth;
 use super::survey::{self, Survey};
 use super::{Inner, form};
 
@@ -42,17 +43,19 @@ pub(super) fn kept_row(kept: &Kept) -> ((Space, Slice), Option<Slice>) {
     ((Space::Index, Slice::from(layout::KEPT)), Some(Slice::from(row)))
 }
 
-/// Takes blocks of objects out, and says what the leaves are then that are not zero. `leaves`: those that were not before; `lacking`:
-/// what the node keeps of itself, with the word that it lacks data.
+/// Takes blocks of objects out, and says what the leaves are then that are not zero. `lacking`: what the node keeps of itself, with the
+/// word that it lacks data.
 pub(super) fn lose(
     engine: &Engine,
+    ledger: &mut Ledger,
     blocks: &Doubtful,
-    leaves: &BTreeSet<u32>,
     lacking: Option<&Kept>,
     commit: impl Fn(Rows) -> fjall::Result<()>,
 ) -> fjall::Result<BTreeMap<u32, u128>> {
-    let zero = leaves.iter().map(|&leaf| survey::leaf_row(leaf, 0));
-    commit(zero.chain(lacking.map(kept_row)).insert_all())?;
+    let zero: Vec<_> = touched(ledger, blocks).into_iter().map(|leaf| (leaf, 0)).collect();
+    let mut rows = ledger.change(&zero, &[]);
+    rows.extend(lacking.map(kept_row));
+    commit(rows)?;
     blocks::take_out(engine, Space::Objects, blocks, &commit)?;
     let (mut rows, mut sums) = (Rows::new(), BTreeMap::new());
     for (block, _) in blocks {
@@ -61,9 +64,16 @@ pub(super) fn lose(
         rows.extend(survey::places(engine, arc)?);
         sums.extend(survey::count(engine, survey::whole_leaves(arc))?.leaves);
     }
-    rows.extend(sums.iter().map(|(&leaf, &sum)| survey::leaf_row(leaf, sum)));
+    rows.extend(ledger.change(&sums.iter().map(|(&leaf, &sum)| (leaf, sum)).collect::<Vec<_>>(), &[]));
     commit(rows)?;
     Ok(sums)
+}
+
+/// The leaves that blocks of objects had a part in, as far as they are not zero.
+fn touched(ledger: &Ledger, blocks: &Doubtful) -> BTreeSet<u32> {
+    let arcs = blocks.iter().map(|(block, _)| arc_of(block));
+    let leaves = arcs.flat_map(|arc| leaf_of(arc.first)..=leaf_of(arc.last));
+    leaves.filter(|&leaf| ledger.leaves().get(leaf as usize).is_some_and(|&sum| sum != 0)).insert_all()
 }
 
 impl Inner {
@@ -75,13 +85,11 @@ impl Inner {
             // Whatever comes of the rest: what is read from now on is read without it.
             (self.complete)(vec![Completion::Lost(arc_of(block))]);
         }
-        let touched = blocks.iter().map(|(block, _)| arc_of(block));
-        let touched = touched.flat_map(|arc| leaf_of(arc.first)..=leaf_of(arc.last));
-        let leaves: BTreeSet<u32> = touched.filter(|&leaf| self.leaves.get(leaf) != 0).insert_all();
-        for &leaf in &leaves {
+        for leaf in touched(&self.ledger(), blocks) {
             self.leaves.add(leaf, 0_u128.wrapping_sub(self.leaves.get(leaf)));
         }
-        let sums = lose(&self.engine, blocks, &leaves, lacking.as_ref(), |rows| self.commit_synced(rows))?;
+        let commit = |rows| self.commit_synced(rows);
+        let sums = lose(&self.engine, &mut self.ledger(), blocks, lacking.as_ref(), commit)?;
         for (leaf, sum) in sums {
             self.leaves.add(leaf, sum);
         }
@@ -113,18 +121,10 @@ impl Inner {
             let Some(left) = left_bytes.checked_sub(size.bytes) else { break };
             left_bytes = left;
             let Survey { size: is, .. } = survey::count(&self.engine, survey::arc_of_range(range))?;
-            let growth = Growth::between(range, size, is);
-            self.sizes.grow(growth);
-            self.mending.grow(growth);
+            self.sizes.grow(Growth::between(range, size, is));
+            let rows = self.ledger().change(&[], &[(range, is)]);
+            self.commit_synced(rows)?;
         }
-        self.commit_synced(self.size_rows())
-    }
-
-    /// The sizes of all ranges, as they lie on the disk.
-    pub(super) fn size_rows(&self) -> Rows {
-        let sizes = self.sizes.by_range();
-        let rows = (0..).zip(sizes.chunks(RANGES_A_ROW).map(form::encode_ranges));
-        rows.map(|(row, sizes)| ((Space::Index, layout::ranges_key(row).into()), Some(sizes.into())))
-            .insert_all()
+        Ok(())
     }
 }

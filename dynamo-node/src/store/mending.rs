@@ -20,7 +20,6 @@ use super::engine::Rows;
 use super::files;
 use super::layout::{self, Space};
 use super::losing;
-use super::sizes::{Growth, Growths};
 use super::survey;
 
 /// How soon it is looked again whether the writer has written everything: so rarely that it need not tell anybody after each batch.
@@ -39,8 +38,6 @@ pub(super) struct Mending {
     /// How often something damaged was taken out or written anew.
     mends: AtomicU64,
     notes: Mutex<Notes>,
-    /// By how much sizes were found to be wrong, for the writer.
-    growths: Mutex<Growths>,
 }
 
 #[derive(Default)]
@@ -71,7 +68,6 @@ impl Mending {
             losses: AtomicU64::new(0),
             mends: AtomicU64::new(0),
             notes: Mutex::new(Notes { kept, is_counted, has_lost }),
-            growths: Mutex::default(),
         }
     }
 
@@ -86,6 +82,11 @@ impl Mending {
     /// For a lane, while it does something.
     pub(super) fn at_work(&self) -> RwLockReadGuard<'_, ()> {
         self.lanes.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The same, unless lanes have to stand still.
+    pub(super) fn try_at_work(&self) -> Option<RwLockReadGuard<'_, ()>> {
+        self.lanes.try_read().ok()
     }
 
     /// Whether the writer has to write what it has, however full memtables are: no merge can make room for them before it did.
@@ -164,16 +165,6 @@ impl Mending {
     pub(super) fn kept(&self) -> (Option<Kept>, bool) {
         let notes = self.notes();
         (notes.kept.clone(), notes.is_counted)
-    }
-
-    /// A size was found to be another.
-    pub(super) fn grow(&self, growth: Growth) {
-        self.growths.lock().unwrap_or_else(PoisonError::into_inner).add(growth);
-    }
-
-    /// What the writer has to add to the sizes that it writes.
-    pub(super) fn take_growths(&self) -> Growths {
-        std::mem::take(&mut self.growths.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
@@ -267,7 +258,7 @@ impl Inner {
                 "what it kept for absent owners is on the others that were written to"
             }
             Space::Index => {
-                blocks.iter().try_for_each(|(block, _)| self.restore(block))?;
+                self.restore(blocks)?;
                 take_out()?;
                 self.recount_places()?;
                 "what was in it was written anew"

@@ -7,10 +7,11 @@
 //! ```
 //!
 //! What an operation does is decided by the core's pure functions ([`dynamo_core::store`]); here is where rows lie
-//! (`layout`, `form`), who runs them (`lane`), how they reach the disk (`writer`), and what the storage engine must be
+//! (`layout`, `form`), who runs them (`lane`, `backlog`), how they reach the disk (`writer`), and what the storage engine must be
 //! kept from doing, and to doing (`engine`, `upkeep`, `merging`, `reclaim`, `journals`, `keyspaces`). What cannot be read is taken out
 //! (`mending`). Nothing here retries a write, and nothing hides that it failed.
 
+mod backlog;
 mod before;
 mod blocks;
 mod completion;
@@ -31,6 +32,7 @@ mod journals;
 mod keyspaces;
 mod lane;
 mod layout;
+mod ledger;
 mod listing;
 mod losing;
 mod losses;
@@ -67,7 +69,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::Sender;
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::thread::JoinHandle;
 
 use dynamo_core::durable::Durable;
@@ -83,10 +85,12 @@ pub use config::StoreConfig;
 pub use error::OpenError;
 pub use sizes::RangeSize;
 
+use backlog::Backlog;
 use directory::Directory;
 use engine::Engine;
 use epochs::Epochs;
 use lane::Task;
+use ledger::Ledger;
 use mending::Mending;
 use merging::Merging;
 use overlay::Overlay;
@@ -95,6 +99,7 @@ use recent::Recent;
 use sizes::Sizes;
 use tally::Tally;
 use tree::Leaves;
+use writer::Job;
 
 /// How many times their limit memtables may grow to while the disk is behind.
 const MEMTABLES_MAX: u64 = 3;
@@ -111,9 +116,11 @@ pub struct Opened {
 /// The node's store. Dropping it closes it.
 pub struct Store {
     inner: Arc<Inner>,
-    /// One for each lane. Lanes end when these are dropped, the writer when the lanes have, upkeep when the
+    /// One for each lane. Lanes end when these are closed, the writer when the lanes have, upkeep when the
     /// writer has, reclaim when upkeep has.
-    lanes: Vec<Sender<Vec<Task>>>,
+    backlogs: Vec<Arc<Backlog>>,
+    /// Wakes the writer; `None` while the store closes.
+    writer: Option<Sender<Vec<Job>>>,
     threads: Vec<JoinHandle<()>>,
 }
 
@@ -140,6 +147,7 @@ struct Inner {
     leaves: Leaves,
     epochs: Epochs,
     sizes: Sizes,
+    ledger: Mutex<Ledger>,
     tally: Tally,
     mending: Mending,
     merging: Merging,
@@ -177,16 +185,20 @@ impl Store {
     /// Hands operations over, each lane's together: a thread that is woken for each costs more than what it is woken for. Returns at once; all
     /// else is told by completions.
     pub fn submit(&self, ops: impl IntoIterator<Item = (Ticket, StoreOp)>) {
-        let mut tasks: Vec<Vec<Task>> = self.lanes.iter().map(|_| Vec::new()).collect();
+        let mut tasks: Vec<Vec<Task>> = self.backlogs.iter().map(|_| Vec::new()).collect();
         for (ticket, op) in ops {
             let (token, task) = task_of(ticket, op);
             if let Some(tasks) = tasks.get_mut(self.inner.lane_of(token)) {
                 tasks.push(task);
             }
         }
-        for (lane, tasks) in self.lanes.iter().zip(tasks).filter(|(_, tasks)| !tasks.is_empty()) {
-            // A lane that is gone has panicked, which was told as `Poisoned`: the process is about to leave.
-            _ = lane.send(tasks);
+        let mut wakes_writer = false;
+        for (backlog, tasks) in self.backlogs.iter().zip(tasks).filter(|(_, tasks)| !tasks.is_empty()) {
+            wakes_writer |= backlog.add(tasks);
+        }
+        if let Some(writer) = self.writer.as_ref().filter(|_| wakes_writer) {
+            // A writer that is gone has failed, which was told as `Poisoned`: the process is about to leave.
+            _ = writer.send(Vec::new());
         }
     }
 
@@ -257,7 +269,8 @@ impl Store {
 impl Drop for Store {
     fn drop(&mut self) {
         self.pace_merges(100);
-        self.lanes.clear();
+        self.writer = None;
+        self.backlogs.iter().for_each(|backlog| backlog.close());
         for thread in self.threads.drain(..) {
             // A thread that panicked was told as `Poisoned`.
             _ = thread.join();
@@ -271,6 +284,11 @@ impl Drop for Store {
 }
 
 impl Inner {
+    /// For the writer, and for whoever mends while it has nothing to write.
+    fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Why nothing is written, if the disk is at its low-water mark, or has too little room for tables to be merged.
     fn disk_refusal(&self) -> Option<String> {
         let mark = self.config.disk_free_bytes_min;

@@ -4,15 +4,15 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{channel, sync_channel};
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, Mutex, RwLock};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use dynamo_core::durable::{Durable, Recovery};
 use dynamo_core::store::op::Minters;
 use shared::id::{ClusterId, NodeId};
-use shared::wire::telemetry::RANGES;
 
+use super::backlog::Backlog;
 use super::completion::Complete;
 use super::config::StoreConfig;
 use super::directory::Directory;
@@ -27,9 +27,9 @@ use super::recent::Recent;
 use super::reclaim::Reclaim;
 use super::recovery::Recovered;
 use super::reserve::Reserve;
-use super::sizes::{RangeSize, Sizes};
+use super::sizes::Sizes;
 use super::staged::Staged;
-use super::tree::RUNS;
+use super::tree::{Leaves, RUNS};
 use super::upkeep::{Upkeep, free_bytes};
 use super::writer::Writer;
 use super::{Inner, Opened, Store};
@@ -46,7 +46,7 @@ pub(super) fn open(
         Reserve::of(dir).open_up(free).map_err(OpenError::at(dir))?;
     }
     let directory = Directory::take(dir, cluster, node)?;
-    let Recovered { engine, has_replayed, recovery, boot, leaves, mut tally, mut index } =
+    let Recovered { engine, has_replayed, recovery, boot, mut tally, mut index } =
         Recovered::from(&directory, &config)?;
 
     let on_disk = index.kept.clone();
@@ -66,9 +66,10 @@ pub(super) fn open(
         boot,
         overlays: (0..lanes).map(|_| RwLock::new(Overlay::default())).collect(),
         recent: (0..lanes).map(|_| Recent::new(recent_bytes_max)).collect(),
-        leaves,
+        leaves: Leaves::new(index.ledger.leaves()),
         epochs: Epochs::new(index.epochs),
-        sizes: Sizes::new(&index.sizes),
+        sizes: Sizes::new(index.ledger.sizes()),
+        ledger: Mutex::new(index.ledger),
         tally,
         mending: Mending::new(on_disk, recovery != Recovery::LostData, has_lost),
         merging: Merging::default(),
@@ -79,33 +80,34 @@ pub(super) fn open(
     });
     inner.look_at_disk();
     inner.tell_earlier_losses();
-    let store = start(&inner, index.sizes).map_err(OpenError::at(dir))?;
+    let store = start(&inner).map_err(OpenError::at(dir))?;
     Ok(Opened { store, durable })
 }
 
 /// Starts the store's threads.
-fn start(inner: &Arc<Inner>, sizes: Box<[RangeSize; RANGES]>) -> io::Result<Store> {
-    let mut store = Store { inner: Arc::clone(inner), lanes: Vec::new(), threads: Vec::new() };
+fn start(inner: &Arc<Inner>) -> io::Result<Store> {
     let (to_writer, jobs) = channel();
     let (to_upkeep, wakes) = sync_channel(1);
+    let (backlogs, threads) = (Vec::new(), Vec::new());
+    let mut store = Store { inner: Arc::clone(inner), backlogs, writer: Some(to_writer.clone()), threads };
     for number in 0..inner.overlays.len() {
-        let (to_lane, tasks) = channel();
         let (inner, writer) = (Arc::clone(inner), to_writer.clone());
-        let (minters, told, jobs) = (Minters::new(), Vec::new(), Vec::new());
-        let lane =
-            Lane { inner, tasks, writer, minters, told, staged: Staged::new(number, 0), jobs, losses: 0 };
-        store.lanes.push(to_lane);
-        store.threads.push(spawn(&store.inner, format!("store-lane-{number}"), move || lane.work())?);
+        let (minters, told, jobs, staged) = (Minters::new(), Vec::new(), Vec::new(), Staged::new(number, 0));
+        let lane = Lane { inner: Arc::clone(&inner), writer, minters, told, staged, jobs, losses: 0 };
+        let backlog = Arc::new(Backlog::new(lane));
+        store.backlogs.push(Arc::clone(&backlog));
+        let work = move || backlog.work(&inner);
+        store.threads.push(spawn(&store.inner, format!("store-lane-{number}"), work)?);
     }
     let writer = Writer {
         inner: Arc::clone(inner),
         jobs,
+        backlogs: store.backlogs.clone(),
         upkeep: to_upkeep,
-        sizes,
         sync_interval: Duration::from_millis(inner.config.sync_interval_ms),
         unsynced_since: None,
         bytes_since_upkeep: 0,
-        shared_sync: Duration::ZERO,
+        shared_sync: None,
     };
     store.threads.push(spawn(inner, "store-writer".to_owned(), move || writer.work())?);
     let (to_reclaim, closing) = sync_channel(1);

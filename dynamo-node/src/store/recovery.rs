@@ -22,7 +22,6 @@ use super::layout::{self, Space};
 use super::losses::{Extent, Losses};
 use super::reindex::{derive, readable, stands_for_missing};
 use super::tally::Tally;
-use super::tree::Leaves;
 use super::witness::{Seen, checksum, last_batch, last_in_tables};
 
 /// A database that is open, and what it holds.
@@ -32,7 +31,6 @@ pub(super) struct Recovered {
     pub(super) has_replayed: bool,
     pub(super) recovery: Recovery,
     pub(super) boot: Boot,
-    pub(super) leaves: Leaves,
     pub(super) tally: Tally,
     pub(super) index: Index,
 }
@@ -61,8 +59,8 @@ impl Recovered {
         let (engine, counted) = with_index(directory, config, engine, &mut losses)?;
 
         let mut recovery = recovery(noted, counted, losses.extent());
-        let (leaves, tally) = (Leaves::empty(), Tally::default());
-        let mut index = read_index(&engine, &leaves).map_err(|reason| directory.unreadable(reason))?;
+        let tally = Tally::default();
+        let mut index = read_index(&engine).map_err(|reason| directory.unreadable(reason))?;
         if recovery == Recovery::LostData {
             // Without its cluster a node that has all its records could serve none, and nobody may be there to tell it.
             index.kept = index.kept.or_else(|| directory.kept());
@@ -84,7 +82,7 @@ impl Recovered {
         directory.bear_witness(Seen { start: boot, journal, synced })?;
         directory.note_place()?;
         directory.forget_loss()?;
-        Ok(Self { engine, has_replayed, recovery, boot, leaves, tally, index })
+        Ok(Self { engine, has_replayed, recovery, boot, tally, index })
     }
 }
 
@@ -197,7 +195,7 @@ fn with_index(
     losses: &mut Losses<'_>,
 ) -> Result<(Engine, Option<Boot>), OpenError> {
     let unreadable = |reason| directory.unreadable(reason);
-    let engine = match read_index(&engine, &Leaves::empty()) {
+    let engine = match read_index(&engine) {
         Ok(index) => {
             if stands_for_missing(&engine, &index) {
                 losses.add(Extent::Rows, "there are fewer records than were counted")?;

@@ -24,7 +24,7 @@ const MEMTABLE_BYTES: u64 = 64 * 1024 * 1024;
 /// Whether the index counts more records than there are rows, by the engine's own count, which is never too low.
 pub(super) fn stands_for_missing(engine: &Engine, index: &Index) -> bool {
     let rows = engine.space(Space::Objects).approximate_len() as u64;
-    RangeSize::sum(&*index.sizes).records > rows
+    RangeSize::sum(index.ledger.sizes()).records > rows
 }
 
 /// What can be read of an index that cannot be read to its end, but for what is derived: from both sides, up to the damage.
@@ -44,7 +44,7 @@ pub(super) fn readable(engine: &Engine) -> Rows {
 pub(super) fn derive(engine: &Engine, forgets_epochs: bool) -> Result<(), String> {
     tracing::info!("the index is made anew from the records");
     let mut writing = Writing { engine, rows: Rows::new() };
-    let kinds = [layout::LEAF, layout::CONFLICT, layout::GARBAGE, layout::RANGE];
+    let kinds = [layout::LEAF, layout::CONFLICT, layout::GARBAGE, layout::RANGE, layout::LEDGER];
     for prefix in kinds.into_iter().chain(forgets_epochs.then_some(layout::EPOCH)) {
         for row in engine.space(Space::Index).prefix(prefix) {
             writing.put(row.key().map_err(|error| error.to_string())?.to_vec(), None)?;

@@ -1,15 +1,15 @@
 //! Sizes: how many records there are and how many bytes they have, by 256 equal ranges of the ring.
 //!
-//! Exact, and never counted by a scan: each batch carries the rows of the ranges that it changes, eight of them at most. In
-//! memory they are as of what was applied, on the disk as of what was committed.
+//! Exact, and never counted by a scan: each batch carries the ranges that it changes. Here they are as of what was applied, in the
+//! `ledger` as of what was committed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use shared::token::Token;
 use shared::wire::telemetry::{RANGES, range_of};
 
-/// How many neighbouring ranges share a row: 512 bytes. A row for each range would be nearly as many rows as a batch has
+/// How many neighbouring ranges share a row of format 4: 512 bytes. A row for each range would be nearly as many rows as a batch has
 /// objects, and each costs the writer as much; one row for all of them would weigh more than most objects.
 pub(super) const RANGES_A_ROW: usize = 32;
 
@@ -94,27 +94,17 @@ impl Growths {
         *bytes += growth.bytes;
     }
 
-    /// Adds what others add up to.
-    pub(super) fn join(&mut self, others: Self) {
-        for (range, (records, bytes)) in others.0 {
-            self.add(Growth { range, records, bytes });
-        }
-    }
-
-    /// Changes what was committed, and says what each changed row is now.
-    pub(super) fn commit(self, committed: &mut [RangeSize; RANGES]) -> Vec<(u8, &[RangeSize])> {
-        let mut changed = BTreeSet::new();
-        for (range, (records, bytes)) in self.0 {
-            let Some(size) = committed.get_mut(usize::from(range)) else { continue };
-            let before = *size;
-            size.records = size.records.wrapping_add_signed(records);
-            size.bytes = size.bytes.wrapping_add_signed(bytes);
-            if *size != before {
-                changed.insert(usize::from(range) / RANGES_A_ROW);
-            }
-        }
-        let rows = (0_u8..).zip(committed.chunks(RANGES_A_ROW));
-        rows.filter(|(row, _)| changed.contains(&usize::from(*row))).collect()
+    /// The ranges that are not as they were committed, and what they are now.
+    pub(super) fn changed(self, committed: &[RangeSize; RANGES]) -> Vec<(u8, RangeSize)> {
+        let grown = |(range, (records, bytes))| {
+            let RangeSize { records: had, bytes: took } = committed.get(usize::from(range))?;
+            let size = RangeSize {
+                records: had.wrapping_add_signed(records),
+                bytes: took.wrapping_add_signed(bytes),
+            };
+            Some((range, size))
+        };
+        self.0.into_iter().filter(|(_, growth)| *growth != (0, 0)).filter_map(grown).collect()
     }
 }
 
@@ -142,8 +132,8 @@ mod tests {
             batch.add(growth);
         }
         let front = RangeSize { records: 2, bytes: 9 };
-        let changed: Vec<u8> = batch.commit(&mut committed).iter().map(|(row, _)| *row).collect();
-        assert_eq!((changed, committed[0]), (vec![0], front), "the other is as it was");
+        assert_eq!(batch.changed(&committed), [(0, front)], "the other is as it was");
+        committed[0] = front;
         assert_eq!(sizes.by_range(), committed);
         assert_eq!(RangeSize::sum(&committed), front);
     }

@@ -14,7 +14,6 @@ use super::form;
 use super::layout::{self, Space};
 use super::overlay::{LaidHint, LaidObject, Last, Overlay, Touched};
 use super::sizes::Growth;
-use super::survey::leaf_row;
 use super::tally::count;
 use super::view::Met;
 
@@ -28,6 +27,8 @@ pub(super) struct Staged {
     pub(super) rows: Vec<((Space, Slice), Option<Slice>)>,
     /// What is to be dropped from the overlay once it is committed.
     pub(super) touched: Vec<Touched>,
+    /// What leaves have become.
+    pub(super) leaves: Vec<(u32, u128)>,
     /// How the sizes change.
     pub(super) growths: Vec<Growth>,
     /// Whether one is the last step of a sweep: what it leaves is to be flushed, so that the space comes back.
@@ -72,7 +73,7 @@ impl Inner {
             }
             Change::Leaf { leaf, delta } => {
                 let sum = self.leaves.add(leaf, delta);
-                staged.rows.push(leaf_row(leaf, sum));
+                staged.leaves.push((leaf, sum));
             }
             Change::Conflict { row, note } => {
                 count(&self.tally.conflicts, self.is_conflict(&row, met), note.is_some());

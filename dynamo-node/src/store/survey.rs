@@ -54,12 +54,6 @@ pub(super) fn count(engine: &Engine, arc: TokenRange) -> fjall::Result<Survey> {
     Ok(survey)
 }
 
-/// A leaf as it lies on the disk: one without a row is zero.
-pub(super) fn leaf_row(leaf: u32, sum: u128) -> ((Space, Slice), Option<Slice>) {
-    let sum = (sum != 0).then(|| Slice::from(sum.to_be_bytes()));
-    ((Space::Index, Slice::from(layout::leaf_key(leaf))), sum)
-}
-
 /// Takes away the places that objects of an arc have in the indexes of conflicts and of garbage.
 pub(super) fn stale_places(engine: &Engine, arc: TokenRange) -> fjall::Result<Rows> {
     let mut rows = Rows::new();
@@ -139,7 +133,6 @@ pub(super) fn arc_of_range(range: u8) -> TokenRange {
 
 /// How many rows of a kind the index has.
 pub(super) fn count_kind(engine: &Engine, kind: &[u8]) -> fjall::Result<u64> {
-    let keys = (Bound::Included(kind.to_vec()), layout::beyond(kind));
-    let rows = engine.space(Space::Index).range(keys);
+    let rows = engine.space(Space::Index).range(layout::keys_of(kind));
     rows.map(|guard| guard.key().map(|_| 1)).sum()
 }

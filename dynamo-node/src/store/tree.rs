@@ -1,7 +1,7 @@
 //! The Merkle leaves (rule P15), all of them in memory: 2^18 sums are 4 MiB.
 //!
-//! A lane adds to the leaves of its own rows, so that the row of a changed leaf is written blind, with its new value,
-//! in the object's batch. Any thread may read. Inner nodes are not kept: a root is the sum of its leaves.
+//! A lane adds to the leaves of its own rows, and the new value goes into the `ledger` with the
+//! object's batch. Any thread may read. Inner nodes are not kept: a root is the sum of its leaves.
 
 use std::sync::{PoisonError, RwLock};
 
@@ -19,6 +19,11 @@ impl Leaves {
     /// All zero: nothing is stored.
     pub(super) fn empty() -> Self {
         Self((0..RUNS).map(|_| RwLock::new(vec![0; RUN_LEAVES].into())).collect())
+    }
+
+    /// As they were committed.
+    pub(super) fn new(committed: &[u128]) -> Self {
+        Self(committed.chunks(RUN_LEAVES).map(|run| RwLock::new(run.into())).collect())
     }
 
     /// The value of a leaf; zero if there is no such leaf.

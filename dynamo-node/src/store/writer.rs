@@ -20,15 +20,15 @@ use fjall::{PersistMode, Slice};
 use shared::id::Boot;
 use shared::level::Durability;
 use shared::wire::Protocol;
-use shared::wire::telemetry::RANGES;
 
 use super::Inner;
+use super::backlog::{Backlog, WriterComes};
 use super::completion::Completion;
 use super::engine::Rows;
 use super::form;
 use super::layout::{self, Space};
 use super::overlay::Touched;
-use super::sizes::{Growths, RangeSize};
+use super::sizes::Growths;
 use super::staged::Staged;
 
 /// Most operations in a batch: at some microseconds each, more would only make the first of them wait.
@@ -66,16 +66,16 @@ impl Job {
 pub(super) struct Writer {
     pub(super) inner: Arc<Inner>,
     pub(super) jobs: Receiver<Vec<Job>>,
+    /// Of each lane. The writer runs their writes itself where it can.
+    pub(super) backlogs: Vec<Arc<Backlog>>,
     /// Wakes the thread that seals memtables.
     pub(super) upkeep: SyncSender<()>,
-    /// How much there is in each range, as committed.
-    pub(super) sizes: Box<[RangeSize; RANGES]>,
     pub(super) sync_interval: Duration,
     /// When the oldest commit was made that is not synced.
     pub(super) unsynced_since: Option<Instant>,
     pub(super) bytes_since_upkeep: u64,
     /// How long the last batch took, if several writes shared its sync.
-    pub(super) shared_sync: Duration,
+    pub(super) shared_sync: Option<Duration>,
 }
 
 /// What goes to the journal at once.
@@ -85,6 +85,7 @@ struct Batch {
     bytes: usize,
     waiting: Vec<(Ticket, Durability)>,
     settled: BTreeMap<usize, Settled>,
+    leaves: Vec<(u32, u128)>,
     growths: Growths,
     ends_sweep: bool,
     /// What it takes to read all of it.
@@ -105,23 +106,35 @@ impl Writer {
         if let Err(error) = self.work_on() {
             self.inner.engine_failed("the journal cannot be written", &error);
         }
+        self.run_lanes(WriterComes::Never);
     }
 
     fn work_on(&mut self) -> fjall::Result<()> {
         loop {
-            match self.next() {
-                Ok(jobs) => {
-                    self.delay_commit();
-                    let batch = self.collect(jobs);
-                    self.write(batch)?;
-                }
-                Err(RecvTimeoutError::Timeout) => self.sync()?,
+            let is_awaited = self.backlogs.iter().filter(|backlog| backlog.await_writer()).count() > 0;
+            let jobs = match if is_awaited { Ok(Vec::new()) } else { self.next() } {
+                Ok(jobs) => jobs,
+                Err(RecvTimeoutError::Timeout) => Vec::new(),
                 Err(RecvTimeoutError::Disconnected) => return self.sync(),
+            };
+            let shared_sync = self.shared_sync.take();
+            if let Some(took) = shared_sync {
+                self.delay_commit(took);
+            }
+            let is_quick = shared_sync.is_some_and(|took| took <= DELAY_MAX);
+            self.run_lanes(if is_quick { WriterComes::Soon } else { WriterComes::Later });
+            let batch = self.collect(jobs);
+            if !batch.waiting.is_empty() {
+                self.write(batch)?;
             }
             if self.unsynced_since.is_some_and(|since| since.elapsed() >= self.sync_interval) {
                 self.sync()?;
             }
         }
+    }
+
+    fn run_lanes(&self, comes: WriterComes) {
+        self.backlogs.iter().for_each(|backlog| backlog.run_in_writer(&self.inner, comes));
     }
 
     /// The next jobs; times out when buffered writes are due to be synced.
@@ -133,10 +146,11 @@ impl Writer {
     }
 
     /// Under load, waits for more writes to share the next sync, for as long as the last one took.
-    fn delay_commit(&mut self) {
-        let delay = std::mem::take(&mut self.shared_sync).min(DELAY_MAX);
+    fn delay_commit(&self, shared_sync: Duration) {
+        // What waits already goes to the other replicas meanwhile.
+        self.run_lanes(WriterComes::Next);
         if self.inner.tally.unwritten.load(Relaxed) < DELAYED_OPS.end {
-            std::thread::sleep(delay);
+            std::thread::sleep(shared_sync.min(DELAY_MAX));
         }
     }
 
@@ -153,10 +167,7 @@ impl Writer {
 
     fn write(&mut self, mut batch: Batch) -> fjall::Result<()> {
         let jobs = batch.waiting.len() as u64;
-        batch.growths.join(self.inner.mending.take_growths());
-        for (row, sizes) in std::mem::take(&mut batch.growths).commit(&mut self.sizes) {
-            batch.put(Space::Index, &layout::ranges_key(row), &form::encode_ranges(sizes));
-        }
+        self.add_ledger(&mut batch);
         self.wait_for_flush();
         if self.inner.tally.is_disk_full.load(Relaxed) {
             // What is written now is the node's own, and has to find room: the reserve gives some if nothing else does.
@@ -176,7 +187,7 @@ impl Writer {
                 self.inner.tally.syncs_us.fetch_add(took_us, Relaxed);
                 self.inner.tally.syncs.fetch_add(1, Relaxed);
                 if jobs >= DELAYED_OPS.start {
-                    self.shared_sync = began.elapsed();
+                    self.shared_sync = Some(began.elapsed());
                 }
             }
             self.unsynced_since =
@@ -192,6 +203,14 @@ impl Writer {
         }
         self.wake_upkeep(batch.bytes as u64);
         Ok(())
+    }
+
+    /// Adds the rows for the leaves and sizes that a batch changes.
+    fn add_ledger(&self, batch: &mut Batch) {
+        let mut ledger = self.inner.ledger();
+        batch.protocol = batch.protocol.max(ledger.follow(self.inner.directory.protocol()));
+        let sizes = std::mem::take(&mut batch.growths).changed(ledger.sizes());
+        batch.rows.extend(ledger.change(&batch.leaves, &sizes));
     }
 
     /// Waits while memtables are far beyond their limit. Nothing else holds writes back when the disk cannot follow:
@@ -258,7 +277,7 @@ impl Batch {
     fn add(&mut self, job: Job, boot: Boot) {
         match job {
             Job::Write(staged) => {
-                let Staged { lane, generation, waiting, rows, touched, growths, ends_sweep } = staged;
+                let Staged { lane, generation, waiting, rows, touched, leaves, growths, ends_sweep } = staged;
                 let length = |value: &Option<Slice>| value.as_ref().map_or(0, |value| value.len());
                 self.bytes += rows.iter().map(|((_, key), value)| key.len() + length(value)).sum::<usize>();
                 // The last one wins: a lane's jobs come in its order, and a key belongs to one lane.
@@ -267,6 +286,7 @@ impl Batch {
                 let settled = self.settled.entry(lane).or_default();
                 settled.generation = generation.max(settled.generation);
                 settled.touched.extend(touched);
+                self.leaves.extend(leaves);
                 growths.into_iter().for_each(|growth| self.growths.add(growth));
                 self.ends_sweep |= ends_sweep;
             }

@@ -103,10 +103,10 @@ impl Frame {
 /// What stands before a payload of so many bytes.
 pub fn header(kind: Kind, correlation: u64, payload_bytes: usize) -> [u8; HEADER_BYTES] {
     let mut header = [0; HEADER_BYTES];
-    let mut out = header.as_mut_slice();
-    out.put_u32(u32::try_from(KIND_AND_CORRELATION_BYTES + payload_bytes).unwrap_or(u32::MAX));
-    out.put_u8(kind.to_byte());
-    out.put_u64(correlation);
+    let length = u32::try_from(KIND_AND_CORRELATION_BYTES + payload_bytes).unwrap_or(u32::MAX);
+    header[..4].copy_from_slice(&length.to_be_bytes());
+    header[4] = kind.to_byte();
+    header[5..].copy_from_slice(&correlation.to_be_bytes());
     header
 }
 

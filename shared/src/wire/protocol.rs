@@ -191,12 +191,21 @@ impl postcard::ser_flavors::Flavor for Append<'_> {
         Ok(())
     }
 
+    #[inline]
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
         match *bytes {
-            // Most numbers are this short, and a call to copy them costs more than they do.
+            // Numbers are short, and a call to copy them costs more than they do.
             [byte] => self.0.push(byte),
             [low, high] => self.0.extend_from_slice(&[low, high]),
-            _ => self.0.extend_from_slice(bytes),
+            _ => match (bytes.first_chunk::<8>(), bytes.last_chunk::<8>()) {
+                (Some(first), Some(last)) if bytes.len() <= 16 => {
+                    let last_at = self.0.len() + bytes.len() - last.len();
+                    self.0.extend_from_slice(first);
+                    self.0.truncate(last_at);
+                    self.0.extend_from_slice(last);
+                }
+                _ => self.0.extend_from_slice(bytes),
+            },
         }
         Ok(())
     }

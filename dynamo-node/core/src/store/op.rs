@@ -113,7 +113,7 @@ pub enum OpKind {
 
 impl OpKind {
     /// How many bytes of values it brings.
-    pub(crate) fn value_bytes(&self) -> usize {
+    pub fn value_bytes(&self) -> usize {
         match self {
             Self::Coordinate { write, .. } => write.content.value_bytes(),
             Self::Merge { record, .. }

@@ -7,9 +7,10 @@ use dynamo_core::store::{MemoryStore, Outcome, Query, Span, StoreFailure, answer
 use dynamo_core::time::Timestamp;
 use shared::id::{Boot, BucketId};
 use shared::token::{PartitionId, Token};
+use shared::wire::Protocol;
 
 use super::script::{Script, any_arc};
-use super::{Fixture, arc_of, damage_object, fresh_dir, open, roomy};
+use super::{Fixture, arc_of, damage_object, fresh_dir, open, open_in, roomy};
 use crate::store::StoreConfig;
 use crate::store::model::partitions;
 
@@ -100,7 +101,9 @@ fn run_seed(seed: u64, lanes: usize) {
     let dir = fresh_dir();
     for start in 1..=3 {
         let config = StoreConfig { lanes, sync_interval_ms: 5, ..roomy() };
-        let mut fixture = open(dir.path(), config).unwrap();
+        // It changes its format between two starts.
+        let protocol = if start <= seed % 3 { Protocol::FIRST } else { Protocol::NEWEST };
+        let mut fixture = open_in(protocol, dir.path(), config).unwrap();
         assert_eq!(fixture.durable.boot, Boot(start));
         assert_eq!(fixture.durable.recovery, if start == 1 { Recovery::Fresh } else { Recovery::Intact });
         assert_eq!(fixture.durable.actors, [], "no start leaves rows behind");

@@ -34,6 +34,7 @@ use crate::store::engine::{Engine, Rows};
 use crate::store::journal::Mark;
 use crate::store::journals::settle;
 use crate::store::layout::{self, Space};
+use crate::store::ledger::Ledger;
 use crate::store::losses::Losses;
 
 /// Writes so many batches, each synced by itself, and says what was written.
@@ -391,8 +392,8 @@ fn a_leaf_that_is_not_the_sum_of_its_rows_is_set_right() {
     let row = script.model.store.objects.keys().next().unwrap().clone();
     let (partition, leaf) = (arc_of(&row).0, leaf_of(row.token()));
     let engine = Engine::open(&dir.path().join("db"), &StoreConfig::default()).unwrap();
-    let wrong = ((Space::Index, Slice::from(layout::leaf_key(leaf))), Some(Slice::from([7; 16])));
-    engine.commit(Rows::from([wrong]), PersistMode::SyncAll).unwrap();
+    let wrong = Ledger::read(&engine).unwrap().change(&[(leaf, 7)], &[]);
+    engine.commit(wrong, PersistMode::SyncAll).unwrap();
     drop(engine);
 
     let mut fixture = open(dir.path(), roomy()).unwrap();

@@ -8,10 +8,10 @@ use dynamo_core::store::change::LEAVES;
 use dynamo_core::store::{MemoryStore, ReapEpoch};
 use shared::token::PartitionId;
 use shared::wire::conflict::ConflictNote;
-use shared::wire::telemetry::RANGES;
 
 use super::Fixture;
 use crate::store::layout::{self, Space};
+use crate::store::ledger::Ledger;
 use crate::store::model::{Rows, sizes_of};
 use crate::store::{RangeSize, form};
 
@@ -58,7 +58,9 @@ impl Fixture {
 
     /// The index as it lies on the disk.
     fn index(&self) -> IndexRows {
-        let mut found = IndexRows { sizes: vec![RangeSize::default(); RANGES], ..IndexRows::default() };
+        let ledger = Ledger::read(&self.store.inner.engine).unwrap();
+        let leaves = (0..).zip(ledger.leaves().iter().copied()).filter(|(_, sum)| *sum != 0).collect();
+        let mut found = IndexRows { leaves, sizes: ledger.sizes().to_vec(), ..IndexRows::default() };
         for guard in self.store.inner.engine.space(Space::Index).range::<&[u8], _>(..) {
             let (key, value) = guard.into_inner().unwrap();
             let (kind, rest) = key.split_at(1);
@@ -71,18 +73,9 @@ impl Fixture {
                     let row = layout::parse_row_key(rest).unwrap();
                     found.garbage.insert(row, form::decode_garbage(&value).unwrap());
                 }
-                layout::LEAF => {
-                    let leaf = u32::from_be_bytes(rest.try_into().unwrap());
-                    found.leaves.insert(leaf, u128::from_be_bytes((*value).try_into().unwrap()));
-                }
                 layout::EPOCH => {
                     let partition = PartitionId(u32::from_be_bytes(rest.try_into().unwrap()));
                     found.epochs.insert(partition, form::decode_epoch(&value).unwrap());
-                }
-                layout::RANGE => {
-                    let (row, of_row) = form::decode_ranges(rest, &value).unwrap();
-                    let mut rows = found.sizes.chunks_mut(of_row.len());
-                    rows.nth(usize::from(row)).unwrap().copy_from_slice(&of_row);
                 }
                 _ => {}
             }

@@ -11,14 +11,19 @@ use shared::id::{Boot, ClusterId, NodeId};
 use shared::wire::Protocol;
 
 use super::writing::kept;
-use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open, roomy};
-use crate::store::{OpenError, Store};
+use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open_in, roomy};
+use crate::store::{OpenError, Store, StoreConfig};
 
 fn refusal(dir: &std::path::Path, cluster: ClusterId, node: NodeId) -> OpenError {
     match Store::open(dir, cluster, node, roomy(), Box::new(|_| {})) {
         Err(error) => error,
         Ok(opened) => panic!("{opened:?} was opened"),
     }
+}
+
+/// Leaves the format as it is.
+fn open(dir: &std::path::Path, config: StoreConfig) -> Result<Fixture, OpenError> {
+    open_in(Protocol::FIRST, dir, config)
 }
 
 #[test]

@@ -1,5 +1,6 @@
 // What a disk has of a store's journal when a sync fails once: the system tells of it, keeps what was to be written in memory as if it
 // were on the disk, and never writes it. DISK names a file that gets what the disk has; the sync of number FAIL_AT fails.
+// Syncs stand still while the file exists that STALL names, and say so in it.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -42,6 +43,11 @@ ssize_t pwrite64(int fd, const void *bytes, size_t count, off_t at) {
 
 static int synced(int fd, const char *how) {
   if (is_journal(fd)) {
+    const char *stall = getenv("STALL");
+    for (int file; stall && (file = open(stall, O_WRONLY)) >= 0; usleep(1000)) {
+      if (pwrite(file, "!", 1, 0) != 1) abort();
+      close(file);
+    }
     const char *fails = getenv("FAIL_AT");
     if (fails && ++syncs == atoi(fails)) {
       from = -1, to = 0;

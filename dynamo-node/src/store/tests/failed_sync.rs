@@ -1,7 +1,7 @@
 //! A sync that failed once: what the system keeps in memory from then on is not what the disk has.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use dynamo_core::durable::Recovery;
@@ -47,14 +47,20 @@ fn run_child(dir: &Path, seed: u32, library: &Path, disk: &Path, fail_at: u32) -
     child.env("FAIL_AT", fail_at.to_string()).stdout(Stdio::null()).status().unwrap().code()
 }
 
-#[test]
-fn what_is_acknowledged_after_a_failed_sync_does_not_lie_behind_a_hole() {
-    let (dir, lab) = (fresh_dir(), fresh_dir());
-    let (library, disk) = (lab.path().join("disk.so"), lab.path().join("disk"));
+/// Compiles what takes the place of the disk, for `LD_PRELOAD`.
+pub(super) fn disk_library(folder: &Path) -> PathBuf {
+    let library = folder.join("disk.so");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/store/tests/disk.c");
     let compiled =
         Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
     assert!(compiled.unwrap().success(), "whatever links this test compiles a page of C");
+    library
+}
+
+#[test]
+fn what_is_acknowledged_after_a_failed_sync_does_not_lie_behind_a_hole() {
+    let (dir, lab) = (fresh_dir(), fresh_dir());
+    let (library, disk) = (disk_library(lab.path()), lab.path().join("disk"));
     assert_eq!(run_child(dir.path(), 1, &library, &disk, 12), Some(5), "the store gives up");
     assert_eq!(run_child(dir.path(), 2, &library, &disk, 0), Some(0), "and goes on after a start");
 

@@ -9,12 +9,14 @@ mod directory;
 mod every_file;
 mod failed_sync;
 mod layers;
+mod ledger;
 mod limits;
 mod overlaid;
 mod returned;
 mod room;
 mod rot;
 mod script;
+mod stalled_sync;
 mod sweeping;
 mod writing;
 
@@ -35,6 +37,7 @@ use shared::id::{BucketId, ClusterId, NodeId};
 use shared::key::Key;
 use shared::level::Durability;
 use shared::token::{PartitionId, Token};
+use shared::wire::Protocol;
 use tempfile::TempDir;
 
 use super::engine::{self, Engine};
@@ -76,10 +79,17 @@ fn one_by_one(complete: impl Fn(Completion) + Send + Sync + 'static) -> Complete
     Box::new(move |completions| completions.into_iter().for_each(&complete))
 }
 
+/// In the newest format, as the stores of a new cluster are.
 fn open(dir: &Path, config: StoreConfig) -> Result<Fixture, OpenError> {
+    open_in(Protocol::NEWEST, dir, config)
+}
+
+/// In the format of a protocol, unless it has a newer one.
+fn open_in(protocol: Protocol, dir: &Path, config: StoreConfig) -> Result<Fixture, OpenError> {
     let (sender, completions) = channel();
     let complete = one_by_one(move |completion| _ = sender.send(completion));
     let Opened { store, durable } = Store::open(dir, CLUSTER, NODE, config, complete)?;
+    store.inner.directory.raise_format(protocol).unwrap();
     Ok(Fixture::of(store, durable, completions))
 }
 

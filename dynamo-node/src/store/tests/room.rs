@@ -113,11 +113,11 @@ fn what_a_failed_merge_has_written_is_removed() {
         take_all_but(disk, left_bytes, engine);
         // As if somebody else had taken the room since it was looked at, and all that would be given back: tables that were merged away,
         // and the reserve, which is not made anew on a disk so full.
-        await_condition("no other tables are left", || holds_nothing_else(&dir, engine));
+        await_condition("no other tables are left", || holds_nothing_else(engine));
         fs::remove_file(dir.join("RESERVE")).unwrap();
         take(disk, "more", left_bytes);
         await_condition("there is room for a half of it", || engine.merge_whole(Space::Objects).is_err());
-        await_condition("what it had written is gone", || holds_nothing_else(&dir, engine));
+        await_condition("what it had written is gone", || holds_nothing_else(engine));
         assert_eq!(fixture.rows().objects.len(), 5_000);
         assert!(fixture.poisoned.is_empty(), "{:?}", fixture.poisoned);
     });
@@ -131,14 +131,16 @@ fn tables_that_were_merged_away_go_though_nobody_writes() {
     fill(&mut fixture, &rows);
     let engine = &fixture.store.inner.engine;
     await_condition("the tables are written", || in_use_bytes(engine) > 4 * MIB);
-    await_condition("no other tables are left", || holds_nothing_else(dir.path(), engine));
+    await_condition("no other tables are left", || holds_nothing_else(engine));
 }
 
 fn in_use_bytes(engine: &Engine) -> u64 {
     Space::ALL.iter().map(|&space| engine.space(space).disk_space()).sum()
 }
 
-/// Whether no tables lie there but those in use; lists of tables do.
-fn holds_nothing_else(dir: &Path, engine: &Engine) -> bool {
-    table_bytes(&dir.join("db/keyspaces")) < in_use_bytes(engine) + MIB / 4
+/// Whether no tables lie there but those in use.
+fn holds_nothing_else(engine: &Engine) -> bool {
+    Space::ALL.iter().map(|&space| engine.space(space)).all(|keyspace| {
+        fs::read_dir(keyspace.path().join("tables")).unwrap().count() == keyspace.table_count()
+    })
 }

@@ -11,11 +11,13 @@ use dynamo_core::store::{Found, Query, StoreFailure, StoreOp};
 use fjall::{AbstractTree, PersistMode, Slice};
 use shared::level::Durability;
 use shared::token::Token;
+use shared::wire::Protocol;
 
 use super::layers::take_damage_out;
+use super::ledger::entries;
 use super::sweeping::fill;
 use super::writing::kept;
-use super::{Fixture, arc_of, await_condition, fresh_dir, open, roomy, row};
+use super::{Fixture, arc_of, await_condition, fresh_dir, open, open_in, roomy, row};
 use crate::store::StoreConfig;
 use crate::store::blocks::{Suspect, look};
 use crate::store::engine::{Engine, LEVEL0_TABLES_MAX};
@@ -53,7 +55,11 @@ fn spoil(path: &Path, hundredth: u64) {
 
 /// A closed store with some hundred keys in tables, and what it holds.
 fn filled(dir: &Path) -> Rows {
-    let mut fixture = open(dir, config()).unwrap();
+    filled_in(Protocol::NEWEST, dir)
+}
+
+fn filled_in(protocol: Protocol, dir: &Path) -> Rows {
+    let mut fixture = open_in(protocol, dir, config()).unwrap();
     let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
     assert_eq!(fixture.synced(ticket), Durability::Synced);
     fill(&mut fixture, &keys(0, 200));
@@ -236,8 +242,13 @@ fn a_merge_that_meets_a_damaged_block_does_not_end_the_store() {
 
 #[test]
 fn a_damaged_index_is_made_anew_while_the_store_runs_and_when_it_is_opened() {
+    Protocol::all().for_each(damage_the_index);
+}
+
+fn damage_the_index(protocol: Protocol) {
+    let open = |dir, config| open_in(protocol, dir, config);
     let dir = fresh_dir();
-    let before = filled(dir.path());
+    let before = filled_in(protocol, dir.path());
     for hundredth in [0, 30, 60] {
         tables(dir.path(), INDEX).iter().for_each(|table| spoil(table, hundredth));
         let fixture = open(dir.path(), config()).unwrap();
@@ -258,6 +269,19 @@ fn a_damaged_index_is_made_anew_while_the_store_runs_and_when_it_is_opened() {
     let fixture = open(dir.path(), config()).unwrap();
     fixture.check_derived();
     assert_eq!(fixture.durable.kept, Some(kept(1)));
+    assert_eq!(fixture.store.inner.directory.protocol(), protocol, "mending leaves the format as it is");
+    assert_eq!(entries(&fixture) > 0, protocol > Protocol::FIRST);
+}
+
+#[test]
+fn a_store_opens_whose_ledger_and_objects_are_both_damaged() {
+    let dir = fresh_dir();
+    let before = filled(dir.path());
+    spoil(&tables(dir.path(), OBJECTS)[0], 50);
+    tables(dir.path(), INDEX).iter().for_each(|table| spoil(table, 60));
+    let mut fixture = open(dir.path(), config()).unwrap();
+    assert!(list(&mut fixture, RING).is_ok());
+    assert_lost_little(&fixture, &before);
 }
 
 /// What replaces a block has to fit in its place, and removals are the shortest of all rows.

@@ -1,0 +1,60 @@
+//! A sync that stands still: clients' writes are still applied, so that the other replicas can make their quorum.
+
+use std::fs;
+use std::process::Command;
+
+use dynamo_core::store::{LaneOp, OpKind, StoreOp, Ticket};
+use shared::level::Durability;
+
+use super::failed_sync::disk_library;
+use super::script::Script;
+use super::{Fixture, await_condition, fresh_dir, open, roomy};
+
+/// Submits so many writes of clients at once.
+fn submit(fixture: &mut Fixture, script: &mut Script, count: usize) -> Vec<Ticket> {
+    let ops =
+        std::iter::repeat_with(|| script.op()).filter(|op| matches!(op.kind, OpKind::Coordinate { .. }));
+    let ops = ops.map(|op| StoreOp::Lane(LaneOp { durability: Durability::Synced, ..op }));
+    let tickets: Vec<Ticket> = (fixture.tickets + 1..).map(Ticket).take(count).collect();
+    fixture.tickets += count as u64;
+    fixture.store.submit(tickets.iter().copied().zip(ops));
+    tickets
+}
+
+/// Waits until they are applied or refused, and says which are applied.
+fn applied(fixture: &mut Fixture, mut tickets: Vec<Ticket>) -> Vec<Ticket> {
+    tickets.retain(|&ticket| fixture.outcome(ticket).is_ok());
+    tickets
+}
+
+#[test]
+#[ignore = "the child process of a test"]
+fn child() {
+    let (dir, stall) = (fresh_dir(), std::env::var("STALL").unwrap());
+    let (mut fixture, mut script) = (open(dir.path(), roomy()).unwrap(), Script::new(1));
+    // After many writes the writer expects to be back soon, after one it does not.
+    for before in [20, 1].repeat(3) {
+        let tickets = submit(&mut fixture, &mut script, before);
+        applied(&mut fixture, tickets).into_iter().for_each(|ticket| _ = fixture.synced(ticket));
+        fs::write(&stall, "").unwrap();
+        let mut tickets = submit(&mut fixture, &mut script, 10);
+        await_condition("a sync stands still", || !fs::read(&stall).unwrap().is_empty());
+        tickets.extend(submit(&mut fixture, &mut script, 3));
+        let tickets = applied(&mut fixture, tickets);
+        assert!(tickets.iter().all(|ticket| !fixture.synced.contains_key(ticket)));
+        fs::remove_file(&stall).unwrap();
+        tickets.into_iter().for_each(|ticket| assert_eq!(fixture.synced(ticket), Durability::Synced));
+    }
+}
+
+#[test]
+fn writes_of_clients_are_applied_while_a_sync_stands_still() {
+    let (lab, name) = (fresh_dir(), concat!(module_path!(), "::child"));
+    let mut child = Command::new(std::env::current_exe().unwrap());
+    child.args(["--ignored", "--exact", name.strip_prefix("dynamo_node::").unwrap_or(name)]);
+    child.env("LD_PRELOAD", disk_library(lab.path()));
+    let ended =
+        child.env("DISK", lab.path().join("disk")).env("STALL", lab.path().join("stall")).output().unwrap();
+    let said = String::from_utf8_lossy(&ended.stdout);
+    assert!(ended.status.success() && said.contains("1 passed"), "{said}");
+}
