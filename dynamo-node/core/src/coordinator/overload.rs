@@ -13,6 +13,13 @@ const LIMIT_MIN: usize = 64;
 /// How often the limit is judged, in milliseconds.
 const PERIOD_MS: u64 = 100;
 
+/// With so many waiting it is judged that often: a queue that grows unchecked for a period makes all who join it late.
+const LONG_QUEUE: usize = 3 * LIMIT_MIN;
+const LONG_QUEUE_PERIOD_MS: u64 = 10;
+
+/// A short period takes so many answers. Fewer may all have waited for a dead replica.
+const LONG_QUEUE_ANSWERS_MIN: usize = 16;
+
 /// The limit for one kind of request.
 #[derive(Debug, Default)]
 pub(super) struct Limiter {
@@ -29,6 +36,7 @@ struct Period {
     began: Instant,
     fastest_us: Option<u64>,
     waiting_max: usize,
+    answers: usize,
 }
 
 impl Limiter {
@@ -49,9 +57,12 @@ impl Limiter {
         let took_us = now.0.saturating_sub(began.0);
         let fastest_us = self.period.fastest_us.map_or(took_us, |fastest_us| fastest_us.min(took_us));
         self.period.fastest_us = Some(fastest_us);
-        if now.since_ms(self.period.began) >= PERIOD_MS {
+        self.period.answers += 1;
+        let is_urgent = self.waiting >= LONG_QUEUE && self.period.answers >= LONG_QUEUE_ANSWERS_MIN;
+        let period_ms = if is_urgent { LONG_QUEUE_PERIOD_MS } else { PERIOD_MS };
+        if now.since_ms(self.period.began) >= period_ms {
             self.judge(fastest_us, config);
-            self.period = Period { began: now, fastest_us: None, waiting_max: self.waiting };
+            self.period = Period { began: now, waiting_max: self.waiting, ..Period::default() };
         }
     }
 
@@ -60,11 +71,15 @@ impl Limiter {
         if waiting <= LIMIT_MIN {
             self.unloaded_us = fastest_us;
         }
-        let allowed_us = self.unloaded_us.saturating_add(config.overload_after_ms.saturating_mul(1_000));
+        let queue_us = config.overload_after_ms.saturating_mul(1_000);
+        let allowed_us = self.unloaded_us.saturating_add(queue_us);
         self.limit = if fastest_us > allowed_us {
             // The wait is in proportion to how many wait (Little's law).
             let fitting = (waiting as u64).saturating_mul(allowed_us) / fastest_us;
             Some(usize::try_from(fitting).unwrap_or(waiting).max(LIMIT_MIN))
+        } else if fastest_us > allowed_us - queue_us / 2 {
+            // Most wait longer than the fastest.
+            self.limit
         } else {
             self.limit.map(|limit| limit + limit / 16).filter(|&limit| limit < config.operations_max)
         };
@@ -80,9 +95,13 @@ mod tests {
     /// A server that finishes ten requests a millisecond, none sooner than `distance_ms`, is offered so many. Of the last of twenty
     /// seconds: how many were done, how many refused, and how long the slowest took.
     fn serve(offered: usize, distance_ms: u64) -> (usize, usize, u64) {
+        serve_for(20, offered, distance_ms)
+    }
+
+    fn serve_for(seconds: u64, offered: usize, distance_ms: u64) -> (usize, usize, u64) {
         let (mut limiter, mut queue) = (Limiter::default(), VecDeque::<Instant>::new());
         let mut seen = (0, 0, 0);
-        for ms in 0..20_000 {
+        for ms in 0..seconds * 1_000 {
             let now = Instant(ms * 1_000);
             if ms % 1_000 == 0 {
                 seen = (0, 0, 0);
@@ -111,6 +130,12 @@ mod tests {
         let (done, _, slowest_ms) = serve(20, 1);
         assert_eq!(done, 10_000);
         assert!(slowest_ms < 2 * Config::default().overload_after_ms, "{slowest_ms}");
+    }
+
+    #[test]
+    fn nobody_waits_long_when_an_overload_begins_either() {
+        let (_, refused, slowest_ms) = serve_for(1, 20, 1);
+        assert!(refused > 0 && slowest_ms < 5 * Config::default().overload_after_ms, "{slowest_ms}");
     }
 
     #[test]
