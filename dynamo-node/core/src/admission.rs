@@ -1,8 +1,8 @@
 //! Admission: how much of the store background work may have (Dynamo §6.5).
 //!
 //! Hand-off and comparisons, transfers among them, go on from page to page. Reading the next one waits here for its turn: one at a time,
-//! with a pause after each, so that only a share of the time is theirs. The share follows what the foreground feels: how long the store
-//! takes for requests now, against how long it took while no job ran. A small share also makes pages short.
+//! with a pause after each, so that only a share of the time is theirs. The share follows what the foreground feels: how long
+//! requests take now, against how long they took while no job ran. A small share also makes pages short.
 //!
 //! Whatever waits gets its turn before long in any case, so that every job ends. Where there are hardly any requests, nothing waits.
 //! Only reads do: a change that came late might meet a ring that has changed meanwhile.
@@ -16,6 +16,7 @@ use crate::store::{Query, StoreOp, Ticket};
 use crate::time::Instant;
 
 use latencies::Latencies;
+use shared::order::Order;
 
 /// All of the time, in thousandths: nothing waits.
 const WHOLE: u32 = 1_000;
@@ -35,6 +36,9 @@ const REQUESTS_MIN: u32 = 200;
 
 /// By how many percent the 99th percentile of the foreground may be above what it is without background work.
 const SLOWER_PERCENT_MAX: u64 = 10;
+
+/// What is usual is the upper quartile of so many windows: one stall does not raise it, and a heavy load that is over is soon forgotten.
+const USUAL_WINDOWS: usize = 8;
 
 /// Beside requests, a page's records are the share divided by this: 25 at a tenth of the time.
 const SHARE_A_RECORD: u32 = 4;
@@ -57,12 +61,14 @@ pub(crate) struct Admission {
     /// When the pause after the last turn ends.
     pause_until: Instant,
     judged: Instant,
-    /// How long requests took.
+    /// How many requests there were lately; each second an eighth is forgotten.
+    requests: u32,
+    /// How long they took since that was last judged.
     always: Latencies,
-    /// How long they took while no job ran. It is remembered for as long as one does.
+    /// The same while no job ran.
     undisturbed: Latencies,
-    /// Whether `undisturbed` was added to since the share was judged.
-    is_undisturbed_new: bool,
+    /// The 99th percentiles of the last such windows, in microseconds. They are remembered for as long as a job runs.
+    usual_us: VecDeque<u64>,
     /// Until when a job counts as running.
     job_until: Option<Instant>,
 }
@@ -85,7 +91,8 @@ impl Default for Admission {
             judged: Instant::default(),
             always: Latencies::default(),
             undisturbed: Latencies::default(),
-            is_undisturbed_new: false,
+            requests: 0,
+            usual_us: VecDeque::new(),
             job_until: None,
         }
     }
@@ -130,13 +137,13 @@ impl Admission {
         !self.under_way.is_empty()
     }
 
-    /// The store has answered a request after so long, beside background work or not.
+    /// A request, or the store's part of one, was answered after so long, beside background work or not.
     pub(crate) fn answered(&mut self, took_us: u64, is_disturbed: bool) {
+        self.requests = self.requests.saturating_add(1);
         self.always.add(took_us);
         // What is left at the least share is not the job's doing. So a load that has grown does not hold a job back for good.
         if !is_disturbed && (self.job_until.is_none() || self.share == LEAST) {
             self.undisturbed.add(took_us);
-            self.is_undisturbed_new = true;
         }
     }
 
@@ -151,12 +158,17 @@ impl Admission {
             }
             let Some(Waiting { ticket, query, .. }) = self.waiting.pop_front() else { break };
             self.turn = Some((ticket, now));
-            // What the share grew to while no job ran says nothing of this one.
-            if self.job_until.replace(now.plus_ms(AFTER_PAGE_MS)).is_none() && self.share != WHOLE {
-                self.share = self.share.min(FIRST);
-            }
+            self.job_goes_on(now);
             self.under_way.insert(ticket);
             effects.push(Effect::Store(ticket, StoreOp::Query(query)));
+        }
+    }
+
+    /// A job runs now, whether it reads pages here or not: how long requests take says nothing of how long they should.
+    pub(crate) fn job_goes_on(&mut self, now: Instant) {
+        // What the share grew to while no job ran says nothing of this one.
+        if self.job_until.replace(now.plus_ms(AFTER_PAGE_MS)).is_none() && self.share != WHOLE {
+            self.share = self.share.min(FIRST);
         }
     }
 
@@ -172,22 +184,29 @@ impl Admission {
             return;
         }
         self.judged = now;
-        let may_take_us =
-            self.undisturbed.slowest_of_hundred_us().map(|us| us + us * SLOWER_PERCENT_MAX / 100);
-        let takes_us = self.always.slowest_of_hundred_us();
-        self.share = if self.always.count() < REQUESTS_MIN {
-            WHOLE
-        } else if self.share == WHOLE {
-            FIRST
-        } else if may_take_us.is_none_or(|may_take_us| takes_us > Some(may_take_us)) {
-            (self.share / 2).max(LEAST)
-        } else {
-            (self.share + self.share / 4 + 1).min(MOST)
+        let takes_us = self.always.end_window();
+        self.share = match (takes_us, self.may_take_us()) {
+            _ if self.requests < REQUESTS_MIN => WHOLE,
+            _ if self.share == WHOLE => FIRST,
+            (None, _) => self.share,
+            (Some(takes_us), Some(may_take_us)) if takes_us <= may_take_us => {
+                (self.share + self.share / 4 + 1).min(MOST)
+            }
+            (Some(_), _) => (self.share / 2).max(LEAST),
         };
-        self.always.fade();
-        if std::mem::take(&mut self.is_undisturbed_new) {
-            self.undisturbed.fade();
+        self.requests -= self.requests.div_ceil(8);
+        self.usual_us.extend(self.undisturbed.end_window());
+        if self.usual_us.len() > USUAL_WINDOWS {
+            self.usual_us.pop_front();
         }
+    }
+
+    /// The most that the 99th percentile may be, in microseconds.
+    fn may_take_us(&self) -> Option<u64> {
+        let mut usual_us = Vec::from(self.usual_us.clone());
+        usual_us.order_by_key(|us| *us);
+        let us = usual_us.get(usual_us.len().saturating_sub(1) * 3 / 4)?;
+        Some(us + us * SLOWER_PERCENT_MAX / 100)
     }
 }
 

@@ -15,8 +15,8 @@ impl Inner {
             Query::HeldUnless { row, partition, known } => (row, *partition, Some(*known)),
             _ => return None,
         };
-        // What is kept for others counts as well, and may lie on the disk.
-        if self.tally.hint_rows() > 0 || self.poison.reason().is_some() {
+        // Records that are kept for others count as well, and may lie on the disk.
+        if self.tally.has_whole_hints() || self.poison.reason().is_some() {
             return None;
         }
         // First: a stamp may be too old, never too new. An operation that changes rows and their epoch changes the epoch last.

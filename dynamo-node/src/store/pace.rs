@@ -57,9 +57,14 @@ impl Pace {
         if self.hurrying.load(Relaxed) > 0 {
             return Duration::ZERO;
         }
+        self.rest_after(worked).min(PAUSE_MAX)
+    }
+
+    /// How long to rest after so much work, to keep to the share.
+    pub(super) fn rest_after(&self, worked: Duration) -> Duration {
         let percent = self.granted_percent.load(Relaxed).max(self.needed_percent.load(Relaxed));
         let percent = u32::from(percent.clamp(1, 100));
-        (worked * (100 - percent) / percent).min(PAUSE_MAX)
+        worked * (100 - percent) / percent
     }
 }
 

@@ -73,7 +73,7 @@ impl Reclaim {
                 let (left, took) = (engine.removals(), begun.elapsed());
                 let took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
                 tracing::debug!(removals, left, took_ms, "merged tables for the space of what was removed");
-                took.saturating_mul(REST_TIMES).max(INTERVAL)
+                took.saturating_mul(REST_TIMES).max(engine.pace.rest_after(took)).max(INTERVAL)
             }
             Ok(false) => RETRY,
             Err(error) => {

@@ -81,6 +81,15 @@ impl Tally {
         self.hints.read().unwrap_or_else(PoisonError::into_inner).values().map(|hints| hints.rows).sum()
     }
 
+    /// Whether any hint has a record of its own: a mark has one byte.
+    pub(super) fn has_whole_hints(&self) -> bool {
+        self.hints
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .values()
+            .any(|hints| hints.bytes != hints.rows)
+    }
+
     /// How many bytes all hints have.
     pub(super) fn hint_bytes(&self) -> u64 {
         self.hint_bytes.load(Relaxed)

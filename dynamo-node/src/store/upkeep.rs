@@ -57,7 +57,7 @@ impl Upkeep {
 
     fn watch(&self) {
         let mut progress = Progress { seen: (0, 0), since: Instant::now() };
-        let (mut looked, mut removed_bytes) = (Instant::now(), 0);
+        let (mut looked, mut wanted, mut removed_bytes) = (Instant::now(), Instant::now(), 0);
         let (mut wait, mut full_bytes) = (INTERVAL, self.draw_full_bytes());
         loop {
             if self.wakes.recv_timeout(wait) == Err(RecvTimeoutError::Disconnected) {
@@ -67,7 +67,12 @@ impl Upkeep {
             if is_time {
                 self.notice_removals(&mut removed_bytes);
             }
-            let sealed = self.seal(is_time, &mut full_bytes);
+            // Each such table has others merged, so it keeps to the share of merges.
+            let may_want = is_time && wanted.elapsed() >= self.inner.engine.pace.rest_after(INTERVAL);
+            if may_want && self.inner.wants_seal.load(Relaxed) {
+                wanted = Instant::now();
+            }
+            let sealed = self.seal(may_want, &mut full_bytes);
             // A memtable that cannot be sealed waits for merges, and soon the writes do.
             self.inner.engine.pace.need(if sealed { self.inner.merges_need_percent() } else { 100 });
             self.inner.merging.wake();
@@ -105,10 +110,10 @@ impl Upkeep {
     ///
     /// After a sweep they are sealed however full they are, since what was removed takes its space until its removal
     /// reaches the tables; but not each time, so that sweeping many small partitions makes no table for each.
-    fn seal(&self, is_time: bool, full_bytes: &mut u64) -> bool {
+    fn seal(&self, may_want: bool, full_bytes: &mut u64) -> bool {
         let inner = &self.inner;
         let is_full = inner.engine.memtable_bytes() >= *full_bytes;
-        let is_wanted = is_time && inner.wants_seal.load(Relaxed);
+        let is_wanted = may_want && inner.wants_seal.load(Relaxed);
         if (!is_full && !is_wanted) || !inner.has_room() {
             return true;
         }

@@ -122,7 +122,7 @@ pub struct TooOld {
 thread_local! {
     /// The protocol of the message that this thread encodes or decodes at this moment. Serde hands no context to a field.
     static SPOKEN: Cell<Protocol> = const { Cell::new(Protocol::NEWEST) };
-    /// What a message needed that could not be encoded.
+    /// The newest protocol that the last message needed, as far as it was encoded.
     static NEEDED: Cell<Protocol> = const { Cell::new(Protocol::NEWEST) };
 }
 
@@ -221,6 +221,11 @@ impl postcard::ser_flavors::Flavor for Append<'_> {
 /// # Panics
 /// Never: the newest protocol can say everything.
 pub fn encode_oldest<T: Serialize>(what: &T) -> (Protocol, Bytes) {
+    // The newest first: an older one may fail at the very end of something large.
+    let newest = encode_for(Protocol::NEWEST, what).expect("the newest protocol can say everything");
+    if NEEDED.get() == Protocol::NEWEST {
+        return (Protocol::NEWEST, newest);
+    }
     let mut protocol = Protocol::FIRST;
     loop {
         match encode_for(protocol, what) {
@@ -273,10 +278,10 @@ pub fn decode_from<T: DeserializeOwned>(
     }
 }
 
-/// Notes what would be needed, as an error of the serializer.
-fn too_old<E: serde::ser::Error>(since: u16) -> E {
-    NEEDED.set(Protocol(since));
-    E::custom(format_args!("needs protocol {since}"))
+/// Notes that a protocol is needed; an error of the serializer if it is not spoken.
+fn need<E: serde::ser::Error>(since: u16) -> Result<(), E> {
+    NEEDED.set(NEEDED.get().max(Protocol(since)));
+    if is_spoken(since) { Ok(()) } else { Err(E::custom(format_args!("needs protocol {since}"))) }
 }
 
 /// A field that is nice to know: older readers do without it.
@@ -307,11 +312,10 @@ impl<const SINCE: u16> DemandSince<SINCE> {
         value: &T,
         to: S,
     ) -> Result<S::Ok, S::Error> {
-        match is_spoken(SINCE) {
-            true => value.serialize(to),
-            false if *value == T::default() => to.serialize_unit(),
-            false => Err(too_old(SINCE)),
+        if *value != T::default() {
+            need(SINCE)?;
         }
+        InfoSince::<SINCE>::serialize(value, to)
     }
 
     /// For `#[serde(with = "...")]`.
@@ -329,7 +333,8 @@ pub struct Required;
 impl Required {
     /// For `#[serde(with = "...")]`.
     pub fn serialize<S: Serializer>(value: &Protocol, to: S) -> Result<S::Ok, S::Error> {
-        if is_spoken(value.0) { DemandSince::<2>::serialize(value, to) } else { Err(too_old(value.0)) }
+        need(value.0)?;
+        DemandSince::<2>::serialize(value, to)
     }
 
     /// For `#[serde(with = "...")]`.
@@ -347,7 +352,8 @@ pub struct MessageSince<const SINCE: u16>;
 impl<const SINCE: u16> MessageSince<SINCE> {
     /// For `#[serde(with = "...")]`.
     pub fn serialize<T: Serialize, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
-        if is_spoken(SINCE) { value.serialize(to) } else { Err(too_old(SINCE)) }
+        need(SINCE)?;
+        value.serialize(to)
     }
 
     /// For `#[serde(with = "...")]`.

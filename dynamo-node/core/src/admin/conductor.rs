@@ -26,7 +26,7 @@ const ASK_MS: u64 = 250;
 const STEP_MS: u64 = 100;
 
 /// By how much a step waits longer at most, to make way for requests, in milliseconds.
-const YIELD_MS_MAX: u64 = 1_000;
+const YIELD_MS_MAX: u64 = 2_000;
 
 /// What the others said.
 #[derive(Debug, Default)]
@@ -89,9 +89,7 @@ impl Conductor {
         if self.next_step.is_some_and(|next_step| now < next_step) {
             return None;
         }
-        // Every member stores each version three times: that is background work, too.
-        let shared_ms = state.pause_ms() * 100 / u64::from(cx.background_percent().max(1));
-        self.next_step = Some(now.plus_ms(STEP_MS.max(shared_ms.min(state.pause_ms() + YIELD_MS_MAX))));
+        self.next_step = Some(now.plus_ms(step_after_ms(state.pause_ms(), cx.background_percent())));
         self.reports.insert(cx.me.node, (state.version, own()));
         self.step(cx, view)
     }
@@ -145,6 +143,14 @@ impl Conductor {
         }
         Some(next)
     }
+}
+
+/// How long after one step the next is looked for, where a version takes so long and background work has this share of the time.
+fn step_after_ms(version_ms: u64, percent: u8) -> u64 {
+    // Every member stores each version three times.
+    let percent = u64::from(percent.clamp(1, 100));
+    let yields_ms = 3 * version_ms * (100 - percent) / percent;
+    STEP_MS.max(version_ms + yields_ms.min(YIELD_MS_MAX))
 }
 
 /// Whoever has something to report: new owners that are filling, and nodes with copies to give up.

@@ -1,4 +1,4 @@
-//! Latencies: how long requests took in the last seconds, as exactly as a percentile needs it.
+//! Latencies: how long requests took in one window of time, as exactly as a percentile needs it.
 
 /// How many buckets a doubling is cut into: a bucket is 4 % wide.
 const PARTS: u64 = 16;
@@ -8,7 +8,7 @@ const PARTS_BITS: u32 = PARTS.trailing_zeros();
 const BUCKETS: usize = 448;
 
 /// Fewer than this say nothing of the slowest in a hundred.
-const COUNT_MIN: u32 = 100;
+const COUNT_MIN: u32 = 200;
 
 /// Counts by time taken, in buckets that grow with it.
 #[derive(Debug)]
@@ -33,13 +33,11 @@ impl Latencies {
         }
     }
 
-    /// How many there are.
-    pub(super) fn count(&self) -> u32 {
-        self.count
-    }
-
-    /// How long the 99th percentile took, in microseconds; `None`: there are too few.
-    pub(super) fn slowest_of_hundred_us(&self) -> Option<u64> {
+    /// Says how long the 99th percentile took, in microseconds, and begins anew. `None`: there are too few, and the window goes on.
+    pub(super) fn end_window(&mut self) -> Option<u64> {
+        if self.count < COUNT_MIN {
+            return None;
+        }
         let mut slower = self.count / 100;
         let counted = self.counts.iter().enumerate().rev();
         let at = counted.map(|(at, &count)| (at, count)).find(|&(_, count)| {
@@ -47,13 +45,9 @@ impl Latencies {
             slower = slower.saturating_sub(count);
             is_it
         });
-        at.filter(|_| self.count >= COUNT_MIN).map(|(at, _)| first_of(at))
-    }
-
-    /// A second has passed: what was before counts a little less.
-    pub(super) fn fade(&mut self) {
-        self.counts.iter_mut().for_each(|count| *count -= count.div_ceil(8));
-        self.count = self.counts.iter().sum();
+        self.counts.fill(0);
+        self.count = 0;
+        at.map(|(at, _)| first_of(at))
     }
 }
 
@@ -84,15 +78,14 @@ mod tests {
     }
 
     #[test]
-    fn one_in_a_hundred_is_slower_and_old_ones_fade() {
+    fn one_in_a_hundred_is_slower_and_a_window_knows_nothing_of_the_last() {
         let mut latencies = Latencies::default();
-        (0..99).for_each(|_| latencies.add(100));
-        assert_eq!(latencies.slowest_of_hundred_us(), None, "too few");
-        latencies.add(50_000);
-        assert_eq!(latencies.slowest_of_hundred_us(), Some(100));
-        (0..100).for_each(|_| latencies.add(50_000));
-        assert!(latencies.slowest_of_hundred_us().is_some_and(|us| us > 45_000));
-        (0..40).for_each(|_| latencies.fade());
-        assert_eq!(latencies.count(), 0);
+        (0..198).for_each(|_| latencies.add(100));
+        assert_eq!(latencies.end_window(), None, "too few");
+        (0..2).for_each(|_| latencies.add(50_000));
+        assert_eq!(latencies.end_window(), Some(100));
+        (0..200).for_each(|number| latencies.add(if number < 3 { 50_000 } else { 100 }));
+        assert!(latencies.end_window().is_some_and(|us| us > 45_000));
+        assert_eq!(latencies.end_window(), None);
     }
 }

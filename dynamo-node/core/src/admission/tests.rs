@@ -112,6 +112,19 @@ fn a_job_that_slows_requests_down_between_its_pages_steps_back_too() {
 }
 
 #[test]
+fn a_heavy_load_that_is_over_does_not_excuse_a_job() {
+    let mut scene = Scene::new();
+    for _ in 0..20_000 {
+        scene.now = scene.now.plus_ms(1);
+        (0..10).for_each(|_| scene.admission.answered(50_000, false));
+        scene.admitted();
+    }
+    scene.rest(8);
+    scene.pass_with(10, |share, _| 1_000 + u64::from(share - LEAST) * 20);
+    assert!(scene.admission.share <= 2 * LEAST, "{}", scene.admission.share);
+}
+
+#[test]
 fn a_job_is_not_held_back_for_good_by_requests_that_became_slower_without_it() {
     let mut scene = Scene::new();
     scene.rest(20);

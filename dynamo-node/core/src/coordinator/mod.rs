@@ -174,6 +174,8 @@ pub(crate) struct Coordinator {
     wakes: BTreeSet<(Instant, u64)>,
     gets: Limiter,
     puts: Limiter,
+    /// How long gets and puts took to be answered, in microseconds, until the shard takes it.
+    pub(crate) answered_us: Vec<u64>,
 }
 
 impl Coordinator {
@@ -250,6 +252,7 @@ impl Coordinator {
     /// A request waits no more.
     fn release(&mut self, cx: &Context<'_>, unanswered: Option<(Kind, Instant)>) {
         if let Some((kind, began)) = unanswered {
+            self.answered_us.push(cx.now.monotonic.0.saturating_sub(began.0));
             self.limiter(kind).ended(began, cx.now.monotonic, cx.config);
         }
     }

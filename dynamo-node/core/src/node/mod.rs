@@ -356,6 +356,9 @@ impl Node {
 
     /// Lets background work go on whose turn it is.
     fn admit(&mut self, now: Now, effects: &mut Effects) {
+        if self.declared.as_ref().is_some_and(|declared| declared.state.transition.is_some()) {
+            self.admission.job_goes_on(now.monotonic);
+        }
         self.admission.admit(now.monotonic, self.longest_wait_ms(), effects);
     }
 

@@ -47,7 +47,7 @@ struct Report {
     handed_over: Vec<(Ticket, Pending)>,
     /// When each member was last heard.
     heard: SmallMap<NodeId, Instant>,
-    /// How long the store took for each request, in microseconds, and whether background work was under way.
+    /// How long requests took, and the store for each, in microseconds, and whether background work was under way.
     latencies: Vec<(u64, bool)>,
     /// Whether a put may have left a hint that the last count missed.
     recounts_hints: bool,
@@ -148,6 +148,9 @@ impl Turn<'_> {
         while let (Some(body), Some(view)) = (cx.own.pop_front(), view) {
             hear(coordinator, &mut cx, view, node.me.node, body);
         }
+        while let Some(took_us) = self.shard.coordinator.answered_us.pop() {
+            self.took(took_us);
+        }
     }
 
     fn client(&mut self, call: CallId, request: Request, begin: Begin) {
@@ -219,10 +222,14 @@ impl Turn<'_> {
     /// The store is done with something. Says who has waited for it.
     fn ended(&mut self, ticket: Ticket) -> Option<Pending> {
         let (pending, since) = self.shard.pending.remove(ticket)?;
-        let took_us = self.now.monotonic.0.saturating_sub(since.0);
+        self.took(self.now.monotonic.0.saturating_sub(since.0));
+        Some(pending)
+    }
+
+    /// Notes how long a request has taken, or the store for one.
+    fn took(&mut self, took_us: u64) {
         let is_disturbed = self.shard.is_merging || self.node.admission.is_under_way();
         self.shard.report.latencies.push((took_us, is_disturbed));
-        Some(pending)
     }
 }
 

@@ -129,6 +129,7 @@ impl OldCopy {
 }
 
 fn step(cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, after: Option<Row>) {
-    let sweep = Sweep { partition, arc: view.arc(partition), after, rows_max: cx.config.sweep_rows };
+    let sweep =
+        Sweep { partition, arc: view.arc(partition), after, rows_max: cx.page_records(cx.config.sweep_rows) };
     cx.store(StoreOp::Sweep(sweep), Pending::Sweep(partition));
 }

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 
 mod anti_entropy;
+mod background;
 mod buckets;
 mod declared;
 mod decoders;

@@ -2,11 +2,14 @@
 
 use dynamo_core::row::Row;
 use dynamo_core::store::op::Minters;
-use dynamo_core::store::{StoreOp, StoreView, quarantine, raise, run, sweep};
+use dynamo_core::store::{
+    Found, HintBody, LaneOp, OpKind, Query, StoreOp, StoreView, quarantine, raise, run, sweep,
+};
+use shared::level::Durability;
 use shared::token::Token;
 
 use super::script::{Script, any_arc};
-use super::{Fixture, fresh_dir, open, roomy};
+use super::{Fixture, arc_of, fresh_dir, open, roomy};
 use crate::store::staged::Staged;
 use crate::store::view::LaneView;
 
@@ -80,4 +83,33 @@ fn a_stretch_of_the_ring_that_cannot_be_is_empty() {
     let view = LaneView::new(&fixture.store.inner);
     let none: Vec<(Row, _)> = Vec::new();
     assert_eq!(view.hashes(Token(9), Token(3), None, 5), Ok(none));
+}
+
+#[test]
+fn what_is_told_at_a_glance_is_what_a_lane_finds_whatever_hints_there_are() {
+    let dir = fresh_dir();
+    let (mut fixture, mut script) = (open(dir.path(), roomy()).unwrap(), Script::new(54));
+    let row = script.row();
+    let (partition, arc) = arc_of(&row);
+    let mut glance_after = |kind| {
+        fixture.run_through(LaneOp {
+            row: row.clone(),
+            partition,
+            arc,
+            durability: Durability::Synced,
+            kind,
+        });
+        let query = Query::Held { row: row.clone(), partition };
+        let record = |found| match found {
+            Found::Held { record, .. } => record,
+            other => panic!("{other:?}"),
+        };
+        let found = record(fixture.ask(query.clone()).unwrap());
+        fixture.store.glance(&query).map(|glanced| record(glanced) == found)
+    };
+    glance_after(OpKind::Merge { record: script.foreign(&row), stamped: 0 });
+    let owner = script.owner();
+    assert_eq!(glance_after(OpKind::Keep { owner, body: HintBody::Mark, stamped: 0 }), Some(true));
+    let body = HintBody::Full(script.foreign(&row));
+    assert_eq!(glance_after(OpKind::Keep { owner, body, stamped: 0 }), None);
 }
