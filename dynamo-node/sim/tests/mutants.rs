@@ -19,10 +19,10 @@ const SEEDS_MAX: u64 = 250;
 /// A change of the core can move these. Then the test takes minutes, and `dynamo-sim --mutant NAME --seeds 250` names the new seed.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::IgnoresAccepted, 239),
-    (Mutant::ReapsOverLeftovers, 85),
+    (Mutant::ReapsOverLeftovers, 125),
     (Mutant::RestoresUnnoticed, 22),
     (Mutant::AbsenceAlwaysCounts, 8),
-    (Mutant::UnknownSaidToBeRefused, 7),
+    (Mutant::UnknownSaidToBeRefused, 31),
     (Mutant::MinterOutlivesForgetting, 7),
     (Mutant::ReapsOnATimer, 3),
 ];
