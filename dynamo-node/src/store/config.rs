@@ -8,7 +8,8 @@ const MIB: u64 = 1024 * 1024;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct StoreConfig {
-    /// How many threads read, merge and apply; from 1 to 8, more are taken for 8.
+    /// How many threads read from the disk, and apply writes that are many or large; from 1 to 8, more are taken for 8.
+    /// The thread that writes the journal applies all others itself.
     ///
     /// Default 2: a merge costs a few microseconds, so that two keep up with the one journal. May change between
     /// starts: nothing on the disk depends on it.

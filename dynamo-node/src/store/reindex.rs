@@ -3,7 +3,7 @@
 //! In a sound store each batch keeps them right, and nothing is ever counted by a scan. After a loss they would tell of records that are
 //! not there, and comparisons would find nothing to refill.
 
-use dynamo_core::store::change::{leaf_of, leaf_share};
+use dynamo_core::store::change::{LEAVES, leaf_of, leaf_share};
 use fjall::{Guard, PersistMode, Slice};
 use shared::wire::protocol::encode_plain;
 use shared::wire::telemetry::{RANGES, range_of};
@@ -12,8 +12,8 @@ use super::contents::Index;
 use super::engine::{Engine, Rows};
 use super::form;
 use super::layout::{self, Space};
-use super::sizes::{RANGES_A_ROW, RangeSize};
-use super::tree::Leaves;
+use super::ledger::Ledger;
+use super::sizes::RangeSize;
 
 /// How many rows are written at once.
 const BATCH_ROWS: usize = 10_000;
@@ -52,7 +52,7 @@ pub(super) fn derive(engine: &Engine, forgets_epochs: bool) -> Result<(), String
     }
     writing.commit(PersistMode::Buffer)?;
 
-    let (leaves, mut sizes) = (Leaves::empty(), vec![RangeSize::default(); RANGES]);
+    let (mut leaves, mut sizes) = (vec![0_u128; LEAVES as usize], vec![RangeSize::default(); RANGES]);
     let mut records = 0_u64;
     for row in engine.space(Space::Objects).range::<&[u8], _>(..) {
         let (key, value) = row.into_inner().map_err(|error| error.to_string())?;
@@ -62,8 +62,10 @@ pub(super) fn derive(engine: &Engine, forgets_epochs: bool) -> Result<(), String
             size.records += 1;
             size.bytes += form::record_bytes(value.len());
         }
-        if let Ok(hash) = form::decode_hash(&value) {
-            leaves.add(leaf_of(row.token()), leaf_share(&row, hash));
+        if let (Ok(hash), Some(sum)) =
+            (form::decode_hash(&value), leaves.get_mut(leaf_of(row.token()) as usize))
+        {
+            *sum = sum.wrapping_add(leaf_share(&row, hash));
         }
         // Of a damaged record nothing more is known.
         let Ok(record) = form::decode_record(&value) else { continue };
@@ -74,15 +76,10 @@ pub(super) fn derive(engine: &Engine, forgets_epochs: bool) -> Result<(), String
             writing.put(layout::garbage_key(&row), Some(encode_plain(&garbage).to_vec()))?;
         }
     }
-    for leaf in 0..dynamo_core::store::change::LEAVES {
-        let sum = leaves.get(leaf);
-        if sum != 0 {
-            writing.put(layout::leaf_key(leaf), Some(sum.to_be_bytes().to_vec()))?;
-        }
-    }
-    for (row, sizes) in (0_u8..).zip(sizes.chunks(RANGES_A_ROW)) {
-        writing.put(layout::ranges_key(row), Some(form::encode_ranges(sizes)))?;
-    }
+    let mut ledger = Ledger::default();
+    let sums: Vec<(u32, u128)> = (0..).zip(leaves).filter(|&(_, sum)| sum != 0).collect();
+    ledger.set(&sums, &(0..=u8::MAX).zip(sizes).collect::<Vec<_>>());
+    writing.rows.extend(ledger.plain_rows(sums.iter().map(|&(leaf, _)| leaf), 0..=u8::MAX));
     writing.commit(PersistMode::SyncData)?;
     tracing::info!(records, "the index is made anew");
     Ok(())

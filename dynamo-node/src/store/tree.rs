@@ -16,11 +16,6 @@ const RUN_LEAVES: usize = LEAVES as usize / RUNS;
 pub(super) struct Leaves(Vec<RwLock<Box<[u128]>>>);
 
 impl Leaves {
-    /// All zero: nothing is stored.
-    pub(super) fn empty() -> Self {
-        Self((0..RUNS).map(|_| RwLock::new(vec![0; RUN_LEAVES].into())).collect())
-    }
-
     /// As they were committed.
     pub(super) fn new(committed: &[u128]) -> Self {
         Self(committed.chunks(RUN_LEAVES).map(|run| RwLock::new(run.into())).collect())
@@ -72,7 +67,7 @@ mod tests {
 
     #[test]
     fn a_sum_is_that_of_its_leaves_across_the_borders_of_runs() {
-        let leaves = Leaves::empty();
+        let leaves = Leaves::new(&vec![0; LEAVES as usize]);
         let run = u32::try_from(RUN_LEAVES).unwrap();
         let last = LEAVES - 1;
         let marked = [0, 5, run - 1, run, run + 1, 3 * run, last];

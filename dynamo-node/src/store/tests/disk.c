@@ -1,6 +1,6 @@
 // What a disk has of a store's journal when a sync fails once: the system tells of it, keeps what was to be written in memory as if it
 // were on the disk, and never writes it. DISK names a file that gets what the disk has; the sync of number FAIL_AT fails.
-// Syncs stand still while the file exists that STALL names, and say so in it.
+// Syncs stand still while the file exists that STALL names, and say so in it; otherwise they then take no time, whatever the disk.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -48,6 +48,7 @@ static int synced(int fd, const char *how) {
       if (pwrite(file, "!", 1, 0) != 1) abort();
       close(file);
     }
+    if (stall) return 0;
     const char *fails = getenv("FAIL_AT");
     if (fails && ++syncs == atoi(fails)) {
       from = -1, to = 0;
