@@ -8,6 +8,7 @@
 //! | [`quorum`] | N, R and W, valid by construction |
 //! | [`level`] | how durable a write has to be before it counts |
 //! | [`context`] | the opaque receipt that get returns and put takes |
+//! | [`sent_once`] | puts that a client can vouch for: they have no twin |
 //! | [`error`] | what a caller may be told went wrong, and whether asking again helps |
 //! | [`text`] | what people saved in files, whatever the editor made of it |
 //! | [`quantity`] | lengths of time and numbers of bytes, as people type them |
@@ -27,6 +28,7 @@ pub mod map;
 pub mod order;
 pub mod quantity;
 pub mod quorum;
+pub mod sent_once;
 pub mod text;
 pub mod token;
 pub mod wire;

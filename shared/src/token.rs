@@ -26,6 +26,12 @@ impl Token {
         hasher.update(&bucket.0.to_be_bytes()).update(key.as_bytes());
         Self(u128::from_be_bytes(*hasher.finalize().as_bytes().first_chunk().expect("a hash has 32 bytes")))
     }
+
+    /// In which eighth of the ring it lies. A node runs all gets and puts of an eighth in one shard.
+    pub fn eighth(self) -> u8 {
+        let [leading, ..] = self.0.to_be_bytes();
+        leading >> 5
+    }
 }
 
 impl fmt::Display for Token {

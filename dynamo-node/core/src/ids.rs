@@ -30,10 +30,9 @@ impl ShardCount {
         (0..self.0).map(ShardId)
     }
 
-    /// The shard of a token, by its leading three bits: a partition is never split.
+    /// The shard of a token, by its eighth of the ring: a partition is never split.
     pub fn of(self, token: Token) -> ShardId {
-        let [leading, ..] = token.0.to_be_bytes();
-        ShardId((leading >> 5) % self.0)
+        ShardId(token.eighth() % self.0)
     }
 
     /// The shard that gave out a name, if this node has it.

@@ -28,6 +28,8 @@ pub struct Place {
     /// Whether its clock grew so long that entries were cut off, so that what a write had seen may stand beside it (rule P6:
     /// counted).
     pub was_cut: bool,
+    /// Whether its record forgot ids of replaced requests, so that a late twin may have come back (rule P3: bounded, and counted).
+    pub forgot_requests: bool,
 }
 
 /// What a writer was told.

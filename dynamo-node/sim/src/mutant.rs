@@ -48,6 +48,8 @@ pub enum Mutant {
     MergeOverwrites,
     /// P3: a retry has another request id.
     RetryRenamed,
+    /// P3: a client vouches for a put that it has sent more than once.
+    RetrySaidToBeSentOnce,
     /// P4: a context that claims what nobody saw is believed.
     ForgedContextBelieved,
     /// P7: absence always counts.
@@ -129,6 +131,11 @@ impl Mutant {
         (Self::PlainVectors, "plain-vectors", &[Check::Survival]),
         (Self::MergeOverwrites, "merge-overwrites", &[Check::Survival]),
         (Self::RetryRenamed, "retry-renamed", &[Check::FalseSibling]),
+        (
+            Self::RetrySaidToBeSentOnce,
+            "retry-said-to-be-sent-once",
+            &[Check::StaysDeleted, Check::FalseSibling],
+        ),
         (Self::ForgedContextBelieved, "forged-context-believed", &[Check::Survival]),
         (Self::AbsenceAlwaysCounts, "absence-always-counts", &[Check::QuorumRead]),
         (Self::DifferencesHidden, "differences-hidden", &[Check::CaughtUp]),
@@ -463,6 +470,12 @@ impl Mutant {
                 options.manners.blind_per_mille = 1_000;
                 options.manners.think_ms = 300;
             }
+            // So few writes for a key that its record forgets no id by itself.
+            Self::RetrySaidToBeSentOnce => {
+                options.setup.nodes = 3;
+                options.manners.keys = 16;
+                options.manners.blind_per_mille = 100;
+            }
             Self::ForgetsWhatCameSince => options.setup.delay_max_us = 200_000,
             // Where nobody can stand in for others, who was away is told of what came meanwhile by those who hold it.
             Self::ReapsOnATimer => options.setup.nodes = 3,
@@ -494,6 +507,7 @@ impl Mutant {
             }
             Self::ForgetsHintsOfLeavers => &[Class::OwnersAway, Class::Split, Class::Kill],
             Self::RetryRenamed => &[Class::Loss, Class::SlowNetwork],
+            Self::RetrySaidToBeSentOnce => &[Class::Split, Class::OneWay],
             Self::LeavesForgotten | Self::RepliesNotMerged => &[Class::Loss, Class::Split],
             Self::ReapsOnATimer => &[Class::Split, Class::Kill, Class::Freeze],
             Self::ReapsOverLeftovers => &[Class::OwnersAway, Class::Rift],

@@ -442,7 +442,6 @@ impl Run {
             restored: u8::try_from(restored).unwrap_or(u8::MAX),
             copied_us: copied_us.unwrap_or(0),
             quorum_least: if self.administrators.is_some() { quorum.r().max(quorum.w()) } else { 1 },
-            forgot_requests: has_happened("superseded ids overflowed"),
             clocks_jumped: has_happened("clock jumped"),
             clocks_ahead: self.world.machines.iter().filter(|machine| machine.was_ahead).count() >= n,
         }

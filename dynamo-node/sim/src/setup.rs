@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use dynamo_core::config::Config;
 use dynamo_core::durable::Me;
 use dynamo_core::ring::placement::{Candidate, place};
-use dynamo_core::state::{Declared, First, Member, Status};
+use dynamo_core::state::{ClusterState, Declared, First, Member, Status};
 use dynamo_core::version::context::Secret;
 use shared::id::{BucketId, ClusterId};
 use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::quorum::Quorum;
 use shared::token::Partitions;
+use shared::wire::Protocol;
 
 use crate::machine::name;
 use crate::rng::Rng;
@@ -149,7 +150,8 @@ impl Setup {
             value_bytes_max: 1 << 20,
             buckets: buckets.into_iter().collect(),
         };
-        Declared { state: state.into(), secret: Secret(rng.draw_seed()) }
+        let protocol = if self.mixes_releases { Protocol::FIRST } else { Protocol::NEWEST };
+        Declared { state: ClusterState { protocol, ..state.into() }, secret: Secret(rng.draw_seed()) }
     }
 }
 

@@ -70,6 +70,7 @@ pub const WANTED: &[&str] = &[
     "tombstone read",
     "tombstone reaped",
     "transfer resumed after a crash",
+    "twinless write replaced",
     "upgrade finished",
     "weight done",
 ];

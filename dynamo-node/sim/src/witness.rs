@@ -41,6 +41,7 @@ impl Witness {
                 if *as_owner && !absent.is_empty() {
                     sometimes.count("hint marked");
                 }
+                sometimes.add("twinless write replaced", write.twinless.len() as u64);
                 Purpose::Coordinate { request: write.request, as_owner: *as_owner }
             }
             OpKind::Keep { body, .. } => {

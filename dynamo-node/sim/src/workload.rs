@@ -17,6 +17,7 @@ use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
 use shared::key::{Key, Value};
 use shared::level::Durability;
+use shared::sent_once::SentOnce;
 use shared::token::Token;
 use shared::wire::client::{Answer, Get, Got, Put, Request, Response, Verb};
 
@@ -50,6 +51,8 @@ struct Operation {
     at: usize,
     /// Whether an attempt may have been done in part.
     maybe_done: bool,
+    /// Whether there was more than one.
+    is_retried: bool,
     deadline_us: u64,
 }
 
@@ -58,6 +61,8 @@ struct Operation {
 struct Client {
     memory: Memory,
     current: Option<Operation>,
+    /// By machine.
+    sent_once: BTreeMap<usize, SentOnce>,
 }
 
 /// All clients, and what they were told.
@@ -83,10 +88,11 @@ impl Workload {
             key: Key::new(format!("key-{number}")).expect("a short key"),
             keeps_siblings: true,
             was_cut: false,
+            forgot_requests: false,
         };
         let mut history = History { places: (0..manners.keys).map(place).collect(), ..History::default() };
         let key = Key::new("last-writer-wins").expect("a short key");
-        history.places.push(Place { bucket: LWW, key, keeps_siblings: false, was_cut: false });
+        history.places.push(Place { bucket: LWW, key, keeps_siblings: false, ..place(0) });
         let clients = (0..manners.clients).map(|_| Client::default()).collect();
         Self {
             history,
@@ -167,10 +173,18 @@ impl Workload {
         };
         let is_told = world.mutant != Some(Mutant::OwnClockDecides);
         let sent_ms = if is_told { EPOCH_MS + world.now_us / 1_000 } else { 0 };
-        let request = Request { id, sent_ms, timeout_ms: 0, verb };
+        let request = Request { id, sent_ms, timeout_ms: 0, verb, sent_once: Vec::new() };
         let deadline_us = world.now_us + job.patience_ms * 1_000;
-        let operation =
-            Operation { job, request, number, call: CallId(0), at: 0, maybe_done: false, deadline_us };
+        let operation = Operation {
+            job,
+            request,
+            number,
+            call: CallId(0),
+            at: 0,
+            maybe_done: false,
+            is_retried: false,
+            deadline_us,
+        };
         self.attempt(world, client, operation);
     }
 
@@ -213,7 +227,8 @@ impl Workload {
         let left_ms = operation.deadline_us.saturating_sub(world.now_us) / 1_000;
         operation.request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
         operation.at = whom(world, operation.at);
-        let request = operation.request.clone();
+        let sent_once = self.sent_once(client, &operation).map(|(puts, token)| puts.take(token));
+        let request = Request { sent_once: sent_once.unwrap_or_default(), ..operation.request.clone() };
         operation.call = world.ask(operation.at, |call| Input::Client(call, request));
         let patience_ms = world.rng.between(60, 700).min(left_ms.max(1));
         world.alarm(patience_ms * 1_000, Alarm::Attempt(client, operation.call));
@@ -230,10 +245,18 @@ impl Workload {
         }
     }
 
+    /// Where a client keeps what it can vouch for at the machine that a put goes to, and the put's token.
+    fn sent_once(&mut self, client: usize, operation: &Operation) -> Option<(&mut SentOnce, Token)> {
+        let Verb::Put(put) = &operation.request.verb else { return None };
+        let puts = self.clients.get_mut(client)?.sent_once.entry(operation.at).or_default();
+        Some((puts, Token::of(put.bucket, &put.key)))
+    }
+
     /// Tries again through another node while there is time; then settles for what is known.
     fn again(&mut self, world: &mut World, client: usize, mut operation: Operation) {
         if world.now_us + 5_000 < operation.deadline_us {
             world.sometimes.count("request retried");
+            operation.is_retried = world.mutant != Some(Mutant::RetrySaidToBeSentOnce);
             if world.mutant == Some(Mutant::RetryRenamed) {
                 operation.request.id = RequestId(world.rng.draw_u128());
             }
@@ -294,6 +317,11 @@ impl Workload {
                 world
                     .trace
                     .line(world.now_us, None, || format!("client {client} {write:?} done {written:?}"));
+                if let Some((puts, token)) =
+                    self.sent_once(client, operation).filter(|_| !operation.is_retried)
+                {
+                    puts.add(token, operation.request.id);
+                }
                 if written.fallbacks > 0 {
                     world.sometimes.count("put acknowledged with a fallback");
                 }
@@ -330,7 +358,9 @@ impl Workload {
     /// Writes into the history what only the world could see.
     pub fn settle(&mut self, world: &World) {
         for place in &mut self.history.places {
-            place.was_cut = world.cut_rows.contains(&Row::new(place.bucket, place.key.clone()));
+            let row = Row::new(place.bucket, place.key.clone());
+            place.was_cut = world.cut_rows.contains(&row);
+            place.forgot_requests = world.forgetful_rows.contains(&row);
         }
         for (request, write) in &self.requests {
             if let Some(wrote) = self.history.writes.get_mut(write.0) {

@@ -36,6 +36,7 @@ fn record() -> Arc<Record> {
     let write = Write {
         request: RequestId(1),
         past: Past::default(),
+        twinless: Vec::new(),
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

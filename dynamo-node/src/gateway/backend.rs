@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use dynamo_core::effect::Reply;
@@ -13,6 +13,8 @@ use shared::error::{Failure, Outcome};
 use shared::id::{BucketId, Name, RequestId};
 use shared::key::Key;
 use shared::map::ConflictPolicy;
+use shared::sent_once::SentOnce;
+use shared::token::Token;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
 use shared::wire::client::{Answer, Get, Got, Put, Request, Sibling, Verb, Written};
 use shared::wire::plan::Author;
@@ -43,6 +45,7 @@ pub(super) struct Backend {
     reception: Arc<Reception>,
     seed: u64,
     requests: AtomicU64,
+    sent_once: Mutex<SentOnce>,
     reads: Queue,
     writes: Queue,
     creating: tokio::sync::Mutex<()>,
@@ -115,6 +118,7 @@ impl Backend {
             reception,
             seed,
             requests: AtomicU64::new(0),
+            sent_once: Mutex::default(),
             reads: Queue::new(),
             writes: Queue::new(),
             creating: tokio::sync::Mutex::default(),
@@ -223,7 +227,8 @@ impl Backend {
 
     pub(super) async fn request(&self, id: RequestId, sent_ms: u64, verb: Verb) -> Result<Answer, Failure> {
         let (deadline, mut pauses, mut unknown) = (Instant::now() + TIMEOUT, PAUSES_MS.into_iter(), None);
-        let (is_put, mut is_relayed) = (matches!(verb, Verb::Put(_)), false);
+        let token = if let Verb::Put(put) = &verb { Some(Token::of(put.bucket, &put.key)) } else { None };
+        let (is_put, mut is_first, mut is_relayed) = (token.is_some(), true, false);
         let queue = if is_put { &self.writes } else { &self.reads };
         loop {
             let Ok(turn) = queue.turn(deadline - ATTEMPT_MIN).await else {
@@ -233,14 +238,21 @@ impl Backend {
             };
             let timeout_ms =
                 u32::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u32::MAX);
-            let request = Request { id, sent_ms, timeout_ms, verb: verb.clone() };
+            let sent_once = token.map(|token| self.sent_once().take(token)).unwrap_or_default();
+            let request = Request { id, sent_ms, timeout_ms, verb: verb.clone(), sent_once };
             let hand_in = |to| self.reception.doors.request(vec![ClientAsk { request, is_relayed, to }]);
             let result = match self.ask(hand_in).await {
                 Ok(Reply::Client(response)) => response.result,
                 Ok(_) => Err(strange()),
                 Err(failure) => Err(failure),
             };
-            let Err(failure) = result else { return result };
+            let Err(failure) = result else {
+                if let Some(token) = token.filter(|_| is_first) {
+                    self.sent_once().add(token, id);
+                }
+                return result;
+            };
+            is_first = false;
             drop(turn);
             if matches!(failure, Failure::Busy { .. }) {
                 queue.refused();
@@ -264,6 +276,10 @@ impl Backend {
                 _ => return Err(unknown.unwrap_or(failure)),
             }
         }
+    }
+
+    fn sent_once(&self) -> MutexGuard<'_, SentOnce> {
+        self.sent_once.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn ask<F>(&self, hand_in: impl FnOnce(ReplyTo) -> F) -> Result<Reply, Failure>

@@ -65,6 +65,7 @@ impl Door {
             sent_ms: u64::try_from(sent.as_millis()).unwrap(),
             timeout_ms: u32::try_from(TIMEOUT.as_millis()).unwrap(),
             verb,
+            sent_once: Vec::new(),
         };
         // The node's own words come first, also when they come at the last moment.
         let deadline = Instant::now() + TIMEOUT * 2;

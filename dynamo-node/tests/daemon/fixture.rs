@@ -417,7 +417,7 @@ pub(crate) fn request(verb: Verb) -> Request {
     static REQUESTS: AtomicU64 = AtomicU64::new(0);
     let id = u128::from(std::process::id()) << 64 | u128::from(REQUESTS.fetch_add(1, Relaxed));
     let sent_ms = u64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
-    Request { id: RequestId(id), sent_ms, timeout_ms: 30_000, verb }
+    Request { id: RequestId(id), sent_ms, timeout_ms: 30_000, verb, sent_once: Vec::new() }
 }
 
 pub(crate) fn key(text: &str) -> Key {

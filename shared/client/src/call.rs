@@ -5,11 +5,11 @@
 //! because every attempt carries the same request id, which nodes recognise (rule P3). Nothing is asked after the
 //! deadline, and no node is told that it has longer.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -17,6 +17,8 @@ use dynamo_transport::{Connection, LinkError, Pool};
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
 use shared::order::Order;
+use shared::sent_once::SentOnce;
+use shared::token::Token;
 use shared::wire::Plane;
 use shared::wire::client::{Answer, Request, Response, Verb};
 use shared::wire::protocol::{TooOld, decode_from, encode_for};
@@ -44,6 +46,7 @@ pub(crate) struct Messenger {
     pub(crate) memory: Memory,
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
+    sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
     gets: Latencies,
     puts: Latencies,
 }
@@ -54,6 +57,8 @@ pub(crate) struct Call {
     pub(crate) id: RequestId,
     pub(crate) sent_ms: u64,
     pub(crate) verb: Verb,
+    /// Where its key lies, if it is a put that nobody makes again when this call is over.
+    pub(crate) writes_at: Option<Token>,
     /// How often the candidates are gone through.
     pub(crate) rounds_max: u32,
 }
@@ -70,7 +75,12 @@ impl Messenger {
     /// One that knows nothing of any node yet.
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts) = (Latencies::default(), Latencies::default());
-        Self { pool, memory: Memory::default(), settings, throttle: Throttle::default(), gets, puts }
+        let (memory, throttle, sent_once) = Default::default();
+        Self { pool, memory, settings, throttle, sent_once, gets, puts }
+    }
+
+    fn with_sent_once<R>(&self, node: SocketAddr, act: impl FnOnce(&mut SentOnce) -> R) -> R {
+        act(self.sent_once.lock().unwrap_or_else(PoisonError::into_inner).entry(node).or_default())
     }
 
     /// How fast nodes answer requests of this kind, if that is kept.
@@ -271,15 +281,25 @@ impl<'a> Asking<'a> {
         let patience = self.messenger.settings.patience(self.deadline.saturating_duration_since(now));
         self.next_at = now + patience.to_dial.min(patience.in_silence);
         let sent = Arc::<OnceLock<Sent>>::default();
-        let (pool, call, address) = (&self.messenger.pool, self.call.clone(), candidate.address);
+        let (pool, address) = (&self.messenger.pool, candidate.address);
+        let request = self.request_for(address);
         let response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>> = match pool
             .standing(address, Plane::Client)
         {
-            Some(connection) => Box::pin(attempt(connection, call, self.deadline, Arc::clone(&sent))),
-            None => Box::pin(dial_and_attempt(pool.clone(), address, call, self.deadline, Arc::clone(&sent))),
+            Some(connection) => Box::pin(attempt(connection, request, self.deadline, Arc::clone(&sent))),
+            None => {
+                Box::pin(dial_and_attempt(pool.clone(), address, request, self.deadline, Arc::clone(&sent)))
+            }
         };
         self.latest = Some(address);
         self.listened_to.push(Listening { candidate, response, since: now, patience, sent, heard: None });
+    }
+
+    /// How long the node has for it is known only when it leaves.
+    fn request_for(&self, node: SocketAddr) -> Request {
+        let Call { id, sent_ms, ref verb, writes_at, .. } = *self.call;
+        let sent_once = writes_at.map(|token| self.messenger.with_sent_once(node, |puts| puts.take(token)));
+        Request { id, sent_ms, timeout_ms: 0, verb: verb.clone(), sent_once: sent_once.unwrap_or_default() }
     }
 
     /// Drives the attempts, and takes out one that has ended.
@@ -347,6 +367,10 @@ impl<'a> Asking<'a> {
                     latencies.add(candidate.address, now - listening.since, now);
                 }
                 self.messenger.heard(candidate.address, is_draining);
+                let was_alone = self.in_vain.is_empty() && self.listened_to.is_empty();
+                if let Some(token) = self.call.writes_at.filter(|_| was_alone) {
+                    self.messenger.with_sent_once(candidate.address, |puts| puts.add(token, self.call.id));
+                }
                 return Some(Ok(Brought { answer, state_version, from: candidate }));
             }
             Ok(Response { result: Err(failure), is_draining, retry_after_ms, .. }) => {
@@ -425,7 +449,7 @@ pub(crate) fn surely_not_done(error: &LinkError) -> bool {
 async fn dial_and_attempt(
     pool: Pool,
     address: SocketAddr,
-    call: Call,
+    request: Request,
     deadline: Instant,
     sent: Arc<OnceLock<Sent>>,
 ) -> Ended {
@@ -433,22 +457,22 @@ async fn dial_and_attempt(
     let mut task = JoinSet::new();
     task.spawn(async move {
         let connection = pool.connection(address, Plane::Client, deadline).await.map_err(Trouble::Link)?;
-        attempt(connection, call, deadline, sent).await
+        attempt(connection, request, deadline, sent).await
     });
     let ended = task.join_next().await.expect("one was spawned");
     ended.unwrap_or_else(|error| Err(Trouble::Strange(error.to_string())))
 }
 
 /// Asks one node, and waits until it answers or the link is lost.
-async fn attempt(connection: Connection, call: Call, deadline: Instant, sent: Arc<OnceLock<Sent>>) -> Ended {
+async fn attempt(
+    connection: Connection,
+    mut request: Request,
+    deadline: Instant,
+    sent: Arc<OnceLock<Sent>>,
+) -> Ended {
     let left = deadline.saturating_duration_since(Instant::now());
     let given = left.saturating_sub(WAY_BACK_MAX.min(left / 10));
-    let request = Request {
-        id: call.id,
-        sent_ms: call.sent_ms,
-        timeout_ms: u32::try_from(given.as_millis()).unwrap_or(u32::MAX).max(1),
-        verb: call.verb,
-    };
+    request.timeout_ms = u32::try_from(given.as_millis()).unwrap_or(u32::MAX).max(1);
     let protocol = connection.protocol();
     let request = encode_for(protocol, &request).map_err(too_old)?;
     let heard = connection.packets_heard();

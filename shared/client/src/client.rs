@@ -215,7 +215,8 @@ impl Client {
         if let Some((latencies, owners)) = messenger.latencies(&verb).zip(owners) {
             latencies.sort(owners, Instant::now());
         }
-        self.run(Call { rounds_max, ..call(verb)? }, candidates, deadline).await
+        let writes_at = matches!(verb, Verb::Put(_)).then_some(token);
+        self.run(Call { writes_at, rounds_max, ..call(verb)? }, candidates, deadline).await
     }
 
     /// Asks these nodes one after the other, each only once the one before has said that it did nothing, or cannot be reached.
@@ -353,7 +354,7 @@ fn call(verb: Verb) -> Result<Call, ClientError> {
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(ClientError::NoRandomness)?;
     let sent_ms = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, in_ms);
-    Ok(Call { id: RequestId::short(u128::from_be_bytes(id)), sent_ms, verb, rounds_max: 1 })
+    Ok(Call { id: RequestId::short(u128::from_be_bytes(id)), sent_ms, verb, writes_at: None, rounds_max: 1 })
 }
 
 /// Whether another node may do what this one certainly did not.

@@ -107,6 +107,39 @@ async fn the_next_owner_is_asked_under_the_same_name_when_one_fails() {
 }
 
 #[tokio::test]
+async fn a_put_is_vouched_for_only_if_it_was_sent_once_and_has_succeeded() {
+    let fixture = Fixture::of(1);
+    let mut replies = [true, false, true, true, true].into_iter();
+    fixture.script(0, move |_| match replies.next() {
+        Some(true) => Reply::Answer(written(1)),
+        _ => Reply::Fail(Failure::OutcomeUnknown { needed: 2, reached: 1 }),
+    });
+    let client = fixture.client().await;
+    for _ in 0..4 {
+        put(&client, "cart").await.unwrap();
+    }
+    let (ids, vouched): (Vec<_>, Vec<_>) =
+        fixture.heard().into_iter().map(|(_, request)| (request.id, request.sent_once)).unzip();
+    assert_eq!(vouched, [vec![], vec![ids[0]], vec![], vec![], vec![ids[3]]]);
+}
+
+#[tokio::test]
+async fn a_put_that_is_answered_after_another_node_was_asked_is_not_vouched_for() {
+    let fixture = Fixture::of(2);
+    let owners = fixture.owners(&key("cart"));
+    fixture.script(owners[0], |_| Reply::Hold(written(1)));
+    fixture.script(owners[1], |_| Reply::Release);
+    let client =
+        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), hasty()).await.unwrap();
+    put(&client, "cart").await.unwrap();
+    let first = fixture.heard()[0].1.id;
+    fixture.script(owners[0], |_| Reply::Answer(written(1)));
+    fixture.script(owners[1], |_| Reply::Fail(quorum_not_met()));
+    put(&client, "cart").await.unwrap();
+    assert!(fixture.heard().iter().all(|(_, request)| !request.sent_once.contains(&first)));
+}
+
+#[tokio::test]
 async fn two_requests_have_two_names() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(written(1)));

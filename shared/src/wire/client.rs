@@ -12,7 +12,7 @@ use crate::level::Durability;
 use crate::map::{ClusterMap, ConflictPolicy};
 use crate::token::PartitionId;
 use crate::wire::conflict::Circumstances;
-use crate::wire::protocol::MessageSince;
+use crate::wire::protocol::{InfoSince, MessageSince};
 use crate::wire::trace::{Trace, Traced};
 
 /// A request of a client.
@@ -27,6 +27,9 @@ pub struct Request {
     pub timeout_ms: u32,
     /// What is wanted.
     pub verb: Verb,
+    /// Earlier puts that were sent to this node alone, once, and have succeeded ([`SentOnce`](crate::sent_once::SentOnce)).
+    #[serde(with = "InfoSince::<2>")]
+    pub sent_once: Vec<RequestId>,
 }
 
 /// What a client may want.
@@ -125,7 +128,7 @@ pub struct Response {
     /// What came of it.
     pub result: Result<Answer, Failure>,
     /// The node is overloaded, and wants to be left alone for so many milliseconds.
-    #[serde(with = "super::protocol::InfoSince::<2>")]
+    #[serde(with = "InfoSince::<2>")]
     pub retry_after_ms: Option<u64>,
 }
 

@@ -85,6 +85,7 @@ pub(super) fn write_of(
     Ok(Write {
         request: named.id,
         past: past.unwrap_or_default(),
+        twinless: Vec::new(),
         content: asked.value.clone().map_or(Content::Tombstone, Content::Value),
         policy: settings.policy,
         expires,

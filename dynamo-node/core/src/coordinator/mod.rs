@@ -12,6 +12,7 @@ mod settings;
 mod spread;
 mod stopwatch;
 mod trace;
+mod twinless;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -38,6 +39,7 @@ use listing::Listing;
 use overload::Limiter;
 use put::Put;
 use trace::Log;
+use twinless::Twinless;
 
 /// An operation under way.
 #[derive(Debug)]
@@ -174,6 +176,7 @@ pub(crate) struct Coordinator {
     wakes: BTreeSet<(Instant, u64)>,
     gets: Limiter,
     puts: Limiter,
+    twinless: Twinless,
     /// How long gets and puts took to be answered, in microseconds, until the shard takes it.
     pub(crate) answered_us: Vec<u64>,
 }
@@ -193,9 +196,10 @@ impl Coordinator {
         cx: &mut Context<'_>,
         view: View<'_>,
         caller: Caller,
-        request: Request,
+        mut request: Request,
     ) {
         let version = view.state().version;
+        request.sent_once.drain(..).for_each(|earlier| self.twinless.was_sent_once(earlier));
         if !self.has_room(cx, &request.verb) {
             return refuse(cx, view, caller);
         }
@@ -205,8 +209,12 @@ impl Coordinator {
         }
         let op = cx.ids.operation();
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
-        match (start(cx, view, op, caller, request), traced) {
+        let id = request.id;
+        match (start(cx, view, op, caller, request, &self.twinless), traced) {
             (Ok((operation, step)), _) => {
+                if let (Operation::Put(_), Caller::Client(_)) = (&operation, caller) {
+                    self.twinless.coordinates(id);
+                }
                 if let Some((kind, _)) = operation.unanswered() {
                     self.limiter(kind).began();
                 }
@@ -461,6 +469,7 @@ fn start(
     op: OpId,
     caller: Caller,
     request: Request,
+    twinless: &Twinless,
 ) -> Result<(Operation, Step), Failure> {
     let deadline = deadline_of(cx, &request);
     if let Some(forward) = Forward::instead(cx, view, caller, &request, deadline)? {
@@ -479,7 +488,7 @@ fn start(
         }
         Verb::Put(asked) => {
             let named = intake::Named { id, sent_ms };
-            let (put, step) = Put::start(cx, view, op, charge, named, &asked)?;
+            let (put, step) = Put::start(cx, view, op, charge, named, &asked, twinless)?;
             Ok((Operation::Put(put), step))
         }
         Verb::Keys(asked) => {

@@ -9,6 +9,7 @@ use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
 use shared::token::PartitionId;
+use shared::wire::Protocol;
 use shared::wire::client::{self, Answer, Written};
 
 use super::intake::{Named, bounds, check_length, write_of};
@@ -16,6 +17,7 @@ use super::settings::{Own, Settings};
 use super::spread::{Manner, Spread};
 use super::stopwatch::Stopwatch;
 use super::trace::Log;
+use super::twinless::Twinless;
 use super::{Charge, Event, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
@@ -81,6 +83,7 @@ impl Put {
         charge: Charge,
         named: Named,
         asked: &client::Put,
+        twinless: &Twinless,
     ) -> Result<(Box<Self>, Step), Failure> {
         let Charge { caller, deadline, reads_at, log } = charge;
         let state = view.state();
@@ -90,7 +93,11 @@ impl Put {
         check_length(value_bytes, settings.value_bytes_max)?;
         let row = Row::new(asked.bucket, asked.key.clone());
         let list = view.preference_list(&row);
-        let write = write_of(cx, view, &row, &list.readers, named, asked, settings)?;
+        let mut write = write_of(cx, view, &row, &list.readers, named, asked, settings)?;
+        // Release 0.1 would not let ids age beside nameless writes, and its replicas would never equal ours.
+        if state.protocol > Protocol::FIRST {
+            write.twinless = twinless.among(&write.past.requests);
+        }
         let as_owner = list.readers.contains(&cx.me.node);
         let manner = Manner {
             me: cx.me.node,

@@ -12,6 +12,7 @@ use shared::wire::conflict::Cause;
 use shared::wire::protocol::decode_plain;
 
 use super::mint::EXPIRED_TIMES_MAX;
+use super::superseded::NAMELESS;
 use super::*;
 use crate::version::Actor;
 
@@ -232,14 +233,15 @@ proptest! {
 
     #[test]
     fn uniting_superseded_ids_is_a_join_within_and_beyond_their_bounds(
-        ids in vec((0..200_u128, 0..90_u64), 0..300),
+        ids in vec((prop_oneof![1 => Just(NAMELESS.0), 50 => 0..200_u128], 0..400_u64), 0..300),
+        closer in 1..6_u64,
         cuts in (0..300_usize, 0..300_usize),
     ) {
         let (from, to) = (cuts.0.min(cuts.1).min(ids.len()), cuts.0.max(cuts.1).min(ids.len()));
         let set = |ids: &[(u128, u64)]| {
             let mut set = Superseded::default();
             for &(request, generation) in ids {
-                set.insert(RequestId(request), generation);
+                set.insert(RequestId(request), generation / closer);
             }
             set.bound();
             set

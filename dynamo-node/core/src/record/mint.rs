@@ -8,6 +8,7 @@ use shared::map::ConflictPolicy;
 use shared::order::{InsertAll, Order};
 use shared::wire::conflict::Circumstances;
 
+use super::superseded::NAMELESS;
 use super::{Content, Losses, Record, Sibling};
 use crate::time::Timestamp;
 use crate::version::actor::Minter;
@@ -21,6 +22,8 @@ pub struct Write {
     pub request: RequestId,
     /// What the writer saw and now replaces; empty: nothing.
     pub past: Past,
+    /// The requests of that past which can have no twin: the record need not remember them.
+    pub twinless: Vec<RequestId>,
     /// What is written.
     pub content: Content,
     /// The bucket's policy now.
@@ -117,8 +120,12 @@ impl Record {
         let dot = Dot { actor: minter.actor, counter: minter.minted };
         let seen = write.past.stamp.max(self.ahead(write.policy, bounds.stamps_until));
         let stamp = Stamp::mint(write.wall, seen);
-        let united = self.replace_seen(&write.past);
         self.clock.merge(&write.past.clock);
+        // Once its entry is cut off, only its id keeps a replaced write away.
+        if self.clock.len() > bounds.entries_max / 4 {
+            write.twinless.clear();
+        }
+        let united = self.replace_seen(&write.past, &write.twinless);
         self.clock.insert(dot, stamp.wall);
         let Write { request, content, policy, expires, circumstances, .. } = write;
         let cut = Vec::new();
@@ -193,21 +200,24 @@ impl Record {
 
     /// Drops what the writer saw, and leaves word of it for replicas that hold what is not held here. Says how many request
     /// ids found no room.
-    fn replace_seen(&mut self, past: &Past) -> u64 {
+    fn replace_seen(&mut self, past: &Past, twinless: &[RequestId]) -> u64 {
         let forgotten = self.superseded.unite(&past.superseded);
         let Self { siblings, superseded, lww_floor, .. } = self;
         let generation = superseded.next_generation();
+        let mut remember = |request| {
+            superseded.insert(if twinless.contains(&request) { NAMELESS } else { request }, generation);
+        };
         siblings.retain(|&dot, sibling| {
             let seen = past.clock.contains(dot);
             if seen {
-                superseded.insert(sibling.request, generation);
+                remember(sibling.request);
             }
             if seen && sibling.is_under_lww() {
                 *lww_floor = (*lww_floor).max(Some((sibling.stamp, dot)));
             }
             !seen
         });
-        past.requests.iter().for_each(|&request| superseded.insert(request, generation));
+        past.requests.iter().copied().for_each(remember);
         *lww_floor = (*lww_floor).max(past.lww);
         forgotten
     }

@@ -5,6 +5,8 @@
 //!
 //! Age is counted in replacements of the key, never in time: a clock that jumps makes everything look old, or new, at once
 //! (invariant E1).
+//!
+//! A write that can have no twin leaves no id, and only counts as a replacement. So a key that is often written carries next to none.
 
 use std::fmt;
 
@@ -16,12 +18,19 @@ use shared::id::RequestId;
 /// take little more than a KiB.
 pub const SUPERSEDED_MAX: usize = 64;
 
-/// Request ids, each with the generation in which it was replaced: the newest [`SUPERSEDED_MAX`].
+/// Stands for all replaced writes that can have no twin. To release 0.1 it is an id like any other.
+pub(super) const NAMELESS: RequestId = RequestId(u64::from_be_bytes(*b"nameless") as u128);
+
+/// An id goes when a nameless write was replaced so many generations after it. A write that replaces only what others have replaced makes a
+/// generation too, so it is more than [`SUPERSEDED_MAX`].
+pub(super) const GENERATIONS_MAX: u64 = 128;
+
+/// Request ids, each with the generation in which it was replaced: the newest [`SUPERSEDED_MAX`], of the last [`GENERATIONS_MAX`].
 ///
 /// The bound is a function of the set alone, and what one part of a union drops the whole would drop too, so that uniting
 /// two sets is a join.
 ///
-/// In one piece, ordered by id: every replica reads, copies and writes all of them with each put of a key that is often written.
+/// In one piece, ordered by id: every replica reads, copies and writes all of them with each put.
 #[derive(Debug, PartialEq, Eq, Default)]
 pub struct Superseded(Vec<(RequestId, u64)>);
 
@@ -37,7 +46,7 @@ impl Clone for Superseded {
 impl Superseded {
     /// Whether a request's write was replaced.
     pub fn contains(&self, request: RequestId) -> bool {
-        self.position(request).is_ok()
+        request != NAMELESS && self.position(request).is_ok()
     }
 
     /// How many ids are kept.
@@ -72,7 +81,7 @@ impl Superseded {
         }
     }
 
-    /// Unites two sets and says how many ids were dropped for want of room.
+    /// Unites two sets and says how many ids were dropped.
     pub(super) fn unite(&mut self, other: &Self) -> u64 {
         // Both are ordered and nearly the same: one walk finds every place.
         let mut at = 0;
@@ -88,9 +97,13 @@ impl Superseded {
 
     /// Brings the set back within its bound and says how many ids were dropped.
     pub(super) fn bound(&mut self) -> u64 {
+        let before = self.0.len();
+        if let Some(&(_, latest)) = self.position(NAMELESS).ok().and_then(|at| self.0.get(at)) {
+            self.0.retain(|&(_, generation)| latest.saturating_sub(generation) < GENERATIONS_MAX);
+        }
         let excess = self.0.len().saturating_sub(SUPERSEDED_MAX);
         if excess == 1 {
-            // Each put of a key that is often written comes here.
+            // Each put of a key that is full of ids comes here.
             let oldest = self.0.iter().enumerate().min_by_key(|(_, (_, generation))| *generation);
             self.0.remove(oldest.map_or(0, |(at, _)| at));
         } else if excess > 1 {
@@ -100,7 +113,7 @@ impl Superseded {
             let oldest_kept = *oldest_kept;
             self.0.retain(|&(request, age)| (age, request) >= oldest_kept);
         }
-        excess as u64
+        (before - self.0.len()) as u64
     }
 
     fn position(&self, request: RequestId) -> Result<usize, usize> {

@@ -12,6 +12,7 @@ fn write(request: u128, past: Past, text: &'static str) -> Write {
     Write {
         request: RequestId(request),
         past,
+        twinless: Vec::new(),
         content: Content::Value(Value::from(text)),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -238,5 +238,11 @@ fn new_task(kind: TaskKind, scope: Scope, wall: Timestamp, total: usize) -> Task
 
 fn refill(now: Now, row: &Row) -> Request {
     let get = Get { bucket: row.bucket(), key: row.key().clone(), r: None, strict: Some(true) };
-    Request { id: RequestId(0), sent_ms: now.wall.0, timeout_ms: 2_000, verb: Verb::Get(get) }
+    Request {
+        id: RequestId(0),
+        sent_ms: now.wall.0,
+        timeout_ms: 2_000,
+        verb: Verb::Get(get),
+        sent_once: Vec::new(),
+    }
 }

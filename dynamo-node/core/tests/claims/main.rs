@@ -22,4 +22,5 @@ mod rooms;
 mod standing_in;
 mod starts;
 mod trace;
+mod twins;
 mod upgrades;

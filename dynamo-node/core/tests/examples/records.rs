@@ -63,6 +63,7 @@ fn write(record: &mut Record, minter: &mut Minter, number: u64) {
     let write = Write {
         request: RequestId(id),
         past: if record.is_empty() { Past::default() } else { record.past() },
+        twinless: Vec::new(),
         content: Content::Value(vec![7; 1024].into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -206,7 +206,8 @@ impl<'a> Judge<'a> {
         let place = self.history.places.get(wrote.place);
         let was_cut = place.is_some_and(|place| place.was_cut);
         let goes_by_stamps = place.is_some_and(|place| !place.keeps_siblings);
-        was_cut || (wrote.has_twins && (goes_by_stamps || self.circumstances.forgot_requests))
+        let forgot_requests = place.is_some_and(|place| place.forgot_requests);
+        was_cut || (wrote.has_twins && (goes_by_stamps || forgot_requests))
     }
 
     fn nothing_expired(&self, read: &Read, seen: &[WriteId]) -> Verdict {

@@ -119,9 +119,6 @@ pub struct Circumstances {
     /// R and W of the cluster where the ring moves: what is read or written with less is not promised to meet meanwhile. 1
     /// where it stands still.
     pub quorum_least: u8,
-    /// Whether a record had to forget ids of replaced requests before their time, so that a late twin may have come
-    /// back (rule P3: bounded, and counted).
-    pub forgot_requests: bool,
     /// Whether wall clocks jumped, so that nobody can say from outside when a value expires.
     pub clocks_jumped: bool,
     /// Whether so many clocks were ahead at some time that all owners of a key may have taken it for expired, and reaped it.

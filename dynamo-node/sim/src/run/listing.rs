@@ -41,8 +41,13 @@ impl Run {
         loop {
             let verb = Verb::Keys(Keys { bucket: place.bucket, partition, after, limit: 1 });
             let id = RequestId(self.world.rng.draw_u128());
-            let request =
-                Request { id, sent_ms: EPOCH_MS + self.world.now_us / 1_000, timeout_ms: PATIENCE_MS, verb };
+            let request = Request {
+                id,
+                sent_ms: EPOCH_MS + self.world.now_us / 1_000,
+                timeout_ms: PATIENCE_MS,
+                verb,
+                sent_once: Vec::new(),
+            };
             let call = self.world.ask(owner, |call| Input::Client(call, request));
             let patience_us = u64::from(PATIENCE_MS) * 1_000;
             let until_us = self.world.now_us + patience_us;

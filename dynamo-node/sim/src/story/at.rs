@@ -180,7 +180,7 @@ impl At<'_> {
         let world = &mut self.cluster.world;
         let id = id.unwrap_or(RequestId(world.rng.draw_u128()));
         let sent_ms = EPOCH_MS + world.now_us / 1_000;
-        let request = Request { id, sent_ms, timeout_ms: 5_000, verb };
+        let request = Request { id, sent_ms, timeout_ms: 5_000, verb, sent_once: Vec::new() };
         match self.cluster.call(self.position, |call| Input::Client(call, request)) {
             Some(Reply::Client(Response { result, .. })) => result,
             None => Err(Failure::OutcomeUnknown { needed: 0, reached: 0 }),

@@ -53,7 +53,7 @@ impl Cluster {
                 let verb = Verb::Put(super::at::put(key, Some(key), wish));
                 let id = RequestId(self.world.rng.draw_u128());
                 let sent_ms = EPOCH_MS + self.world.now_us / 1_000;
-                let request = Request { id, sent_ms, timeout_ms: 1_000, verb };
+                let request = Request { id, sent_ms, timeout_ms: 1_000, verb, sent_once: Vec::new() };
                 let call = self.world.ask(number - 1, |call| input(call, request));
                 asked.insert(call, (row(key), id));
             }

@@ -121,6 +121,8 @@ pub struct World {
     is_upgraded: bool,
     /// Rows whose clocks were ever cut short: who has seen what of them cannot be told from clocks any more.
     pub cut_rows: BTreeSet<Row>,
+    /// Rows that ever forgot the id of a replaced request.
+    pub forgetful_rows: BTreeSet<Row>,
     /// Hints that are being forgotten since the present owners have what they hold.
     rerouted: BTreeSet<(usize, Ticket)>,
     queue: Queue,
@@ -192,6 +194,7 @@ impl World {
             was_disturbed: false,
             is_upgraded: false,
             cut_rows: BTreeSet::new(),
+            forgetful_rows: BTreeSet::new(),
             rerouted: BTreeSet::new(),
             queue: Queue::default(),
             links: Links::default(),

@@ -90,6 +90,9 @@ impl World {
                     _ => {}
                 }
                 if let Some(Outcome::Lane(effected)) = &outcome {
+                    if effected.losses.superseded_overflow > 0 {
+                        self.forgetful_rows.extend(row.clone());
+                    }
                     if effected.losses.truncated_entries > 0 {
                         self.cut_rows.extend(row);
                     }

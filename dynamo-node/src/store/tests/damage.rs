@@ -88,6 +88,7 @@ fn holding(value: Vec<u8>) -> Arc<Record> {
     let write = Write {
         request: RequestId(1),
         past: Past::default(),
+        twinless: Vec::new(),
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

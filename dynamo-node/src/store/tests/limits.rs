@@ -25,6 +25,7 @@ fn write(request: u128) -> Write {
     Write {
         request: RequestId(request),
         past: Past::default(),
+        twinless: Vec::new(),
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -42,6 +42,7 @@ fn record(request: u128) -> Arc<Record> {
     let write = Write {
         request: RequestId(request),
         past: Past::default(),
+        twinless: Vec::new(),
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -160,6 +160,7 @@ impl Script {
         Write {
             request: RequestId(self.draw().into()),
             past: seen.map(|record| record.past()).unwrap_or_default(),
+            twinless: Vec::new(),
             content: if self.one_in(4) { Content::Tombstone } else { Content::Value(value.into()) },
             policy: if self.one_in(4) { ConflictPolicy::Lww } else { ConflictPolicy::Siblings },
             expires,

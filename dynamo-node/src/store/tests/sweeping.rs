@@ -66,6 +66,7 @@ fn write(request: u128, value: Vec<u8>) -> Write {
     Write {
         request: RequestId(request),
         past: Past::default(),
+        twinless: Vec::new(),
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -40,19 +40,22 @@ pub(super) struct What {
     pub(super) wall: u64,
     pub(super) expires: Option<u64>,
     pub(super) circumstances: Circumstances,
+    /// Whether it is never sent again, and whoever replaces it knows that.
+    pub(super) is_twinless: bool,
 }
 
 pub(super) fn what(may_be_lww: bool) -> impl Strategy<Value = What> {
     let circumstances = (any::<bool>(), any::<bool>());
     let value = option::weighted(0.7, 0..6_u8);
     let expires = option::weighted(0.3, 0..6_u64);
-    (value, any::<bool>(), 0..6_u64, expires, circumstances).prop_map(
-        move |(value, lww, wall, expires, (blind, apart))| What {
+    (value, any::<bool>(), 0..6_u64, expires, circumstances, any::<bool>()).prop_map(
+        move |(value, lww, wall, expires, (blind, apart), is_twinless)| What {
             value,
             lww: lww && may_be_lww,
             wall,
             expires,
             circumstances: Circumstances { blind, apart, truncated: false },
+            is_twinless,
         },
     )
 }
@@ -75,6 +78,7 @@ pub(super) fn history(may_be_lww: bool, steps: usize) -> impl Strategy<Value = V
 pub(super) struct Known {
     pub(super) write: Write,
     pub(super) ancestors: BTreeSet<u128>,
+    is_twinless: bool,
 }
 
 /// The replicas of one key, and what only somebody who sees everything knows.
@@ -121,9 +125,13 @@ impl World {
             Step::Write { at, seen, ref what } => {
                 let seen = seen.and_then(|back| self.contexts.iter().rev().nth(back).cloned());
                 let (past, ancestors) = seen.unwrap_or_default();
+                let all =
+                    self.writes.iter().filter(|known| known.is_twinless).map(|known| known.write.request);
+                let twinless = all.filter(|request| past.requests.contains(request)).collect();
                 let write = Write {
                     request: RequestId(self.writes.len() as u128),
                     past,
+                    twinless,
                     content: what.value.map_or(Content::Tombstone, |value| {
                         Content::Value(Value::from("v".repeat(value.into()).into_bytes()))
                     }),
@@ -132,11 +140,12 @@ impl World {
                     wall: Timestamp(what.wall),
                     circumstances: what.circumstances,
                 };
-                self.writes.push(Known { write: write.clone(), ancestors });
+                self.writes.push(Known { write: write.clone(), ancestors, is_twinless: what.is_twinless });
                 self.mint(at, write);
             }
             Step::Retry { at, write } => {
-                let recent = self.writes.iter().skip(self.retried_from).rev().nth(write);
+                let recent = self.writes.iter().skip(self.retried_from).rev();
+                let recent = recent.filter(|known| !known.is_twinless).nth(write);
                 if let Some(write) = recent.map(|known| known.write.clone()) {
                     self.mint(at, write);
                 }

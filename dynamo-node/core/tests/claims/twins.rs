@@ -1,0 +1,83 @@
+//! Rule P3: which replaced writes a record remembers, and what that keeps away.
+
+use shared::context::Context;
+use shared::wire::Protocol;
+use shared::wire::admin::Admin;
+use shared::wire::cluster::Program;
+
+use crate::fixture::{Fixture, How};
+
+/// Replaces what a reader finds, by a client that vouches for its last request.
+fn replace(fixture: &mut Fixture, node: u64, request: u128) {
+    let context = Some(fixture.context(node, "cart"));
+    fixture.sent_once = vec![request - 1];
+    let how = How { context, request: Some(request), ..How::default() };
+    fixture.put_with(node, "cart", Some("eggs"), &how).unwrap();
+}
+
+/// The context after a hundred replacements through a node.
+fn often_replaced(fixture: &mut Fixture, node: u64) -> Context {
+    (1_000..1_100).for_each(|request| replace(fixture, node, request));
+    assert_eq!(fixture.get(node, "cart"), ["eggs"]);
+    fixture.context(node, "cart")
+}
+
+fn remembered(fixture: &Fixture) -> usize {
+    fixture.object(fixture.owners("cart")[0], "cart").unwrap().superseded.len()
+}
+
+#[test]
+fn a_key_that_is_often_replaced_does_not_grow_by_writes_that_were_sent_once() {
+    let mut fixture = Fixture::of(3);
+    let context = often_replaced(&mut fixture, 1);
+    assert_eq!(remembered(&fixture), 1);
+    assert!(context.as_bytes().len() < 100, "{} bytes", context.as_bytes().len());
+}
+
+/// Whoever forwards may have asked two owners, of which the client knows nothing.
+#[test]
+fn a_write_that_was_forwarded_is_remembered_whatever_its_client_says() {
+    let mut fixture = Fixture::of(4);
+    let owners = fixture.owners("cart");
+    let other = (1..=4).find(|node| !owners.contains(node)).unwrap();
+    replace(&mut fixture, other, 1_000);
+    replace(&mut fixture, owners[0], 1_001);
+    let again = How { request: Some(1_000), ..How::default() };
+    fixture.put_with(owners[1], "cart", Some("eggs"), &again).unwrap();
+    assert_eq!(fixture.get(other, "cart"), ["eggs"]);
+}
+
+#[test]
+fn a_retry_is_known_after_a_hundred_replacements_that_left_no_id() {
+    let mut fixture = Fixture::of(3);
+    let how = How { request: Some(4242), ..How::default() };
+    fixture.put_with(1, "cart", Some("milk"), &how).unwrap();
+    often_replaced(&mut fixture, 1);
+    fixture.put_with(2, "cart", Some("milk"), &how).unwrap();
+    assert_eq!(fixture.get(3, "cart"), ["eggs"]);
+}
+
+#[test]
+fn every_write_is_remembered_until_an_upgrade_is_finished_and_old_ids_go_after_it() {
+    let mut fixture = Fixture::of_release(Program::first());
+    fixture.program = Program::this();
+    for node in 1..=3 {
+        fixture.stop(node);
+        fixture.start(node);
+        fixture.pass(6_000);
+    }
+    often_replaced(&mut fixture, 1);
+    assert_eq!(remembered(&fixture), 64);
+    fixture.admin(1, Admin::FinishUpgrade(Protocol::NEWEST)).unwrap();
+    (2_000..2_200).for_each(|request| replace(&mut fixture, 1, request));
+    assert_eq!(remembered(&fixture), 1);
+}
+
+#[test]
+fn a_request_with_the_id_that_stands_for_nameless_writes_is_written() {
+    let mut fixture = Fixture::of(3);
+    let context = Some(often_replaced(&mut fixture, 1));
+    let request = Some(u64::from_be_bytes(*b"nameless").into());
+    fixture.put_with(1, "cart", Some("milk"), &How { context, request, ..How::default() }).unwrap();
+    assert_eq!(fixture.get(2, "cart"), ["milk"]);
+}
