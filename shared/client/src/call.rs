@@ -24,7 +24,7 @@ use shared::wire::client::{Answer, Request, Response, Verb};
 use shared::wire::protocol::{TooOld, decode_from, encode_for};
 use shared::wire::trace::Traced;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::latency::Latencies;
@@ -43,7 +43,7 @@ const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct Messenger {
     pub(crate) pool: Pool,
-    pub(crate) memory: Memory,
+    pub(crate) memory: Arc<Memory>,
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
@@ -99,7 +99,7 @@ impl Messenger {
         candidates: Vec<Candidate>,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
-        let mut asking = Asking::new(self, call, self.in_order(candidates), deadline);
+        let mut asking = Asking::new(self, call, self.in_order(&call.verb, candidates), deadline);
         // Not by way of the timer, which would add up to a millisecond.
         if asking.wants_another() {
             asking.ask_another();
@@ -146,10 +146,34 @@ impl Messenger {
     }
 
     /// The same candidates, those that failed lately last.
-    fn in_order(&self, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
-        let now = Instant::now();
-        candidates.order_by_key(|candidate| self.memory.avoids(candidate.address, now));
+    fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
+        let (now, memory) = (Instant::now(), &self.memory);
+        let mut doubted = Vec::new();
+        if matches!(verb, Verb::Get(_) | Verb::Put(_)) {
+            doubted.extend(candidates.iter().map(|node| node.address).filter(|node| memory.doubts(*node)));
+        }
+        candidates.order_by_key(|node| doubted.contains(&node.address) || memory.avoids(node.address, now));
+        for node in doubted {
+            self.probe(node, now);
+        }
         candidates
+    }
+
+    /// Finds out behind the caller's back whether a node is there again, if it is time to.
+    fn probe(&self, node: SocketAddr, now: Instant) {
+        let deadline = deadline_after(self.settings.attempt_max);
+        if !self.memory.take_probe(node, now, deadline) {
+            return;
+        }
+        let verb = Verb::Map { known_version: u64::MAX };
+        let request = Request { id: RequestId(0), sent_ms: 0, timeout_ms: 0, verb, sent_once: Vec::new() };
+        let probe = dial_and_attempt(self.pool.clone(), node, request, deadline, Arc::default());
+        let memory = Arc::clone(&self.memory);
+        tokio::spawn(async move {
+            if let Ok(Ok(_)) = timeout_at(deadline, probe).await {
+                memory.answered_probe(node);
+            }
+        });
     }
 }
 

@@ -1,4 +1,5 @@
-//! Which nodes could not be reached lately: asked last, until some time has passed.
+//! Which nodes could not be reached lately: asked last, until some time has passed. Gets and puts also wait until the node
+//! has answered a probe, so that none of them pays for finding out that it is still away.
 //!
 //! An observation of this client alone, and a short one: it orders whom to ask and forbids nobody.
 
@@ -14,6 +15,8 @@ use crate::settings::Settings;
 struct Failing {
     failures: u32,
     until: Instant,
+    /// When the next probe is due; `None`: it has answered one since it last failed.
+    probe_at: Option<Instant>,
 }
 
 /// What this client remembers of the nodes it has asked.
@@ -24,14 +27,15 @@ impl Memory {
     /// A node could not be reached, or was silent for too long.
     pub(crate) fn failed(&self, address: SocketAddr, now: Instant, settings: &Settings) {
         let mut nodes = self.lock();
-        let failing = nodes.entry(address).or_insert(Failing { failures: 0, until: now });
+        let failing = nodes.entry(address).or_insert(Failing { failures: 0, until: now, probe_at: None });
         let pause = settings.avoid_min.saturating_mul(1 << failing.failures.min(16)).min(settings.avoid_max);
-        *failing = Failing { failures: failing.failures.saturating_add(1), until: now + pause };
+        let until = now + pause;
+        *failing = Failing { failures: failing.failures.saturating_add(1), until, probe_at: Some(until) };
     }
 
     /// A node would rather have others asked for a while.
     pub(crate) fn spare(&self, address: SocketAddr, until: Instant) {
-        self.lock().insert(address, Failing { failures: 0, until });
+        self.lock().insert(address, Failing { failures: 0, until, probe_at: None });
     }
 
     /// A node answered.
@@ -42,6 +46,23 @@ impl Memory {
     /// Whether others should be asked first.
     pub(crate) fn avoids(&self, address: SocketAddr, now: Instant) -> bool {
         self.lock().get(&address).is_some_and(|failing| failing.until > now)
+    }
+
+    /// Whether it has failed, and not answered a probe since.
+    pub(crate) fn doubts(&self, address: SocketAddr) -> bool {
+        self.lock().get(&address).is_some_and(|failing| failing.probe_at.is_some())
+    }
+
+    /// Whether a probe is due. If so, the caller sends it, and the next is due at `next`.
+    pub(crate) fn take_probe(&self, address: SocketAddr, now: Instant, next: Instant) -> bool {
+        let mut nodes = self.lock();
+        let probe_at = nodes.get_mut(&address).and_then(|failing| failing.probe_at.as_mut());
+        probe_at.filter(|at| **at <= now).map(|at| *at = next).is_some()
+    }
+
+    /// Its failures still count: a node whose disk hangs answers probes.
+    pub(crate) fn answered_probe(&self, address: SocketAddr) {
+        self.lock().entry(address).and_modify(|failing| failing.probe_at = None);
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<SocketAddr, Failing>> {

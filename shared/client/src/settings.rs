@@ -21,7 +21,8 @@ pub struct Settings {
     pub rounds_max: u32,
     /// The first pause between two rounds; doubled with each.
     pub pause_min: Duration,
-    /// A node that could not be reached is asked after the others for so long; doubled with each failure.
+    /// A node that could not be reached is asked after the others for so long; doubled with each failure. Gets and puts
+    /// return to it once it has answered a probe, too.
     pub avoid_min: Duration,
     /// The longest that a node is avoided.
     pub avoid_max: Duration,

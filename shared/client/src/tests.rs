@@ -191,6 +191,29 @@ async fn a_silent_owner_is_passed_by_and_asked_last_the_next_time() {
 }
 
 #[tokio::test]
+async fn no_put_is_spent_on_finding_out_whether_a_silent_owner_is_back() {
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Answer(written(1)));
+    let owners = fixture.owners(&key("cart"));
+    fixture.script(owners[0], |_| Reply::Silence);
+    let settings = Settings { avoid_min: Duration::ZERO, ..hasty() };
+    let client =
+        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
+    put(&client, "cart").await.unwrap();
+    fixture.script(owners[0], |_| Reply::Answer(written(1)));
+    let before = fixture.heard().len();
+    let returns = async {
+        while !nodes(&fixture.heard()[before..]).contains(&owners[0]) {
+            put(&client, "cart").await.unwrap();
+        }
+    };
+    tokio::time::timeout(Duration::from_mins(1), returns)
+        .await
+        .expect("it answers a probe, and is asked again");
+    assert_ne!(nodes(&fixture.heard())[before], owners[0]);
+}
+
+#[tokio::test]
 async fn a_slow_owner_is_still_listened_to_while_the_next_is_asked() {
     let fixture = Fixture::of(3);
     let owners = fixture.owners(&key("cart"));
