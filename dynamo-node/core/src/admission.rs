@@ -22,10 +22,11 @@ use shared::order::Order;
 const WHOLE: u32 = 1_000;
 
 /// The share with which background work begins beside a foreground.
-const FIRST: u32 = 100;
+const FIRST: u32 = 20;
 
-/// It has at least this much, and at most that much, as long as there is a foreground.
-const LEAST: u32 = 50;
+/// It has at least this much, and at most that much, as long as there is a foreground. Only the reading of a page is counted, and
+/// to send, merge and sync it costs ten times that.
+const LEAST: u32 = 10;
 const MOST: u32 = 700;
 
 /// How often the share is judged, in milliseconds.
@@ -37,14 +38,17 @@ const REQUESTS_MIN: u32 = 200;
 /// By how many percent the 99th percentile of the foreground may be above what it is without background work.
 const SLOWER_PERCENT_MAX: u64 = 10;
 
-/// What is usual is the upper quartile of so many windows: one stall does not raise it, and a heavy load that is over is soon forgotten.
+/// What is usual is the upper quartile of so many windows: one stall does not raise it.
 const USUAL_WINDOWS: usize = 8;
+
+/// A window with more than so many times the requests of the present one says nothing of what is usual now.
+const HEAVIER_TIMES_MAX: u32 = 2;
 
 /// Beside requests, a page's records are the share divided by this: 25 at a tenth of the time.
 const SHARE_A_RECORD: u32 = 4;
 
 /// The shortest page. Below it, round trips cost more than records.
-const PAGE_RECORDS_MIN: u32 = 16;
+const PAGE_RECORDS_MIN: u32 = 8;
 
 /// A job counts as running for so long after a page: the page is still being sent, merged and synced, or the next one waits.
 const AFTER_PAGE_MS: u64 = 1_000;
@@ -63,14 +67,22 @@ pub(crate) struct Admission {
     judged: Instant,
     /// How many requests there were lately; each second an eighth is forgotten.
     requests: u32,
+    /// How many there were since the share was last judged.
+    requests_now: u32,
     /// How long they took since that was last judged.
     always: Latencies,
     /// The same while no job ran.
     undisturbed: Latencies,
-    /// The 99th percentiles of the last such windows, in microseconds. They are remembered for as long as a job runs.
-    usual_us: VecDeque<u64>,
+    /// The last such windows. They are remembered for as long as a job runs.
+    usual: VecDeque<Window>,
     /// Until when a job counts as running.
     job_until: Option<Instant>,
+}
+
+#[derive(Debug)]
+struct Window {
+    requests: u32,
+    p99_us: u64,
 }
 
 #[derive(Debug)]
@@ -92,7 +104,8 @@ impl Default for Admission {
             always: Latencies::default(),
             undisturbed: Latencies::default(),
             requests: 0,
-            usual_us: VecDeque::new(),
+            requests_now: 0,
+            usual: VecDeque::new(),
             job_until: None,
         }
     }
@@ -140,6 +153,7 @@ impl Admission {
     /// A request, or the store's part of one, was answered after so long, beside background work or not.
     pub(crate) fn answered(&mut self, took_us: u64, is_disturbed: bool) {
         self.requests = self.requests.saturating_add(1);
+        self.requests_now = self.requests_now.saturating_add(1);
         self.always.add(took_us);
         // What is left at the least share is not the job's doing. So a load that has grown does not hold a job back for good.
         if !is_disturbed && (self.job_until.is_none() || self.share == LEAST) {
@@ -195,15 +209,18 @@ impl Admission {
             (Some(_), _) => (self.share / 2).max(LEAST),
         };
         self.requests -= self.requests.div_ceil(8);
-        self.usual_us.extend(self.undisturbed.end_window());
-        if self.usual_us.len() > USUAL_WINDOWS {
-            self.usual_us.pop_front();
+        let requests = std::mem::take(&mut self.requests_now);
+        self.usual.extend(self.undisturbed.end_window().map(|p99_us| Window { requests, p99_us }));
+        if self.usual.len() > USUAL_WINDOWS {
+            self.usual.pop_front();
         }
     }
 
     /// The most that the 99th percentile may be, in microseconds.
     fn may_take_us(&self) -> Option<u64> {
-        let mut usual_us = Vec::from(self.usual_us.clone());
+        let is_like_now = |window: &&Window| window.requests / HEAVIER_TIMES_MAX <= self.requests_now;
+        let mut usual_us: Vec<u64> =
+            self.usual.iter().filter(is_like_now).map(|window| window.p99_us).collect();
         usual_us.order_by_key(|us| *us);
         let us = usual_us.get(usual_us.len().saturating_sub(1) * 3 / 4)?;
         Some(us + us * SLOWER_PERCENT_MAX / 100)

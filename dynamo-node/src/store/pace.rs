@@ -15,6 +15,9 @@ const SLICE: Duration = Duration::from_millis(1);
 /// The longest pause: a slice that waited for the disk has taken nobody's time.
 const PAUSE_MAX: Duration = Duration::from_millis(50);
 
+/// They have this much, however little is granted: unlike a page, a merge costs only the time that it is seen to take.
+const PERCENT_MIN: u8 = 5;
+
 /// What all merges of a store go by.
 pub(super) struct Pace {
     granted_percent: AtomicU8,
@@ -63,7 +66,7 @@ impl Pace {
     /// How long to rest after so much work, to keep to the share.
     pub(super) fn rest_after(&self, worked: Duration) -> Duration {
         let percent = self.granted_percent.load(Relaxed).max(self.needed_percent.load(Relaxed));
-        let percent = u32::from(percent.clamp(1, 100));
+        let percent = u32::from(percent.clamp(PERCENT_MIN, 100));
         worked * (100 - percent) / percent
     }
 }

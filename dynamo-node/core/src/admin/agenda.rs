@@ -203,7 +203,10 @@ impl Agenda {
         match verdict {
             Verdict::Decided { state, is_own } => {
                 let edition = state.edition();
-                let declared = Arc::new(Declared { state: *state, secret: view.declared.secret.clone() });
+                let declared = Arc::new(Declared {
+                    state: Arc::unwrap_or_clone(state),
+                    secret: view.declared.secret.clone(),
+                });
                 tell_everybody(cx, view, &declared);
                 match (is_own, wish, tried) {
                     (true, Wish::Admin { call, .. }, Some(Tried { done, .. })) => {

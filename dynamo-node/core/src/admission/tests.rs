@@ -119,7 +119,7 @@ fn a_heavy_load_that_is_over_does_not_excuse_a_job() {
         (0..10).for_each(|_| scene.admission.answered(50_000, false));
         scene.admitted();
     }
-    scene.rest(8);
+    scene.rest(1);
     scene.pass_with(10, |share, _| 1_000 + u64::from(share - LEAST) * 20);
     assert!(scene.admission.share <= 2 * LEAST, "{}", scene.admission.share);
 }
@@ -139,7 +139,7 @@ fn a_job_begins_with_short_pages_beside_requests_and_with_whole_ones_alone() {
     scene.rest(30);
     scene.ask();
     assert_eq!(scene.admitted().len(), 1);
-    assert_eq!((scene.admission.percent(), scene.admission.page_records(256)), (10, 25));
+    assert_eq!((scene.admission.percent(), scene.admission.page_records(256)), (2, 8));
 }
 
 #[test]

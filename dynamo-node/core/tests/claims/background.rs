@@ -5,8 +5,10 @@ use dynamo_core::config::Config;
 use dynamo_core::message::{Body, Compare};
 use shared::id::NodeId;
 use shared::quorum::Quorum;
+use shared::wire::admin::Admin;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
+use shared::wire::repair::Scope;
 
 const KEYS: usize = 600;
 
@@ -57,7 +59,7 @@ fn hints_go_home_in_short_pages_beside_requests() {
         until_confirmed.filter(|said| matches!(said.body, Body::Replicate(_))).count()
     };
     assert_eq!(first_page(0), Config::default().handoff_window);
-    assert!((16..=32).contains(&first_page(100)));
+    assert_eq!(first_page(100), 8);
 }
 
 #[test]
@@ -96,4 +98,31 @@ fn a_join_takes_fewer_versions_of_the_state_beside_requests() {
     };
     let (alone, beside) = (versions(0), versions(100));
     assert!(2 * beside <= alone, "{beside} beside requests, {alone} alone");
+}
+
+#[test]
+fn verification_and_sweeps_go_in_short_pages_beside_requests() {
+    let first_page = |gets_a_second, begin: fn(&mut Fixture)| {
+        let mut fixture = cluster(8);
+        fill(&mut fixture);
+        fixture.arrive(4);
+        pass(&mut fixture, 40_000, 0);
+        pass(&mut fixture, 2_000, gets_a_second);
+        begin(&mut fixture);
+        for _ in 0..600 {
+            if let Some(&rows) = fixture.pages(1).first().or(fixture.pages(2).first()) {
+                return rows;
+            }
+            pass(&mut fixture, 100, gets_a_second);
+        }
+        panic!("no page was read");
+    };
+    let verify: fn(&mut Fixture) = |fixture| _ = fixture.admin(1, Admin::Verify(Scope::default())).unwrap();
+    let join: fn(&mut Fixture) = |fixture| {
+        fixture.change(1, &[Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None }]);
+    };
+    for begin in [verify, join] {
+        let (alone, beside) = (first_page(0, begin), first_page(100, begin));
+        assert!(2 * beside <= alone, "{beside} rows beside requests, {alone} alone");
+    }
 }

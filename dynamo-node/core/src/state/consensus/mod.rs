@@ -9,6 +9,8 @@ pub(crate) mod acceptor;
 pub(crate) mod memory;
 pub(crate) mod proposer;
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 use shared::id::NodeId;
 
@@ -44,7 +46,7 @@ pub struct Vote {
     /// It takes nothing below this.
     pub promised: Ballot,
     /// What it accepted last.
-    pub accepted: Option<(Ballot, Box<ClusterState>)>,
+    pub accepted: Option<(Ballot, Arc<ClusterState>)>,
 }
 
 /// What proposers and acceptors say to each other.
@@ -68,7 +70,7 @@ pub enum Consensus {
         /// Under this ballot.
         ballot: Ballot,
         /// The next version.
-        state: Box<ClusterState>,
+        state: Arc<ClusterState>,
     },
     /// To either.
     Answer(Answer),
@@ -82,7 +84,7 @@ pub enum Answer {
         /// Of the proposer.
         op: OpId,
         /// What was accepted under a lower ballot.
-        accepted: Option<(Ballot, Box<ClusterState>)>,
+        accepted: Option<(Ballot, Arc<ClusterState>)>,
         /// Whether it may have forgotten what it promised and accepted before.
         forgetful: bool,
     },

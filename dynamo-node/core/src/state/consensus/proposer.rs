@@ -3,6 +3,8 @@
 //! One proposal at a time in a node. Who wanted it is told what came of it: that it was decided, that another version was,
 //! or that no majority answered.
 
+use std::sync::Arc;
+
 use shared::id::NodeId;
 
 use super::memory::Electorate;
@@ -30,7 +32,7 @@ const BACKOFF_MS: (u64, usize) = (20, 150);
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Verdict {
     /// This version is decided. `is_own`: it is the one that was wanted.
-    Decided { state: Box<ClusterState>, is_own: bool },
+    Decided { state: Arc<ClusterState>, is_own: bool },
     /// Another version is in force by now.
     Overtaken,
     /// Too few voters have answered; nothing is known to be decided. These were silent, and these do not count.
@@ -44,7 +46,7 @@ pub(crate) struct Proposer {
     base: Base,
     electorate: Electorate,
     ballot: Ballot,
-    wanted: Box<ClusterState>,
+    wanted: Arc<ClusterState>,
     stage: ProposerState,
     again_at: Instant,
     pause_ms: u64,
@@ -56,7 +58,7 @@ enum ProposerState {
     /// Promises, with what each had accepted.
     Preparing { promises: SmallMap<NodeId, Promise> },
     /// Votes for this version, and whether who gave them is forgetful.
-    Accepting { state: Box<ClusterState>, accepted: SmallMap<NodeId, bool> },
+    Accepting { state: Arc<ClusterState>, accepted: SmallMap<NodeId, bool> },
     /// Outbid; begun again at the next waking.
     BackingOff,
 }
@@ -64,7 +66,7 @@ enum ProposerState {
 /// What one voter has promised.
 #[derive(Debug)]
 struct Promise {
-    accepted: Option<(Ballot, Box<ClusterState>)>,
+    accepted: Option<(Ballot, Arc<ClusterState>)>,
     forgetful: bool,
 }
 
@@ -84,7 +86,7 @@ impl Proposer {
             base,
             electorate,
             ballot,
-            wanted: Box::new(wanted),
+            wanted: Arc::new(wanted),
             stage: ProposerState::BackingOff,
             again_at: now,
             pause_ms: AGAIN_MS,
