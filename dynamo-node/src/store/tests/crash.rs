@@ -8,6 +8,7 @@ use std::sync::mpsc::sync_channel;
 use dynamo_core::durable::Recovery;
 use dynamo_core::store::{StoreFailure, Ticket};
 use shared::id::Boot;
+use shared::wire::Protocol;
 
 use super::script::Script;
 use super::{CLUSTER, NODE, fresh_dir, one_by_one, open, roomy};
@@ -32,7 +33,8 @@ fn child() {
     let (Ok(dir), Ok(seed)) = (std::env::var(DIR), std::env::var(SEED)) else {
         panic!("{DIR} and {SEED} are wanted");
     };
-    let mut script = Script::new(seed.parse().unwrap());
+    let seed: u64 = seed.parse().unwrap();
+    let mut script = Script::new(seed);
     let (free, wait) = sync_channel(WINDOW);
     let complete = one_by_one(move |completion| match completion {
         Completion::Applied(..) => {}
@@ -47,6 +49,10 @@ fn child() {
         failed => panic!("{failed:?}"),
     });
     let Opened { store, .. } = Store::open(dir.as_ref(), CLUSTER, NODE, config(), complete).unwrap();
+    // Odd seeds write format 4.
+    if seed.is_multiple_of(2) {
+        store.inner.directory.raise_format(Protocol::NEWEST).unwrap();
+    }
     for ticket in 0..OPS {
         if ticket >= WINDOW as u64 {
             wait.recv().unwrap();
@@ -87,7 +93,7 @@ fn run_child(dir: &std::path::Path, seed: u64, until: usize) -> Vec<u64> {
 
 #[test]
 fn what_was_acknowledged_survives_kill_9_and_the_rest_is_a_prefix() {
-    for (seed, until) in [(11, 40), (12, 700), (13, 2_500)] {
+    for (seed, until) in [(11, 40), (13, 700), (12, 2_500)] {
         let dir = fresh_dir();
         let acknowledged = run_child(dir.path(), seed, until);
         let fixture = open(dir.path(), config()).unwrap();

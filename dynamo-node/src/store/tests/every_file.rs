@@ -11,11 +11,12 @@ use dynamo_core::store::{Change, StoreOp, StoreView};
 use dynamo_testkit::damage::{Damage, files};
 use shared::id::NodeId;
 use shared::level::Durability;
+use shared::wire::Protocol;
 use tempfile::TempDir;
 
 use super::script::Script;
 use super::writing::kept;
-use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, roomy};
+use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, open_in, roomy};
 use crate::store::view::LaneView;
 use crate::store::{OpenError, Opened, Store, StoreConfig};
 
@@ -42,7 +43,10 @@ fn config() -> StoreConfig {
 }
 
 impl Story {
+    /// Even seeds write format 4.
     fn tell(seed: u64) -> Self {
+        let protocol = if seed.is_multiple_of(2) { Protocol::FIRST } else { Protocol::NEWEST };
+        let open = |dir, config| open_in(protocol, dir, config);
         let (mut script, now, before, others) = (Script::new(seed), fresh_dir(), fresh_dir(), fresh_dir());
         write(&mut script, open(now.path(), config()).unwrap(), 120);
         write(&mut script, open(now.path(), config()).unwrap(), 60);
@@ -152,7 +156,15 @@ fn write(script: &mut Script, mut fixture: Fixture, batches: usize) {
 
 #[test]
 fn a_store_with_any_one_file_damaged_has_everything_or_says_what_it_lacks() {
-    let mut story = Story::tell(1);
+    damage_each_file(Story::tell(1));
+}
+
+#[test]
+fn so_has_a_store_of_format_4() {
+    damage_each_file(Story::tell(2));
+}
+
+fn damage_each_file(mut story: Story) {
     for (number, file) in story.files().iter().enumerate() {
         // Each file in two ways, another two for the next.
         for damage in [number * 2, number * 2 + 1] {
