@@ -66,10 +66,16 @@ pub struct Config {
     ///
     /// Default 10, beyond what they take without a queue. Clients that are refused are told to wait as long.
     pub overload_after_ms: u64,
-    /// After how long a get asks the other replicas though this node's own store has not answered, in milliseconds.
+    /// After how long a get without an answer asks every replica that it has not asked yet, in milliseconds.
     ///
-    /// Default 10: beyond any read of a healthy disk. Asked later, they need not send a value that is the same here.
+    /// Default 10: beyond any read of a healthy disk. It asks this node's own store first, so that the others need not send a value that
+    /// is the same here.
     pub hedge_after_ms: u64,
+    /// From how many gets a second on a shard asks only the R quickest owners. It asks the others if an answer is late, does not count,
+    /// or differs, and for one get in sixteen.
+    ///
+    /// Default 2,000: below it the time that is saved is worth less than read repair at every get.
+    pub lean_from_gets_per_second: u64,
     /// Longest time that a request is worked on, whatever its client says, in milliseconds.
     ///
     /// Default 60,000.
@@ -142,6 +148,7 @@ impl Default for Config {
             operations_max: 16_384,
             overload_after_ms: 10,
             hedge_after_ms: 10,
+            lean_from_gets_per_second: 2_000,
             request_timeout_max_ms: 60_000,
             skew_max_ms: 5_000,
             probes_max: 32,

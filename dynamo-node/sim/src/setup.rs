@@ -117,6 +117,7 @@ impl Setup {
         config.repair_interval_ms = rng.between(400, 1_500);
         self.mixes_releases = rng.chance(400);
         self.handle_us = rng.pick(&[0, 0, 0, 300, 1_000, 3_000]);
+        self.config.lean_from_gets_per_second = rng.pick(&[0, 0, 2_000]);
         self
     }
 

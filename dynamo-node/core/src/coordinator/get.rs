@@ -2,6 +2,7 @@
 //! (Dynamo §4.5, §5). The reader never waits for a repair.
 
 mod repair;
+mod spares;
 
 use std::sync::Arc;
 
@@ -47,6 +48,11 @@ pub(super) struct Get {
     list: PreferenceList,
     /// The other nodes to ask, and for whom they stand in.
     others: Targets,
+    /// Owners that are awaited, and asked only if need be; at this instant if there is no answer yet.
+    spares: Targets,
+    spares_at: Instant,
+    /// Who has answered while more were asked than were needed, until the coordinator takes note.
+    quick: Option<NodeId>,
     tally: Tally,
     /// How many answered and were not allowed to count (rule P7).
     uncompared: u8,
@@ -103,6 +109,9 @@ impl Get {
             settings,
             write_quorum: view.state().write_quorum_of(asked.bucket).min(view.state().quorum.w()),
             others: Targets::new(),
+            spares: Targets::new(),
+            spares_at: cx.now.monotonic.plus_ms(cx.config.hedge_after_ms),
+            quick: None,
             tally: Tally::new(settings.quorum.r()),
             uncompared: 0,
             answers: SmallMap::default(),
@@ -161,6 +170,7 @@ impl Get {
         }
         let own = asked.iter().copied().find(|target| target.node == me);
         self.others = asked;
+        self.spares.clear();
         self.others.retain(|target| target.node != me);
         self.remind_after_ms = cx.config.forward_after_ms;
         self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
@@ -245,7 +255,8 @@ impl Get {
     /// When there is something to do though nobody answers.
     fn next_wake(&self) -> Instant {
         let soonest = self.remind_at.min(self.deadline);
-        [self.again_at, self.hedge_at].into_iter().flatten().fold(soonest, Instant::min)
+        let spares_at = (!self.spares.is_empty()).then_some(self.spares_at);
+        [self.again_at, self.hedge_at, spares_at].into_iter().flatten().fold(soonest, Instant::min)
     }
 
     fn read_at(&mut self, cx: &mut Context<'_>, op: OpId, wanted: impl Fn(NodeId) -> bool) {
@@ -292,6 +303,7 @@ impl Get {
             Event::Woken => self.woken(cx, op),
             _ => {}
         }
+        self.consider_spares(cx, op);
         self.conclude(cx, view, op)
     }
 
@@ -363,6 +375,9 @@ impl Get {
         let said = Said { held, standing, same, counts, is_outdated: false };
         self.log.answered(cx.now, view, from, &said);
         if counts {
+            // Where R is 1, the first of the others is wanted all the same.
+            let is_early = self.tally.reached() < self.tally.needed().max(2);
+            self.quick = Some(from).filter(|_| is_early && self.spares.is_empty() && from != cx.me.node);
             self.tally.count(from);
             self.stopwatch.counted(cx, from, self.tally.verdict());
             return;

@@ -5,6 +5,7 @@ mod forward;
 mod get;
 mod intake;
 mod keys;
+mod lean;
 mod listing;
 mod overload;
 mod put;
@@ -35,6 +36,7 @@ use crate::view::View;
 use forward::Forward;
 use get::Get;
 use keys::Keys;
+use lean::Lean;
 use listing::Listing;
 use overload::Limiter;
 use put::Put;
@@ -177,6 +179,7 @@ pub(crate) struct Coordinator {
     gets: Limiter,
     puts: Limiter,
     twinless: Twinless,
+    lean: Lean,
     /// How long gets and puts took to be answered, in microseconds, until the shard takes it.
     pub(crate) answered_us: Vec<u64>,
 }
@@ -211,9 +214,13 @@ impl Coordinator {
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
         let id = request.id;
         match (start(cx, view, op, caller, request, &self.twinless), traced) {
-            (Ok((operation, step)), _) => {
-                if let (Operation::Put(_), Caller::Client(_)) = (&operation, caller) {
-                    self.twinless.coordinates(id);
+            (Ok((mut operation, step)), _) => {
+                match (&mut operation, caller) {
+                    (Operation::Put(_), Caller::Client(_)) => self.twinless.coordinates(id),
+                    (Operation::Get(get), _) if self.lean.begins(cx.now.monotonic, cx.config) => {
+                        get.leave_spares(&self.lean);
+                    }
+                    _ => {}
                 }
                 if let Some((kind, _)) = operation.unanswered() {
                     self.limiter(kind).began();
@@ -420,6 +427,11 @@ impl Coordinator {
         let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
         let (unanswered, wake) = (entry.operation.unanswered(), entry.wake);
         let (renamed, step) = entry.operation.on(cx, view, op, event);
+        if let Operation::Get(get) = &mut entry.operation
+            && let Some(node) = get.take_quick()
+        {
+            self.lean.is_quick(node, cx.now.monotonic);
+        }
         let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
         match step {
             Step::Wait(next) if renamed == op => {

@@ -11,6 +11,7 @@ mod decoders;
 mod fixture;
 mod founding;
 mod hints;
+mod lean;
 mod losing;
 mod moving;
 mod pages;
