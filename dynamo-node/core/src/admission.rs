@@ -24,9 +24,7 @@ const WHOLE: u32 = 1_000;
 /// The share with which background work begins beside a foreground.
 const FIRST: u32 = 20;
 
-/// It has at least this much, and at most that much, as long as there is a foreground. Only the reading of a page is counted, and
-/// to send, merge and sync it costs ten times that.
-const LEAST: u32 = 10;
+/// It has at most this much as long as there is a foreground, unless the least is set higher.
 const MOST: u32 = 700;
 
 /// How often the share is judged, in milliseconds.
@@ -57,6 +55,7 @@ const AFTER_PAGE_MS: u64 = 1_000;
 #[derive(Debug)]
 pub(crate) struct Admission {
     share: u32,
+    least: u32,
     waiting: VecDeque<Waiting>,
     /// Background work that the store has at this moment.
     under_way: BTreeSet<Ticket>,
@@ -92,10 +91,12 @@ struct Waiting {
     since: Instant,
 }
 
-impl Default for Admission {
-    fn default() -> Self {
+impl Admission {
+    /// Background work never has less than so many percent of the time.
+    pub(crate) fn new(least_percent: u8) -> Self {
         Self {
             share: WHOLE,
+            least: u32::from(least_percent.clamp(1, 100)) * 10,
             waiting: VecDeque::new(),
             under_way: BTreeSet::new(),
             turn: None,
@@ -109,9 +110,7 @@ impl Default for Admission {
             job_until: None,
         }
     }
-}
 
-impl Admission {
     /// How much of the time background work may have, in percent.
     pub(crate) fn percent(&self) -> u8 {
         u8::try_from(self.share.div_ceil(10)).unwrap_or(100)
@@ -156,7 +155,7 @@ impl Admission {
         self.requests_now = self.requests_now.saturating_add(1);
         self.always.add(took_us);
         // What is left at the least share is not the job's doing. So a load that has grown does not hold a job back for good.
-        if !is_disturbed && (self.job_until.is_none() || self.share == LEAST) {
+        if !is_disturbed && (self.job_until.is_none() || self.share == self.least) {
             self.undisturbed.add(took_us);
         }
     }
@@ -182,7 +181,7 @@ impl Admission {
     pub(crate) fn job_goes_on(&mut self, now: Instant) {
         // What the share grew to while no job ran says nothing of this one.
         if self.job_until.replace(now.plus_ms(AFTER_PAGE_MS)).is_none() && self.share != WHOLE {
-            self.share = self.share.min(FIRST);
+            self.share = self.share.min(FIRST).max(self.least);
         }
     }
 
@@ -199,15 +198,16 @@ impl Admission {
         }
         self.judged = now;
         let takes_us = self.always.end_window();
-        self.share = match (takes_us, self.may_take_us()) {
+        let share = match (takes_us, self.may_take_us()) {
             _ if self.requests < REQUESTS_MIN => WHOLE,
             _ if self.share == WHOLE => FIRST,
             (None, _) => self.share,
             (Some(takes_us), Some(may_take_us)) if takes_us <= may_take_us => {
                 (self.share + self.share / 4 + 1).min(MOST)
             }
-            (Some(_), _) => (self.share / 2).max(LEAST),
+            (Some(_), _) => self.share / 2,
         };
+        self.share = share.max(self.least);
         self.requests -= self.requests.div_ceil(8);
         let requests = std::mem::take(&mut self.requests_now);
         self.usual.extend(self.undisturbed.end_window().map(|p99_us| Window { requests, p99_us }));

@@ -76,6 +76,12 @@ pub struct Config {
     ///
     /// Default 2,000: below it the time that is saved is worth less than read repair at every get.
     pub lean_from_gets_per_second: u64,
+    /// The least share of the time that hand-off, transfers, comparisons and verification have beside requests, in percent; more than 100
+    /// are taken for 100.
+    ///
+    /// Default 1: only the reading of records is counted, and to send, merge and sync them costs ten times that. Raise it on the nodes
+    /// that send, where a refill or a join matters more than the latency of requests.
+    pub background_percent_min: u8,
     /// Longest time that a request is worked on, whatever its client says, in milliseconds.
     ///
     /// Default 60,000.
@@ -149,6 +155,7 @@ impl Default for Config {
             overload_after_ms: 10,
             hedge_after_ms: 10,
             lean_from_gets_per_second: 2_000,
+            background_percent_min: 1,
             request_timeout_max_ms: 60_000,
             skew_max_ms: 5_000,
             probes_max: 32,

@@ -4,6 +4,7 @@ use super::*;
 use crate::store::StoreOp;
 
 const LONGEST_MS: u64 = 500;
+const LEAST: u32 = 10;
 
 /// Requests that take long while a page is read, or do not mind; a job that reads page after page.
 struct Scene {
@@ -15,7 +16,7 @@ struct Scene {
 
 impl Scene {
     fn new() -> Self {
-        Self { admission: Admission::default(), now: Instant(5_000_000), tickets: 0, pages: 0 }
+        Self { admission: Admission::new(1), now: Instant(5_000_000), tickets: 0, pages: 0 }
     }
 
     fn ask(&mut self) {
@@ -98,6 +99,16 @@ fn a_job_that_slows_requests_down_steps_back_and_ends_all_the_same() {
     scene.pass(60, 8_000);
     let a_minute = scene.pages - before;
     assert!(a_minute >= 60_000 / u32::try_from(LONGEST_MS).unwrap(), "{a_minute} pages in a minute");
+}
+
+#[test]
+fn an_operator_can_put_a_job_before_requests() {
+    for percent in [30, 90, 100] {
+        let mut scene = Scene { admission: Admission::new(percent), ..Scene::new() };
+        scene.rest(5);
+        scene.pass(20, 8_000);
+        assert_eq!(scene.admission.percent(), percent);
+    }
 }
 
 /// Most of what a page costs comes after it was read: it is sent, merged and synced.
