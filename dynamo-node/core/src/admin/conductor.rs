@@ -26,7 +26,7 @@ const ASK_MS: u64 = 250;
 const STEP_MS: u64 = 100;
 
 /// By how much a step waits longer at most, to make way for requests, in milliseconds.
-const YIELD_MS_MAX: u64 = 2_000;
+const YIELD_MS_MAX: u64 = 8_000;
 
 /// What the others said.
 #[derive(Debug, Default)]
