@@ -25,7 +25,7 @@ pub(super) const NAMELESS: RequestId = RequestId(u64::from_be_bytes(*b"nameless"
 /// generation too, so it is more than [`SUPERSEDED_MAX`].
 pub(super) const GENERATIONS_MAX: u64 = 128;
 
-/// Request ids, each with the generation in which it was replaced: the newest [`SUPERSEDED_MAX`], of the last [`GENERATIONS_MAX`].
+/// Request ids, each with the generation in which it was replaced: the newest [`SUPERSEDED_MAX`], unless they are too old.
 ///
 /// The bound is a function of the set alone, and what one part of a union drops the whole would drop too, so that uniting
 /// two sets is a join.
