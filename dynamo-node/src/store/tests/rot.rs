@@ -249,7 +249,7 @@ fn damage_the_index(protocol: Protocol) {
     let open = |dir, config| open_in(protocol, dir, config);
     let dir = fresh_dir();
     let before = filled_in(protocol, dir.path());
-    for hundredth in [0, 30, 60] {
+    for hundredth in [0, 25, 50] {
         tables(dir.path(), INDEX).iter().for_each(|table| spoil(table, hundredth));
         let fixture = open(dir.path(), config()).unwrap();
         assert_eq!(fixture.rows().objects, before.objects);
@@ -278,7 +278,8 @@ fn a_store_opens_whose_ledger_and_objects_are_both_damaged() {
     let dir = fresh_dir();
     let before = filled(dir.path());
     spoil(&tables(dir.path(), OBJECTS)[0], 50);
-    tables(dir.path(), INDEX).iter().for_each(|table| spoil(table, 60));
+    // Near the front: almost half of the smallest table describes the table itself, and without that it is not opened at all.
+    tables(dir.path(), INDEX).iter().for_each(|table| spoil(table, 30));
     let mut fixture = open(dir.path(), config()).unwrap();
     assert!(list(&mut fixture, RING).is_ok());
     assert_lost_little(&fixture, &before);
