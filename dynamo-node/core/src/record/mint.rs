@@ -121,10 +121,12 @@ impl Record {
         let seen = write.past.stamp.max(self.ahead(write.policy, bounds.stamps_until));
         let stamp = Stamp::mint(write.wall, seen);
         self.clock.merge(&write.past.clock);
-        // Once its entry is cut off, only its id keeps a replaced write away.
-        if self.clock.len() > bounds.entries_max / 4 {
-            write.twinless.clear();
-        }
+        // Only its id keeps a write away whose entry is cut off, or which the context names without its dot.
+        let is_short = self.clock.len() <= bounds.entries_max / 4;
+        write.twinless.retain(|request| {
+            let mut seen = self.siblings.iter().filter(|(dot, _)| write.past.clock.contains(**dot));
+            is_short && seen.any(|(_, sibling)| sibling.request == *request)
+        });
         let united = self.replace_seen(&write.past, &write.twinless);
         self.clock.insert(dot, stamp.wall);
         let Write { request, content, policy, expires, circumstances, .. } = write;

@@ -51,6 +51,18 @@ fn a_write_replaces_what_its_writer_saw_and_nothing_else() {
     assert_eq!(values(&record), ["\"eggs\"", "\"oat milk\""]);
 }
 
+/// So the Redis port replaces a connection's own write that stands beside those of others.
+#[test]
+fn a_write_without_a_twin_is_replaced_by_a_context_that_names_only_its_request() {
+    let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
+    record.mint(write(1, Past::default(), "milk"), &mut minter, FRESH, &Bounds::NONE).unwrap();
+    let before = record.clone();
+    let past = Past { requests: [RequestId(1)].into(), ..Past::default() };
+    let replacing = Write { twinless: vec![RequestId(1)], ..write(2, past, "eggs") };
+    record.mint(replacing, &mut minter, FRESH, &Bounds::NONE).unwrap();
+    assert_eq!(values(&merged(&before, &record)), ["\"eggs\""]);
+}
+
 #[test]
 fn a_retry_is_written_once() {
     let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
