@@ -26,16 +26,11 @@ use super::recent::Recent;
 /// The whole ring.
 const RING: (Token, Token) = (Token(0), Token(u128::MAX));
 
-/// A token's leading three bits.
-fn eighth_of(token: Token) -> usize {
-    usize::try_from(token.0 >> (u128::BITS - 3)).unwrap_or_default()
-}
-
 impl Inner {
     /// The lane that a token's rows belong to: by its leading three bits, so that a partition (Q is at least 8) is
     /// always in one lane, and so are its leaves.
     pub(super) fn lane_of(&self, token: Token) -> usize {
-        eighth_of(token) % self.overlays.len()
+        usize::from(token.eighth()) % self.overlays.len()
     }
 
     fn overlay(&self, token: Token) -> Option<RwLockReadGuard<'_, Overlay>> {
@@ -49,7 +44,7 @@ impl Inner {
         first: Token,
         last: Token,
     ) -> impl Iterator<Item = RwLockReadGuard<'_, Overlay>> {
-        let lanes = (eighth_of(first)..=eighth_of(last)).map(|eighth| eighth % self.overlays.len());
+        let lanes = (first.eighth()..=last.eighth()).map(|eighth| usize::from(eighth) % self.overlays.len());
         let lanes: BTreeSet<usize> = lanes.insert_all();
         let overlays = lanes.into_iter().filter_map(|lane| self.overlays.get(lane));
         overlays.map(|overlay| overlay.read().unwrap_or_else(PoisonError::into_inner))

@@ -123,15 +123,21 @@ async fn a_put_is_vouched_for_only_if_it_was_sent_once_and_has_succeeded() {
     assert_eq!(vouched, [vec![], vec![ids[0]], vec![], vec![], vec![ids[3]]]);
 }
 
-#[tokio::test]
-async fn a_put_that_is_answered_after_another_node_was_asked_is_not_vouched_for() {
-    let fixture = Fixture::of(2);
+/// Makes a put that the first owner answers only once the second was asked.
+async fn put_past_a_slow_owner(fixture: &Fixture) -> (Client, Vec<usize>) {
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Hold(written(1)));
     fixture.script(owners[1], |_| Reply::Release);
     let client =
         Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), hasty()).await.unwrap();
     put(&client, "cart").await.unwrap();
+    (client, owners)
+}
+
+#[tokio::test]
+async fn a_put_that_is_answered_after_another_node_was_asked_is_not_vouched_for() {
+    let fixture = Fixture::of(2);
+    let (client, owners) = put_past_a_slow_owner(&fixture).await;
     let first = fixture.heard()[0].1.id;
     fixture.script(owners[0], |_| Reply::Answer(written(1)));
     fixture.script(owners[1], |_| Reply::Fail(quorum_not_met()));
@@ -216,12 +222,7 @@ async fn no_put_is_spent_on_finding_out_whether_a_silent_owner_is_back() {
 #[tokio::test]
 async fn a_slow_owner_is_still_listened_to_while_the_next_is_asked() {
     let fixture = Fixture::of(3);
-    let owners = fixture.owners(&key("cart"));
-    fixture.script(owners[0], |_| Reply::Hold(written(1)));
-    fixture.script(owners[1], |_| Reply::Release);
-    let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), hasty()).await.unwrap();
-    put(&client, "cart").await.unwrap();
+    let (_client, owners) = put_past_a_slow_owner(&fixture).await;
     assert_eq!(nodes(&fixture.heard())[..2], owners[..2]);
 }
 

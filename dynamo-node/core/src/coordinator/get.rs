@@ -1,5 +1,5 @@
-//! Get: ask N, answer after R, return every causally unrelated sibling, and repair stale replicas afterwards
-//! (Dynamo §4.5, §5). The reader never waits for a repair.
+//! Get: ask the owners, answer after R, return every causally unrelated sibling, and repair stale replicas afterwards
+//! (Dynamo §4.5, §5). A busy node asks only the R quickest at first. The reader never waits for a repair.
 
 mod repair;
 mod spares;

@@ -5,7 +5,8 @@ use dynamo_core::message::Body;
 use shared::quorum::Quorum;
 
 use crate::fixture::laying::record_of;
-use crate::fixture::{Fixture, How, texts};
+use crate::fixture::requests::texts;
+use crate::fixture::{Fixture, How};
 
 /// Three nodes that are always busy enough, with one key.
 fn lean() -> Fixture {

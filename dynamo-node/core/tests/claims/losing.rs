@@ -1,6 +1,7 @@
 //! What a node makes of a store that has lost data.
 
-use crate::fixture::{Fixture, How, texts};
+use crate::fixture::requests::texts;
+use crate::fixture::{Fixture, How};
 use dynamo_core::config::Config;
 use dynamo_core::durable::{Durable, Me, Recovery};
 use dynamo_core::effect::{Effect, Effects};

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::fixture::{Fixture, How, texts};
+use crate::fixture::requests::texts;
+use crate::fixture::{Fixture, How};
 use dynamo_core::message::{Body, Held};
 use shared::error::Failure;
 use shared::key::{KEY_BYTES_MAX, Key, VALUE_BYTES_MAX, Value};

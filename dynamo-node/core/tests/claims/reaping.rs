@@ -1,6 +1,7 @@
 //! What was deleted goes, and does not come back (rule P9); clocks stay short (rule P6).
 
-use crate::fixture::{Fixture, How, texts};
+use crate::fixture::requests::texts;
+use crate::fixture::{Fixture, How};
 use dynamo_core::config::Config;
 use dynamo_core::record::SPARE_ENTRIES_MAX;
 use shared::quorum::Quorum;

@@ -1,8 +1,9 @@
 //! Accounts of traced requests: who was asked, what each answered and what that was worth, where the quorum stood, what was
 //! repaired and which hints were written.
 
+use crate::fixture::requests::texts;
 use crate::fixture::tracing::lines;
-use crate::fixture::{Fixture, How, texts};
+use crate::fixture::{Fixture, How};
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::level::Durability;

@@ -5,7 +5,8 @@ use shared::map::ConflictPolicy;
 use shared::wire::admin::BucketPatch;
 
 use super::use_bucket;
-use crate::fixture::{Fixture, How, texts};
+use crate::fixture::requests::texts;
+use crate::fixture::{Fixture, How};
 
 fn patch() -> BucketPatch {
     BucketPatch::default()
