@@ -2,8 +2,8 @@
 //!
 //! fjall 3.1.13 left alone seals memtables from inside its worker pool, whose bounded queue those very workers fill:
 //! it can come to a halt and grow without bound. So memtables are never sealed by size (`max_memtable_size` is
-//! endless), [`upkeep`](super::upkeep) seals them from a thread of our own, and there are four workers. They write memtables; tables
-//! are merged by threads of our own, too ([`merging`](super::merging)). Only write batches are used: single inserts with long keys,
+//! endless), [`upkeep`](super::upkeep) seals them from a thread of our own, and there are four workers. Memtables are written and tables
+//! merged by threads of our own, too ([`flush`](super::flush), [`merging`](super::merging)), and the workers do what is left. Only write batches are used: single inserts with long keys,
 //! ingestion, `clear` and `remove_weak` each have a trap of their own.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
 use fjall::compaction::Leveled;
@@ -24,8 +24,10 @@ use shared::wire::look::CompactionStatus;
 
 use super::before::{self, LostBefore};
 use super::config::StoreConfig;
+use super::disposal::{Disposal, Held};
 use super::layout::Space;
 use super::pace::{Pace, Pacer};
+use super::writeback::TableFiles;
 use super::{files, heard};
 
 /// How many threads flush and compact. With one, or two on two cores, the pool was seen to halt.
@@ -53,6 +55,7 @@ pub(super) struct Engine {
     keyspaces: [Keyspace; 3],
     merges: Merges,
     pub(super) pace: Arc<Pace>,
+    pub(super) disposal: Disposal,
     /// What was lost before the workers began.
     lost_before: Option<LostBefore>,
 }
@@ -63,7 +66,7 @@ struct Merges {
     running: AtomicUsize,
     ended: AtomicU64,
     ended_us: AtomicU64,
-    /// Tables that merges may have begun to write which failed.
+    /// Tables that merges and flushes may have begun to write which failed.
     leftovers: Mutex<Vec<(Space, Range<TableId>)>>,
 }
 
@@ -128,16 +131,22 @@ impl Engine {
     /// Opens it with so many workers; without any nothing is written but the journal.
     pub(super) fn try_open(path: &Path, config: &StoreConfig, workers: usize) -> fjall::Result<Self> {
         let pace = Arc::<Pace>::default();
-        let pacer = Arc::new(Pacer(Arc::clone(&pace)));
+        let pacers = Space::ALL.map(|_| Arc::new(Pacer { pace: Arc::clone(&pace), files: OnceLock::new() }));
+        let named = Space::ALL.into_iter().zip(pacers.clone());
+        let pacer_of = move |name: &str| Some(named.clone().find(|(space, _)| space.name() == name)?.1 as _);
         let builder = Database::builder(path)
-            .with_compaction_filter_factories(Arc::new(move |_| Some(pacer.clone())))
+            .with_compaction_filter_factories(Arc::new(pacer_of))
             .cache_size((config.cache_bytes - config.recent_bytes()).max(CACHE_BYTES_MIN))
             .worker_threads_unchecked(workers);
         let database = builder.max_cached_files(Some(files::cached_max())).open()?;
         let options = || KeyspaceCreateOptions::default().max_memtable_size(u64::MAX);
         let [objects, hints, index] = Space::ALL.map(|space| database.keyspace(space.name(), options));
         let keyspaces = [objects?, hints?, index?];
-        Ok(Self { keyspaces, database, merges: Merges::default(), pace, lost_before: None })
+        for (pacer, keyspace) in pacers.iter().zip(&keyspaces) {
+            pacer.files.get_or_init(|| TableFiles::of(&keyspace.tree));
+        }
+        let (merges, disposal) = Default::default();
+        Ok(Self { keyspaces, database, merges, pace, disposal, lost_before: None })
     }
 
     /// A keyspace.
@@ -226,7 +235,8 @@ impl Engine {
     /// begins with the newest. That is true of `range`; `iter` and `prefix` look for those of a moment ago, and panic if they are gone.
     pub(super) fn merge(&self, space: Space, level0_tables_max: u8) -> fjall::Result<bool> {
         let strategy = Arc::new(strategy(level0_tables_max));
-        self.run_merge(space, |tree| tree.compact(strategy, SeqNo::MAX))
+        let due = self.due(space, level0_tables_max);
+        self.run_merge(space, due, |tree| tree.compact(strategy, SeqNo::MAX))
     }
 
     /// All tables of a keyspace, if they are small enough to be merged at once.
@@ -239,8 +249,8 @@ impl Engine {
     /// Merges all tables of a keyspace, so that removals meet what they remove and both are gone. Meanwhile nobody else can merge any,
     /// so that of a large store the newest level would fill up until writes stop.
     pub(super) fn merge_whole(&self, space: Space) -> fjall::Result<()> {
-        self.run_merge(space, |tree| self.pace.hurry(|| tree.major_compact(TABLE_BYTES, SeqNo::MAX)))
-            .map(|_| ())
+        let merge = |tree: &AnyTree| self.pace.hurry(|| tree.major_compact(TABLE_BYTES, SeqNo::MAX));
+        self.run_merge(space, self.whole(space), merge).map(|_| ())
     }
 
     /// What [`Self::merge_some_down`] would take.
@@ -261,19 +271,21 @@ impl Engine {
     fn run_merge(
         &self,
         space: Space,
+        due: Option<Due>,
         merge: impl FnOnce(&AnyTree) -> Result<(), fjall::LsmError>,
     ) -> fjall::Result<bool> {
         let (tree, begun, merges) = (self.tree(space), Instant::now(), &self.merges);
-        let (before, first) = (tree.current_version().id(), tree.next_table_id());
+        let (before, files) = (tree.current_version().id(), TableFiles::of(tree));
+        let taken = due.filter(|_| self.pace.has_foreground()).into_iter().flat_map(|due| due.tables);
+        let taken: Vec<_> = taken.filter_map(|table| Some((table, Held::open(files.path(table))?))).collect();
         merges.running.fetch_add(1, Relaxed);
-        let merged = merge(tree);
+        let merged = self.write_tables(space, || Ok(merge(tree)?));
         merges.running.fetch_sub(1, Relaxed);
-        if merged.is_err() {
-            let leftovers = first..tree.next_table_id();
-            merges.leftovers.lock().unwrap_or_else(PoisonError::into_inner).push((space, leftovers));
-        }
         merged?;
-        let has_changed = tree.current_version().id() != before;
+        let after = tree.current_version();
+        let gone = taken.into_iter().filter(|(id, _)| after.iter_tables().all(|table| table.id() != *id));
+        gone.for_each(|(_, held)| self.disposal.add_file(held));
+        let has_changed = after.id() != before;
         if has_changed {
             merges.ended.fetch_add(1, Relaxed);
             merges
@@ -281,6 +293,22 @@ impl Engine {
                 .fetch_add(u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX), Relaxed);
         }
         Ok(has_changed)
+    }
+
+    /// Runs what writes tables. If it fails, those that it may have begun are noted for [`Self::let_go`].
+    pub(super) fn write_tables(
+        &self,
+        space: Space,
+        write: impl FnOnce() -> fjall::Result<()>,
+    ) -> fjall::Result<()> {
+        let (tree, leftovers) = (self.tree(space), &self.merges.leftovers);
+        let first = tree.next_table_id();
+        write().inspect_err(|_| {
+            leftovers
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push((space, first..tree.next_table_id()));
+        })
     }
 
     /// Lets go of whatever takes room on the disk and is of no use: tables that were merged away, and those that a merge had begun to
@@ -301,7 +329,7 @@ impl Engine {
             let used: BTreeSet<TableId> =
                 keyspace.tree.current_version().iter_tables().map(Table::id).insert_all();
             for table in tables.filter(|table| !used.contains(table)) {
-                match std::fs::remove_file(keyspace.path().join("tables").join(table.to_string())) {
+                match std::fs::remove_file(TableFiles::of(&keyspace.tree).path(table)) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
                     _ => {}
                 }

@@ -8,7 +8,7 @@
 //!
 //! What an operation does is decided by the core's pure functions ([`dynamo_core::store`]); here is where rows lie
 //! (`layout`, `form`), who runs them (`lane`, `backlog`), how they reach the disk (`writer`), and what the storage engine must be
-//! kept from doing, and to doing (`engine`, `upkeep`, `merging`, `reclaim`, `journals`, `keyspaces`). What cannot be read is taken out
+//! kept from doing, and to doing (`engine`, `upkeep`, `flush`, `merging`, `reclaim`, `journals`, `keyspaces`). What cannot be read is taken out
 //! (`mending`). Nothing here retries a write, and nothing hides that it failed.
 
 mod backlog;
@@ -20,10 +20,12 @@ mod contents;
 mod copied;
 mod damaged;
 mod directory;
+mod disposal;
 mod engine;
 mod epochs;
 mod error;
 pub(crate) mod files;
+mod flush;
 mod form;
 mod glance;
 mod heard;
@@ -57,6 +59,7 @@ mod tree;
 mod upkeep;
 mod view;
 mod witness;
+mod writeback;
 mod writer;
 
 #[cfg(test)]
@@ -240,7 +243,7 @@ impl Store {
         (self.inner.tally.syncs.load(Relaxed), self.inner.tally.syncs_us.load(Relaxed))
     }
 
-    /// Lets merges of tables have so much of the time, in percent. They take more where they fall behind.
+    /// Lets flushes and merges of tables have so much of the time, in percent. They take more where they fall behind.
     pub fn pace_merges(&self, percent: u8) {
         self.inner.engine.pace.grant(percent);
     }

@@ -1,13 +1,16 @@
-//! Pace: how much of the time merges of tables may take (Dynamo §6.5).
+//! Pace: how much of the time flushes and merges of tables may take (Dynamo §6.5).
 //!
 //! They have the share that the core gives to all background work, and more as tables pile up: writes stop if merges fall behind. The
 //! engine shows each row of a merge to a filter. Ours keeps every row, and pauses between them.
 
-use std::sync::Arc;
+use std::io;
 use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use lsm_tree::compaction::filter::{CompactionFilter, Context, Factory, ItemAccessor, Verdict};
+
+use super::writeback::{TableFiles, Writeback};
 
 /// How long a merge works between two pauses.
 const SLICE: Duration = Duration::from_millis(1);
@@ -17,6 +20,9 @@ const PAUSE_MAX: Duration = Duration::from_millis(50);
 
 /// They have this much, however little is granted: unlike a page, a merge costs only the time that it is seen to take.
 const PERCENT_MIN: u8 = 5;
+
+/// How much of a table is synced at once while merges keep up. Each quarter of the time that they need doubles it.
+const WRITEBACK_BYTES: u64 = 512 * 1024;
 
 /// What all merges of a store go by.
 pub(super) struct Pace {
@@ -56,6 +62,19 @@ impl Pace {
         self.working.load(Relaxed) > 0
     }
 
+    /// Whether there are requests to make way for.
+    pub(super) fn has_foreground(&self) -> bool {
+        self.granted_percent.load(Relaxed) < 100
+    }
+
+    fn writeback_bytes(&self) -> u64 {
+        if self.has_foreground() {
+            WRITEBACK_BYTES << (self.needed_percent.load(Relaxed) / 25)
+        } else {
+            u64::MAX
+        }
+    }
+
     fn pause_after(&self, worked: Duration) -> Duration {
         if self.hurrying.load(Relaxed) > 0 {
             return Duration::ZERO;
@@ -71,8 +90,12 @@ impl Pace {
     }
 }
 
-/// Gives each merge its filter.
-pub(super) struct Pacer(pub(super) Arc<Pace>);
+/// Gives each merge of a keyspace its filter.
+pub(super) struct Pacer {
+    pub(super) pace: Arc<Pace>,
+    /// Known once the keyspace is open.
+    pub(super) files: OnceLock<TableFiles>,
+}
 
 impl Factory for Pacer {
     fn name(&self) -> &'static str {
@@ -80,36 +103,62 @@ impl Factory for Pacer {
     }
 
     fn make_filter(&self, _: &Context) -> Box<dyn CompactionFilter> {
-        Box::new(PacedWork::begin(&self.0))
+        Box::new(match self.files.get() {
+            Some(files) => PacedWork::writing(&self.pace, files.clone()),
+            None => PacedWork::begin(&self.pace),
+        })
     }
 }
 
-/// A merge, or the reading back before it.
+/// A flush, a merge, or what comes before and after them.
 pub(super) struct PacedWork {
     pace: Arc<Pace>,
     resumed: Instant,
+    writeback: Option<Writeback>,
 }
 
 impl PacedWork {
     pub(super) fn begin(pace: &Arc<Pace>) -> Self {
         pace.working.fetch_add(1, Relaxed);
-        Self { pace: Arc::clone(pace), resumed: Instant::now() }
+        Self { pace: Arc::clone(pace), resumed: Instant::now(), writeback: None }
+    }
+
+    /// Work that is about to write tables.
+    pub(super) fn writing(pace: &Arc<Pace>, files: TableFiles) -> Self {
+        let mut work = Self::begin(pace);
+        work.writeback = Some(Writeback::begin(files));
+        work
+    }
+
+    /// A row goes into a table.
+    pub(super) fn wrote(&mut self, row_bytes: usize) -> io::Result<()> {
+        let step_bytes = self.pace.writeback_bytes();
+        self.writeback.as_mut().map_or(Ok(()), |writeback| writeback.wrote(row_bytes, step_bytes))
     }
 
     /// Pauses if it has worked for a slice.
     pub(super) fn make_way(&mut self) {
+        self.make_way_unless(|| false);
+    }
+
+    /// The same, unless it cannot afford to.
+    pub(super) fn make_way_unless(&mut self, is_behind: impl FnOnce() -> bool) {
         let worked = self.resumed.elapsed();
-        if worked >= SLICE {
+        if worked < SLICE {
+            return;
+        }
+        if !is_behind() {
             self.pace.working.fetch_sub(1, Relaxed);
             std::thread::sleep(self.pace.pause_after(worked));
             self.pace.working.fetch_add(1, Relaxed);
-            self.resumed = Instant::now();
         }
+        self.resumed = Instant::now();
     }
 }
 
 impl CompactionFilter for PacedWork {
-    fn filter_item(&mut self, _: ItemAccessor<'_>, _: &Context) -> lsm_tree::Result<Verdict> {
+    fn filter_item(&mut self, row: ItemAccessor<'_>, _: &Context) -> lsm_tree::Result<Verdict> {
+        self.wrote(row.key().len() + row.value()?.len())?;
         self.make_way();
         Ok(Verdict::Keep)
     }

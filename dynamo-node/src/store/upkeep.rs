@@ -1,14 +1,16 @@
 //! Upkeep: seals memtables when they are full or a sweep is over, watches that they are flushed, and looks at the disk.
 //!
-//! One thread, woken by the writer every few megabytes and by itself every second. It has others mend and merge as long as it works.
+//! One thread, woken by the writer every few megabytes and by itself every second. It has others flush, mend and merge as long as it works.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::thread::{Builder, Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use super::Inner;
+use super::flush::Flush;
 use super::merging::MERGERS;
 use super::reserve::Reserve;
 
@@ -44,18 +46,19 @@ impl Upkeep {
         let inner = &*self.inner;
         std::thread::scope(|threads| {
             let _closing = Closing(inner);
-            let named = |name: &str| std::thread::Builder::new().name(name.to_owned());
             let mending = named("store-mending").spawn_scoped(threads, || inner.mend());
             let merging =
                 (0..MERGERS).map(|_| named("store-merging").spawn_scoped(threads, || inner.merge()));
-            if let Some(error) = merging.chain([mending]).find_map(Result::err) {
+            let (to_disposal, wakes) = sync_channel(1);
+            let disposal = named("store-disposal").spawn_scoped(threads, move || inner.dispose(&wakes));
+            if let Some(error) = merging.chain([mending, disposal]).find_map(Result::err) {
                 inner.poison(format!("a thread of the store cannot be started: {error}"));
             }
-            self.watch();
+            self.watch(&mut Flusher { inner, threads, last: None }, &to_disposal);
         });
     }
 
-    fn watch(&self) {
+    fn watch(&self, flusher: &mut Flusher<'_, '_>, disposal: &SyncSender<()>) {
         let mut progress = Progress { seen: (0, 0), since: Instant::now() };
         let (mut looked, mut wanted, mut removed_bytes) = (Instant::now(), Instant::now(), 0);
         let (mut wait, mut full_bytes) = (INTERVAL, self.draw_full_bytes());
@@ -72,7 +75,7 @@ impl Upkeep {
             if may_want && self.inner.wants_seal.load(Relaxed) {
                 wanted = Instant::now();
             }
-            let sealed = self.seal(may_want, &mut full_bytes);
+            let sealed = self.seal(flusher, may_want, &mut full_bytes);
             // A memtable that cannot be sealed waits for merges, and soon the writes do.
             self.inner.engine.pace.need(if sealed { self.inner.merges_need_percent() } else { 100 });
             self.inner.merging.wake();
@@ -82,6 +85,8 @@ impl Upkeep {
                     tracing::warn!(%error, "tables that are of no use cannot be removed");
                 }
                 self.inner.look_at_disk();
+                // Full: it is awake already.
+                _ = disposal.try_send(());
                 self.check(&mut progress);
             }
             wait = if sealed { INTERVAL } else { RETRY };
@@ -110,7 +115,7 @@ impl Upkeep {
     ///
     /// After a sweep they are sealed however full they are, since what was removed takes its space until its removal
     /// reaches the tables; but not each time, so that sweeping many small partitions makes no table for each.
-    fn seal(&self, may_want: bool, full_bytes: &mut u64) -> bool {
+    fn seal(&self, flusher: &mut Flusher<'_, '_>, may_want: bool, full_bytes: &mut u64) -> bool {
         let inner = &self.inner;
         let is_full = inner.engine.memtable_bytes() >= *full_bytes;
         let is_wanted = may_want && inner.wants_seal.load(Relaxed);
@@ -124,7 +129,7 @@ impl Upkeep {
         // Before they are sealed: a sweep that ends meanwhile asks anew.
         inner.wants_seal.store(false, Relaxed);
         inner.tally.removed_bytes.store(0, Relaxed);
-        let sealed = inner.engine.seal_memtables().unwrap_or_else(|error| {
+        let sealed = flusher.seal().unwrap_or_else(|error| {
             inner.engine_failed("a memtable cannot be sealed", &error);
             true
         });
@@ -149,6 +154,39 @@ impl Upkeep {
     }
 }
 
+/// Starts a thread for each flush.
+struct Flusher<'scope, 'env> {
+    inner: &'env Inner,
+    threads: &'scope Scope<'scope, 'env>,
+    last: Option<ScopedJoinHandle<'scope, ()>>,
+}
+
+impl Flusher<'_, '_> {
+    /// Seals every memtable; `false`: too many wait already. While flushes are behind, the engine's workers take the next one.
+    fn seal(&mut self) -> fjall::Result<bool> {
+        let (engine, (tell, told)) = (&self.inner.engine, sync_channel(1));
+        if engine.flush_progress().0 > 0 || self.last.as_ref().is_some_and(|last| !last.is_finished()) {
+            return engine.seal_memtables();
+        }
+        if engine.pace.has_foreground() {
+            engine.disposal.add_journals(&self.inner.directory.database());
+        }
+        let flush = move || match Flush::seal(engine) {
+            Ok(flush) => {
+                _ = tell.send(Ok(true));
+                flush.write();
+            }
+            Err(error) => drop(tell.send(Err(error))),
+        };
+        self.last = named("store-flush").spawn_scoped(self.threads, flush).ok();
+        told.recv().unwrap_or_else(|_| engine.seal_memtables())
+    }
+}
+
+fn named(name: &str) -> Builder {
+    Builder::new().name(name.to_owned())
+}
+
 /// Ends the threads that work beside the upkeep when it is dropped.
 struct Closing<'a>(&'a Inner);
 
@@ -160,6 +198,15 @@ impl Drop for Closing<'_> {
 }
 
 impl Inner {
+    /// Gives back what is of no more use each time that it is woken, until the upkeep ends.
+    fn dispose(&self, wakes: &Receiver<()>) {
+        let needs_room = || {
+            let (free, used) = (&self.tally.disk_free_bytes, &self.tally.disk_used_bytes);
+            free.load(Relaxed) < used.load(Relaxed).saturating_add(self.config.disk_free_bytes_min)
+        };
+        wakes.iter().for_each(|()| self.engine.disposal.dispose(&self.engine.pace, needs_room));
+    }
+
     /// Reads how full the disk is.
     pub(super) fn look_at_disk(&self) {
         match free_bytes(&self.dir) {

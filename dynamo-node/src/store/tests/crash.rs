@@ -53,6 +53,7 @@ fn child() {
     if seed.is_multiple_of(2) {
         store.inner.directory.raise_format(Protocol::NEWEST).unwrap();
     }
+    store.pace_merges(50);
     for ticket in 0..OPS {
         if ticket >= WINDOW as u64 {
             wait.recv().unwrap();

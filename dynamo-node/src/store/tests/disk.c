@@ -1,6 +1,7 @@
 // What a disk has of a store's journal when a sync fails once: the system tells of it, keeps what was to be written in memory as if it
 // were on the disk, and never writes it. DISK names a file that gets what the disk has; the sync of number FAIL_AT fails.
 // Syncs stand still while the file exists that STALL names, and say so in it; otherwise they then take no time, whatever the disk.
+// The file that TABLE_SYNCS names gets a line for each sync of a table: its length then, and its path.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -14,10 +15,26 @@
 static off_t from = -1, to;
 static int syncs;
 
-static int is_journal(int fd) {
-  char link[64], path[4096];
+static ssize_t path_of(int fd, char path[static 4096]) {
+  char link[64];
   snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-  ssize_t n = readlink(link, path, sizeof path);
+  ssize_t n = readlink(link, path, 4095);
+  path[n < 0 ? 0 : n] = 0;
+  return n;
+}
+
+static void note_table_sync(int fd) {
+  char path[4096];
+  struct stat file;
+  if (!getenv("TABLE_SYNCS") || path_of(fd, path) < 0 || !strstr(path, "/tables/") || fstat(fd, &file)) return;
+  int list = open(getenv("TABLE_SYNCS"), O_WRONLY | O_CREAT | O_APPEND, 0600);
+  dprintf(list, "%lld %s\n", (long long)file.st_size, path);
+  close(list);
+}
+
+static int is_journal(int fd) {
+  char path[4096];
+  ssize_t n = path_of(fd, path);
   return getenv("DISK") && n > 4 && !memcmp(path + n - 4, ".jnl", 4);
 }
 
@@ -42,6 +59,7 @@ ssize_t pwrite64(int fd, const void *bytes, size_t count, off_t at) {
 }
 
 static int synced(int fd, const char *how) {
+  note_table_sync(fd);
   if (is_journal(fd)) {
     const char *stall = getenv("STALL");
     for (int file; stall && (file = open(stall, O_WRONLY)) >= 0; usleep(1000)) {

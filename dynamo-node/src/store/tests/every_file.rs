@@ -18,7 +18,7 @@ use super::script::Script;
 use super::writing::kept;
 use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, open_in, roomy};
 use crate::store::view::LaneView;
-use crate::store::{OpenError, Opened, Store, StoreConfig};
+use crate::store::{Completion, OpenError, Opened, Store, StoreConfig};
 
 /// The seeds of a long run. `DYNAMO_DAMAGE_SEEDS` has the first, and how many.
 pub(super) fn long_run_seeds() -> Range<u64> {
@@ -95,9 +95,17 @@ impl Story {
         // A block of a table is checked when it is read, and a merge that meets a damaged one ends the store.
         let has_rotted = is_table(file) && damage == Damage::FlippedBit;
         let view = LaneView::new(&fixture.store.inner);
+        let mut lost = Vec::new();
         for (row, record) in &self.script.model.store.objects {
-            match view.object(row) {
-                Ok(found) if recovery == Recovery::Intact => {
+            let found = view.object(row);
+            // Where a merge was due, a damaged block is taken out at once. That is told before anything is read without it.
+            lost.extend(fixture.completions.try_iter().filter_map(|told| match told {
+                Completion::Lost(arc) if has_rotted => Some(arc.first..=arc.last),
+                _ => None,
+            }));
+            let is_told_lost = lost.iter().any(|arc| arc.contains(&row.token()));
+            match found {
+                Ok(found) if recovery == Recovery::Intact && !is_told_lost => {
                     assert_eq!(found.as_ref(), Some(record), "{what}: {row:?}");
                 }
                 Ok(found) => {

@@ -48,13 +48,23 @@ fn run_child(dir: &Path, seed: u32, library: &Path, disk: &Path, fail_at: u32) -
 }
 
 /// Compiles what takes the place of the disk, for `LD_PRELOAD`.
-pub(super) fn disk_library(folder: &Path) -> PathBuf {
+fn disk_library(folder: &Path) -> PathBuf {
     let library = folder.join("disk.so");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/store/tests/disk.c");
     let compiled =
         Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
     assert!(compiled.unwrap().success(), "whatever links this test compiles a page of C");
     library
+}
+
+/// Runs an ignored test in a process that has that library. Each of `files` is a variable of it, and the name of its file in `lab`.
+pub(super) fn pass_on_own_disk(test: &str, lab: &Path, files: &[(&str, &str)]) {
+    let mut child = Command::new(std::env::current_exe().unwrap());
+    child.args(["--ignored", "--exact", test.strip_prefix("dynamo_node::").unwrap_or(test)]);
+    child.env("LD_PRELOAD", disk_library(lab));
+    let ended = child.envs(files.iter().map(|(variable, file)| (variable, lab.join(file)))).output().unwrap();
+    let said = String::from_utf8_lossy(&ended.stdout);
+    assert!(ended.status.success() && said.contains("1 passed"), "{said}");
 }
 
 #[test]

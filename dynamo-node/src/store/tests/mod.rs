@@ -8,6 +8,7 @@ mod derived;
 mod directory;
 mod every_file;
 mod failed_sync;
+mod flushing;
 mod layers;
 mod ledger;
 mod limits;

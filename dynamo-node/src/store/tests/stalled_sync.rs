@@ -1,12 +1,11 @@
 //! A sync that stands still: clients' writes are still applied, so that the other replicas can make their quorum.
 
 use std::fs;
-use std::process::Command;
 
 use dynamo_core::store::{LaneOp, OpKind, StoreOp, Ticket};
 use shared::level::Durability;
 
-use super::failed_sync::disk_library;
+use super::failed_sync::pass_on_own_disk;
 use super::script::Script;
 use super::{Fixture, await_condition, fresh_dir, open, roomy};
 
@@ -49,12 +48,7 @@ fn child() {
 
 #[test]
 fn writes_of_clients_are_applied_while_a_sync_stands_still() {
-    let (lab, name) = (fresh_dir(), concat!(module_path!(), "::child"));
-    let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["--ignored", "--exact", name.strip_prefix("dynamo_node::").unwrap_or(name)]);
-    child.env("LD_PRELOAD", disk_library(lab.path()));
-    let ended =
-        child.env("DISK", lab.path().join("disk")).env("STALL", lab.path().join("stall")).output().unwrap();
-    let said = String::from_utf8_lossy(&ended.stdout);
-    assert!(ended.status.success() && said.contains("1 passed"), "{said}");
+    let lab = fresh_dir();
+    let files = [("DISK", "disk"), ("STALL", "stall")];
+    pass_on_own_disk(concat!(module_path!(), "::child"), lab.path(), &files);
 }
