@@ -21,7 +21,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::IgnoresAccepted, 19),
     (Mutant::ReapsOverLeftovers, 199),
     (Mutant::RestoresUnnoticed, 22),
-    (Mutant::AbsenceAlwaysCounts, 8),
+    (Mutant::AbsenceAlwaysCounts, 10),
     (Mutant::UnknownSaidToBeRefused, 31),
     (Mutant::MinterOutlivesForgetting, 7),
     (Mutant::RetrySaidToBeSentOnce, 11),

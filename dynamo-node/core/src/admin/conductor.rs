@@ -147,9 +147,9 @@ impl Conductor {
 
 /// How long after one step the next is looked for, where a version takes so long and background work has this share of the time.
 fn step_after_ms(version_ms: u64, percent: u8) -> u64 {
-    // Every member stores each version three times.
+    // A version holds up every request that meets it, at all members at once. So versions have a tenth of the share.
     let percent = u64::from(percent.clamp(1, 100));
-    let yields_ms = 3 * version_ms * (100 - percent) / percent;
+    let yields_ms = 10 * version_ms * (100 - percent) / percent;
     STEP_MS.max(version_ms + yields_ms.min(YIELD_MS_MAX))
 }
 

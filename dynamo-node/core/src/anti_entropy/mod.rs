@@ -15,10 +15,11 @@ mod exchange;
 mod schedule;
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::order::Order;
+use shared::order::{InsertAll, Order};
 use shared::token::PartitionId;
 use shared::wire::repair::{Comparison, Round};
 
@@ -268,8 +269,16 @@ impl AntiEntropy {
         if self.exchanges.values().any(catches_up) {
             return;
         }
-        let wanting = view.members.caught_up.wanting(peer, view.state(), cx.now.monotonic);
-        let partitions: Vec<PartitionId> = wanting.take(at_once(cx)).collect();
+        // Two peers would send the same records side by side. After one of them, the other's root is mostly equal.
+        let others = self.exchanges.values().filter(|exchange| exchange.purpose == Purpose::CatchUp);
+        let taken: BTreeSet<PartitionId> = others.flat_map(Exchange::left).insert_all();
+        let wanting = || view.members.caught_up.wanting(peer, view.state(), cx.now.monotonic);
+        let mut partitions: Vec<PartitionId> =
+            wanting().filter(|partition| !taken.contains(partition)).take(at_once(cx)).collect();
+        if partitions.is_empty() {
+            // The other peer may be slow, or never get to them.
+            partitions.extend(wanting().take(at_once(cx)));
+        }
         if !partitions.is_empty() {
             let purpose = Purpose::CatchUp;
             self.start(cx, view, Plan { peer, purpose, partitions, want: None, bucket: None });

@@ -82,6 +82,21 @@ fn an_empty_node_is_refilled_in_short_pages_beside_requests() {
 }
 
 #[test]
+fn an_empty_node_gets_each_record_from_one_owner_and_not_from_both() {
+    let mut fixture = cluster(1_024);
+    fill(&mut fixture);
+    fixture.stop(3);
+    fixture.wipe(3);
+    bring_back(&mut fixture, 0);
+    let records = |body: &Body| match body {
+        Body::Compare(Compare::Records { records, .. }) => records.len(),
+        _ => 0,
+    };
+    let sent: usize = fixture.heard.iter().map(|said| records(&said.body)).sum();
+    assert!(sent < KEYS + KEYS / 4, "{sent}");
+}
+
+#[test]
 fn a_join_takes_fewer_versions_of_the_state_beside_requests() {
     let versions = |gets_a_second| {
         let mut fixture = cluster(512);
