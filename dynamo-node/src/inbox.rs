@@ -75,9 +75,19 @@ pub(crate) enum ForShard {
 #[derive(Debug)]
 pub(crate) struct ClientAsk {
     pub(crate) request: Request,
-    /// Whether it is a put that the store here has refused.
-    pub(crate) is_relayed: bool,
+    pub(crate) intake: Intake,
     pub(crate) to: ReplyTo,
+}
+
+/// How the core takes a request on.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Intake {
+    /// Unless it is overloaded.
+    Limited,
+    /// However long the queue is.
+    Unlimited,
+    /// By another owner: it is a put that the store here has refused.
+    Relayed,
 }
 
 /// Who waits for an answer.

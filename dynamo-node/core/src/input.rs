@@ -22,8 +22,9 @@ pub enum Input {
     Client(CallId, Request),
     /// A client that can ask no other node repeats a put that the store here has refused: another owner is to coordinate it.
     Relay(CallId, Request),
-    /// A client of the first release asks. It cannot be told to wait, so a standing queue does not keep it out.
-    OldClient(CallId, Request),
+    /// A client asks whom a standing queue does not keep out: one of the first release, which cannot be told to wait, or the gateway
+    /// for one who has waited there.
+    Unlimited(CallId, Request),
     /// An onlooker asks.
     Look(CallId, Look),
     /// An administrator asks, who is known by the certificate.
@@ -55,7 +56,7 @@ impl Input {
     /// The shard that handles it; `None`: the node does.
     pub fn shard(&self, shards: ShardCount) -> Option<ShardId> {
         match self {
-            Self::Client(_, request) | Self::Relay(_, request) | Self::OldClient(_, request) => {
+            Self::Client(_, request) | Self::Relay(_, request) | Self::Unlimited(_, request) => {
                 Some(shard_of_request(request, shards))
             }
             Self::Peer(envelope) => shard_of_body(&envelope.body, shards),

@@ -1,5 +1,6 @@
 //! Stories: what the cluster promises, told one at a time.
 
+use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_sim::Cluster;
 use dynamo_sim::setup::Setup;
@@ -293,13 +294,28 @@ fn at_twice_what_the_disks_can_write_half_is_refused_and_half_is_done() {
 #[test]
 fn a_burst_of_a_client_that_cannot_be_told_to_wait_is_queued_and_not_refused() {
     let keys: Vec<String> = (0..4_000).map(|number| format!("key-{number}")).collect();
-    let acknowledged = [Input::Client, Input::OldClient].map(|input| {
+    let acknowledged = [Input::Client, Input::Unlimited].map(|input| {
         let mut t = Cluster::of(3);
         t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
         t.puts_as(input, 1, &keys)
     });
     assert!(acknowledged[0] < keys.len(), "the burst is too much for the disks");
     assert_eq!(acknowledged[1], keys.len());
+}
+
+#[test]
+fn such_a_burst_keeps_no_other_client_out() {
+    let keys: Vec<String> = (0..4_000).map(|number| format!("key-{number}")).collect();
+    let mut t = Cluster::of(3);
+    t.world.machines.iter_mut().for_each(|machine| machine.disk.record_us = 200);
+    let one_in_a_hundred = |call: CallId, request| {
+        if call.0.is_multiple_of(100) {
+            Input::Client(call, request)
+        } else {
+            Input::Unlimited(call, request)
+        }
+    };
+    assert_eq!(t.puts_as(one_in_a_hundred, 1, &keys), keys.len());
 }
 
 /// Found by a seed: with W=N a node needs no comparison, so it asked nobody, and only gossip told it by chance.

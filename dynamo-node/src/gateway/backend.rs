@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep};
 use super::config::GatewayConfig;
 use super::queue::Queue;
 use crate::audit::{Caller, Refusal};
-use crate::inbox::{ClientAsk, Closed, ReplyTo};
+use crate::inbox::{ClientAsk, Closed, Intake, ReplyTo};
 use crate::server::Reception;
 
 /// How long a request may take, with its retries.
@@ -240,7 +240,12 @@ impl Backend {
                 u32::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u32::MAX);
             let sent_once = token.map(|token| self.sent_once().take(token)).unwrap_or_default();
             let request = Request { id, sent_ms, timeout_ms, verb: verb.clone(), sent_once };
-            let hand_in = |to| self.reception.doors.request(vec![ClientAsk { request, is_relayed, to }]);
+            let intake = match turn {
+                _ if is_relayed => Intake::Relayed,
+                Some(_) => Intake::Unlimited,
+                None => Intake::Limited,
+            };
+            let hand_in = |to| self.reception.doors.request(vec![ClientAsk { request, intake, to }]);
             let result = match self.ask(hand_in).await {
                 Ok(Reply::Client(response)) => response.result,
                 Ok(_) => Err(strange()),

@@ -8,7 +8,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout_at};
 
-/// As many as the core takes of one kind, however overloaded it is.
+/// So many have their turn at once. The core takes them on however overloaded it is.
 const AT_ONCE: usize = 64;
 
 /// For so long after a refusal, requests take turns.

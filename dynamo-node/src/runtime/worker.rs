@@ -12,13 +12,12 @@ use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time::{Instant, Now};
 use foldhash::HashMap;
 use shared::id::{Boot, NodeId};
-use shared::wire::Protocol;
 use shared::wire::client::Response;
 use tokio::sync::RwLock;
 
 use super::Runtime;
 use crate::clocks::Alarm;
-use crate::inbox::{BATCH_MAX, ClientAsk, ForShard, Happened, Inbox, ReplyTo};
+use crate::inbox::{BATCH_MAX, ClientAsk, ForShard, Happened, Inbox, Intake, ReplyTo};
 use crate::peers::Outbox;
 use crate::store::Store;
 use crate::telemetry::Recorder;
@@ -173,14 +172,14 @@ impl Worker {
         None
     }
 
-    fn call(&mut self, ClientAsk { request, is_relayed, to }: ClientAsk) -> Input {
+    fn call(&mut self, ClientAsk { request, intake, to }: ClientAsk) -> Input {
         self.last_call.0 += CALLS_APART as u64;
         let call = self.last_call;
         tracing::trace!(call = call.0, request = %request.id, "a request is taken on");
-        let input = match &to {
-            _ if is_relayed => Input::Relay,
-            ReplyTo::Link(responder) if responder.protocol() == Protocol::FIRST => Input::OldClient,
-            _ => Input::Client,
+        let input = match intake {
+            Intake::Limited => Input::Client,
+            Intake::Unlimited => Input::Unlimited,
+            Intake::Relayed => Input::Relay,
         };
         self.calls.insert(call, to);
         input(call, request)

@@ -28,7 +28,7 @@ use shared::wire::{Plane, Protocol};
 use tokio::sync::watch;
 
 use crate::audit::{Auditor, Caller, Refusal};
-use crate::inbox::{Ask, ClientAsk, Doors, ReplyTo, answer};
+use crate::inbox::{Ask, ClientAsk, Doors, Intake, ReplyTo, answer};
 
 /// What every conversation needs to know of its node.
 #[derive(Debug)]
@@ -160,7 +160,9 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
             };
             let ask = match reception.read(connection.protocol(), what, &payload).and_then(&into_wanted) {
                 Ok(Wanted::Request(request)) => {
-                    asks.push(ClientAsk { request, is_relayed: false, to: ReplyTo::Link(responder) });
+                    let can_wait = responder.protocol() > Protocol::FIRST;
+                    let intake = if can_wait { Intake::Limited } else { Intake::Unlimited };
+                    asks.push(ClientAsk { request, intake, to: ReplyTo::Link(responder) });
                     continue;
                 }
                 Ok(Wanted::Ask(ask)) => Ok(ask),

@@ -168,6 +168,8 @@ struct Entry {
     op: OpId,
     operation: Operation,
     wake: Instant,
+    /// Whether it counts towards the limit of its kind.
+    is_limited: bool,
 }
 
 /// All operations under way.
@@ -190,16 +192,27 @@ impl Coordinator {
         if self.is_queue_too_long(&request.verb) {
             return refuse(cx, view, caller);
         }
-        self.begin_in_any_queue(cx, view, caller, request);
+        self.take_on(cx, view, caller, request, true);
     }
 
-    /// The same however long it has to wait, as far as there is room for it.
-    pub(crate) fn begin_in_any_queue(
+    /// The same however long it has to wait, as far as there is room for it. It takes none of the places that the limit leaves to others.
+    pub(crate) fn begin_unlimited(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        caller: Caller,
+        request: Request,
+    ) {
+        self.take_on(cx, view, caller, request, false);
+    }
+
+    fn take_on(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
         caller: Caller,
         mut request: Request,
+        is_limited: bool,
     ) {
         let version = view.state().version;
         request.sent_once.drain(..).for_each(|earlier| self.twinless.was_sent_once(earlier));
@@ -222,10 +235,10 @@ impl Coordinator {
                     }
                     _ => {}
                 }
-                if let Some((kind, _)) = operation.unanswered() {
+                if let Some((kind, _)) = operation.unanswered().filter(|_| is_limited) {
                     self.limiter(kind).began();
                 }
-                self.keep(cx, view, op, operation, step);
+                self.keep(cx, view, op, operation, step, is_limited);
             }
             (Err(failure), None) => cx.answer(caller, version, Err(failure)),
             (Err(failure), Some(traced)) => trace::refuse(cx, view, caller, &traced, failure),
@@ -241,7 +254,7 @@ impl Coordinator {
         };
         let op = cx.ids.operation();
         let step = forward.start(cx, view, op);
-        self.keep(cx, view, op, Operation::Forward(Box::new(forward)), step);
+        self.keep(cx, view, op, Operation::Forward(Box::new(forward)), step, false);
     }
 
     fn is_queue_too_long(&self, verb: &Verb) -> bool {
@@ -265,18 +278,20 @@ impl Coordinator {
     }
 
     /// A request waits no more.
-    fn release(&mut self, cx: &Context<'_>, unanswered: Option<(Kind, Instant)>) {
+    fn release(&mut self, cx: &Context<'_>, unanswered: Option<(Kind, Instant)>, is_limited: bool) {
         if let Some((kind, began)) = unanswered {
             self.answered_us.push(cx.now.monotonic.0.saturating_sub(began.0));
-            self.limiter(kind).ended(began, cx.now.monotonic, cx.config);
+            if is_limited {
+                self.limiter(kind).ended(began, cx.now.monotonic, cx.config);
+            }
         }
     }
 
     /// Takes an operation out, answered or not.
     fn remove(&mut self, cx: &Context<'_>, op: OpId) -> Option<Operation> {
-        let Entry { operation, wake, .. } = self.operations.remove(op.number())?;
+        let Entry { operation, wake, is_limited, .. } = self.operations.remove(op.number())?;
         self.wakes.remove(&(wake, op.number()));
-        self.release(cx, operation.unanswered());
+        self.release(cx, operation.unanswered(), is_limited);
         Some(operation)
     }
 
@@ -425,7 +440,7 @@ impl Coordinator {
     fn happen(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
         // An answer to an earlier life of this node may have the same number.
         let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
-        let (unanswered, wake) = (entry.operation.unanswered(), entry.wake);
+        let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
         let (renamed, step) = entry.operation.on(cx, view, op, event);
         if let Operation::Get(get) = &mut entry.operation
             && let Some(node) = get.take_quick()
@@ -443,20 +458,28 @@ impl Coordinator {
             _ => {
                 self.wakes.remove(&(wake, op.number()));
                 if let Some(Entry { operation, .. }) = self.operations.remove(op.number()) {
-                    self.keep(cx, view, renamed, operation, step);
+                    self.keep(cx, view, renamed, operation, step, is_limited);
                 }
             }
         }
         if is_answered {
-            self.release(cx, unanswered);
+            self.release(cx, unanswered, is_limited);
         }
     }
 
-    fn keep(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, mut operation: Operation, step: Step) {
+    fn keep(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        mut operation: Operation,
+        step: Step,
+        is_limited: bool,
+    ) {
         match (step, &mut operation) {
             (Step::Wait(wake), _) => {
                 self.wakes.insert((wake, op.number()));
-                self.operations.insert(op.number(), Entry { op, operation, wake });
+                self.operations.insert(op.number(), Entry { op, operation, wake, is_limited });
             }
             (_, Operation::Get(get)) => get.account(cx, view),
             (_, Operation::Put(put)) => put.account(cx, view),

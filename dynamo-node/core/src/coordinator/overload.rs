@@ -7,14 +7,17 @@
 use crate::config::Config;
 use crate::time::Instant;
 
-/// So many may always wait: with fewer, batches get small and less work is done.
-const LIMIT_MIN: usize = 64;
+/// So few are no overload, however long they take.
+const FEW: usize = 64;
+
+/// The smallest limit: with fewer, batches get small and less work is done.
+const LIMIT_MIN: usize = 32;
 
 /// How often the limit is judged, in milliseconds.
 const PERIOD_MS: u64 = 100;
 
 /// With so many waiting it is judged that often: a queue that grows unchecked for a period makes all who join it late.
-const LONG_QUEUE: usize = 3 * LIMIT_MIN;
+const LONG_QUEUE: usize = 3 * FEW;
 const LONG_QUEUE_PERIOD_MS: u64 = 10;
 
 /// A short period takes so many answers. Fewer may all have waited for a dead replica.
@@ -71,6 +74,9 @@ impl Limiter {
         if waiting <= LIMIT_MIN {
             self.unloaded_us = fastest_us;
         }
+        if waiting <= FEW && self.limit.is_none() {
+            return;
+        }
         let queue_us = config.overload_after_ms.saturating_mul(1_000);
         let allowed_us = self.unloaded_us.saturating_add(queue_us);
         self.limit = if fastest_us > allowed_us {
@@ -95,10 +101,10 @@ mod tests {
     /// A server that finishes ten requests a millisecond, none sooner than `distance_ms`, is offered so many. Of the last of twenty
     /// seconds: how many were done, how many refused, and how long the slowest took.
     fn serve(offered: usize, distance_ms: u64) -> (usize, usize, u64) {
-        serve_for(20, offered, distance_ms)
+        serve_for(20, 10, offered, distance_ms)
     }
 
-    fn serve_for(seconds: u64, offered: usize, distance_ms: u64) -> (usize, usize, u64) {
+    fn serve_for(seconds: u64, capacity: usize, offered: usize, distance_ms: u64) -> (usize, usize, u64) {
         let (mut limiter, mut queue) = (Limiter::default(), VecDeque::<Instant>::new());
         let mut seen = (0, 0, 0);
         for ms in 0..seconds * 1_000 {
@@ -114,7 +120,7 @@ mod tests {
                     seen.1 += 1;
                 }
             }
-            for _ in 0..10 {
+            for _ in 0..capacity {
                 let Some(began) = queue.pop_front_if(|began| now.since_ms(*began) >= distance_ms) else {
                     break;
                 };
@@ -134,8 +140,28 @@ mod tests {
 
     #[test]
     fn nobody_waits_long_when_an_overload_begins_either() {
-        let (_, refused, slowest_ms) = serve_for(1, 20, 1);
+        let (_, refused, slowest_ms) = serve_for(1, 10, 20, 1);
         assert!(refused > 0 && slowest_ms < 5 * Config::default().overload_after_ms, "{slowest_ms}");
+    }
+
+    #[test]
+    fn a_slow_server_keeps_a_short_queue_too() {
+        let (done, _, slowest_ms) = serve_for(20, 2, 4, 1);
+        assert_eq!(done, 2_000);
+        assert!(slowest_ms < 3 * Config::default().overload_after_ms, "{slowest_ms}");
+    }
+
+    #[test]
+    fn a_few_are_never_refused_however_long_they_take() {
+        let mut limiter = Limiter::default();
+        for second in 0..10 {
+            for _ in 0..FEW {
+                assert!(limiter.admits());
+                limiter.began();
+            }
+            let (began, now) = (Instant(second * 1_000_000), Instant((second + 1) * 1_000_000));
+            (0..FEW).for_each(|_| limiter.ended(began, now, &Config::default()));
+        }
     }
 
     #[test]

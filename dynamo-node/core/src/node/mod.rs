@@ -297,7 +297,7 @@ impl Node {
     fn route(&mut self, now: Now, input: Input, effects: &mut Effects) {
         match input {
             // A shard never hands these back.
-            Input::Client(..) | Input::Relay(..) | Input::OldClient(..) => {}
+            Input::Client(..) | Input::Relay(..) | Input::Unlimited(..) => {}
             Input::Look(call, asked) => self.look(now, call, &asked, effects),
             Input::Admin(call, author, admin) => {
                 match (admin, self.declared.is_some()) {

@@ -89,7 +89,7 @@ impl Shard {
         match input {
             Input::Client(call, request) => turn.client(call, request, Coordinator::begin),
             Input::Relay(call, request) => turn.client(call, request, Coordinator::relay),
-            Input::OldClient(call, request) => turn.client(call, request, Coordinator::begin_in_any_queue),
+            Input::Unlimited(call, request) => turn.client(call, request, Coordinator::begin_unlimited),
             Input::Peer(envelope) if node.is_routine(&envelope) => {
                 let Envelope { from, body, .. } = envelope;
                 turn.shard.report.heard.insert(from, now.monotonic);
