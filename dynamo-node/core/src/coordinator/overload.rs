@@ -71,7 +71,8 @@ impl Limiter {
 
     fn judge(&mut self, fastest_us: u64, config: &Config) {
         let waiting = self.period.waiting_max;
-        if waiting <= LIMIT_MIN {
+        // The very first answer has waited behind nobody.
+        if waiting <= LIMIT_MIN || self.unloaded_us == 0 {
             self.unloaded_us = fastest_us;
         }
         if waiting <= FEW && self.limit.is_none() {
