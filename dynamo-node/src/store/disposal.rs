@@ -15,8 +15,14 @@ use super::pace::{Pace, PacedWork};
 /// By how much a file is shortened at once.
 const STEP_BYTES: u64 = 2 * 1024 * 1024;
 
+/// With more memtables than two flushes leave, they are freed without pauses.
+const MEMTABLES_MAX: usize = 6;
+
 /// With more files than this, they come faster than they go: the rest is closed at once.
 const FILES_MAX: usize = 32;
+
+/// With so much free, nobody misses the space of that many tables.
+pub(super) const ROOM_BYTES: u64 = 4 << 30;
 
 /// What waits to be given back.
 #[derive(Default)]
@@ -71,7 +77,8 @@ impl Disposal {
         let mut work = PacedWork::begin(pace);
         loop {
             if let Some(memtable) = self.take_memtable() {
-                memtable.items.into_iter().for_each(|_| work.make_way());
+                let is_behind = || lock(&self.memtables).len() > MEMTABLES_MAX;
+                memtable.items.into_iter().for_each(|_| work.make_way_unless(is_behind));
             } else if needs_room() || !pace.has_foreground() {
                 let files = std::mem::take(&mut *lock(&self.files));
                 return drop(files);

@@ -1,7 +1,7 @@
 //! Merging: joins tables in the place of the storage engine's own workers.
 //!
 //! A merge of theirs that fails, because a block is damaged or the disk is full, ends the engine. So threads of the store merge by the
-//! same strategy, a little earlier, and the workers find nothing to do but to write memtables. Here a merge begins only if there is room
+//! same strategy, a little earlier, and the workers find nothing to merge. Here a merge begins only if there is room
 //! for all that it may write, and one that fails changes nothing: what is damaged is mended, and it is tried again.
 
 use std::collections::BTreeSet;

@@ -130,10 +130,10 @@ impl PacedWork {
         work
     }
 
-    /// A row goes into a table.
-    pub(super) fn wrote(&mut self, row_bytes: usize) -> io::Result<()> {
+    /// A row is about to go into a table.
+    pub(super) fn add_row(&mut self, row_bytes: usize) -> io::Result<()> {
         let step_bytes = self.pace.writeback_bytes();
-        self.writeback.as_mut().map_or(Ok(()), |writeback| writeback.wrote(row_bytes, step_bytes))
+        self.writeback.as_mut().map_or(Ok(()), |writeback| writeback.add_row(row_bytes, step_bytes))
     }
 
     /// Pauses if it has worked for a slice.
@@ -158,7 +158,7 @@ impl PacedWork {
 
 impl CompactionFilter for PacedWork {
     fn filter_item(&mut self, row: ItemAccessor<'_>, _: &Context) -> lsm_tree::Result<Verdict> {
-        self.wrote(row.key().len() + row.value()?.len())?;
+        self.add_row(row.key().len() + row.value()?.len())?;
         self.make_way();
         Ok(Verdict::Keep)
     }

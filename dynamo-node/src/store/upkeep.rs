@@ -6,11 +6,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
-use std::thread::{Builder, Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use super::Inner;
-use super::flush::Flush;
+use super::disposal::ROOM_BYTES;
+use super::flush::Flusher;
 use super::merging::MERGERS;
 use super::reserve::Reserve;
 
@@ -46,6 +46,7 @@ impl Upkeep {
         let inner = &*self.inner;
         std::thread::scope(|threads| {
             let _closing = Closing(inner);
+            let named = |name: &str| std::thread::Builder::new().name(name.to_owned());
             let mending = named("store-mending").spawn_scoped(threads, || inner.mend());
             let merging =
                 (0..MERGERS).map(|_| named("store-merging").spawn_scoped(threads, || inner.merge()));
@@ -54,7 +55,7 @@ impl Upkeep {
             if let Some(error) = merging.chain([mending, disposal]).find_map(Result::err) {
                 inner.poison(format!("a thread of the store cannot be started: {error}"));
             }
-            self.watch(&mut Flusher { inner, threads, last: None }, &to_disposal);
+            self.watch(&mut Flusher::new(inner, threads), &to_disposal);
         });
     }
 
@@ -154,39 +155,6 @@ impl Upkeep {
     }
 }
 
-/// Starts a thread for each flush.
-struct Flusher<'scope, 'env> {
-    inner: &'env Inner,
-    threads: &'scope Scope<'scope, 'env>,
-    last: Option<ScopedJoinHandle<'scope, ()>>,
-}
-
-impl Flusher<'_, '_> {
-    /// Seals every memtable; `false`: too many wait already. While flushes are behind, the engine's workers take the next one.
-    fn seal(&mut self) -> fjall::Result<bool> {
-        let (engine, (tell, told)) = (&self.inner.engine, sync_channel(1));
-        if engine.flush_progress().0 > 0 || self.last.as_ref().is_some_and(|last| !last.is_finished()) {
-            return engine.seal_memtables();
-        }
-        if engine.pace.has_foreground() {
-            engine.disposal.add_journals(&self.inner.directory.database());
-        }
-        let flush = move || match Flush::seal(engine) {
-            Ok(flush) => {
-                _ = tell.send(Ok(true));
-                flush.write();
-            }
-            Err(error) => drop(tell.send(Err(error))),
-        };
-        self.last = named("store-flush").spawn_scoped(self.threads, flush).ok();
-        told.recv().unwrap_or_else(|_| engine.seal_memtables())
-    }
-}
-
-fn named(name: &str) -> Builder {
-    Builder::new().name(name.to_owned())
-}
-
 /// Ends the threads that work beside the upkeep when it is dropped.
 struct Closing<'a>(&'a Inner);
 
@@ -202,7 +170,8 @@ impl Inner {
     fn dispose(&self, wakes: &Receiver<()>) {
         let needs_room = || {
             let (free, used) = (&self.tally.disk_free_bytes, &self.tally.disk_used_bytes);
-            free.load(Relaxed) < used.load(Relaxed).saturating_add(self.config.disk_free_bytes_min)
+            free.load(Relaxed)
+                < used.load(Relaxed).min(ROOM_BYTES).saturating_add(self.config.disk_free_bytes_min)
         };
         wakes.iter().for_each(|()| self.engine.disposal.dispose(&self.engine.pace, needs_room));
     }

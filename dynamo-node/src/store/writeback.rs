@@ -46,21 +46,28 @@ impl Writeback {
         Self { next: files.ids.get(), files, growing: Vec::new(), unsynced_bytes: 0 }
     }
 
-    /// A row is written. Syncs if a step is full. An error fails the table: the engine's own sync may not be told of it again.
-    pub(super) fn wrote(&mut self, row_bytes: usize, step_bytes: u64) -> io::Result<()> {
-        self.unsynced_bytes += row_bytes as u64;
-        if self.unsynced_bytes < step_bytes {
-            return Ok(());
+    /// A row is about to be written. Syncs those before it if they fill a step. An error fails the table: the engine's own sync may
+    /// not be told of it again.
+    pub(super) fn add_row(&mut self, row_bytes: usize, step_bytes: u64) -> io::Result<()> {
+        if self.unsynced_bytes >= step_bytes {
+            self.sync()?;
         }
-        self.unsynced_bytes = 0;
+        self.unsynced_bytes += row_bytes as u64;
+        Ok(())
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
         let end = self.files.ids.get();
         let new = (self.next..end).filter_map(|table| File::open(self.files.path(table)).ok());
         self.growing.extend(new.map(|file| (file, 0)));
-        self.next = end;
+        (self.next, self.unsynced_bytes) = (end, 0);
         for (file, synced_bytes) in std::mem::take(&mut self.growing) {
             let bytes = file.metadata()?.len();
             if bytes > synced_bytes {
                 file.sync_data()?;
+            }
+            // The first rows of a table are still in the engine's buffer.
+            if bytes > synced_bytes || bytes == 0 {
                 self.growing.push((file, bytes));
             }
         }
