@@ -62,6 +62,8 @@ struct Peer {
     is_member: bool,
     // The newest start that was heard of; a newer one makes the link worthless.
     boot: Boot,
+    // Whether the link was made after the node was last heard.
+    is_link_fresh: bool,
 }
 
 #[derive(Debug)]
@@ -204,7 +206,7 @@ impl Peers {
                 *self.dropped.get_mut() += u64::from(!tell(&connection, &envelope));
             }
         }
-        peer.link = Link::Up(connection);
+        (peer.link, peer.is_link_fresh) = (Link::Up(connection), true);
         self.seeds.linked(node);
         true
     }
@@ -226,17 +228,18 @@ impl Peers {
         }
     }
 
-    /// A node has spoken. After a restart of it the present link leads to nobody; the network alone would take
-    /// seconds to notice.
+    /// A node has spoken. After a restart of it an old link leads to nobody; the network alone would take
+    /// seconds to notice. A fresh one was made while it started, and carries the answers to its first requests.
     pub(crate) fn heard(&mut self, node: NodeId, boot: Boot) {
         let Some(peer) = self.table.get_mut(&node) else { return };
+        let is_link_fresh = std::mem::take(&mut peer.is_link_fresh);
         if boot <= peer.boot {
             return;
         }
         let is_restart = peer.boot != Boot::default();
         peer.boot = boot;
         match &peer.link {
-            Link::Up(connection) if is_restart => connection.close("you have restarted"),
+            Link::Up(connection) if is_restart && !is_link_fresh => connection.close("you have restarted"),
             Link::Up(_) => {}
             Link::Early(_) | Link::Lost => peer.nudge.notify_one(),
         }
@@ -255,7 +258,7 @@ impl Peers {
         };
         let dialer = tokio::spawn(dialer.keep()).abort_handle();
         let link = Link::Early(Mutex::default());
-        Peer { address, nudge, dialer, link, is_member: false, boot: Boot::default() }
+        Peer { address, nudge, dialer, link, is_member: false, boot: Boot::default(), is_link_fresh: false }
     }
 }
 
@@ -382,4 +385,39 @@ async fn dial(endpoint: &Endpoint, node: NodeId, address: SocketAddr) -> Result<
     let reason = format!("{found} answers there, the node {node} is meant");
     connection.close("another node is meant");
     Err(LinkError::WrongPeer { addr: address, reason })
+}
+
+#[cfg(test)]
+mod tests {
+    use dynamo_transport::{Authority, Clock, Credentials, Settings, Subject, Window};
+    use shared::id::ClusterId;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_restart_ends_a_link_unless_it_was_made_since_the_node_was_last_heard() {
+        let window = Window::days_from(Clock::system().now(), 1);
+        let authority = Authority::create(ClusterId(1), window).unwrap();
+        let [here, there] = [1, 2].map(|number| {
+            let subject =
+                Subject::Node { node: NodeId(number), name: format!("node-{number}").parse().unwrap() };
+            let issued = authority.issue(&subject, window).unwrap();
+            let (certificate, key) = (&issued.certificate_pem, &issued.key_pem);
+            let credentials =
+                Credentials::from_pem(authority.certificate_pem(), certificate, key, &Clock::system());
+            Endpoint::bind(([127, 0, 0, 1], 0).into(), &credentials.unwrap(), Settings::default()).unwrap()
+        });
+        let (other, (tell, mut happened)) = (NodeId(2), tokio::sync::mpsc::unbounded_channel());
+        let mut peers = Peers::new(NodeId(1), [here.local_addr(); 2], here, tell, &[]);
+        peers.meet(other, there.local_addr());
+        peers.heard(other, Boot(1));
+        let _accepted = there.accept().await;
+        let Some(Happened::Linked { connection, .. }) = happened.recv().await else { panic!("no link") };
+        peers.linked(other, connection.clone());
+
+        peers.heard(other, Boot(2));
+        assert!(connection.is_open());
+        peers.heard(other, Boot(3));
+        assert!(!connection.is_open());
+    }
 }

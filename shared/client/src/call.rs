@@ -351,6 +351,8 @@ impl<'a> Asking<'a> {
     fn make_way(&mut self, candidate: &Candidate, pause: Duration) {
         let (now, pause) = (Instant::now(), pause.min(OVERLOAD_PAUSE_MAX));
         self.messenger.memory.spare(candidate.address, now + pause);
+        // The pause is shorter than the wait for a node that is away.
+        self.ahead.retain(|next| !self.messenger.memory.doubts(next.address));
         if self.overloaded.replace(pause).is_some() || self.ahead.is_empty() {
             self.messenger.throttle.shrink(&candidate.name, pause, now);
         }

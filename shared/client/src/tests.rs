@@ -1,6 +1,7 @@
 //! The client against nodes that answer as each story needs it.
 
 mod listing;
+mod overload;
 
 use std::collections::BTreeSet;
 use std::net::UdpSocket;
@@ -514,22 +515,6 @@ async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_e
     let error = admin.ask(address, &Admin::FinishUpgrade(Protocol::NEWEST)).await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("refused", Outcome::Unchanged));
     assert!(error.to_string().contains("the release there is too old for this"), "{error}");
-}
-
-#[tokio::test]
-async fn overload_is_waited_out_unless_the_client_tries_only_once() {
-    let fixture = Fixture::of(3);
-    let asked = Arc::new(AtomicU32::new(0));
-    fixture.script_all(move |_| {
-        if asked.fetch_add(1, Relaxed) < 15 { Reply::Overloaded } else { Reply::Answer(written(1)) }
-    });
-    let once = Settings { rounds_max: 1, ..brisk() };
-    let once = Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), once).await.unwrap();
-    let refused = put(&once, "cart").await.unwrap_err();
-    assert_eq!((refused.code(), refused.outcome(), fixture.heard().len()), ("busy", Outcome::Unchanged, 3));
-    put(&fixture.client().await, "cart")
-        .await
-        .expect("it goes round five times, where other failures get two");
 }
 
 #[tokio::test]
