@@ -20,6 +20,9 @@ use super::losses::{Extent, Losses};
 /// How much is compared with zeros at once.
 const CHUNK_BYTES: usize = 1024 * 1024;
 
+/// How much of a journal is synced at once: whoever else uses the disk waits for all of it.
+const STEP_BYTES: usize = 2 * 1024 * 1024;
+
 /// Has every journal hold whole batches only, all of them on the disk. Gives back the number of the last batch. `known`: a batch
 /// that this store has written; `None`: it never was in use.
 pub(super) fn settle(
@@ -132,7 +135,12 @@ fn written(file: &File) -> io::Result<Vec<u8>> {
 /// When a write to the disk fails, the system tells of it once and keeps the bytes in memory as if they were written. They are read
 /// from there after a restart, and a sync finds nothing to do: what is acknowledged from then on would lie behind a hole.
 fn write_anew(file: &File, bytes: &[u8]) -> io::Result<()> {
-    file.write_all_at(bytes, 0)?;
+    for (at, step) in (0..).step_by(STEP_BYTES).zip(bytes.chunks(STEP_BYTES)) {
+        if at > 0 {
+            file.sync_data()?;
+        }
+        file.write_all_at(step, at)?;
+    }
     file.set_len(bytes.len() as u64)?;
     file.sync_all()
 }

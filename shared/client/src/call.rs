@@ -152,7 +152,8 @@ impl Messenger {
         if matches!(verb, Verb::Get(_) | Verb::Put(_)) {
             doubted.extend(candidates.iter().map(|node| node.address).filter(|node| memory.doubts(*node)));
         }
-        candidates.order_by_key(|node| doubted.contains(&node.address) || memory.avoids(node.address, now));
+        // Who is only overloaded answers at once, so it comes before who may not answer at all.
+        candidates.order_by_key(|node| (doubted.contains(&node.address), memory.avoids(node.address, now)));
         for node in doubted {
             self.probe(node, now);
         }

@@ -27,8 +27,8 @@ use crate::settings::Settings;
 pub(crate) enum Reply {
     Answer(Answer),
     Fail(Failure),
-    /// Is overloaded, and asks for a short pause.
-    Overloaded,
+    /// Is overloaded, and asks for a pause of so many milliseconds.
+    Overloaded(u64),
     /// Says nothing, for good.
     Silence,
     /// Ends the connection.
@@ -226,10 +226,10 @@ impl Shared {
         match reply {
             Reply::Answer(answer) => self.respond(Ok(answer), responder),
             Reply::Fail(failure) => self.respond(Err(failure), responder),
-            Reply::Overloaded => {
+            Reply::Overloaded(pause_ms) => {
                 let result = Err(Failure::Busy { node: format!("n{}", number + 1) });
                 let response =
-                    Response { state_version: 0, is_draining: false, result, retry_after_ms: Some(1) };
+                    Response { state_version: 0, is_draining: false, result, retry_after_ms: Some(pause_ms) };
                 self.say(Some(response), responder);
             }
             Reply::Silence => self.silenced.lock().unwrap().push(responder),
