@@ -2,9 +2,9 @@
 //!
 //! fjall 3.1.13 left alone seals memtables from inside its worker pool, whose bounded queue those very workers fill:
 //! it can come to a halt and grow without bound. So memtables are never sealed by size (`max_memtable_size` is
-//! endless), [`upkeep`](super::upkeep) seals them from a thread of our own, and there are four workers. Memtables are written and tables
-//! merged by threads of our own, too ([`flush`](super::flush), [`merging`](super::merging)), and the workers do what is left. Only write batches are used: single inserts with long keys,
-//! ingestion, `clear` and `remove_weak` each have a trap of their own.
+//! endless), [`upkeep`](super::upkeep) seals them from a thread of our own, and there are four workers. Threads of our own also write
+//! memtables ([`flush`](super::flush)) and merge tables ([`merging`](super::merging)); the workers do what is left. Only write batches are
+//! used: single inserts with long keys, ingestion, `clear` and `remove_weak` each have a trap of their own.
 
 use std::collections::BTreeSet;
 use std::io;
