@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use shared::id::NodeId;
-use shared::map::ClusterMap;
+use shared::map::{ClusterMap, Member};
 use shared::token::PartitionId;
 
 /// A node to ask.
@@ -15,6 +15,10 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
+    fn of(member: &Member) -> Self {
+        Self { address: member.address, name: member.name.as_str().to_owned() }
+    }
+
     pub(crate) fn unnamed(address: SocketAddr) -> Self {
         Self { address, name: address.to_string() }
     }
@@ -25,13 +29,16 @@ pub(crate) fn owners(map: &ClusterMap, partition: PartitionId) -> Vec<Candidate>
     named(map, map.owners(partition))
 }
 
+/// So many partitions are searched for the others. A member that joins may be in none, and every request would walk the whole ring.
+const SEARCHED_MAX: u32 = 16;
+
 /// The owners, then as many others, clockwise: any node takes any request, and these are the likely fallbacks.
 pub(crate) fn owners_and_others(map: &ClusterMap, partition: PartitionId) -> Vec<Candidate> {
     let mut nodes: Vec<NodeId> = map.owners(partition).to_vec();
     let wanted = (nodes.len() * 2).min(map.members.len());
     let count = map.partitions.count();
-    let clockwise = (1..count).map(|step| PartitionId((partition.0 + step) % count));
-    for node in clockwise.flat_map(|next| map.owners(next)) {
+    let clockwise = (1..count.min(SEARCHED_MAX)).map(|step| PartitionId((partition.0 + step) % count));
+    for node in clockwise.flat_map(|next| map.owners(next)).chain(map.members.keys()) {
         if nodes.len() >= wanted {
             break;
         }
@@ -44,11 +51,7 @@ pub(crate) fn owners_and_others(map: &ClusterMap, partition: PartitionId) -> Vec
 
 /// Every member.
 pub(crate) fn members(map: &ClusterMap) -> Vec<Candidate> {
-    let named = map
-        .members
-        .values()
-        .map(|member| Candidate { address: member.address, name: member.name.to_string() });
-    named.collect()
+    map.members.values().map(Candidate::of).collect()
 }
 
 /// Every member, from this one on.
@@ -58,8 +61,7 @@ pub(crate) fn members_from(map: &ClusterMap, first: NodeId) -> Vec<Candidate> {
 }
 
 fn named(map: &ClusterMap, nodes: &[NodeId]) -> Vec<Candidate> {
-    let members = nodes.iter().filter_map(|node| map.members.get(node));
-    members.map(|member| Candidate { address: member.address, name: member.name.to_string() }).collect()
+    nodes.iter().filter_map(|node| map.members.get(node)).map(Candidate::of).collect()
 }
 
 #[cfg(test)]
@@ -88,6 +90,13 @@ mod tests {
     fn there_are_no_more_others_than_owners() {
         let map = sample::map(&[1, 2, 3, 4, 5, 6, 7, 8, 9]);
         assert_eq!(names(&owners_and_others(&map, PartitionId(0))), ["n1", "n2", "n3", "n4", "n5", "n6"]);
+    }
+
+    #[test]
+    fn a_member_that_holds_nothing_yet_is_asked_last() {
+        let mut map = sample::map(&[1, 2, 3]);
+        map.members = sample::map(&[1, 2, 3, 4]).members;
+        assert_eq!(names(&owners_and_others(&map, PartitionId(1))), ["n2", "n3", "n1", "n4"]);
     }
 
     #[test]

@@ -7,36 +7,49 @@ pub mod phase;
 pub mod placement;
 pub mod preference;
 
+mod places;
+
 use serde::{Deserialize, Serialize};
 use shared::id::NodeId;
 use shared::token::PartitionId;
+
+use places::Places;
 
 /// A short list of nodes, such as the owners of a partition.
 pub type Nodes = smallvec::SmallVec<[NodeId; 3]>;
 
 /// The ordered replica list of every partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Ring(Vec<Vec<NodeId>>);
+#[serde(transparent)]
+pub struct Ring {
+    lists: Vec<Vec<NodeId>>,
+    #[serde(skip)]
+    places: Places,
+}
+
+/// For so many partitions a walk goes step by step. A node that joins or leaves may be far away, or nowhere.
+const WALKED_MAX: usize = 16;
 
 impl Ring {
     /// A ring of these lists, clockwise from partition zero.
     pub fn new(lists: Vec<Vec<NodeId>>) -> Self {
-        Self(lists)
+        Self { lists, places: Places::default() }
     }
 
     /// The lists, clockwise from partition zero.
     pub fn lists(&self) -> &[Vec<NodeId>] {
-        &self.0
+        &self.lists
     }
 
     /// The replicas of a partition, in order; empty if there is no such partition.
     pub fn owners(&self, partition: PartitionId) -> &[NodeId] {
-        self.0.get(partition.0 as usize).map_or(&[], Vec::as_slice)
+        self.lists.get(partition.0 as usize).map_or(&[], Vec::as_slice)
     }
 
     /// Gives a partition other replicas; returns those that it had.
     pub fn replace(&mut self, partition: PartitionId, list: Vec<NodeId>) -> Vec<NodeId> {
-        match self.0.get_mut(partition.0 as usize) {
+        self.places = Places::default();
+        match self.lists.get_mut(partition.0 as usize) {
             Some(owners) => std::mem::replace(owners, list),
             None => Vec::new(),
         }
@@ -49,16 +62,18 @@ impl Ring {
 
     /// The partitions that a node holds a replica of, clockwise.
     pub fn partitions_of(&self, node: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
-        let numbered = self.0.iter().zip(0_u32..);
+        let numbered = self.lists.iter().zip(0_u32..);
         numbered.filter(move |(owners, _)| owners.contains(&node)).map(|(_, number)| PartitionId(number))
     }
 
     /// The distinct nodes met walking clockwise from a partition, the end of the ring included.
     pub fn clockwise(&self, partition: PartitionId) -> impl Iterator<Item = NodeId> + '_ {
-        let from = (partition.0 as usize).min(self.0.len());
-        let (before, after) = self.0.split_at(from);
+        let from = (partition.0 as usize).min(self.lists.len());
+        let (before, after) = self.lists.split_at(from);
+        let near = after.iter().chain(before).take(WALKED_MAX).flatten().copied();
+        let far = std::iter::once_with(move || self.places.clockwise(&self.lists, from)).flatten();
         let mut met = Vec::new();
-        after.iter().chain(before).flatten().copied().filter(move |node| {
+        near.chain(far).filter(move |node| {
             let new = !met.contains(node);
             if new {
                 met.push(*node);

@@ -1,0 +1,75 @@
+//! Places: where in the ring each node stands, so that the next one clockwise is found without a walk.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use shared::id::NodeId;
+use shared::order::Order;
+
+/// A partition, and a rank in its list.
+type Place = (usize, usize);
+
+/// Made from a ring's lists when it is first needed. It says nothing that they do not, so it is neither compared nor copied.
+#[derive(Debug, Default)]
+pub(super) struct Places(OnceLock<BTreeMap<NodeId, Vec<Place>>>);
+
+impl Places {
+    /// Every node of these lists once, in the order in which a walk from this partition meets them.
+    pub(super) fn clockwise(&self, lists: &[Vec<NodeId>], from: usize) -> Vec<NodeId> {
+        let next = |(&node, places): (&NodeId, &Vec<Place>)| {
+            let ahead = places.get(places.partition_point(|&(partition, _)| partition < from));
+            let &(partition, rank) = ahead.or(places.first())?;
+            Some((ahead.is_none(), partition, rank, node))
+        };
+        let mut nodes: Vec<_> = self.0.get_or_init(|| find(lists)).iter().filter_map(next).collect();
+        nodes.order();
+        nodes.into_iter().map(|(.., node)| node).collect()
+    }
+}
+
+fn find(lists: &[Vec<NodeId>]) -> BTreeMap<NodeId, Vec<Place>> {
+    let mut places = BTreeMap::<NodeId, Vec<Place>>::new();
+    for (partition, list) in lists.iter().enumerate() {
+        for (rank, &node) in list.iter().enumerate() {
+            places.entry(node).or_default().push((partition, rank));
+        }
+    }
+    places
+}
+
+impl Clone for Places {
+    fn clone(&self) -> Self {
+        Self::default()
+    }
+}
+
+impl PartialEq for Places {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Places {}
+
+#[cfg(test)]
+mod tests {
+    use shared::token::PartitionId;
+
+    use super::*;
+    use crate::ring::Ring;
+
+    #[test]
+    fn far_nodes_come_in_the_order_of_a_walk_also_after_the_ring_has_changed() {
+        let mut ring = Ring::new(vec![vec![NodeId(2), NodeId(1)]; 128]);
+        for (partition, list) in [(100, [9, 5]), (30, [1, 7]), (60, [5, 8]), (100, [2, 1]), (127, [4, 3])] {
+            ring.replace(PartitionId(partition), list.map(NodeId).to_vec());
+            for from in 0..128 {
+                let mut walked = Vec::new();
+                for node in (from..from + 128).flat_map(|step| ring.owners(PartitionId(step % 128))) {
+                    walked.extend(Some(*node).filter(|node| !walked.contains(node)));
+                }
+                assert_eq!(ring.clockwise(PartitionId(from)).collect::<Vec<_>>(), walked, "from {from}");
+            }
+        }
+    }
+}
