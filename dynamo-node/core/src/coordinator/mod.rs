@@ -7,6 +7,7 @@ mod intake;
 mod keys;
 mod lean;
 mod listing;
+mod operation;
 mod overload;
 mod put;
 mod settings;
@@ -34,69 +35,11 @@ use crate::time::{Instant, Timestamp};
 use crate::view::View;
 
 use forward::Forward;
-use get::Get;
-use keys::Keys;
 use lean::Lean;
-use listing::Listing;
+use operation::{Operation, deadline_of, start};
 use overload::Limiter;
-use put::Put;
 use trace::Log;
 use twinless::Twinless;
-
-/// An operation under way.
-#[derive(Debug)]
-enum Operation {
-    Get(Box<Get>),
-    Put(Box<Put>),
-    Keys(Box<Keys>),
-    Listing(Box<Listing>),
-    Forward(Box<Forward>),
-}
-
-impl Operation {
-    /// Of which kind it is and when it began, if it is a get or a put that is not answered yet.
-    fn unanswered(&self) -> Option<(Kind, Instant)> {
-        match self {
-            Self::Get(get) => Some((Kind::Get, get.unanswered_since()?)),
-            Self::Put(put) => Some((Kind::Put, put.unanswered_since()?)),
-            Self::Keys(_) | Self::Listing(_) | Self::Forward(_) => None,
-        }
-    }
-
-    /// Tells it what happened. Says under which name it goes on, and how: a get that asks anew takes another.
-    fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> (OpId, Step) {
-        if let (Self::Get(get), Event::Moved) = (&mut *self, &event)
-            && let Some(again) = get.moved(cx, view)
-        {
-            return again;
-        }
-        let step = match self {
-            Self::Get(get) => match get.on(cx, view, op, event) {
-                Step::Again => return get.again(cx, view),
-                step => step,
-            },
-            Self::Put(put) => put.on(cx, view, op, event),
-            Self::Keys(keys) => keys.on(cx, view, event),
-            Self::Listing(listing) => listing.on(cx, view, op, event),
-            Self::Forward(forward) => forward.on(cx, view, op, event),
-        };
-        (op, step)
-    }
-
-    /// It is given up. Who waits for it is told this, or that the outcome is unknown where something may have been written.
-    fn end(self, cx: &mut Context<'_>, state_version: u64, failure: &Failure) {
-        let (caller, failure) = match self {
-            Self::Get(get) => (get.into_caller(), failure.clone()),
-            Self::Keys(keys) => (keys.into_caller(), failure.clone()),
-            Self::Listing(listing) => (listing.into_caller(), failure.clone()),
-            Self::Put(put) => put.into_caller(),
-            Self::Forward(forward) => forward.into_caller(),
-        };
-        if let Some(caller) = caller {
-            cx.answer(caller, state_version, Err(failure));
-        }
-    }
-}
 
 /// For whom an operation runs, and how.
 #[derive(Debug)]
@@ -172,6 +115,13 @@ struct Entry {
     is_limited: bool,
 }
 
+impl Entry {
+    /// One that has not said yet when it is to be woken.
+    fn new(op: OpId, operation: Operation) -> Self {
+        Self { op, operation, wake: Instant::default(), is_limited: false }
+    }
+}
+
 /// All operations under way.
 #[derive(Debug, Default)]
 pub(crate) struct Coordinator {
@@ -238,7 +188,7 @@ impl Coordinator {
                 if let Some((kind, _)) = operation.unanswered().filter(|_| is_limited) {
                     self.limiter(kind).began();
                 }
-                self.keep(cx, view, op, operation, step, is_limited);
+                self.keep(cx, view, Entry { is_limited, ..Entry::new(op, operation) }, step);
             }
             (Err(failure), None) => cx.answer(caller, version, Err(failure)),
             (Err(failure), Some(traced)) => trace::refuse(cx, view, caller, &traced, failure),
@@ -254,7 +204,7 @@ impl Coordinator {
         };
         let op = cx.ids.operation();
         let step = forward.start(cx, view, op);
-        self.keep(cx, view, op, Operation::Forward(Box::new(forward)), step, false);
+        self.keep(cx, view, Entry::new(op, Operation::Forward(Box::new(forward))), step);
     }
 
     fn is_queue_too_long(&self, verb: &Verb) -> bool {
@@ -457,8 +407,8 @@ impl Coordinator {
             }
             _ => {
                 self.wakes.remove(&(wake, op.number()));
-                if let Some(Entry { operation, .. }) = self.operations.remove(op.number()) {
-                    self.keep(cx, view, renamed, operation, step, is_limited);
+                if let Some(entry) = self.operations.remove(op.number()) {
+                    self.keep(cx, view, Entry { op: renamed, ..entry }, step);
                 }
             }
         }
@@ -467,19 +417,11 @@ impl Coordinator {
         }
     }
 
-    fn keep(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        op: OpId,
-        mut operation: Operation,
-        step: Step,
-        is_limited: bool,
-    ) {
-        match (step, &mut operation) {
+    fn keep(&mut self, cx: &mut Context<'_>, view: View<'_>, mut entry: Entry, step: Step) {
+        match (step, &mut entry.operation) {
             (Step::Wait(wake), _) => {
-                self.wakes.insert((wake, op.number()));
-                self.operations.insert(op.number(), Entry { op, operation, wake, is_limited });
+                self.wakes.insert((wake, entry.op.number()));
+                self.operations.insert(entry.op.number(), Entry { wake, ..entry });
             }
             (_, Operation::Get(get)) => get.account(cx, view),
             (_, Operation::Put(put)) => put.account(cx, view),
@@ -491,51 +433,4 @@ impl Coordinator {
 fn refuse(cx: &mut Context<'_>, view: View<'_>, caller: Caller) {
     let node = cx.name();
     cx.answer(caller, view.state().version, Err(Failure::Busy { node }));
-}
-
-fn deadline_of(cx: &Context<'_>, request: &Request) -> Instant {
-    cx.now.monotonic.plus_ms(u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms))
-}
-
-/// Starts the machine for a request; a failure means that nothing was begun.
-fn start(
-    cx: &mut Context<'_>,
-    view: View<'_>,
-    op: OpId,
-    caller: Caller,
-    request: Request,
-    twinless: &Twinless,
-) -> Result<(Operation, Step), Failure> {
-    let deadline = deadline_of(cx, &request);
-    if let Some(forward) = Forward::instead(cx, view, caller, &request, deadline)? {
-        let mut forward = Box::new(forward);
-        let step = forward.start(cx, view, op);
-        return Ok((Operation::Forward(forward), step));
-    }
-    let Request { id, sent_ms, verb, .. } = request;
-    let (verb, log) = Log::of(cx, verb);
-    let reads_at = intake::reads_at(cx.now.wall, sent_ms);
-    let charge = Charge { caller, deadline, reads_at, log };
-    match verb {
-        Verb::Get(asked) => {
-            let (get, step) = Get::start(cx, view, op, charge, asked)?;
-            Ok((Operation::Get(get), step))
-        }
-        Verb::Put(asked) => {
-            let named = intake::Named { id, sent_ms };
-            let (put, step) = Put::start(cx, view, op, charge, named, &asked, twinless)?;
-            Ok((Operation::Put(put), step))
-        }
-        Verb::Keys(asked) => {
-            let (keys, step) = Keys::start(cx, view, op, &charge, asked)?;
-            Ok((Operation::Keys(Box::new(keys)), step))
-        }
-        Verb::Listing(asked) => {
-            let (listing, step) = Listing::start(cx, view, op, &charge, asked)?;
-            Ok((Operation::Listing(Box::new(listing)), step))
-        }
-        Verb::Trace(_) | Verb::Map { .. } => {
-            Err(Failure::Malformed { reason: "it is dealt with elsewhere".to_owned() })
-        }
-    }
 }

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use shared::id::NodeId;
-use shared::order::Order;
 
 use super::super::lean::Lean;
 use super::Get;
@@ -19,7 +18,7 @@ impl Get {
         let asked = usize::from(self.tally.needed()).saturating_sub(1).max(1);
         let is_ordinary = self.hedge_at.is_some() && !self.is_for_repair && !self.log.is_kept();
         if is_whole && is_ordinary && asked < self.others.len() {
-            self.others.order_by_key(|target| Reverse(lean.was_quick(target.node)));
+            self.others.sort_by_key(|target| Reverse(lean.was_quick(target.node)));
             self.spares = self.others.drain(asked..).collect();
         }
     }
