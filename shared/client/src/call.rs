@@ -5,7 +5,7 @@
 //! because every attempt carries the same request id, which nodes recognise (rule P3). Nothing is asked after the
 //! deadline, and no node is told that it has longer.
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -14,6 +14,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use dynamo_transport::{Connection, LinkError, Pool};
+use foldhash::HashMap;
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
 use shared::order::Order;

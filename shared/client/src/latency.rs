@@ -1,10 +1,10 @@
 //! Latency: how fast each node has answered lately. The slow ones coordinate last (Dynamo §5), and a late read is hedged.
 
-use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use foldhash::HashMap;
 use tokio::time::Instant;
 
 use crate::route::Candidate;

@@ -3,10 +3,10 @@
 //!
 //! An observation of this client alone, and a short one: it orders whom to ask and forbids nobody.
 
-use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use foldhash::HashMap;
 use tokio::time::Instant;
 
 use crate::settings::Settings;

@@ -21,7 +21,7 @@ use crate::error::LinkError;
 use crate::identity::{Identity, Role};
 use crate::link::{Link, Peer, Surroundings};
 use crate::revoked::Revoked;
-use crate::settings::Settings;
+use crate::settings::{self, Settings};
 use crate::socket;
 use crate::stream::{NoStreams, Streams};
 use crate::tls;
@@ -95,6 +95,7 @@ impl Endpoint {
         }
         // Whoever only dials comes back at another port, and may run many times at once with one key.
         let config = if accepts { credentials.reset.endpoint_config() } else { EndpointConfig::default() };
+        let config = settings::taking_long_datagrams(config);
         let quinn = quinn::Endpoint::new(config, server, socket.into(), Arc::new(TokioRuntime))
             .map_err(|error| cannot(error.to_string()))?;
         let local_addr = quinn.local_addr().map_err(|error| cannot(error.to_string()))?;

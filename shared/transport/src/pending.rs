@@ -1,9 +1,9 @@
 //! Asks that wait for an answer, by correlation. Each waits behind a slip; dropping the slip frees its slot.
 
-use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use foldhash::HashMap;
 use tokio::sync::oneshot;
 
 /// What the other end made of an ask: its answer, or in words why it was not taken.

@@ -3,7 +3,6 @@
 //! A dial that failed is followed by a pause, doubled each time and jittered, so that a node that comes back is not
 //! met by everybody at once. Within the pause callers who cannot wait get the last failure.
 
-use std::collections::HashMap;
 use std::collections::hash_map::RandomState;
 use std::hash::{BuildHasher, Hasher};
 use std::net::SocketAddr;
@@ -11,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use foldhash::HashMap;
 use shared::wire::Plane;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};

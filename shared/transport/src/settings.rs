@@ -4,7 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use quinn::{AckFrequencyConfig, IdleTimeout, TransportConfig, VarInt};
+use quinn::congestion::CubicConfig;
+use quinn::{AckFrequencyConfig, EndpointConfig, IdleTimeout, MtuDiscoveryConfig, TransportConfig, VarInt};
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
 use shared::wire::{Plane, Protocol};
@@ -119,12 +120,38 @@ const SEND_WINDOW_BYTES: u64 = 32 * 1024 * 1024;
 /// Streams that the other end may open: two long-lived ones are used.
 const STREAMS_MAX: u32 = 8;
 
-/// Packets are confirmed eight at a time, or after 5 ms. By default every second one is, and half of all datagrams say nothing else.
-/// Eight are fewer than a new connection may have under way, so that it need not wait.
-pub fn acknowledgements() -> AckFrequencyConfig {
-    let mut config = AckFrequencyConfig::default();
-    config.ack_eliciting_threshold(VarInt::from_u32(7)).max_ack_delay(Some(Duration::from_millis(5)));
-    config
+/// Longest datagram, where the path turns out to carry it. Ten are sent at once, and the system takes at most 64 KiB.
+const DATAGRAM_BYTES_MAX: u16 = 6_400;
+
+/// Packets are confirmed so many at a time, or after 5 ms. By default every second one is, and half of all datagrams say nothing else.
+const PACKETS_CONFIRMED_AT_ONCE: u32 = 8;
+
+/// Few and long packets: each costs about as much as the kilobyte that it usually carries.
+pub fn economical_transport() -> TransportConfig {
+    let mut acknowledgements = AckFrequencyConfig::default();
+    acknowledgements
+        .ack_eliciting_threshold(VarInt::from_u32(PACKETS_CONFIRMED_AT_ONCE - 1))
+        .max_ack_delay(Some(Duration::from_millis(5)));
+    let mut discovery = MtuDiscoveryConfig::default();
+    discovery.upper_bound(DATAGRAM_BYTES_MAX);
+    // A new connection may have more under way than are confirmed at once, so that it need not wait.
+    let mut congestion = CubicConfig::default();
+    congestion.initial_window(u64::from(PACKETS_CONFIRMED_AT_ONCE + 1) * u64::from(DATAGRAM_BYTES_MAX));
+    let mut transport = TransportConfig::default();
+    transport
+        .ack_frequency_config(Some(acknowledgements))
+        .mtu_discovery_config(Some(discovery))
+        .congestion_controller_factory(Arc::new(congestion));
+    transport
+}
+
+/// Lets an endpoint take the longest datagrams that [`economical_transport`] sends.
+///
+/// # Panics
+/// Never: the length is one that QUIC allows.
+pub fn taking_long_datagrams(mut endpoint: EndpointConfig) -> EndpointConfig {
+    endpoint.max_udp_payload_size(DATAGRAM_BYTES_MAX).expect("it is between 1,200 and 65,527");
+    endpoint
 }
 
 impl Settings {
@@ -135,7 +162,7 @@ impl Settings {
     }
 
     pub(crate) fn transport(&self) -> TransportConfig {
-        let mut transport = TransportConfig::default();
+        let mut transport = economical_transport();
         let idle_ms = u32::try_from(self.idle_timeout.as_millis()).unwrap_or(u32::MAX);
         transport
             .max_idle_timeout(Some(IdleTimeout::from(VarInt::from_u32(idle_ms))))
@@ -145,7 +172,6 @@ impl Settings {
             .send_window(SEND_WINDOW_BYTES)
             .max_concurrent_bidi_streams(VarInt::from_u32(STREAMS_MAX))
             .max_concurrent_uni_streams(VarInt::from_u32(0))
-            .ack_frequency_config(Some(acknowledgements()))
             .datagram_receive_buffer_size(None);
         transport
     }

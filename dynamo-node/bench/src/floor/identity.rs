@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use quinn::VarInt;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
-use quinn::{TransportConfig, VarInt};
 use rustls::RootCertStore;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
@@ -54,10 +54,9 @@ pub(crate) fn read(folder: &Path) -> Result<(quinn::ServerConfig, quinn::ClientC
         .with_client_auth_cert(vec![certificate], key)?;
     let mut server = quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(server)?));
     let mut client = quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(client)?));
-    let mut transport = TransportConfig::default();
+    let mut transport = dynamo_transport::settings::economical_transport();
     transport
         .max_idle_timeout(None)
-        .ack_frequency_config(Some(dynamo_transport::settings::acknowledgements()))
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES))
         .receive_window(VarInt::from_u32(CONNECTION_WINDOW_BYTES))
         .send_window(u64::from(CONNECTION_WINDOW_BYTES));

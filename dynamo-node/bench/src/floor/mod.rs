@@ -17,6 +17,11 @@ mod node;
 pub(crate) mod outbox;
 
 use std::io::Read;
+use std::net::{SocketAddr, UdpSocket};
+use std::sync::Arc;
+
+use dynamo_transport::settings::taking_long_datagrams;
+use quinn::{Endpoint, EndpointConfig, ServerConfig, TokioRuntime};
 
 use crate::Problem;
 use crate::options::FloorNode;
@@ -28,6 +33,12 @@ const NODE: u8 = b'N';
 /// The first byte of a payload: what is wanted.
 pub(crate) const PUT: u8 = b'P';
 pub(crate) const GET: u8 = b'G';
+
+/// An endpoint that takes datagrams as long as the store's.
+pub(crate) fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> std::io::Result<Endpoint> {
+    let config = taking_long_datagrams(EndpointConfig::default());
+    Endpoint::new(config, server, UdpSocket::bind(address)?, Arc::new(TokioRuntime))
+}
 
 /// Runs one node until its standard input is closed, which whoever started it does at the latest when it ends.
 pub(crate) fn run(options: &FloorNode) -> Result<(), Problem> {

@@ -55,7 +55,7 @@ enum Done {
 /// Answers until the endpoint fails.
 pub(super) async fn serve(options: &FloorNode) -> Result<(), Problem> {
     let (server, client) = identity::read(&options.identity)?;
-    let mut endpoint = Endpoint::server(server, options.listen)?;
+    let mut endpoint = super::endpoint(options.listen, Some(server))?;
     endpoint.set_default_client_config(client);
     let under_way = Arc::<UnderWay>::default();
     let confirming = Arc::clone(&under_way);

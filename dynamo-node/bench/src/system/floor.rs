@@ -7,14 +7,13 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use quinn::Endpoint;
 use shared::wire::frame::{Frame, Kind};
 use tokio::sync::oneshot;
 
 use super::servers::{self, Servers};
 use crate::Problem;
 use crate::floor::outbox::{self, Outbox};
-use crate::floor::{CLIENT, GET, PUT, identity, payload};
+use crate::floor::{CLIENT, GET, PUT, endpoint, identity, payload};
 
 /// An outbox for each node.
 pub(super) struct Connections(Vec<Arc<Node>>);
@@ -45,7 +44,7 @@ pub(super) fn start(folder: &Path) -> Result<(Servers, super::Connections), Prob
         nodes.push(servers::spawn(command.stdin(Stdio::piped()), &home)?);
     }
     let (_, client) = identity::read(&certificate)?;
-    let mut endpoint = Endpoint::client(([127, 0, 0, 1], 0).into())?;
+    let mut endpoint = endpoint(([127, 0, 0, 1], 0).into(), None)?;
     endpoint.set_default_client_config(client);
     let connections = addresses.map(|address| {
         let node = Arc::<Node>::default();

@@ -6,4 +6,5 @@ mod credentials;
 mod fixture;
 mod garbage;
 mod lifetime;
+mod path;
 mod revoked;

@@ -1,0 +1,88 @@
+//! Paths that carry long datagrams, that do not, and that cease to.
+
+#![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+use bytes::Bytes;
+use dynamo_transport::{Connection, Endpoint, Role};
+use shared::wire::Plane;
+use tokio::net::UdpSocket;
+
+use crate::fixture::{authority, echo, loopback, node, soon, tool};
+
+/// The longest datagrams of ordinary Ethernet, and of jumbo frames.
+const ETHERNET_BYTES: usize = 1_472;
+const JUMBO_BYTES: usize = 8_972;
+
+/// A connection through a relay that drops what is too long.
+struct Path {
+    connection: Connection,
+    widths: Arc<Widths>,
+    _ends: [Endpoint; 2],
+}
+
+#[derive(Default)]
+struct Widths {
+    allowed_bytes: AtomicUsize,
+    /// How many datagrams were carried that are longer than 1,400 bytes, and longer than Ethernet's.
+    full: AtomicUsize,
+    long: AtomicUsize,
+}
+
+impl Path {
+    async fn of(allowed_bytes: usize) -> Self {
+        let authority = authority(1);
+        let (node, tool) = (node(&authority), tool(&authority, Role::Client));
+        echo(&node);
+        let socket = UdpSocket::bind(loopback()).await.unwrap();
+        let (relay, called) = (socket.local_addr().unwrap(), node.local_addr());
+        let widths = Arc::new(Widths { allowed_bytes: allowed_bytes.into(), ..Widths::default() });
+        let seen = Arc::clone(&widths);
+        tokio::spawn(async move {
+            let (mut datagram, mut caller) = (vec![0; 65_536], called);
+            while let Ok((bytes, from)) = socket.recv_from(&mut datagram).await {
+                caller = if from == called { caller } else { from };
+                if bytes <= seen.allowed_bytes.load(Relaxed) {
+                    seen.full.fetch_add(usize::from(bytes > 1_400), Relaxed);
+                    seen.long.fetch_add(usize::from(bytes > ETHERNET_BYTES), Relaxed);
+                    _ = socket
+                        .send_to(datagram.split_at(bytes).0, if from == called { caller } else { called })
+                        .await;
+                }
+            }
+        });
+        Self { connection: tool.dial(relay, Plane::Client).await.unwrap(), widths, _ends: [node, tool] }
+    }
+
+    /// Asks until the relay has counted a hundred such datagrams.
+    async fn ask_until(&self, counted: &AtomicUsize) {
+        let give_up_at = soon();
+        while counted.load(Relaxed) < 100 {
+            assert!(tokio::time::Instant::now() < give_up_at, "such datagrams are not sent");
+            self.ask(20_000).await;
+        }
+    }
+
+    async fn ask(&self, bytes: usize) {
+        let asked = Bytes::from(vec![7; bytes]);
+        assert_eq!(self.connection.ask(asked.clone(), soon()).await, Ok(asked));
+    }
+}
+
+#[tokio::test]
+async fn ordinary_ethernet_is_filled() {
+    let path = Path::of(ETHERNET_BYTES).await;
+    path.ask_until(&path.widths.full).await;
+}
+
+#[tokio::test]
+async fn jumbo_frames_are_used_and_a_connection_outlives_them() {
+    let path = Path::of(JUMBO_BYTES).await;
+    path.ask_until(&path.widths.long).await;
+    path.widths.allowed_bytes.store(ETHERNET_BYTES, Relaxed);
+    for bytes in [20_000, 20_000, 20_000, 20_000, 20_000, 2_000, 1_000_000, 10] {
+        path.ask(bytes).await;
+    }
+}
