@@ -27,6 +27,7 @@ use super::config::StoreConfig;
 use super::disposal::{Disposal, Held};
 use super::layout::Space;
 use super::pace::{Pace, Pacer};
+use super::unflushed::{KeyHash, Unflushed};
 use super::writeback::TableFiles;
 use super::{files, heard};
 
@@ -53,6 +54,8 @@ pub(super) struct Engine {
     database: Database,
     /// In the order of [`Space::ALL`].
     keyspaces: [Keyspace; 3],
+    /// Of objects.
+    unflushed: Unflushed,
     merges: Merges,
     pub(super) pace: Arc<Pace>,
     pub(super) disposal: Disposal,
@@ -142,11 +145,13 @@ impl Engine {
         let options = || KeyspaceCreateOptions::default().max_memtable_size(u64::MAX);
         let [objects, hints, index] = Space::ALL.map(|space| database.keyspace(space.name(), options));
         let keyspaces = [objects?, hints?, index?];
+        let [objects, ..] = &keyspaces;
+        let unflushed = Unflushed::of(&objects.tree);
         for (pacer, keyspace) in pacers.iter().zip(&keyspaces) {
             pacer.files.get_or_init(|| TableFiles::of(&keyspace.tree));
         }
         let (merges, disposal) = Default::default();
-        Ok(Self { keyspaces, database, merges, pace, disposal, lost_before: None })
+        Ok(Self { keyspaces, database, unflushed, merges, pace, disposal, lost_before: None })
     }
 
     /// A keyspace.
@@ -169,16 +174,28 @@ impl Engine {
         self.lost_before.as_ref()
     }
 
+    /// What is committed under a key.
+    pub(super) fn get(&self, space: Space, key: &[u8]) -> fjall::Result<Option<Slice>> {
+        match space {
+            Space::Objects => Ok(self.unflushed.get(self.tree(space), key)?),
+            Space::Hints | Space::Index => self.space(space).get(key),
+        }
+    }
+
     /// Writes rows as one batch, to the operating system or to the disk. May sleep for as long as the disk lags behind.
     pub(super) fn commit(&self, rows: Rows, mode: PersistMode) -> fjall::Result<()> {
         let mut batch = self.database.batch().durability(Some(mode));
+        let mut objects = Vec::with_capacity(rows.len());
         for ((space, key), value) in rows {
+            objects.extend((space == Space::Objects).then(|| KeyHash::of(&key)));
             match value {
                 Some(value) => batch.insert(self.space(space), key, value),
                 None => batch.remove(self.space(space), key),
             }
         }
-        batch.commit()
+        let committed = batch.commit();
+        self.unflushed.note(self.tree(Space::Objects), &objects);
+        committed
     }
 
     /// Brings everything committed so far to the disk.

@@ -56,6 +56,7 @@ mod survey;
 mod tables;
 mod tally;
 mod tree;
+mod unflushed;
 mod upkeep;
 mod view;
 mod witness;

@@ -51,7 +51,7 @@ impl Inner {
     }
 
     fn committed(&self, space: Space, key: &[u8]) -> Result<Option<Slice>, Damaged> {
-        self.engine.space(space).get(key).map_err(|error| {
+        self.engine.get(space, key).map_err(|error| {
             self.suspect(space, || Suspect::Keys(key.to_vec(), Some(key.to_vec())), &error);
             Damaged(error.to_string())
         })
