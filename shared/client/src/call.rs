@@ -5,6 +5,7 @@
 //! because every attempt carries the same request id, which nodes recognise (rule P3). Nothing is asked after the
 //! deadline, and no node is told that it has longer.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::net::SocketAddr;
@@ -17,7 +18,6 @@ use dynamo_transport::{Connection, LinkError, Pool};
 use foldhash::HashMap;
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
-use shared::order::Order;
 use shared::sent_once::SentOnce;
 use shared::token::Token;
 use shared::wire::Plane;
@@ -149,14 +149,15 @@ impl Messenger {
     /// The same candidates, those that failed lately last.
     fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
         let (now, memory) = (Instant::now(), &self.memory);
-        let mut doubted = Vec::new();
-        if matches!(verb, Verb::Get(_) | Verb::Put(_)) {
-            doubted.extend(candidates.iter().map(|node| node.address).filter(|node| memory.doubts(*node)));
-        }
-        // Who is only overloaded answers at once, so it comes before who may not answer at all.
-        candidates.order_by_key(|node| (doubted.contains(&node.address), memory.avoids(node.address, now)));
-        for node in doubted {
-            self.probe(node, now);
+        let heeds_doubt = matches!(verb, Verb::Get(_) | Verb::Put(_));
+        // Who is only overloaded answers at once, so it comes before who may not answer at all. And one late read is enough for a
+        // doubt, so who has been doubted longest comes last.
+        candidates.sort_by_cached_key(|node| {
+            let doubted_since = memory.doubted_since(node.address).filter(|_| heeds_doubt);
+            (doubted_since.map(Reverse), memory.avoids(node.address, now))
+        });
+        for node in candidates.iter().filter(|node| heeds_doubt && memory.doubts(node.address)) {
+            self.probe(node.address, now);
         }
         candidates
     }

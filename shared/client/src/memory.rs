@@ -15,8 +15,14 @@ use crate::settings::Settings;
 struct Failing {
     failures: u32,
     until: Instant,
-    /// When the next probe is due; `None`: it has answered one since it last failed.
-    probe_at: Option<Instant>,
+    /// `None`: it has answered a probe since it last failed.
+    doubt: Option<Doubt>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Doubt {
+    since: Instant,
+    probe_at: Instant,
 }
 
 /// What this client remembers of the nodes it has asked.
@@ -27,15 +33,16 @@ impl Memory {
     /// A node could not be reached, or was silent for too long.
     pub(crate) fn failed(&self, address: SocketAddr, now: Instant, settings: &Settings) {
         let mut nodes = self.lock();
-        let failing = nodes.entry(address).or_insert(Failing { failures: 0, until: now, probe_at: None });
+        let failing = nodes.entry(address).or_insert(Failing { failures: 0, until: now, doubt: None });
         let pause = settings.avoid_min.saturating_mul(1 << failing.failures.min(16)).min(settings.avoid_max);
         let until = now + pause;
-        *failing = Failing { failures: failing.failures.saturating_add(1), until, probe_at: Some(until) };
+        let doubt = Doubt { since: failing.doubt.map_or(now, |doubt| doubt.since), probe_at: until };
+        *failing = Failing { failures: failing.failures.saturating_add(1), until, doubt: Some(doubt) };
     }
 
     /// A node would rather have others asked for a while.
     pub(crate) fn spare(&self, address: SocketAddr, until: Instant) {
-        self.lock().insert(address, Failing { failures: 0, until, probe_at: None });
+        self.lock().insert(address, Failing { failures: 0, until, doubt: None });
     }
 
     /// A node answered.
@@ -50,19 +57,24 @@ impl Memory {
 
     /// Whether it has failed, and not answered a probe since.
     pub(crate) fn doubts(&self, address: SocketAddr) -> bool {
-        self.lock().get(&address).is_some_and(|failing| failing.probe_at.is_some())
+        self.doubted_since(address).is_some()
+    }
+
+    /// Since when that is so.
+    pub(crate) fn doubted_since(&self, address: SocketAddr) -> Option<Instant> {
+        Some(self.lock().get(&address)?.doubt?.since)
     }
 
     /// Whether a probe is due. If so, the caller sends it, and the next is due at `next`.
     pub(crate) fn take_probe(&self, address: SocketAddr, now: Instant, next: Instant) -> bool {
         let mut nodes = self.lock();
-        let probe_at = nodes.get_mut(&address).and_then(|failing| failing.probe_at.as_mut());
-        probe_at.filter(|at| **at <= now).map(|at| *at = next).is_some()
+        let doubt = nodes.get_mut(&address).and_then(|failing| failing.doubt.as_mut());
+        doubt.filter(|doubt| doubt.probe_at <= now).map(|doubt| doubt.probe_at = next).is_some()
     }
 
     /// Its failures still count: a node whose disk hangs answers probes.
     pub(crate) fn answered_probe(&self, address: SocketAddr) {
-        self.lock().entry(address).and_modify(|failing| failing.probe_at = None);
+        self.lock().entry(address).and_modify(|failing| failing.doubt = None);
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<SocketAddr, Failing>> {

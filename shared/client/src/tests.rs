@@ -198,6 +198,20 @@ async fn a_silent_owner_is_passed_by_and_asked_last_the_next_time() {
 }
 
 #[tokio::test]
+async fn of_owners_that_have_all_failed_the_one_that_has_for_longest_is_asked_last() {
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Hang);
+    let (owners, minute) = (fixture.owners(&key("cart")), Duration::from_mins(1));
+    let settings = Settings { avoid_min: minute, avoid_max: minute, rounds_max: 1, ..brisk() };
+    let client =
+        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
+    put(&client, "cart").await.unwrap_err();
+    assert_eq!(nodes(&fixture.heard()), owners);
+    put(&client, "cart").await.unwrap_err();
+    assert_eq!(nodes(&fixture.heard())[3..], [owners[2], owners[1], owners[0]]);
+}
+
+#[tokio::test]
 async fn no_put_is_spent_on_finding_out_whether_a_silent_owner_is_back() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(written(1)));
