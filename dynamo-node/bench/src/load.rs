@@ -3,9 +3,11 @@
 //! In the closed loop each worker begins its next operation when its last has ended. At a rate, an operation counts from when it was due, so
 //! that a system which holds its clients up does not look the faster for it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use tokio::sync::SetOnce;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::Problem;
@@ -108,6 +110,14 @@ struct Window {
     to: Instant,
 }
 
+impl Window {
+    /// What comes before it warms up.
+    fn after(start: Instant, duration: Duration) -> Self {
+        let from = start + duration / 4;
+        Self { from, to: from + duration }
+    }
+}
+
 async fn take_turn(
     system: &mut System,
     options: &Options,
@@ -117,14 +127,20 @@ async fn take_turn(
 ) -> Result<Turn, Problem> {
     let value = system::value(usize::try_from(cell.value_bytes)?);
     let hands = system.take_hands(if gap.is_some() { WORKERS_AT_A_RATE } else { cell.in_flight }).await?;
-    let (start, duration) = (Instant::now(), options.duration);
-    let from = start + duration / 4;
-    let window = Window { from, to: from + duration };
-    let workers = (0..).zip(hands).map(|(worker, hand)| {
-        let schedule = gap.map(|gap| (start + gap * worker, gap * WORKERS_AT_A_RATE));
-        tokio::spawn(work(hand, Worker::new(cell, turn, worker), value.clone(), window, schedule))
+    let (duration, start) = (options.duration, Arc::new(SetOnce::new()));
+    let workers = (0..).zip(hands).map(|(number, hand)| {
+        let (worker, value, start) = (Worker::new(cell, turn, number), value.clone(), Arc::clone(&start));
+        tokio::spawn(async move {
+            let start: Instant = *start.wait().await;
+            let schedule = gap.map(|gap| (start + gap * number, gap * WORKERS_AT_A_RATE));
+            work(hand, worker, value, Window::after(start, duration), schedule).await
+        })
     });
     let workers: Vec<_> = workers.collect();
+    // Making thousands of workers takes a while. Operations that came due meanwhile would all be sent at once.
+    let now = Instant::now();
+    start.set(now)?;
+    let window = Window::after(now, duration);
     sleep_until(window.from).await;
     let (began, before) = (Instant::now(), system.cost());
     sleep_until(window.from + duration / 2).await;
