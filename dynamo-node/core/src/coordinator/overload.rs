@@ -3,6 +3,8 @@
 //! A burst drains by itself; a standing queue does not. It shows in that even the fastest request of a period is late. The limit then
 //! falls until the queue is short, and rises again while it stays so. Requests that wait for a dead replica do not lower it, as long as
 //! others are fast.
+//!
+//! All that is learnt from answers. A flood would be taken on before the first of them, so the queue may only double between two judgements.
 
 use crate::config::Config;
 use crate::time::Instant;
@@ -23,6 +25,9 @@ const LONG_QUEUE_PERIOD_MS: u64 = 10;
 /// A short period takes so many answers. Fewer may all have waited for a dead replica.
 const LONG_QUEUE_ANSWERS_MIN: usize = 16;
 
+/// So many may wait at once, however few did before.
+const BURST: usize = 4 * FEW;
+
 /// The limit for one kind of request.
 #[derive(Debug, Default)]
 pub(super) struct Limiter {
@@ -31,6 +36,10 @@ pub(super) struct Limiter {
     waiting: usize,
     /// What a request takes without a queue, by the last period that had none: a far replica is no overload.
     unloaded_us: u64,
+    /// Whether there was such a period, apart from the very first.
+    was_quiet: bool,
+    /// How many waited at most in the last period. It grows only with a period whose last answer was in time.
+    borne: usize,
     period: Period,
 }
 
@@ -45,7 +54,7 @@ struct Period {
 impl Limiter {
     /// Whether one more request is taken on.
     pub(super) fn admits(&self) -> bool {
-        self.limit.is_none_or(|limit| self.waiting < limit)
+        self.waiting < BURST.max(2 * self.borne) && self.limit.is_none_or(|limit| self.waiting < limit)
     }
 
     /// One more waits.
@@ -64,22 +73,29 @@ impl Limiter {
         let is_urgent = self.waiting >= LONG_QUEUE && self.period.answers >= LONG_QUEUE_ANSWERS_MIN;
         let period_ms = if is_urgent { LONG_QUEUE_PERIOD_MS } else { PERIOD_MS };
         if now.since_ms(self.period.began) >= period_ms {
-            self.judge(fastest_us, config);
+            self.judge(fastest_us, took_us, config);
             self.period = Period { began: now, waiting_max: self.waiting, ..Period::default() };
         }
     }
 
-    fn judge(&mut self, fastest_us: u64, config: &Config) {
-        let waiting = self.period.waiting_max;
-        // The very first answer has waited behind nobody.
-        if waiting <= LIMIT_MIN || self.unloaded_us == 0 {
+    /// A node that starts under load has no period without a queue. It goes by its fastest answer so far.
+    fn learn_unloaded(&mut self, fastest_us: u64) {
+        let (is_quiet, is_first) = (self.period.waiting_max <= LIMIT_MIN, self.unloaded_us == 0);
+        self.was_quiet |= is_quiet && !is_first;
+        if is_quiet || is_first || (!self.was_quiet && fastest_us < self.unloaded_us) {
             self.unloaded_us = fastest_us;
         }
+    }
+
+    fn judge(&mut self, fastest_us: u64, latest_us: u64, config: &Config) {
+        let waiting = self.period.waiting_max;
+        self.learn_unloaded(fastest_us);
+        let queue_us = config.overload_after_ms.saturating_mul(1_000);
+        let allowed_us = self.unloaded_us.saturating_add(queue_us);
+        self.borne = if latest_us <= allowed_us { waiting } else { self.borne.min(waiting) };
         if waiting <= FEW && self.limit.is_none() {
             return;
         }
-        let queue_us = config.overload_after_ms.saturating_mul(1_000);
-        let allowed_us = self.unloaded_us.saturating_add(queue_us);
         self.limit = if fastest_us > allowed_us {
             // The wait is in proportion to how many wait (Little's law).
             let fitting = (waiting as u64).saturating_mul(allowed_us) / fastest_us;
@@ -106,7 +122,17 @@ mod tests {
     }
 
     fn serve_for(seconds: u64, capacity: usize, offered: usize, distance_ms: u64) -> (usize, usize, u64) {
-        let (mut limiter, mut queue) = (Limiter::default(), VecDeque::<Instant>::new());
+        serve_with(Limiter::default(), seconds, capacity, offered, distance_ms)
+    }
+
+    fn serve_with(
+        mut limiter: Limiter,
+        seconds: u64,
+        capacity: usize,
+        offered: usize,
+        distance_ms: u64,
+    ) -> (usize, usize, u64) {
+        let mut queue = VecDeque::<Instant>::new();
         let mut seen = (0, 0, 0);
         for ms in 0..seconds * 1_000 {
             let now = Instant(ms * 1_000);
@@ -143,6 +169,22 @@ mod tests {
     fn nobody_waits_long_when_an_overload_begins_either() {
         let (_, refused, slowest_ms) = serve_for(1, 10, 20, 1);
         assert!(refused > 0 && slowest_ms < 5 * Config::default().overload_after_ms, "{slowest_ms}");
+    }
+
+    #[test]
+    fn a_flood_is_not_taken_on_before_the_first_answer() {
+        let (done, _, slowest_ms) = serve_for(1, 10, 1_000, 1);
+        assert!(done > 9_900 && slowest_ms < 6 * Config::default().overload_after_ms, "{done} {slowest_ms}");
+    }
+
+    #[test]
+    fn a_slow_first_answer_does_not_excuse_a_queue_for_ever() {
+        let mut limiter = Limiter::default();
+        limiter.began();
+        limiter.ended(Instant(0), Instant(300_000), &Config::default());
+        limiter.period = Period::default();
+        let (_, _, slowest_ms) = serve_with(limiter, 20, 10, 20, 1);
+        assert!(slowest_ms < 2 * Config::default().overload_after_ms, "{slowest_ms}");
     }
 
     #[test]
