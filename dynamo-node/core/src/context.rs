@@ -118,6 +118,11 @@ impl Context<'_> {
         }
     }
 
+    /// Whether there are requests to make way for.
+    pub(crate) fn has_foreground(&self) -> bool {
+        self.background_percent() < 100
+    }
+
     /// How many records background work may read at once, of so many that it wants.
     pub(crate) fn page_records(&self, wanted: usize) -> usize {
         match &self.background {

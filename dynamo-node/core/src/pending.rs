@@ -62,7 +62,11 @@ impl Pending {
     pub(crate) fn is_background(&self) -> bool {
         matches!(
             self,
-            Self::Handoff(_) | Self::Exchange(_) | Self::Sweep(_) | Self::Repair(RepairStep::Page { .. })
+            Self::Handoff(_)
+                | Self::Exchange(_)
+                | Self::Sweep(_)
+                | Self::Repair(RepairStep::Page { .. })
+                | Self::Retire(RetireStep::Page { .. })
         )
     }
 }

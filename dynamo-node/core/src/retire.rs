@@ -18,9 +18,11 @@ use crate::store::{Effected, Found, OpKind, Outcome, Query, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
 
-/// How long the store is left alone between two pages, in milliseconds: some ten thousand rows a second are looked at, so that
-/// clients do not notice.
+/// How long the store is left alone between two pages, in milliseconds.
 const PAUSE_MS: u64 = 20;
+
+/// The shortest page beside requests: every row of the store has to be looked at.
+const PAGE_ROWS_MIN: usize = 64;
 
 /// One look through the partitions of this node, and where it is.
 #[derive(Debug, Default)]
@@ -152,7 +154,9 @@ impl Retirement {
     fn read(&mut self, cx: &mut Context<'_>, view: View<'_>, after: Option<Row>) {
         let Some(&partition) = self.ahead.last() else { return };
         self.stage = RetireState::Asked;
-        let query = Query::Hashes { arc: view.arc(partition), after, limit: cx.config.sweep_rows };
+        let most = cx.config.sweep_rows;
+        let limit = cx.page_records(most).max(PAGE_ROWS_MIN).min(most);
+        let query = Query::Hashes { arc: view.arc(partition), after, limit };
         cx.query(query, Pending::Retire(RetireStep::Page { look: self.look }));
     }
 

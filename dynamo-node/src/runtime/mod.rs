@@ -178,7 +178,8 @@ impl Runtime {
         if let Some(mut second) = self.recorder.roll(now) {
             let workers = self.workers.iter_mut().map(worker_of);
             workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
-            if let Some(asked) = self.monitor.crowding.next(self.store.status().conflicts) {
+            let has_foreground = self.node.background_percent() < 100;
+            if let Some(asked) = self.monitor.crowding.next(self.store.status().conflicts, has_foreground) {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
             }
             self.archiver.add(second);

@@ -86,7 +86,10 @@ impl Reclaim {
     /// Merges as much as there is room for: all objects if they are few, some tables otherwise. `false`: nothing can be gained now.
     fn merge_down(&self) -> fjall::Result<bool> {
         let (inner, engine) = (&*self.inner, &self.inner.engine);
-        let (due, merged) = if let Some(due) = engine.whole(Space::Objects)
+        // A merge of all cannot pause, since no other can run meanwhile. Beside requests it is left for last.
+        let makes_way = engine.pace.has_foreground() && !inner.tally.is_disk_full.load(Relaxed);
+        let is_whole_wanted = !makes_way || engine.due_down().is_none();
+        let (due, merged) = if let Some(due) = engine.whole(Space::Objects).filter(|_| is_whole_wanted)
             && let Some(_claim) = inner.claim_room(due.bytes)
         {
             (due, inner.merge_whole().map(|()| true))

@@ -283,6 +283,16 @@ impl StoreView for LaneView<'_> {
         self.inner.list(&stretch, hashes.insert_all(), limit, |_, value| form::decode_hash(value))
     }
 
+    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged> {
+        if let Some(last) = self.inner.laid_object(row) {
+            return Ok(last.into_option().map(|object| object.hash));
+        }
+        let committed = self.inner.committed(Space::Objects, &layout::row_slice(row))?;
+        // As in a listing, a row without a hash is counted and left out.
+        Ok(committed
+            .and_then(|bytes| form::decode_hash(&bytes).map_err(|damaged| self.damaged(row, &damaged)).ok()))
+    }
+
     fn leaf(&self, leaf: u32) -> u128 {
         self.inner.leaves.get(leaf)
     }
@@ -307,6 +317,14 @@ impl StoreView for LaneView<'_> {
         let stretch = Stretch::index(layout::GARBAGE, first, last, after);
         let overlaid = self.inner.overlaid(&stretch, |overlay| &overlay.garbage);
         self.inner.list(&stretch, overlaid, limit, |_, value| form::decode_garbage(value))
+    }
+
+    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Damaged> {
+        if let Some(last) = self.inner.overlay(row.token()).and_then(|overlay| overlay.garbage.get(row)) {
+            return Ok(last.into_option());
+        }
+        let committed = self.inner.committed(Space::Index, &layout::garbage_key(row))?;
+        committed.map(|bytes| form::decode_garbage(&bytes)).transpose()
     }
 
     fn epoch(&self, partition: PartitionId) -> ReapEpoch {

@@ -5,9 +5,12 @@ use std::cmp::Reverse;
 use dynamo_core::state::ClusterState;
 use shared::id::BucketId;
 use shared::key::Key;
-use shared::wire::conflict::{Conflict, ConflictsAsked, ConflictsPage};
+use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictsAsked, ConflictsPage};
 
 const KEYS_MAX: usize = 5;
+
+/// How long a page is beside requests: they wait while it is read.
+const SHORT_PAGE: u32 = 128;
 
 /// The walk through the index.
 #[derive(Debug, Default)]
@@ -21,13 +24,14 @@ pub(crate) struct Crowding {
 
 impl Crowding {
     /// The next page to read, if there is any reason to.
-    pub(crate) fn next(&mut self, conflicts: u64) -> Option<ConflictsAsked> {
+    pub(crate) fn next(&mut self, conflicts: u64, has_foreground: bool) -> Option<ConflictsAsked> {
         if conflicts == 0 {
             *self = Self { is_reading: self.is_reading, ..Self::default() };
             return None;
         }
         let was_reading = std::mem::replace(&mut self.is_reading, true);
-        (!was_reading).then(|| ConflictsAsked { after: self.after.clone(), ..ConflictsAsked::all() })
+        let limit = if has_foreground { SHORT_PAGE } else { CONFLICTS_PAGE_MAX };
+        (!was_reading).then(|| ConflictsAsked { after: self.after.clone(), limit, ..ConflictsAsked::all() })
     }
 
     /// Takes in the page, or that it could not be read.

@@ -18,7 +18,7 @@ use crate::row::Row;
 use crate::store::{Found, QuarantineEntry, Query};
 use crate::view::View;
 
-/// How many entries of the conflict index one page looks at.
+/// How many entries of the conflict index one page looks at, at most.
 const LOOKED_AT_MAX: usize = 4 * CONFLICTS_PAGE_MAX as usize;
 
 /// How many records that were set aside one page shows.
@@ -35,8 +35,11 @@ pub(super) fn conflicts(
         return Err(Failure::UnknownBucket);
     }
     let asked = ConflictsAsked { limit: asked.limit.clamp(1, CONFLICTS_PAGE_MAX), ..asked.clone() };
-    let query =
-        Query::Conflicts { after: asked.after.clone().map(row), limit: LOOKED_AT_MAX, wall: cx.now.wall };
+    // Without a filter, few entries are passed over. Writes wait while the store looks.
+    let has_filter =
+        ConflictsAsked { after: None, limit: CONFLICTS_PAGE_MAX, ..asked.clone() } != ConflictsAsked::all();
+    let limit = if has_filter { LOOKED_AT_MAX } else { 2 * asked.limit as usize };
+    let query = Query::Conflicts { after: asked.after.clone().map(row), limit, wall: cx.now.wall };
     cx.query(query, Pending::Page(Box::new(Page::Conflicts(call, asked))));
     Ok(())
 }

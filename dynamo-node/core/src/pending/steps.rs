@@ -73,7 +73,7 @@ pub(crate) enum ReapStep {
     /// To stand where a leader wants it, and to say so when it is safe.
     Stand { to: NodeId, op: OpId, partition: PartitionId, epoch: Option<ReapEpoch> },
     /// What of a partition that this node leads could go.
-    Garbage { partition: PartitionId },
+    Garbage { partition: PartitionId, limit: usize },
     /// What this node holds as a leader does.
     Agree { to: NodeId, op: OpId, partition: PartitionId },
     /// That this is safe.

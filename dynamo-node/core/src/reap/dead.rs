@@ -35,11 +35,11 @@ pub(super) struct Looked {
     pub(super) rows: Vec<Reapable>,
     /// The last row looked at; `None`: there is nothing behind it.
     pub(super) next: Option<Row>,
-    /// How much was asked for.
+    /// How many rows of a partition a round looks at.
     pub(super) limit: usize,
 }
 
-/// So many looks' rows are remembered: with a round each half minute, they are looked at again after some minutes.
+/// So many rounds' rows are remembered: with a round each half minute, they are looked at again after some minutes.
 const LOOKS_REMEMBERED: usize = 16;
 
 impl Dead {

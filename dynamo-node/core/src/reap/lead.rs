@@ -35,7 +35,9 @@ const ASKED_MAX: u32 = 5;
 /// Where it stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum LeadState {
-    /// What could go is looked up.
+    /// A page of what could go is to be looked up.
+    Paused,
+    /// It is being looked up.
     Find,
     /// All members are brought to this epoch.
     Gather(u64),
@@ -50,6 +52,16 @@ enum LeadState {
     Over,
 }
 
+/// What came of one look.
+#[derive(Debug)]
+pub(super) struct Page {
+    /// How many rows could go, ripe or not.
+    pub(super) rows: usize,
+    pub(super) ripe: Vec<Reapable>,
+    /// Whether it was full, and more may follow.
+    pub(super) has_more: bool,
+}
+
 /// One reaping.
 #[derive(Debug)]
 pub(super) struct Lead {
@@ -59,6 +71,8 @@ pub(super) struct Lead {
     /// The epoch of the partition's placement.
     placement: u64,
     rows: Vec<Reapable>,
+    /// How many rows its pages had, ripe or not.
+    found: usize,
     /// Who has still to answer.
     awaited: BTreeSet<NodeId>,
     /// Where members stand, as far as they have said.
@@ -70,22 +84,15 @@ pub(super) struct Lead {
 }
 
 impl Lead {
-    /// Looks up what could go, from that row on.
-    pub(super) fn find(
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        partition: PartitionId,
-        after: Option<Row>,
-    ) -> Self {
-        let (arc, limit) = (view.arc(partition), cx.config.reap_rows);
-        let query = Query::Garbage { arc, after, limit, wall: cx.now.wall };
-        cx.query(query, Pending::Reap(ReapStep::Garbage { partition }));
+    /// One that waits for its turn to look.
+    pub(super) fn new(cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) -> Self {
         Self {
             partition,
-            stage: LeadState::Find,
+            stage: LeadState::Paused,
             op: cx.ids.operation(),
             placement: view.state().placed(partition).epoch,
             rows: Vec::new(),
+            found: 0,
             awaited: BTreeSet::new(),
             stands: SmallMap::new(),
             asked_at: cx.now.monotonic,
@@ -95,13 +102,32 @@ impl Lead {
         }
     }
 
-    /// Begins with what could go; nothing: it is over.
-    pub(super) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, rows: Vec<Reapable>) {
-        if rows.is_empty() {
+    /// Whether it waits for its turn to look.
+    pub(super) fn is_paused(&self) -> bool {
+        self.stage == LeadState::Paused
+    }
+
+    /// Looks up so many rows that could go, from that row on.
+    pub(super) fn look(&mut self, cx: &mut Context<'_>, view: View<'_>, after: Option<Row>, limit: usize) {
+        let partition = self.partition;
+        let limit = limit.min(cx.config.reap_rows.saturating_sub(self.found));
+        let query = Query::Garbage { arc: view.arc(partition), after, limit, wall: cx.now.wall };
+        cx.query(query, Pending::Reap(ReapStep::Garbage { partition, limit }));
+        (self.stage, self.asked, self.asked_at) = (LeadState::Find, 0, cx.now.monotonic);
+    }
+
+    /// Takes a page in. After the last page it begins; with nothing, it is over.
+    pub(super) fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, page: Page) {
+        self.rows.extend(page.ripe);
+        self.found += page.rows;
+        if page.has_more && self.found < cx.config.reap_rows {
+            self.stage = LeadState::Paused;
+            return;
+        }
+        if self.rows.is_empty() {
             self.stage = LeadState::Over;
             return;
         }
-        self.rows = rows;
         let first = if cx.config.flaws.reaps_on_a_timer { LeadState::Go(0) } else { LeadState::Gather(0) };
         self.go_to(cx, view, first);
     }
@@ -221,7 +247,7 @@ impl Lead {
         self.stage = next;
         self.stands.clear();
         self.awaited = match next {
-            LeadState::Find | LeadState::Over => BTreeSet::new(),
+            LeadState::Paused | LeadState::Find | LeadState::Over => BTreeSet::new(),
             LeadState::Gather(_) | LeadState::Raise(_) | LeadState::Confirm(_) => {
                 state.members.keys().copied().insert_all()
             }
@@ -238,7 +264,7 @@ impl Lead {
     fn ask(&self, cx: &mut Context<'_>, _view: View<'_>) {
         let (op, partition) = (self.op, self.partition);
         let question = match self.stage {
-            LeadState::Find | LeadState::Over => return,
+            LeadState::Paused | LeadState::Find | LeadState::Over => return,
             LeadState::Gather(epoch) | LeadState::Raise(epoch) | LeadState::Confirm(epoch) => {
                 Reap::Raise { op, to: vec![(partition, epoch)] }
             }

@@ -15,6 +15,7 @@ mod member;
 mod quarantine;
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use shared::id::NodeId;
 use shared::order::InsertAll;
@@ -31,7 +32,7 @@ use crate::view::View;
 
 use dead::{Dead, Looked};
 use held_back::HeldBack;
-use lead::Lead;
+use lead::{Lead, Page};
 use quarantine::Quarantining;
 
 /// Everything that this node leads, and what it sets aside.
@@ -42,6 +43,10 @@ pub(crate) struct Reaper {
     ahead: Vec<PartitionId>,
     /// When the next round begins.
     next_round: Option<Instant>,
+    /// When the next page may be looked up.
+    next_look: Instant,
+    /// The pause between two pages that spreads this round over its interval, in milliseconds.
+    pause_ms: u64,
     /// What waits in each partition that this node leads.
     dead: BTreeMap<PartitionId, Dead>,
     held_up: SmallMap<Option<NodeId>, String>,
@@ -51,6 +56,13 @@ pub(crate) struct Reaper {
 
 /// How many partitions are reaped at once: a round trip of one is filled by the others.
 const LEADS_MAX: usize = 16;
+
+/// Beside requests, pages are looked up one at a time with such a pause, in milliseconds. Writes wait while the store looks.
+const PAUSE_MS: RangeInclusive<u64> = 20..=100;
+
+/// Such a page has so many rows; or this part of what waits in its partition, so that a reaping that is behind catches up.
+const PAGE_ROWS_MIN: usize = 64;
+const PAGE_PART: u64 = 8;
 
 impl Reaper {
     /// Leads what can be led, asks again what was not answered, and begins a round when the last one is over.
@@ -62,7 +74,7 @@ impl Reaper {
         }
         self.sweep(cx, view);
         let is_due = self.next_round.is_none_or(|next| now >= next);
-        if is_due && self.leads.is_empty() {
+        if is_due && self.is_between_rounds() {
             let interval_ms = cx.config.reap_interval_ms;
             // The first round comes after a while: a start has other things to do.
             if self.next_round.replace(now.plus_ms(interval_ms)).is_some() {
@@ -75,7 +87,16 @@ impl Reaper {
     /// When this room next wants to look.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
         let leads = self.leads.values().map(|lead| lead.asked_at().plus_ms(retry_after_ms));
-        leads.chain(self.next_round.filter(|_| self.leads.is_empty())).min()
+        let next_round = self.next_round.filter(|_| self.is_between_rounds());
+        leads.chain(next_round).chain(self.wants_look().then_some(self.next_look)).min()
+    }
+
+    fn is_between_rounds(&self) -> bool {
+        self.leads.is_empty() && self.ahead.is_empty()
+    }
+
+    fn wants_look(&self) -> bool {
+        self.leads.values().any(Lead::is_paused) || (self.leads.len() < LEADS_MAX && !self.ahead.is_empty())
     }
 
     /// Another version of the declared state is in force: what was agreed on under another is not gone on with.
@@ -131,9 +152,9 @@ impl Reaper {
             (ReapStep::Follow { partition, heard }, Outcome::Raised(Raised { is_behind: true, .. })) => {
                 return Some((partition, heard));
             }
-            (ReapStep::Garbage { partition }, Outcome::Query(Found::Garbage { rows, next })) => {
-                let limit = cx.config.reap_rows;
-                self.found(cx, view, partition, Looked { rows, next, limit });
+            (ReapStep::Garbage { partition, limit }, Outcome::Query(Found::Garbage { rows, next })) => {
+                let is_full = rows.len() >= limit;
+                self.found(cx, view, partition, Looked { rows, next, limit: cx.config.reap_rows }, is_full);
             }
             (ReapStep::Agree { to, op, partition }, Outcome::Query(Found::Agreed { rows, epoch })) => {
                 member::agreed(cx, view, ReapStep::AgreeSynced { to, op, partition, rows, epoch });
@@ -179,7 +200,7 @@ impl Reaper {
     /// The store could not.
     pub(crate) fn failed(&mut self, step: &ReapStep) {
         match step {
-            ReapStep::Garbage { partition } => _ = self.leads.remove(partition),
+            ReapStep::Garbage { partition, .. } => _ = self.leads.remove(partition),
             ReapStep::Quarantine { partition } => self.quarantining.failed(*partition),
             _ => {}
         }
@@ -220,6 +241,8 @@ impl Reaper {
             |partition: &PartitionId| leads(view, *partition, me) && !self.held_back.waits(*partition, now);
         self.ahead = state.partitions.iter().filter(may_go).collect();
         self.ahead.reverse();
+        let even_ms = cx.config.reap_interval_ms / self.ahead.len().max(1) as u64;
+        self.pause_ms = even_ms.clamp(*PAUSE_MS.start(), *PAUSE_MS.end());
     }
 
     /// Looks at the next partitions, and forgets those that are done.
@@ -238,22 +261,47 @@ impl Reaper {
                 None => self.held_back.met_nothing(partition),
             }
         }
-        while self.leads.len() < LEADS_MAX
-            && let Some(partition) = self.ahead.pop()
-        {
-            let after = self.dead.get(&partition).and_then(Dead::after);
-            self.leads.insert(partition, Lead::find(cx, view, partition, after));
+        while self.wants_look() && cx.now.monotonic >= self.next_look {
+            self.look(cx, view);
         }
     }
 
+    /// Looks up the next page: of a partition that was begun, or of the next one.
+    fn look(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        if !self.leads.values().any(Lead::is_paused)
+            && let Some(partition) = self.ahead.pop()
+        {
+            self.leads.insert(partition, Lead::new(cx, view, partition));
+        }
+        let Some((partition, lead)) = self.leads.iter_mut().find(|(_, lead)| lead.is_paused()) else {
+            return;
+        };
+        let dead = self.dead.get(partition);
+        let mut limit = usize::MAX;
+        if cx.has_foreground() {
+            let part = dead.map_or(0, Dead::count) / PAGE_PART;
+            limit = usize::try_from(part).unwrap_or(limit).max(PAGE_ROWS_MIN);
+            self.next_look = cx.now.monotonic.plus_ms(self.pause_ms);
+        }
+        lead.look(cx, view, dead.and_then(Dead::after), limit);
+    }
+
     /// What could go of a partition: what has been dead for long enough goes, if nobody is in the way.
-    fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, looked: Looked) {
-        let now = cx.now.monotonic;
-        let dead = self.dead.entry(partition).or_default();
-        let ripe = dead.looked(looked, now, cx.config.reap_after_ms);
-        let is_free = self.held_up.is_empty() || cx.config.flaws.reaps_on_a_timer;
+    fn found(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        partition: PartitionId,
+        looked: Looked,
+        is_full: bool,
+    ) {
+        let (dead, rows) = (self.dead.entry(partition).or_default(), looked.rows.len());
+        let mut ripe = dead.looked(looked, cx.now.monotonic, cx.config.reap_after_ms);
+        if !self.held_up.is_empty() && !cx.config.flaws.reaps_on_a_timer {
+            ripe.clear();
+        }
         if let Some(lead) = self.leads.get_mut(&partition) {
-            lead.begin(cx, view, if is_free { ripe } else { Vec::new() });
+            lead.found(cx, view, Page { rows, ripe, has_more: is_full && dead.after().is_some() });
         }
         self.sweep(cx, view);
     }

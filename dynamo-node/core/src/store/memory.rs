@@ -261,6 +261,10 @@ impl StoreView for MemoryStore {
         Ok(found.map(|(row, record)| (row.clone(), record.hash())).collect())
     }
 
+    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged> {
+        Ok(self.objects.get(row).map(|record| record.hash()))
+    }
+
     fn leaf(&self, leaf: u32) -> u128 {
         self.leaves.get(leaf)
     }
@@ -283,6 +287,10 @@ impl StoreView for MemoryStore {
     ) -> Result<Vec<(Row, Garbage)>, Damaged> {
         let found = within(&self.garbage, first, last, after).take(limit);
         Ok(found.map(|(row, garbage)| (row.clone(), *garbage)).collect())
+    }
+
+    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Damaged> {
+        Ok(self.garbage.get(row).copied())
     }
 
     fn epoch(&self, partition: PartitionId) -> ReapEpoch {

@@ -354,7 +354,11 @@ pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, 
         }
         Query::Agreed { partition, rows, wall } => {
             let agreed = |(row, hash): &(Row, RecordHash)| {
-                let record = store.object(row).ok().flatten().filter(|record| record.hash() == *hash)?;
+                let record = store
+                    .object(row)
+                    .ok()
+                    .flatten()
+                    .filter(|record| store.fingerprint(row, record).0 == *hash)?;
                 Some((row.clone(), reapable(&record, *wall)?))
             };
             let rows = rows.iter().filter_map(agreed).collect();
@@ -388,14 +392,11 @@ fn is_known<S: StoreView + ?Sized>(store: &S, row: &Row, aside: &QuarantineEntry
 /// Whether a row of the conflict index has more than one sibling that has not expired. Only where the index of what could go says that
 /// something has, the record is looked at; one that cannot be read stays listed.
 fn is_read_as_conflict<S: StoreView + ?Sized>(store: &S, row: &Row, wall: Timestamp) -> bool {
-    let Ok(garbage) = store.garbage(row.token(), row.token(), None, usize::MAX) else { return true };
-    let has_expired = garbage.iter().any(|(other, garbage)| {
-        other == row
-            && match garbage {
-                Garbage::Dead { from } | Garbage::Expired { from } => *from <= wall,
-                Garbage::Clock => true,
-            }
-    });
+    let has_expired = match store.garbage_of(row) {
+        Ok(Some(Garbage::Dead { from } | Garbage::Expired { from })) => from <= wall,
+        Ok(Some(Garbage::Clock)) => true,
+        Ok(None) | Err(_) => false,
+    };
     if !has_expired {
         return true;
     }
@@ -445,7 +446,8 @@ fn garbage<S: StoreView + ?Sized>(
         // A damaged one waits until it is refilled: it must not hold the others up.
         let Ok(Some(record)) = store.object(&row) else { continue };
         if let Some(what) = reapable(&record, wall) {
-            found.push(Reapable { row, hash: record.hash(), what });
+            let (hash, _) = store.fingerprint(&row, &record);
+            found.push(Reapable { row, hash, what });
         }
     }
     Ok((found, next))
@@ -568,8 +570,7 @@ fn listed<S: StoreView + ?Sized>(
 fn lacking<S: StoreView + ?Sized>(store: &S, rows: &[(Row, RecordHash)]) -> Result<Vec<Row>, Damaged> {
     let mut lacking = Vec::new();
     for (row, hash) in rows {
-        let held = store.hashes(row.token(), row.token(), None, usize::MAX)?;
-        if !held.iter().any(|(held, theirs)| held == row && theirs == hash) {
+        if store.hash_of(row)? != Some(*hash) {
             lacking.push(row.clone());
         }
     }

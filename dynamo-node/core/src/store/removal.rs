@@ -23,7 +23,7 @@ pub(super) fn reap<S: StoreView + ?Sized>(
     epoch: u64,
 ) -> Done {
     let object = store.object(row)?;
-    let agreed = object.as_ref().filter(|object| object.hash() == hash);
+    let agreed = object.as_ref().filter(|object| store.fingerprint(row, object).0 == hash);
     let Some(before) = agreed.filter(|_| store.epoch(partition).raised >= epoch) else {
         return Ok((Effected::holding(object), Vec::new()));
     };
@@ -62,7 +62,8 @@ pub(super) fn drop_object<S: StoreView + ?Sized>(store: &S, row: &Row) -> Done {
     let removed = match store.object(row) {
         Ok(None) => false,
         Ok(Some(before)) => {
-            remove_object(row, Some(&before), leaf_share(row, before.hash()), &mut changes);
+            let (hash, _) = store.fingerprint(row, &before);
+            remove_object(row, Some(&before), leaf_share(row, hash), &mut changes);
             true
         }
         Err(_) => {

@@ -93,6 +93,9 @@ pub trait StoreView {
         limit: usize,
     ) -> Result<Vec<(Row, RecordHash)>, Damaged>;
 
+    /// The same of one row.
+    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged>;
+
     /// The value of a Merkle leaf ([`super::change::leaf_of`]).
     fn leaf(&self, leaf: u32) -> u128;
 
@@ -112,6 +115,9 @@ pub trait StoreView {
         after: Option<&Row>,
         limit: usize,
     ) -> Result<Vec<(Row, Garbage)>, Damaged>;
+
+    /// What that index says of one row.
+    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Damaged>;
 
     /// The reap epoch of a partition.
     fn epoch(&self, partition: PartitionId) -> ReapEpoch;

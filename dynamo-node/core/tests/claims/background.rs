@@ -2,10 +2,12 @@
 
 use crate::fixture::Fixture;
 use dynamo_core::config::Config;
-use dynamo_core::message::{Body, Compare};
+use dynamo_core::message::{Body, Compare, Envelope, Reap};
 use shared::id::NodeId;
 use shared::quorum::Quorum;
-use shared::wire::admin::Admin;
+use shared::wire::admin::{Admin, BucketExpects, Done};
+use shared::wire::conflict::ConflictsAsked;
+use shared::wire::look::Look;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 use shared::wire::repair::Scope;
@@ -140,4 +142,56 @@ fn verification_and_sweeps_go_in_short_pages_beside_requests() {
         let (alone, beside) = (first_page(0, begin), first_page(100, begin));
         assert!(2 * beside <= alone, "{beside} rows beside requests, {alone} alone");
     }
+}
+
+/// Waits beside requests until no node has any key. Says how many rows the first node was to look at within 100 ms, at most.
+fn most_looked_at_until_empty(fixture: &mut Fixture) -> usize {
+    fixture.take_looked_at(1);
+    let mut most = 0;
+    for _ in 0..600 {
+        if (1..=3).all(|node| fixture.objects(node) == 0) {
+            return most;
+        }
+        pass(fixture, 100, 100);
+        most = most.max(fixture.take_looked_at(1));
+    }
+    panic!("{} keys are left", fixture.objects(1));
+}
+
+#[test]
+fn deleted_keys_are_found_in_short_pages_beside_requests_and_a_partition_is_reaped_at_once() {
+    let config = Config { reap_interval_ms: 5_000, reap_after_ms: 8_000, ..Config::default() };
+    let mut fixture = Fixture::cut_into(8, 3, Quorum::majority(3).unwrap(), config);
+    fill(&mut fixture);
+    (0..KEYS).for_each(|key| _ = fixture.delete(1, &format!("key-{key}")));
+    pass(&mut fixture, 2_000, 100);
+    let most = most_looked_at_until_empty(&mut fixture);
+    assert!((1..=128).contains(&most), "{most}");
+    let goes = |said: &&Envelope| matches!(said.body, Body::Reap(Reap::Go { .. }));
+    assert_eq!(fixture.heard.iter().filter(goes).count(), 8 * 2, "one for each partition and other owner");
+}
+
+#[test]
+fn a_deleted_bucket_goes_in_short_pages_beside_requests() {
+    let mut fixture = cluster(8);
+    let patch = Box::default();
+    let made = fixture
+        .admin(1, Admin::SetBucket { name: "carts".parse().unwrap(), expects: BucketExpects::Either, patch });
+    let Ok(Done::BucketSet { id: bucket, .. }) = made else { panic!("{made:?}") };
+    fixture.pass(500);
+    fixture.used = Some(bucket);
+    fill(&mut fixture);
+    fixture.used = None;
+    pass(&mut fixture, 2_000, 100);
+    fixture.admin(1, Admin::DeleteBucket { bucket }).unwrap();
+    let most = most_looked_at_until_empty(&mut fixture);
+    assert!((1..Config::default().sweep_rows).contains(&most), "{most}");
+}
+
+#[test]
+fn a_short_page_of_conflicts_costs_a_short_look() {
+    let mut fixture = cluster(8);
+    fixture.take_looked_at(1);
+    fixture.look(1, Look::Conflicts(ConflictsAsked { limit: 10, ..ConflictsAsked::all() })).unwrap();
+    assert_eq!(fixture.take_looked_at(1), 20);
 }

@@ -48,7 +48,7 @@ fn query(script: &mut Script) -> Query {
         7 => Query::Listed { spans: spans(own).into_iter().step_by(2).collect(), after, limit },
         8..10 => Query::Hashes { arc, after, limit },
         10 => Query::Verify { arc, after, limit },
-        11..13 => Query::Conflicts { after, limit, wall: Timestamp(0) },
+        11..13 => Query::Conflicts { after, limit, wall: WALL },
         13..15 => Query::Garbage { arc, after, limit, wall: WALL },
         15 => Query::Epochs { partitions: (0..8).map(PartitionId).collect() },
         16 => Query::Quarantined { after, limit },
