@@ -15,7 +15,6 @@ mod member;
 mod quarantine;
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 
 use shared::id::NodeId;
 use shared::order::InsertAll;
@@ -57,8 +56,10 @@ pub(crate) struct Reaper {
 /// How many partitions are reaped at once: a round trip of one is filled by the others.
 const LEADS_MAX: usize = 16;
 
-/// Beside requests, pages are looked up one at a time with such a pause, in milliseconds. Writes wait while the store looks.
-const PAUSE_MS: RangeInclusive<u64> = 20..=100;
+/// Beside requests, pages are looked up one at a time, evenly over the interval: writes wait while the store looks. An interval has time
+/// for so many, at least and at most.
+const PAGES_MIN: u64 = 300;
+const PAGES_MAX: u64 = 1_500;
 
 /// Such a page has so many rows; or this part of what waits in its partition, so that a reaping that is behind catches up.
 const PAGE_ROWS_MIN: usize = 64;
@@ -241,8 +242,7 @@ impl Reaper {
             |partition: &PartitionId| leads(view, *partition, me) && !self.held_back.waits(*partition, now);
         self.ahead = state.partitions.iter().filter(may_go).collect();
         self.ahead.reverse();
-        let even_ms = cx.config.reap_interval_ms / self.ahead.len().max(1) as u64;
-        self.pause_ms = even_ms.clamp(*PAUSE_MS.start(), *PAUSE_MS.end());
+        self.pause_ms = cx.config.reap_interval_ms / (self.ahead.len() as u64).clamp(PAGES_MIN, PAGES_MAX);
     }
 
     /// Looks at the next partitions, and forgets those that are done.
