@@ -1,6 +1,7 @@
 //! Keys: one page of a partition's keys, read from one owner that was compared since it started.
 
 use shared::error::Failure;
+use shared::id::BucketId;
 use shared::token::PartitionId;
 use shared::wire::client::{self, Answer, KEYS_PAGE_MAX, KeysPage};
 
@@ -11,7 +12,7 @@ use crate::message::Standing;
 use crate::pending::Pending;
 use crate::row::Row;
 use crate::store::{Found, Outcome, Query};
-use crate::time::Instant;
+use crate::time::{Instant, Timestamp};
 use crate::view::View;
 
 /// Whether there is such a partition.
@@ -33,7 +34,10 @@ pub(super) fn is_whole(cx: &Context<'_>, view: View<'_>, partition: PartitionId)
 #[derive(Debug)]
 pub(super) struct Keys {
     caller: Option<Caller>,
-    partition: u32,
+    partition: PartitionId,
+    bucket: BucketId,
+    limit: usize,
+    reads_at: Timestamp,
     deadline: Instant,
 }
 
@@ -56,15 +60,19 @@ impl Keys {
         if !is_whole(cx, view, partition) {
             return Err(Failure::PartitionUnreachable { partition: partition.0 });
         }
-        let query = Query::Keys {
-            arc: view.arc(partition),
-            bucket,
-            after: after.map(|key| Row::new(bucket, key)),
-            limit: limit.clamp(1, KEYS_PAGE_MAX) as usize,
-            wall: reads_at,
-        };
-        cx.query(query, Pending::Coordinator(op));
-        Ok((Self { caller: Some(caller), partition: partition.0, deadline }, Step::Wait(deadline)))
+        let limit = limit.clamp(1, KEYS_PAGE_MAX) as usize;
+        let keys = Self { caller: Some(caller), partition, bucket, limit, reads_at, deadline };
+        let step = keys.read(cx, view, op, after.map(|key| Row::new(bucket, key)));
+        Ok((keys, step))
+    }
+
+    fn read(&self, cx: &mut Context<'_>, view: View<'_>, op: OpId, after: Option<Row>) -> Step {
+        let Self { partition, bucket, limit, reads_at: wall, .. } = *self;
+        cx.query(
+            Query::Keys { arc: view.arc(partition), bucket, after, limit, wall },
+            Pending::Coordinator(op),
+        );
+        Step::Wait(self.deadline)
     }
 
     /// Who waits for it.
@@ -72,15 +80,26 @@ impl Keys {
         self.caller
     }
 
-    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> Step {
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         let result = match event {
-            Event::Applied(Outcome::Query(Found::Keys { keys, next })) => {
-                Ok(Answer::Keys(KeysPage { keys, next: next.map(|row| row.key().clone()) }))
+            // Only rows of other buckets so far.
+            Event::Applied(Outcome::Query(Found::Keys { next: next @ Some(_), last: None, .. }))
+                if is_whole(cx, view, self.partition) =>
+            {
+                return self.read(cx, view, op, next);
+            }
+            Event::Applied(Outcome::Query(Found::Keys { keys, next, last }))
+                if is_whole(cx, view, self.partition) =>
+            {
+                Ok(Answer::Keys(KeysPage { keys, next: next.and(last) }))
             }
             Event::StoreFailed(failure) => {
                 Err(Failure::StoreFailed { node: cx.name(), reason: failure.to_string() })
             }
-            Event::Woken => Err(Failure::PartitionUnreachable { partition: self.partition }),
+            // Time is up, or the partition was given up while it was read.
+            Event::Woken | Event::Applied(_) => {
+                Err(Failure::PartitionUnreachable { partition: self.partition.0 })
+            }
             _ => return Step::Wait(self.deadline),
         };
         if let Some(caller) = self.caller.take() {

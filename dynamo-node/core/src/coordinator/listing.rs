@@ -20,6 +20,9 @@ use crate::view::View;
 /// A page ends with the key that reaches so many bytes.
 const PAGE_BYTES_MAX: usize = 1 << 20;
 
+/// So many rows are read at once. Writes wait meanwhile.
+const ROWS_AT_ONCE: usize = 128;
+
 /// One page under way.
 #[derive(Debug)]
 pub(super) struct Listing {
@@ -31,6 +34,8 @@ pub(super) struct Listing {
     left: VecDeque<PartitionId>,
     /// Of this partition only what comes after a key.
     after: Option<(PartitionId, Key)>,
+    /// The last row looked at in that partition, which may be of another bucket.
+    read_to: Option<Row>,
     keys_left: usize,
     bytes_left: usize,
     page: Listed,
@@ -68,6 +73,7 @@ impl Listing {
             bucket,
             left: here.into(),
             after,
+            read_to: None,
             keys_left: limit.clamp(1, KEYS_PAGE_MAX) as usize,
             bytes_left: PAGE_BYTES_MAX,
             page: Listed { keys: Vec::new(), unlisted: elsewhere, next: None },
@@ -86,13 +92,13 @@ impl Listing {
                 let mut roots = roots.into_iter();
                 self.left.retain(|_| roots.next().is_none_or(|(root, _)| root != 0));
             }
-            Event::Applied(Outcome::Query(Found::Keys { keys, next })) => {
+            Event::Applied(Outcome::Query(Found::Keys { keys, next, last })) => {
                 let is_whole = |partition: &PartitionId| keys::is_whole(cx, view, *partition);
                 if !self.left.front().is_some_and(is_whole) {
                     // It was given up while it was read: whoever asks for the next page is told to ask another owner.
                     return self.end(cx, view);
                 }
-                self.take(keys, next);
+                self.take(keys, next, last);
             }
             Event::StoreFailed(failure) => {
                 let failure = Failure::StoreFailed { node: cx.name(), reason: failure.to_string() };
@@ -107,8 +113,11 @@ impl Listing {
                 let query = Query::Keys {
                     arc: view.arc(partition),
                     bucket: self.bucket,
-                    after: self.after_in(partition).map(|key| Row::new(self.bucket, key)),
-                    limit: self.keys_left,
+                    after: self
+                        .read_to
+                        .take()
+                        .or_else(|| self.after_in(partition).map(|key| Row::new(self.bucket, key))),
+                    limit: self.keys_left.min(ROWS_AT_ONCE),
                     wall: self.reads_at,
                 };
                 cx.query(query, Pending::Coordinator(op));
@@ -118,18 +127,21 @@ impl Listing {
         }
     }
 
-    fn take(&mut self, keys: Vec<Key>, next: Option<Row>) {
+    fn take(&mut self, keys: Vec<Key>, next: Option<Row>, last: Option<Key>) {
         let Some(&partition) = self.left.front() else { return };
         self.keys_left = self.keys_left.saturating_sub(keys.len());
         let bytes: usize = keys.iter().map(|key| key.as_bytes().len()).sum();
         self.bytes_left = self.bytes_left.saturating_sub(bytes);
         match self.page.keys.last_mut() {
-            Some((last, listed)) if *last == partition => listed.extend(keys),
+            Some((of, listed)) if *of == partition => listed.extend(keys),
             _ if keys.is_empty() => {}
             _ => self.page.keys.push((partition, keys)),
         }
-        self.after = next.map(|row| (partition, row.key().clone()));
-        if self.after.is_none() {
+        if let Some(last) = last {
+            self.after = Some((partition, last));
+        }
+        self.read_to = next;
+        if self.read_to.is_none() {
             self.left.pop_front();
         }
     }

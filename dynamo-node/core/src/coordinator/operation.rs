@@ -56,7 +56,7 @@ impl Operation {
                 step => step,
             },
             Self::Put(put) => put.on(cx, view, op, event),
-            Self::Keys(keys) => keys.on(cx, view, event),
+            Self::Keys(keys) => keys.on(cx, view, op, event),
             Self::Listing(listing) => listing.on(cx, view, op, event),
             Self::Forward(forward) => forward.on(cx, view, op, event),
         };

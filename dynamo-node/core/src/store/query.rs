@@ -202,6 +202,8 @@ pub enum Found {
         keys: Vec<Key>,
         /// The last row looked at.
         next: Option<Row>,
+        /// The last key of the bucket that was looked at, visible or not. Clients can only go on after such a one.
+        last: Option<Key>,
     },
     /// To [`Query::Hints`], each with the reap epoch before it was read; `None`: it cannot be read. A page ends
     /// early where records are large, and is empty only behind the last.
@@ -319,8 +321,9 @@ pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, 
         }
         Query::Keys { arc, bucket, after, limit, wall } => {
             let (mut objects, next) = page_of_bucket(store, *arc, *bucket, after.clone(), *limit)?;
+            let last = objects.last().map(|(row, _)| row.key().clone());
             objects.retain(|(_, record)| record.is_visible(*wall));
-            Found::Keys { keys: objects.into_iter().map(|(row, _)| row.key().clone()).collect(), next }
+            Found::Keys { keys: objects.into_iter().map(|(row, _)| row.key().clone()).collect(), next, last }
         }
         Query::Hints { owner, after, limit, partitions } => {
             Found::Hints(hints(store, *owner, after.as_ref(), *limit, *partitions)?)
@@ -467,8 +470,10 @@ fn page<S: StoreView + ?Sized>(
     Ok((objects, next))
 }
 
-/// The same of one bucket. Callers go on after a key of it, which says nothing of where those of other buckets lie: so a page
-/// ends with a row of its own, however many of others come before.
+/// About so many rows of other buckets are passed over at once: writes wait meanwhile.
+const FOREIGN_ROWS_MAX: usize = 128;
+
+/// The same of one bucket.
 fn page_of_bucket<S: StoreView + ?Sized>(
     store: &S,
     arc: TokenRange,
@@ -476,12 +481,13 @@ fn page_of_bucket<S: StoreView + ?Sized>(
     mut after: Option<Row>,
     limit: usize,
 ) -> Result<(Objects, Option<Row>), Damaged> {
+    let mut looked_at = 0;
     loop {
         let (mut objects, next) = page(store, arc, after.as_ref(), limit)?;
+        looked_at += objects.len();
         objects.retain(|(row, _)| row.bucket() == bucket);
-        if next.is_none() || !objects.is_empty() {
-            let last = objects.last().map(|(row, _)| row.clone());
-            return Ok((objects, next.and(last)));
+        if next.is_none() || !objects.is_empty() || looked_at >= FOREIGN_ROWS_MAX {
+            return Ok((objects, next));
         }
         after = next;
     }

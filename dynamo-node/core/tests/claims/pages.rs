@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use dynamo_core::config::Config;
 use dynamo_core::store::QuarantineEntry;
 use dynamo_core::time::Timestamp;
 use shared::error::Failure;
 use shared::id::BucketId;
+use shared::key::Key;
+use shared::quorum::Quorum;
 use shared::token::PartitionId;
-use shared::wire::admin::{Admin, Done};
-use shared::wire::client::{Answer, Listing, Verb};
+use shared::wire::admin::{Admin, BucketExpects, Done};
+use shared::wire::client::{Answer, Keys, Listing, Verb};
 use shared::wire::conflict::{ConflictsAsked, ConflictsPage};
 use shared::wire::look::{Look, Seen};
 use shared::wire::repair::QuarantinePage;
@@ -68,6 +71,53 @@ fn a_node_lists_the_keys_of_what_it_owns_by_the_page_and_names_the_rest() {
     }
     assert_eq!((found.len(), unlisted.len()), (39, 0), "each once");
     assert!(found.iter().all(|key| keys.contains(key) && key != "key-7"));
+}
+
+#[test]
+fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
+    let mut fixture = Fixture::cut_into(8, 3, Quorum::majority(3).unwrap(), Config::default());
+    let bucket = fixture.bucket();
+    let keys: BTreeSet<String> = (0..12).map(|n| format!("key-{n}")).collect();
+    keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));
+    let (name, expects) = ("large".parse().unwrap(), BucketExpects::Either);
+    let made = fixture.admin(1, Admin::SetBucket { name, expects, patch: Box::default() });
+    let Ok(Done::BucketSet { id, .. }) = made else { panic!("{made:?}") };
+    fixture.pass(500);
+    fixture.used = Some(id);
+    (0..4_000).for_each(|n| _ = fixture.put(1, &format!("other-{n}"), "eggs"));
+    let expected: Vec<String> = keys.into_iter().collect();
+    let sorted = |keys: Vec<Key>| {
+        let mut keys: Vec<String> = keys.iter().map(Key::to_string).collect();
+        keys.sort();
+        keys
+    };
+    for limit in [4_096, 1] {
+        let (mut found, mut next) = (Vec::new(), Some((PartitionId(0), None)));
+        while let Some((first, after)) = next {
+            let partitions = (first.0..8).map(PartitionId).collect();
+            let asked = Verb::Listing(Listing { bucket, partitions, after, limit });
+            let Ok(Answer::Listed(page)) = fixture.ask_within(4_000, 1, None, asked) else {
+                panic!("no page")
+            };
+            found.extend(page.keys.into_iter().flat_map(|(_, keys)| keys));
+            next = page.next;
+        }
+        assert_eq!(sorted(found), expected, "{limit} a page");
+    }
+    assert_eq!(fixture.pages(1).iter().max(), Some(&128));
+
+    // As release 0.1 asks.
+    let mut found = Vec::new();
+    for partition in (0..8).map(PartitionId) {
+        let mut next = Some(None);
+        while let Some(after) = next {
+            let asked = Verb::Keys(Keys { bucket, partition, after, limit: 10 });
+            let Ok(Answer::Keys(page)) = fixture.ask_within(4_000, 1, None, asked) else { panic!("no page") };
+            found.extend(page.keys);
+            next = page.next.map(Some);
+        }
+    }
+    assert_eq!(sorted(found), expected);
 }
 
 #[test]
