@@ -179,7 +179,9 @@ impl Runtime {
             let workers = self.workers.iter_mut().map(worker_of);
             workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
             let has_foreground = self.node.background_percent() < 100;
-            if let Some(asked) = self.monitor.crowding.next(self.store.status().conflicts, has_foreground) {
+            if let Some(asked) =
+                self.monitor.crowding.next(self.store.status().conflicts, has_foreground, now.monotonic)
+            {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
             }
             self.archiver.add(second);
@@ -350,9 +352,10 @@ impl Runtime {
             (OWN_TRANSFERS, Reply::Look(Ok(Seen::Transfers(transfers)))) => self.transfers = transfers,
             (OWN_TRANSFERS, _) => self.transfers.clear(),
             (OWN_CONFLICTS, Reply::Look(Ok(Seen::Conflicts(page)))) => {
-                self.monitor.crowding.read(self.node.declared().map(|declared| (*page, &declared.state)));
+                let page = self.node.declared().map(|declared| (*page, &declared.state));
+                self.monitor.crowding.read(page, self.clocks.now().monotonic);
             }
-            (OWN_CONFLICTS, _) => self.monitor.crowding.read(None),
+            (OWN_CONFLICTS, _) => self.monitor.crowding.read(None, self.clocks.now().monotonic),
             (call, Reply::Client(response)) => {
                 if let Some(worker) = self.workers.get_mut(Worker::index_of(call)) {
                     worker_of(worker).reply(call, response);

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use dynamo_core::state::ClusterState;
+use dynamo_core::time::Instant;
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictsAsked, ConflictsPage};
@@ -12,6 +13,11 @@ const KEYS_MAX: usize = 5;
 /// How long a page is beside requests: they wait while it is read.
 const SHORT_PAGE: u32 = 128;
 
+/// Beside requests the walk rests so many times as long as a page took. Even a short one is slow where many conflicts were resolved, until
+/// the index is merged.
+const REST_TIMES: u64 = 500;
+const REST_MS_MAX: u64 = 30_000;
+
 /// The walk through the index.
 #[derive(Debug, Default)]
 pub(crate) struct Crowding {
@@ -19,24 +25,34 @@ pub(crate) struct Crowding {
     pub(super) crowded: Vec<Conflict>,
     found: Vec<Conflict>,
     after: Option<(BucketId, Key)>,
-    is_reading: bool,
+    reading_since: Option<Instant>,
+    rests_until: Instant,
 }
 
 impl Crowding {
     /// The next page to read, if there is any reason to.
-    pub(crate) fn next(&mut self, conflicts: u64, has_foreground: bool) -> Option<ConflictsAsked> {
+    pub(crate) fn next(
+        &mut self,
+        conflicts: u64,
+        has_foreground: bool,
+        now: Instant,
+    ) -> Option<ConflictsAsked> {
         if conflicts == 0 {
-            *self = Self { is_reading: self.is_reading, ..Self::default() };
+            *self = Self { reading_since: self.reading_since, ..Self::default() };
             return None;
         }
-        let was_reading = std::mem::replace(&mut self.is_reading, true);
+        if self.reading_since.is_some() || (has_foreground && now < self.rests_until) {
+            return None;
+        }
+        self.reading_since = Some(now);
         let limit = if has_foreground { SHORT_PAGE } else { CONFLICTS_PAGE_MAX };
-        (!was_reading).then(|| ConflictsAsked { after: self.after.clone(), limit, ..ConflictsAsked::all() })
+        Some(ConflictsAsked { after: self.after.clone(), limit, ..ConflictsAsked::all() })
     }
 
     /// Takes in the page, or that it could not be read.
-    pub(crate) fn read(&mut self, page: Option<(ConflictsPage, &ClusterState)>) {
-        self.is_reading = false;
+    pub(crate) fn read(&mut self, page: Option<(ConflictsPage, &ClusterState)>, now: Instant) {
+        let took_ms = self.reading_since.take().map_or(0, |since| now.since_ms(since));
+        self.rests_until = now.plus_ms(took_ms.saturating_mul(REST_TIMES).min(REST_MS_MAX));
         let Some((page, state)) = page else { return };
         self.found.extend(page.conflicts);
         self.found.sort_by_cached_key(|conflict| {
@@ -51,5 +67,24 @@ impl Crowding {
         if self.after.is_none() {
             self.crowded = std::mem::take(&mut self.found);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn beside_requests_pages_are_short_and_a_slow_one_is_followed_by_a_rest() {
+        let (mut crowding, at) = (Crowding::default(), |ms| Instant::default().plus_ms(ms));
+        let limit = |crowding: &mut Crowding, has_foreground, ms| {
+            Some(crowding.next(9, has_foreground, at(ms))?.limit)
+        };
+        assert_eq!(limit(&mut crowding, true, 0), Some(SHORT_PAGE));
+        crowding.read(None, at(20));
+        assert_eq!(limit(&mut crowding, true, 9_000), None);
+        assert_eq!(limit(&mut crowding, true, 11_000), Some(SHORT_PAGE));
+        crowding.read(None, at(11_020));
+        assert_eq!(limit(&mut crowding, false, 12_000), Some(CONFLICTS_PAGE_MAX));
     }
 }
