@@ -28,6 +28,7 @@
 //! Deliberately absent: the protocol. It is `dynamo-core`, which is told what happened and answers what to do.
 
 mod audit;
+mod bundle;
 mod certificate;
 pub mod cli;
 mod clocks;

@@ -16,15 +16,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use dynamo_core::message::Envelope;
-use dynamo_transport::{Connection, Endpoint, LinkError, Tells};
+use dynamo_transport::{Connection, Endpoint, LinkError};
 use shared::id::{Boot, NodeId};
 use shared::order::InsertAll;
 use shared::wire::Plane;
-use shared::wire::protocol::{encode_for, encode_onto};
+use shared::wire::protocol::encode_for;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
+use crate::bundle::Bundles;
 use crate::config::Seed;
 use crate::inbox::Happened;
 use crate::seeds::{Reached, Seeds};
@@ -51,7 +52,7 @@ pub(crate) struct Peers {
 
 /// What one turn says to other nodes, gathered for each of them.
 #[derive(Debug, Default)]
-pub(crate) struct Outbox(Vec<(NodeId, Tells)>);
+pub(crate) struct Outbox(Vec<(NodeId, Bundles)>);
 
 #[derive(Debug)]
 struct Peer {
@@ -151,22 +152,24 @@ impl Peers {
     /// The same, together with the rest of a turn: at [`Self::flush`] at the latest.
     pub(crate) fn gather(&self, envelope: &Envelope, outbox: &mut Outbox) {
         let Some(connection) = self.connection(envelope.to) else { return self.send(envelope) };
-        let tells = outbox.of(envelope.to);
-        let is_taken = match tells.add(|frames| encode_onto(connection.protocol(), envelope, frames)) {
+        let bundles = outbox.of(envelope.to);
+        let is_taken = match bundles.add(connection.protocol(), envelope) {
             Ok(Some(long)) => connection.try_tell(long).is_ok(),
             added => added.is_ok(),
         };
         if !is_taken {
             self.dropped.fetch_add(1, Relaxed);
         }
-        if tells.is_full() {
+        if bundles.tells.is_full() {
             self.flush(outbox);
         }
     }
 
     /// Sends what was gathered.
     pub(crate) fn flush(&self, outbox: &mut Outbox) {
-        for (node, tells) in outbox.0.iter_mut().take_while(|(_, tells)| tells.count() > 0) {
+        for (node, Bundles { tells, .. }) in
+            outbox.0.iter_mut().take_while(|(_, bundles)| !bundles.is_empty())
+        {
             if self.connection(*node).is_none_or(|connection| connection.try_tell_all(tells).is_err()) {
                 self.dropped.fetch_add(tells.count(), Relaxed);
             }
@@ -264,15 +267,15 @@ impl Peers {
 
 impl Outbox {
     /// Those in use come first. The room of the others is taken for any node, so that there are no more than one turn needs.
-    fn of(&mut self, to: NodeId) -> &mut Tells {
-        let place = self.0.iter().position(|(node, tells)| *node == to || tells.count() == 0);
+    fn of(&mut self, to: NodeId) -> &mut Bundles {
+        let place = self.0.iter().position(|(node, bundles)| *node == to || bundles.is_empty());
         let place = place.unwrap_or_else(|| {
-            self.0.push((to, Tells::default()));
+            self.0.push((to, Bundles::default()));
             self.0.len() - 1
         });
-        let (node, tells) = self.0.get_mut(place).expect("it was found or put there");
+        let (node, bundles) = self.0.get_mut(place).expect("it was found or put there");
         *node = to;
-        tells
+        bundles
     }
 }
 

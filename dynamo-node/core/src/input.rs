@@ -11,7 +11,7 @@ use shared::wire::trace::Traced;
 
 use crate::ids::{CallId, ShardCount, ShardId};
 use crate::membership::load::Load;
-use crate::message::{Body, Envelope};
+use crate::message::{Body, Envelope, Replicate, ReplicateEncoded};
 use crate::store::TokenRange;
 use crate::store::{Outcome, StoreFailure, Ticket};
 
@@ -79,8 +79,9 @@ pub fn shard_of_request(request: &Request, shards: ShardCount) -> ShardId {
 /// The shard that a message is for; `None`: it is for another room.
 pub fn shard_of_body(body: &Body, shards: ShardCount) -> Option<ShardId> {
     match body {
-        Body::Replicate(asked) => Some(shards.of(asked.row.token())),
-        Body::Read { row, .. } => Some(shards.of(row.token())),
+        Body::Replicate(Replicate { row, .. })
+        | Body::ReplicateEncoded(ReplicateEncoded { row, .. })
+        | Body::Read { row, .. } => Some(shards.of(row.token())),
         Body::Forward { request, .. } => Some(shard_of_request(request, shards)),
         Body::Stored { op, .. }
         | Body::NotStored { op, .. }

@@ -18,7 +18,7 @@ use shared::wire::vitals::Machine;
 
 use crate::ids::OpId;
 use crate::membership::load::Load;
-use crate::record::{Record, RecordHash};
+use crate::record::{Encoded, Record, RecordHash};
 use crate::row::Row;
 use crate::state::consensus::{Base, Consensus};
 use crate::state::{Declared, Edition};
@@ -153,6 +153,8 @@ pub enum Body {
     Reap(Reap),
     /// The sender's machine, for the day when it cannot answer. Daemons send and keep it; the core passes over it.
     Machine(#[serde(with = "MessageSince::<2>")] Box<Machine>),
+    /// As [`Body::Replicate`], from the coordinator of a put to an owner.
+    ReplicateEncoded(#[serde(with = "MessageSince::<2>")] ReplicateEncoded),
 }
 
 /// A record on its way to a replica.
@@ -173,6 +175,23 @@ pub struct Replicate {
     /// Whether the record lacks nothing acknowledged, so that a damaged one may be set aside for it.
     pub refills: bool,
     /// The reap epoch before the record was read, wherever that was (rule P9).
+    pub stamped: u64,
+}
+
+/// A record on its way to an owner, as its coordinator stored it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ReplicateEncoded {
+    /// Of the one who sends; comes back in the acknowledgement.
+    pub op: OpId,
+    /// Which row.
+    pub row: Row,
+    /// The epoch of the row's partition, as the sender knows it.
+    pub epoch: u64,
+    /// The whole merged record (rule P1).
+    pub encoded: Encoded,
+    /// What has to be reached before it is acknowledged.
+    pub durability: Durability,
+    /// The reap epoch before the record was read (rule P9).
     pub stamped: u64,
 }
 

@@ -8,7 +8,7 @@ use shared::level::Durability;
 
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Body, Held, Replicate};
+use crate::message::{Body, Held, Replicate, ReplicateEncoded};
 use crate::pending::{Pending, ReplicaStep};
 use crate::record::RecordHash;
 use crate::row::Row;
@@ -18,21 +18,9 @@ use crate::view::View;
 /// Takes a record in, as an owner or for an absent one.
 pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Replicate) {
     let Replicate { op, row, epoch, record, stands_in_for, durability, refills, stamped } = asked;
-    if view.is_retired(&row) {
-        // Its sender has not heard yet that the bucket was deleted. It will, by this very answer, and then asks no more.
-        return cx.send(from, Body::Misplaced { op });
-    }
     let is_holder = view.is_holder(&row, cx.me.node);
-    // Rule P14: an older phase is refused. Of a newer one this node will hear; as a holder it may serve it meanwhile.
-    let ours = view.placed(&row).epoch;
-    let is_stale = epoch < ours && !cx.config.flaws.skips_fence;
-    if is_stale || (epoch > ours && !is_holder && stands_in_for.is_none()) {
-        cx.counters.misplaced_requests += 1;
-        return cx.send(from, Body::Misplaced { op });
-    }
-    if cx.pending.is_backlogged(cx.config) {
-        let reason = format!("the disk of {} is too far behind", cx.me.name);
-        return cx.send(from, Body::NotStored { op, reason });
+    if let Some(refusal) = refusal(cx, view, op, &row, epoch, is_holder || stands_in_for.is_some()) {
+        return cx.send(from, refusal);
     }
     let kind = match stands_in_for {
         Some(_) if !is_holder && view.state().is_leaving(cx.me.node) => {
@@ -49,15 +37,48 @@ pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Re
             cx.counters.hints_kept += 1;
             OpKind::Keep { owner, body: HintBody::Full(record), stamped }
         }
-        None if !is_holder => {
-            let reason = format!("{} does not own this row", cx.me.name);
-            return cx.send(from, Body::NotStored { op, reason });
-        }
         _ if refills => OpKind::Refill { record, stamped },
         _ => OpKind::Merge { record, stamped },
     };
     let pending = Pending::Replica(ReplicaStep::Store { to: from, op, row: row.clone(), stands_in_for });
     cx.lane(view.lane(row, durability, kind), pending);
+}
+
+/// Takes a record in as its coordinator stored it, as an owner.
+pub(crate) fn take_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: ReplicateEncoded) {
+    let ReplicateEncoded { op, row, epoch, encoded, durability, stamped } = asked;
+    if let Some(refusal) = refusal(cx, view, op, &row, epoch, view.is_holder(&row, cx.me.node)) {
+        return cx.send(from, refusal);
+    }
+    let pending =
+        Pending::Replica(ReplicaStep::Store { to: from, op, row: row.clone(), stands_in_for: None });
+    cx.lane(view.lane(row, durability, OpKind::MergeEncoded { encoded, stamped }), pending);
+}
+
+/// Why a record is not taken, whatever is in it. `has_place`: this node holds the row, or is to keep it for another.
+fn refusal(
+    cx: &mut Context<'_>,
+    view: View<'_>,
+    op: OpId,
+    row: &Row,
+    epoch: u64,
+    has_place: bool,
+) -> Option<Body> {
+    if view.is_retired(row) {
+        // Its sender has not heard yet that the bucket was deleted. It will, by this very answer, and then asks no more.
+        return Some(Body::Misplaced { op });
+    }
+    // Rule P14: an older phase is refused. Of a newer one this node will hear; as a holder it may serve it meanwhile.
+    let ours = view.placed(row).epoch;
+    let is_stale = epoch < ours && !cx.config.flaws.skips_fence;
+    if is_stale || (epoch > ours && !has_place) {
+        cx.counters.misplaced_requests += 1;
+        return Some(Body::Misplaced { op });
+    }
+    if cx.pending.is_backlogged(cx.config) {
+        return Some(Body::NotStored { op, reason: format!("the disk of {} is too far behind", cx.me.name) });
+    }
+    (!has_place).then(|| Body::NotStored { op, reason: format!("{} does not own this row", cx.me.name) })
 }
 
 /// What another node's get asks.

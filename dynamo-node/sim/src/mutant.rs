@@ -9,7 +9,7 @@ use std::sync::Arc;
 use dynamo_core::effect::Reply;
 use dynamo_core::flaws::Flaws;
 use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, Standing, Transfer};
-use dynamo_core::record::Record;
+use dynamo_core::record::{Encoded, Record};
 use dynamo_core::row::Row;
 use dynamo_core::store::change::{leaf_of, leaf_share};
 use dynamo_core::store::op::Minters;
@@ -210,12 +210,18 @@ pub(crate) fn run(
             }
         }
         (Some(Mutant::MergeOverwrites), OpKind::Merge { record, .. }) => overwrite(contents, &op.row, record),
+        (Some(Mutant::MergeOverwrites), OpKind::MergeEncoded { encoded, .. }) => {
+            overwrite(contents, &op.row, &decoded(encoded));
+        }
         (Some(Mutant::ForgetsWhatCameSince), OpKind::ForgetIf { owner, hash }) => {
             *hash = contents.hinted(*owner, &op.row).map_or(*hash, |record| record.hash());
         }
         (
             Some(mutant),
-            OpKind::Merge { stamped, .. } | OpKind::Refill { stamped, .. } | OpKind::Keep { stamped, .. },
+            OpKind::Merge { stamped, .. }
+            | OpKind::MergeEncoded { stamped, .. }
+            | OpKind::Refill { stamped, .. }
+            | OpKind::Keep { stamped, .. },
         ) => {
             let raised = contents.epoch(partition).raised;
             match mutant {
@@ -310,6 +316,11 @@ pub(crate) fn minters_from_disk(
 pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
     match (mutant, &mut envelope.body) {
         (Mutant::BareWriteShipped, Body::Replicate(Replicate { record, .. })) => keep_newest(record),
+        (Mutant::BareWriteShipped, Body::ReplicateEncoded(asked)) => {
+            let mut record = decoded(&asked.encoded);
+            keep_newest(&mut record);
+            asked.encoded = Encoded::of(&record);
+        }
         (Mutant::LeftUnsaid, body @ Body::Farewell { .. }) => *body = Body::Ping,
         (Mutant::AbsenceAlwaysCounts, Body::Holding { standing, .. }) => *standing = Standing::Compared,
         (Mutant::DifferencesHidden, Body::Compare(Compare::Differ { partitions, .. })) => partitions.clear(),
@@ -366,6 +377,10 @@ fn keep_newest(record: &mut Arc<Record>) {
     if record.siblings.len() > 1 {
         Arc::make_mut(record).siblings.retain(|&dot, _| dot == newest);
     }
+}
+
+fn decoded(encoded: &Encoded) -> Arc<Record> {
+    Arc::new(encoded.decode().expect("a coordinator has encoded it"))
 }
 
 impl Mutant {

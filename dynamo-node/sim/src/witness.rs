@@ -51,6 +51,7 @@ impl Witness {
             }
             OpKind::ForgetIf { .. } => Purpose::Forget,
             OpKind::Merge { .. }
+            | OpKind::MergeEncoded { .. }
             | OpKind::Refill { .. }
             | OpKind::RefillHints { .. }
             | OpKind::ForgetUnreadable { .. }

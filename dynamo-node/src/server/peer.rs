@@ -6,11 +6,13 @@
 use dynamo_core::message::{Body, Envelope};
 use dynamo_transport::{Connection, Incoming};
 use shared::id::{Name, NodeId};
-use shared::wire::Protocol;
-use shared::wire::protocol::decode_from;
 
 use super::Reception;
+use crate::bundle;
 use crate::inbox::Happened;
+
+/// Room for so many is made at once. Under load that is about what one read brings.
+const ENVELOPES_USUAL: usize = 16;
 
 pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     // The transport lets nobody but nodes onto this plane, and every node's certificate names it.
@@ -23,12 +25,16 @@ pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     }
     let mut batch = Vec::new();
     while connection.take_incoming(&mut batch).await {
-        let mut envelopes = Vec::with_capacity(batch.len());
+        let mut envelopes = Vec::with_capacity(ENVELOPES_USUAL);
         let checked: Result<(), String> = batch.drain(..).try_for_each(|incoming| {
             match incoming {
                 Incoming::Tell(payload) => {
-                    let envelope = read(connection.protocol(), &payload, caller, reception.node)?;
-                    envelopes.push(named(envelope, &connection.identity().name)?);
+                    for envelope in bundle::read(connection.protocol(), &payload) {
+                        let envelope = envelope.map_err(|error| error.to_string())?;
+                        check_ends(&envelope, caller, reception.node)?;
+                        check_name(&envelope, &connection.identity().name)?;
+                        envelopes.push(envelope);
+                    }
                 }
                 Incoming::Ask { responder, .. } => {
                     let reason = "nodes tell each other, they do not ask";
@@ -47,9 +53,8 @@ pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     }
 }
 
-/// An envelope from that caller to this node, or what is wrong with it.
-fn read(protocol: Protocol, payload: &[u8], caller: NodeId, me: NodeId) -> Result<Envelope, String> {
-    let envelope: Envelope = decode_from(protocol, "envelope", payload).map_err(|error| error.to_string())?;
+/// An envelope has to be from that caller to this node.
+fn check_ends(envelope: &Envelope, caller: NodeId, me: NodeId) -> Result<(), String> {
     if envelope.from != caller {
         return Err(format!(
             "the envelope is from node {}, the certificate is of node {caller}",
@@ -59,16 +64,16 @@ fn read(protocol: Protocol, payload: &[u8], caller: NodeId, me: NodeId) -> Resul
     if envelope.to != me {
         return Err(format!("the envelope is for node {}, this is node {me}", envelope.to));
     }
-    Ok(envelope)
+    Ok(())
 }
 
-/// The envelope, unless its sender describes itself under another name than its certificate's: administrators admit by name.
-fn named(envelope: Envelope, name: &Name) -> Result<Envelope, String> {
+/// A sender has to describe itself under the name of its certificate: administrators admit by name.
+fn check_name(envelope: &Envelope, name: &Name) -> Result<(), String> {
     match &envelope.body {
         Body::Digest(digest) if digest.sender.name != *name => {
             Err(format!("the node calls itself {}, and its certificate {name}", digest.sender.name))
         }
-        _ => Ok(envelope),
+        _ => Ok(()),
     }
 }
 
@@ -82,32 +87,19 @@ fn cut_off(connection: &Connection, reception: &Reception, reason: &str) {
 mod tests {
     use dynamo_core::message::{ActorsKnown, Digest, Newcomer};
     use shared::id::Boot;
-    use shared::wire;
 
     use super::*;
 
     #[test]
     fn a_node_speaks_in_its_own_name_and_to_this_node() {
-        let envelope = |from, to| {
-            wire::encode(&Envelope {
-                from,
-                boot: Boot(1),
-                to,
-                edition: None,
-                is_draining: false,
-                body: Body::Ping,
-            })
-        };
         let (caller, me) = (NodeId(1), NodeId(2));
-        let said = |payload: &[u8], caller, me| read(Protocol::NEWEST, payload, caller, me);
-        assert!(said(&envelope(caller, me), caller, me).is_ok());
-        assert!(
-            said(&envelope(NodeId(3), me), caller, me).unwrap_err().contains("from node 0000000000000003")
-        );
-        assert!(
-            said(&envelope(caller, NodeId(3)), caller, me).unwrap_err().contains("for node 0000000000000003")
-        );
-        assert!(said(b"\xff\xff", caller, me).unwrap_err().contains("malformed envelope"));
+        let said = |from, to| {
+            let (boot, body) = (Boot(1), Body::Ping);
+            check_ends(&Envelope { from, boot, to, edition: None, is_draining: false, body }, caller, me)
+        };
+        assert!(said(caller, me).is_ok());
+        assert!(said(NodeId(3), me).unwrap_err().contains("from node 0000000000000003"));
+        assert!(said(caller, NodeId(3)).unwrap_err().contains("for node 0000000000000003"));
     }
 
     #[test]
@@ -132,7 +124,7 @@ mod tests {
             is_draining: false,
             body,
         };
-        assert!(named(envelope.clone(), &name("node-4")).is_ok());
-        assert!(named(envelope, &name("node-5")).unwrap_err().contains("calls itself node-4"));
+        assert!(check_name(&envelope, &name("node-4")).is_ok());
+        assert!(check_name(&envelope, &name("node-5")).unwrap_err().contains("calls itself node-4"));
     }
 }

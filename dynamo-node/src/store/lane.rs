@@ -101,6 +101,7 @@ impl Lane {
         match task {
             Task::Run(ticket, op) => {
                 let (durability, partition, makes_room) = (op.durability, op.partition, op.kind.makes_room());
+                let tells_losses_only = matches!(op.kind, OpKind::MergeEncoded { .. });
                 self.change(ticket, durability, |view, minters| {
                     let (effected, changes) = match admit(op, view)? {
                         Admitted::Op(op) => run(op, view, minters)?,
@@ -112,7 +113,8 @@ impl Lane {
                         minters.remove(&partition);
                         return Err(StoreFailure::Full(reason));
                     }
-                    Ok((Some(Outcome::Lane(effected)), changes))
+                    let is_told = !tells_losses_only || effected.losses != Losses::default();
+                    Ok((is_told.then_some(Outcome::Lane(effected)), changes))
                 });
             }
             Task::Sweep(ticket, step) => self.change(ticket, synced, |view, minters| {
@@ -264,9 +266,7 @@ fn admit(mut op: LaneOp, view: &LaneView<'_>) -> Result<Admitted, StoreFailure> 
             inner.tally.marks_skipped.fetch_add(1, Relaxed);
             let stamped = view.epoch(op.partition).raised;
             let record = view.object(&op.row)?;
-            let losses = Losses::default();
-            let effected = Effected { record, minted: None, forgot: false, losses, stamped, removed: false };
-            Ok(Admitted::Skipped(effected))
+            Ok(Admitted::Skipped(Effected { stamped, ..Effected::holding(record) }))
         }
         OpKind::Coordinate { absent, .. } => {
             inner.tally.marks_skipped.fetch_add(absent.len() as u64, Relaxed);

@@ -26,6 +26,7 @@ use fjall::Slice;
 use shared::id::{BucketId, NodeId};
 use shared::key::Key;
 use shared::token::PartitionId;
+use smallvec::SmallVec;
 
 /// A keyspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,11 +69,22 @@ pub(super) fn row_key(row: &Row) -> Vec<u8> {
 
 /// The same as the engine keeps it, without a copy in between.
 pub(super) fn row_slice(row: &Row) -> Slice {
+    ByteView::fused(&front(row), row.key().as_bytes()).into()
+}
+
+/// The same for a read: a short one takes no allocation.
+pub(super) fn sought_key(row: &Row) -> SmallVec<[u8; 128]> {
+    let mut key = SmallVec::from_slice(&front(row));
+    key.extend_from_slice(row.key().as_bytes());
+    key
+}
+
+fn front(row: &Row) -> [u8; 24] {
     let mut front = [0; 24];
     let (token, bucket) = front.split_at_mut(16);
     token.copy_from_slice(&row.token().0.to_be_bytes());
     bucket.copy_from_slice(&row.bucket().0.to_be_bytes());
-    ByteView::fused(&front, row.key().as_bytes()).into()
+    front
 }
 
 /// The key of a hint.

@@ -37,26 +37,15 @@ pub(super) struct LaidHint {
     pub(super) bytes: u64,
 }
 
-/// A row that an operation wrote.
-#[derive(Debug, Clone)]
-pub(super) enum Touched {
-    Object(Row),
-    Hint(NodeId, Row),
-    Conflict(Row),
-    Garbage(Row),
-    QuarantineEntry(Row),
-}
-
 impl Overlay {
-    /// Drops a row if it was committed as it is here: nothing later than this generation has written it.
-    pub(super) fn settle(&mut self, touched: Touched, generation: u64) {
-        match touched {
-            Touched::Object(row) => self.objects.settle(&row, generation),
-            Touched::Hint(owner, row) => self.hints.settle(&(owner, row), generation),
-            Touched::Conflict(row) => self.conflicts.settle(&row, generation),
-            Touched::Garbage(row) => self.garbage.settle(&row, generation),
-            Touched::QuarantineEntry(row) => self.quarantined.settle(&row, generation),
-        }
+    /// Drops the rows that were committed as they are here: nothing later than this generation has written them.
+    pub(super) fn settle(&mut self, generation: u64) {
+        let Self { objects, hints, conflicts, garbage, quarantined } = self;
+        objects.settle(generation);
+        hints.settle(generation);
+        conflicts.settle(generation);
+        garbage.settle(generation);
+        quarantined.settle(generation);
     }
 
     #[cfg(test)]
@@ -127,9 +116,13 @@ impl<K: Ord, V: Clone> Layer<K, V> {
         self.0.range((from, Bound::Unbounded)).map(|(key, (_, last))| (key, last))
     }
 
-    fn settle(&mut self, key: &K, generation: u64) {
-        if self.0.get(key).is_some_and(|(written, _)| *written <= generation) {
-            self.0.remove(key);
+    fn settle(&mut self, generation: u64) {
+        let is_later = |(written, _): &(u64, Last<V>)| *written > generation;
+        // Mostly all go, and then the tree need not be kept in balance.
+        if self.0.values().any(is_later) {
+            self.0.retain(|_, row| is_later(row));
+        } else {
+            self.0.clear();
         }
     }
 }

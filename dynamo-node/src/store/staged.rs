@@ -12,7 +12,7 @@ use shared::wire::protocol::encode_plain;
 use super::Inner;
 use super::form;
 use super::layout::{self, Space};
-use super::overlay::{LaidHint, LaidObject, Last, Overlay, Touched};
+use super::overlay::{LaidHint, LaidObject, Last, Overlay};
 use super::sizes::Growth;
 use super::tally::count;
 use super::view::Met;
@@ -25,8 +25,6 @@ pub(super) struct Staged {
     pub(super) generation: u64,
     pub(super) waiting: Vec<(Ticket, Durability)>,
     pub(super) rows: Vec<((Space, Slice), Option<Slice>)>,
-    /// What is to be dropped from the overlay once it is committed.
-    pub(super) touched: Vec<Touched>,
     /// What leaves have become.
     pub(super) leaves: Vec<(u32, u128)>,
     /// How the sizes change.
@@ -48,14 +46,12 @@ impl Inner {
         let overlay = || overlay.write().unwrap_or_else(PoisonError::into_inner);
         let generation = staged.generation;
         match change {
-            Change::Object { row, record, canonical, hash, replaces } => {
-                let bytes = canonical.len() as u64;
+            Change::Object { row, record, encoded, replaces } => {
+                let (hash, bytes) = (encoded.hash(), encoded.bytes().len() as u64);
                 let replaces = self.mended_bytes(&row, met).or(replaces);
                 staged.grow(self, Growth::of(row.token(), replaces, Some(bytes)));
-                staged
-                    .rows
-                    .push(((Space::Objects, layout::row_slice(&row)), Some(form::hashed(hash, &canonical))));
-                staged.touched.push(Touched::Object(row.clone()));
+                let value = form::hashed(hash, encoded.bytes());
+                staged.rows.push(((Space::Objects, layout::row_slice(&row)), Some(value)));
                 let object = LaidObject { record, hash, bytes };
                 if let Some(recent) = self.recent(&row) {
                     recent.put(&row, Some(&object));
@@ -67,7 +63,6 @@ impl Inner {
                 self.tally.removed_bytes.fetch_add(bytes, Relaxed);
                 staged.grow(self, Growth::of(row.token(), Some(bytes), None));
                 staged.put(Space::Objects, layout::row_key(&row), None);
-                staged.touched.push(Touched::Object(row.clone()));
                 self.forget_recent(&row);
                 overlay().objects.put(generation, row, Last::Gone);
             }
@@ -79,13 +74,11 @@ impl Inner {
                 count(&self.tally.conflicts, self.is_conflict(&row, met), note.is_some());
                 let key = layout::conflict_key(&row);
                 staged.put(Space::Index, key, note.map(|note| encode_plain(&note).to_vec()));
-                staged.touched.push(Touched::Conflict(row.clone()));
                 overlay().conflicts.put(generation, row, Last::new(note));
             }
             Change::Garbage { row, garbage } => {
                 let key = layout::garbage_key(&row);
                 staged.put(Space::Index, key, garbage.map(|garbage| encode_plain(&garbage).to_vec()));
-                staged.touched.push(Touched::Garbage(row.clone()));
                 overlay().garbage.put(generation, row, Last::new(garbage));
             }
             Change::Epoch { partition, epoch } => {
@@ -100,7 +93,6 @@ impl Inner {
                     layout::quarantine_key(&row),
                     entry.as_ref().map(form::encode_quarantined),
                 );
-                staged.touched.push(Touched::QuarantineEntry(row.clone()));
                 overlay().quarantined.put(generation, row, Last::new(entry));
             }
             Change::Hint { owner, row, body, existed } => {
@@ -109,7 +101,6 @@ impl Inner {
                 let length = bytes.as_ref().map(|bytes| bytes.len() as u64);
                 self.tally.hint(owner, before, length);
                 staged.put(Space::Hints, layout::hint_key(owner, &row), bytes);
-                staged.touched.push(Touched::Hint(owner, row.clone()));
                 let hint = body.zip(length).map(|(body, bytes)| LaidHint { body, bytes });
                 overlay().hints.put(generation, (owner, row), Last::new(hint));
             }

@@ -92,7 +92,7 @@ impl Inner {
             Some(Err(missed)) => Some(missed),
             None => None,
         };
-        let Some(bytes) = self.committed(Space::Objects, &layout::row_slice(row))? else { return Ok(None) };
+        let Some(bytes) = self.committed(Space::Objects, &layout::sought_key(row))? else { return Ok(None) };
         let (record, hash) = (form::decode_record(&bytes)?, form::decode_hash(&bytes)?);
         let object = LaidObject { record, hash, bytes: form::record_bytes(bytes.len()) };
         if let Some((recent, missed)) = recent.zip(missed) {
@@ -287,7 +287,7 @@ impl StoreView for LaneView<'_> {
         if let Some(last) = self.inner.laid_object(row) {
             return Ok(last.into_option().map(|object| object.hash));
         }
-        let committed = self.inner.committed(Space::Objects, &layout::row_slice(row))?;
+        let committed = self.inner.committed(Space::Objects, &layout::sought_key(row))?;
         // As in a listing, a row without a hash is counted and left out.
         Ok(committed
             .and_then(|bytes| form::decode_hash(&bytes).map_err(|damaged| self.damaged(row, &damaged)).ok()))

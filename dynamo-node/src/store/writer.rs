@@ -8,7 +8,6 @@
 //! It does not retry: a batch that could not be written may be half in the journal, and what is synced after a failed
 //! sync is anybody's guess. The process has to leave and to read what is there.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::sync::{Arc, PoisonError};
@@ -27,9 +26,9 @@ use super::completion::Completion;
 use super::engine::Rows;
 use super::form;
 use super::layout::{self, Space};
-use super::overlay::Touched;
 use super::sizes::Growths;
 use super::staged::Staged;
+use super::tree::RUNS as LANES_MAX;
 
 /// Most operations in a batch: at some microseconds each, more would only make the first of them wait.
 const BATCH_OPS_MAX: usize = 1_024;
@@ -84,20 +83,13 @@ struct Batch {
     rows: Rows,
     bytes: usize,
     waiting: Vec<(Ticket, Durability)>,
-    settled: BTreeMap<usize, Settled>,
+    /// Of each lane the last one in the batch; zero: none.
+    generations: [u64; LANES_MAX],
     leaves: Vec<(u32, u128)>,
     growths: Growths,
     ends_sweep: bool,
     /// What it takes to read all of it.
     protocol: Protocol,
-}
-
-/// What a batch leaves in a lane's overlay.
-#[derive(Default)]
-struct Settled {
-    /// The last one in the batch.
-    generation: u64,
-    touched: Vec<Touched>,
 }
 
 impl Writer {
@@ -196,7 +188,7 @@ impl Writer {
             self.sync()?;
         }
         self.tell(batch.waiting);
-        self.settle(batch.settled);
+        self.settle(batch.generations);
         self.inner.tally.unwritten.fetch_sub(jobs, Relaxed);
         if batch.ends_sweep {
             self.inner.wants_seal.store(true, Relaxed);
@@ -245,13 +237,10 @@ impl Writer {
     }
 
     /// Drops from the overlays what the database has now.
-    fn settle(&self, settled: BTreeMap<usize, Settled>) {
-        for (lane, Settled { generation, touched }) in settled {
-            let Some(overlay) = self.inner.overlays.get(lane) else { continue };
-            let mut overlay = overlay.write().unwrap_or_else(PoisonError::into_inner);
-            for touched in touched {
-                overlay.settle(touched, generation);
-            }
+    fn settle(&self, generations: [u64; LANES_MAX]) {
+        for (overlay, generation) in self.inner.overlays.iter().zip(generations).filter(|(_, last)| *last > 0)
+        {
+            overlay.write().unwrap_or_else(PoisonError::into_inner).settle(generation);
         }
     }
 
@@ -277,15 +266,13 @@ impl Batch {
     fn add(&mut self, job: Job, boot: Boot) {
         match job {
             Job::Write(staged) => {
-                let Staged { lane, generation, waiting, rows, touched, leaves, growths, ends_sweep } = staged;
+                let Staged { lane, generation, waiting, rows, leaves, growths, ends_sweep } = staged;
                 let length = |value: &Option<Slice>| value.as_ref().map_or(0, |value| value.len());
                 self.bytes += rows.iter().map(|((_, key), value)| key.len() + length(value)).sum::<usize>();
                 // The last one wins: a lane's jobs come in its order, and a key belongs to one lane.
                 self.rows.extend(rows);
                 self.waiting.extend(waiting);
-                let settled = self.settled.entry(lane).or_default();
-                settled.generation = generation.max(settled.generation);
-                settled.touched.extend(touched);
+                self.generations.get_mut(lane).into_iter().for_each(|last| *last = generation);
                 self.leaves.extend(leaves);
                 growths.into_iter().for_each(|growth| self.growths.add(growth));
                 self.ends_sweep |= ends_sweep;

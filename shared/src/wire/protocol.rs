@@ -270,12 +270,21 @@ pub fn decode_from<T: DeserializeOwned>(
     what: &'static str,
     bytes: &[u8],
 ) -> Result<T, NotAMessage> {
-    let _before = speak(protocol);
-    match postcard::take_from_bytes(bytes) {
-        Ok((message, [])) => Ok(message),
-        Ok((_, rest)) => Err(NotAMessage::Trailing { what, bytes: rest.len() }),
-        Err(error) => Err(NotAMessage::Malformed { what, reason: error.to_string() }),
+    match decode_first(protocol, what, bytes)? {
+        (message, []) => Ok(message),
+        (_, rest) => Err(NotAMessage::Trailing { what, bytes: rest.len() }),
     }
+}
+
+/// The message that the bytes begin with, and what follows it.
+pub fn decode_first<'bytes, T: DeserializeOwned>(
+    protocol: Protocol,
+    what: &'static str,
+    bytes: &'bytes [u8],
+) -> Result<(T, &'bytes [u8]), NotAMessage> {
+    let _before = speak(protocol);
+    postcard::take_from_bytes(bytes)
+        .map_err(|error| NotAMessage::Malformed { what, reason: error.to_string() })
 }
 
 /// Notes that a protocol is needed; an error of the serializer if it is not spoken.

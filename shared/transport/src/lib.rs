@@ -60,6 +60,6 @@ pub use identity::{Identity, NotAnIdentity, Role};
 pub use incoming::{Incoming, Responder};
 pub use pool::Pool;
 pub use revoked::serial_in_certificate;
-pub use settings::{Clock, Settings};
+pub use settings::{Clock, QUICK_PAYLOAD_BYTES_MAX, Settings};
 pub use tells::Tells;
 pub use turned_away::TurnedAway;

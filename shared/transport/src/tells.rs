@@ -11,6 +11,8 @@ use crate::stream::BATCH_BYTES;
 pub struct Tells {
     frames: Vec<u8>,
     count: u64,
+    /// Where the last frame begins.
+    last: usize,
 }
 
 impl Tells {
@@ -28,13 +30,32 @@ impl Tells {
             self.frames.extend_from_slice(&whole.slice(..start));
             return Ok(Some(whole.slice(start + HEADER_BYTES..)));
         }
-        let header = self.frames.get_mut(start..start + HEADER_BYTES).expect("it was put there");
-        header.copy_from_slice(&frame::header(Kind::Tell, 0, payload_bytes));
-        self.count += 1;
+        self.last = start;
+        self.close_last();
         Ok(None)
     }
 
-    /// How many there are.
+    /// Adds a message to the payload of the last frame. `false`: there is none, it would get too long, or `encode` failed; nothing
+    /// was added.
+    pub fn extend_last<E>(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> bool {
+        let (end, end_max) = (self.frames.len(), self.last + HEADER_BYTES + QUICK_PAYLOAD_BYTES_MAX);
+        let fits = self.count > 0 && encode(&mut self.frames).is_ok() && self.frames.len() <= end_max;
+        if fits {
+            self.close_last();
+        } else {
+            self.frames.truncate(end);
+        }
+        fits
+    }
+
+    fn close_last(&mut self) {
+        let payload_bytes = self.frames.len() - self.last - HEADER_BYTES;
+        let header = self.frames.get_mut(self.last..self.last + HEADER_BYTES).expect("it was put there");
+        header.copy_from_slice(&frame::header(Kind::Tell, 0, payload_bytes));
+        self.count += 1;
+    }
+
+    /// How many messages there are.
     pub fn count(&self) -> u64 {
         self.count
     }
@@ -50,7 +71,8 @@ impl Tells {
         self.count = 0;
     }
 
-    pub(crate) fn frames(&self) -> &[u8] {
+    /// The frames, as they go on the stream.
+    pub fn frames(&self) -> &[u8] {
         &self.frames
     }
 }

@@ -11,6 +11,7 @@ use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::Protocol;
 use shared::wire::client::{self, Answer, Written};
+use smallvec::SmallVec;
 
 use super::intake::{Named, bounds, check_length, write_of};
 use super::settings::{Own, Settings};
@@ -22,9 +23,9 @@ use super::{Charge, Event, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
-use crate::message::{Body, Replicate};
+use crate::message::{Body, Replicate, ReplicateEncoded};
 use crate::pending::{HandoffStep, Pending};
-use crate::record::{Record, Write};
+use crate::record::{Encoded, Record, Write};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
 use crate::state::ClusterState;
@@ -236,7 +237,10 @@ impl Put {
             self.spread.covered().for_each(|owner| self.log.hinted(cx.now, owner));
         }
         self.record = Some(record);
-        self.send(cx, op, self.spread.targets().collect());
+        // Release 0.1 takes no record in this form.
+        let encoded = effected.encoded.filter(|_| view.state().protocol > Protocol::FIRST);
+        let targets: SmallVec<[Target; 4]> = self.spread.targets().collect();
+        targets.into_iter().for_each(|target| self.send_to(cx, op, target, encoded.as_ref()));
     }
 
     /// What is held here now, read in this node's present epoch. If it does not know the write, the write was replaced and reaped; or
@@ -260,21 +264,23 @@ impl Put {
     }
 
     fn send(&mut self, cx: &mut Context<'_>, op: OpId, targets: Vec<Target>) {
-        let Some(record) = &self.record else { return };
-        for target in targets.into_iter().filter(|target| target.node != cx.me.node) {
-            let replicate = Replicate {
-                op,
-                row: self.row.clone(),
-                epoch: self.spread.list.epoch,
-                record: Arc::clone(record),
-                stands_in_for: target.stands_in_for,
-                durability: self.settings.durability,
-                refills: false,
-                stamped: self.stamped,
-            };
-            self.log.asked(cx.now, target.node, target.stands_in_for);
-            cx.send(target.node, Body::Replicate(replicate));
-        }
+        targets.into_iter().for_each(|target| self.send_to(cx, op, target, None));
+    }
+
+    /// `encoded` is the record as it was stored here, which spares an owner encoding and hashing it.
+    fn send_to(&mut self, cx: &mut Context<'_>, op: OpId, target: Target, encoded: Option<&Encoded>) {
+        let Target { node, stands_in_for } = target;
+        let Some(record) = self.record.as_ref().filter(|_| node != cx.me.node) else { return };
+        let (row, epoch) = (self.row.clone(), self.spread.list.epoch);
+        let (durability, stamped) = (self.settings.durability, self.stamped);
+        let body = if let Some(encoded) = encoded.filter(|_| stands_in_for.is_none()).cloned() {
+            Body::ReplicateEncoded(ReplicateEncoded { op, row, epoch, encoded, durability, stamped })
+        } else {
+            let (record, refills) = (Arc::clone(record), false);
+            Body::Replicate(Replicate { op, row, epoch, record, stands_in_for, durability, refills, stamped })
+        };
+        self.log.asked(cx.now, node, stands_in_for);
+        cx.send(node, body);
     }
 
     /// Somebody has it, at some level; what is below the level that was asked for does not count (rule P11).

@@ -236,6 +236,7 @@ impl Turn<'_> {
 fn hear(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
     match body {
         Body::Replicate(asked) => replica::take(cx, view, from, asked),
+        Body::ReplicateEncoded(asked) => replica::take_encoded(cx, view, from, asked),
         Body::Read { op, row, epoch, known } => {
             replica::read(cx, view, from, replica::Asked { op, row, epoch, known });
         }

@@ -7,6 +7,7 @@
 //! written under is stamped in it (rule P5), so that a changed setting never re-judges what was written before.
 
 mod conflict;
+mod encoded;
 mod garbage;
 mod merge;
 mod mint;
@@ -27,6 +28,7 @@ use crate::time::Timestamp;
 use crate::version::context::Past;
 use crate::version::{Dot, Stamp, VectorClock};
 
+pub use encoded::Encoded;
 pub use garbage::{Garbage, SPARE_ENTRIES_MAX};
 pub use merge::Losses;
 pub use mint::{Bounds, Minted, Overgrown, Write};

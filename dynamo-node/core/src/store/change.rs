@@ -3,14 +3,13 @@
 use std::sync::{Arc, LazyLock};
 
 use blake3::hazmat::{ContextKey, HasherExt, hash_derive_key_context};
-use bytes::Bytes;
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
 use super::types::{QuarantineEntry, ReapEpoch};
 use super::view::HintBody;
-use crate::record::{Garbage, Record, RecordHash};
+use crate::record::{Encoded, Garbage, Record, RecordHash};
 use crate::row::Row;
 
 /// log2 of how many Merkle leaves the ring is cut into, for every Q alike (rule P15): 2^18 leaves are 4 MiB of sums,
@@ -52,10 +51,8 @@ pub enum Change {
         row: Row,
         /// The whole new record.
         record: Arc<Record>,
-        /// Its canonical encoding.
-        canonical: Bytes,
-        /// The hash of that.
-        hash: RecordHash,
+        /// The same as it is stored.
+        encoded: Encoded,
         /// How many bytes the record had that was there before ([`Stored::bytes`](super::view::Stored)); `None`: there
         /// was none.
         replaces: Option<u64>,

@@ -14,7 +14,7 @@ pub use super::removal::mend_leaf;
 use super::removal::{drop_object, reap, sum_of_leaf};
 use super::types::{StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, joined, with_hints};
-use crate::record::{Bounds, Losses, Minted, Overgrown, Record, RecordHash, Write};
+use crate::record::{Bounds, Encoded, Losses, Minted, Overgrown, Record, RecordHash, Write};
 use crate::row::Row;
 use crate::version::actor::Minter;
 use crate::version::{Actor, Dot};
@@ -55,6 +55,15 @@ pub enum OpKind {
     Merge {
         /// What another node holds.
         record: Arc<Record>,
+        /// The reap epoch before it was read there.
+        stamped: u64,
+    },
+    /// The same for a record as its coordinator stored it. Where it becomes the object, these very bytes are stored.
+    ///
+    /// Only its losses are of interest, so a store need not tell `Applied` if there are none.
+    MergeEncoded {
+        /// What the coordinator holds.
+        encoded: Encoded,
         /// The reap epoch before it was read there.
         stamped: u64,
     },
@@ -119,6 +128,7 @@ impl OpKind {
             Self::Merge { record, .. }
             | Self::Refill { record, .. }
             | Self::Keep { body: HintBody::Full(record), .. } => record.value_bytes(),
+            Self::MergeEncoded { encoded, .. } => encoded.bytes().len(),
             _ => 0,
         }
     }
@@ -161,6 +171,8 @@ pub struct Effected {
     pub record: Option<Arc<Record>>,
     /// The dot that a [`OpKind::Coordinate`] minted; `None`: the request was known, nothing was minted.
     pub minted: Option<Dot>,
+    /// `record` as a [`OpKind::Coordinate`] stored it, if it changed the object.
+    pub encoded: Option<Encoded>,
     /// Whether a [`OpKind::ForgetIf`] or [`OpKind::ForgetUnreadable`] forgot.
     pub forgot: bool,
     /// What the change cost.
@@ -172,8 +184,10 @@ pub struct Effected {
 }
 
 impl Effected {
-    pub(super) fn holding(record: Option<Arc<Record>>) -> Self {
-        Self { record, minted: None, forgot: false, losses: Losses::default(), stamped: 0, removed: false }
+    /// Nothing was done to what is held.
+    pub fn holding(record: Option<Arc<Record>>) -> Self {
+        let losses = Losses::default();
+        Self { record, minted: None, encoded: None, forgot: false, losses, stamped: 0, removed: false }
     }
 }
 
@@ -208,7 +222,12 @@ fn run_kind<S: StoreView + ?Sized>(op: LaneOp, store: &S, minters: &mut Minters)
         }
         OpKind::Merge { record, stamped } => {
             let raised = admit(store, place(true), stamped)?;
-            with(raised, merge(store, store.object(&row)?.as_ref(), &row, &record))
+            with(raised, merge(store, store.object(&row)?.as_ref(), &row, &record, None))
+        }
+        OpKind::MergeEncoded { encoded, stamped } => {
+            let raised = admit(store, place(true), stamped)?;
+            let record = Arc::new(encoded.decode().map_err(|error| unfit(&row, &error))?);
+            with(raised, merge(store, store.object(&row)?.as_ref(), &row, &record, Some(encoded)))
         }
         OpKind::Refill { record, stamped } => {
             let raised = admit(store, place(true), stamped)?;
@@ -267,8 +286,12 @@ fn coordinate<S: StoreView + ?Sized>(
     })?;
     let mut changes = Vec::new();
     minters.insert(partition, minter);
+    let mut encoded = None;
     if as_owner {
-        put_object(store, row, object.as_ref(), &record, &mut changes)?;
+        put_object(store, row, object.as_ref(), &record, None, &mut changes)?;
+        if let Some(Change::Object { encoded: stored, .. }) = changes.last() {
+            encoded = Some(stored.clone());
+        }
         for owner in absent {
             put_hint(store, row, owner, HintBody::Mark, &mut changes)?;
         }
@@ -279,14 +302,16 @@ fn coordinate<S: StoreView + ?Sized>(
         Minted::Fresh { dot, losses } => (Some(dot), losses),
         Minted::Duplicate => (None, Losses::default()),
     };
-    Ok((Effected { minted, losses, ..Effected::holding(Some(record)) }, changes))
+    Ok((Effected { minted, encoded, losses, ..Effected::holding(Some(record)) }, changes))
 }
 
+/// `encoded` is that of `record`.
 fn merge<S: StoreView + ?Sized>(
     store: &S,
     before: Option<&Arc<Record>>,
     row: &Row,
     record: &Arc<Record>,
+    encoded: Option<Encoded>,
 ) -> Done {
     let mut losses = Losses::default();
     let object = match before {
@@ -299,7 +324,7 @@ fn merge<S: StoreView + ?Sized>(
         }
     };
     let mut changes = Vec::new();
-    put_object(store, row, before, &object, &mut changes)?;
+    put_object(store, row, before, &object, encoded.filter(|_| object == *record), &mut changes)?;
     Ok((Effected { losses, ..Effected::holding(Some(object)) }, changes))
 }
 
@@ -311,11 +336,11 @@ fn refill<S: StoreView + ?Sized>(
     record: &Arc<Record>,
 ) -> Done {
     if let Ok(before) = store.object(row) {
-        return merge(store, before.as_ref(), row, record);
+        return merge(store, before.as_ref(), row, record, None);
     }
     // A record is set aside: the partition's next write is minted by another actor (rule P1).
     minters.remove(&partition);
-    let (effected, mut changes) = merge(store, None, row, record)?;
+    let (effected, mut changes) = merge(store, None, row, record, None)?;
     for change in &mut changes {
         if let Change::Leaf { leaf, delta } = change {
             // The row's own share is not known any more: the leaf is built anew on those of the others.
@@ -417,25 +442,25 @@ fn forget_unreadable<S: StoreView + ?Sized>(
     (Effected { forgot: true, ..Effected::holding(None) }, vec![forget])
 }
 
-/// Writes an object with its leaf and its place in the conflict index, unless it is what is there.
+/// Writes an object with its leaf and its place in the conflict index, unless it is what is there. The object is the last change.
 pub(super) fn put_object<S: StoreView + ?Sized>(
     store: &S,
     row: &Row,
     before: Option<&Arc<Record>>,
     record: &Arc<Record>,
+    encoded: Option<Encoded>,
     changes: &mut Vec<Change>,
 ) -> Result<(), StoreFailure> {
     if let Some(broken) = record.broken_invariant() {
-        return Err(StoreFailure::Damaged(format!("the record of {row:?} must not be stored: {broken}")));
+        return Err(unfit(row, &broken));
     }
     if before == Some(record) {
         return Ok(());
     }
-    let canonical = record.to_canonical_bytes();
-    let hash = RecordHash::of_bytes(&canonical);
+    let encoded = encoded.unwrap_or_else(|| Encoded::of(record));
     let old = before.map(|before| store.fingerprint(row, before));
     let old_share = old.map_or(0, |(old, _)| leaf_share(row, old));
-    let delta = leaf_share(row, hash).wrapping_sub(old_share);
+    let delta = leaf_share(row, encoded.hash()).wrapping_sub(old_share);
     changes.push(Change::Leaf { leaf: leaf_of(row.token()), delta });
     let note = record.conflict();
     if before.and_then(|before| before.conflict()) != note {
@@ -448,11 +473,14 @@ pub(super) fn put_object<S: StoreView + ?Sized>(
     changes.push(Change::Object {
         row: row.clone(),
         record: Arc::clone(record),
-        canonical,
-        hash,
+        encoded,
         replaces: old.map(|(_, bytes)| bytes),
     });
     Ok(())
+}
+
+fn unfit(row: &Row, why: &dyn std::fmt::Display) -> StoreFailure {
+    StoreFailure::Damaged(format!("the record of {row:?} must not be stored: {why}"))
 }
 
 /// Writes a hint unless it is what is there.

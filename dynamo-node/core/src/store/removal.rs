@@ -51,7 +51,7 @@ fn trim<S: StoreView + ?Sized>(
     changes: &mut Vec<Change>,
 ) -> Result<Arc<Record>, StoreFailure> {
     let trimmed = Arc::new(trimmed);
-    put_object(store, row, Some(before), &trimmed, changes)?;
+    put_object(store, row, Some(before), &trimmed, None, changes)?;
     Ok(trimmed)
 }
 

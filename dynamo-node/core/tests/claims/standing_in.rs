@@ -36,7 +36,7 @@ fn an_owner_and_who_stands_in_for_it_count_once() {
     fixture.pass(500);
     // The slow one's answer comes at last.
     let asked = fixture.heard.iter().find_map(|envelope| match &envelope.body {
-        Body::Replicate(asked) if envelope.to == NodeId(slow) => Some(asked.op),
+        Body::ReplicateEncoded(asked) if envelope.to == NodeId(slow) => Some(asked.op),
         _ => None,
     });
     fixture.heal();

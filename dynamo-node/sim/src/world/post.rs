@@ -1,6 +1,6 @@
 //! Post: a message on its way: through the codec, over a link, by the rules of the network.
 
-use dynamo_core::message::{Body, Compare, Envelope, Held};
+use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, ReplicateEncoded};
 use dynamo_core::store::Ticket;
 use shared::wire::protocol::encode_for;
 
@@ -17,7 +17,7 @@ const FORWARD_MAX_US: u64 = 300_000;
 /// How many records a message carries.
 fn records(body: &Body) -> u64 {
     match body {
-        Body::Replicate(_) | Body::Holding { held: Held::Record(_), .. } => 1,
+        Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Holding { held: Held::Record(_), .. } => 1,
         Body::Compare(Compare::Records { records, .. }) => records.len() as u64,
         _ => 0,
     }
@@ -96,10 +96,10 @@ impl World {
     pub(super) fn mutate(&mut self, from: usize, envelope: &mut Envelope) {
         let Some(mutant) = self.mutant else { return };
         if mutant == Mutant::HintForgottenWhenSent
-            && let Body::Replicate(replicate) = &envelope.body
-            && replicate.stands_in_for.is_none()
+            && let Body::Replicate(Replicate { row, stands_in_for: None, .. })
+            | Body::ReplicateEncoded(ReplicateEncoded { row, .. }) = &envelope.body
         {
-            let (owner, row) = (envelope.to, replicate.row.clone());
+            let (owner, row) = (envelope.to, row.clone());
             let disk = &mut self.machine_mut(from).disk;
             let hint = disk.live.hinted(owner, &row);
             disk.live.forget_hint(owner, &row);

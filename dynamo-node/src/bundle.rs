@@ -1,0 +1,165 @@
+//! Bundle: what one turn says to one node, in one frame.
+//!
+//! A bundle is an envelope, followed by further bodies that have the same ends. Under protocol 1 none follow.
+
+use bytes::Bytes;
+use dynamo_core::message::{Body, Envelope};
+use dynamo_core::state::Edition;
+use dynamo_transport::Tells;
+use shared::id::{Boot, NodeId};
+use shared::wire::protocol::{TooOld, decode_first, encode_onto};
+use shared::wire::{NotAMessage, Protocol};
+
+/// A body may take one byte here and hundreds in memory, so their number is limited as well as their length.
+const BODIES_MAX: usize = 64;
+
+/// An envelope without its body.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Head {
+    from: NodeId,
+    boot: Boot,
+    to: NodeId,
+    edition: Option<Edition>,
+    is_draining: bool,
+}
+
+/// Bundles for one node, framed.
+#[derive(Debug, Default)]
+pub(crate) struct Bundles {
+    pub(crate) tells: Tells,
+    /// Of the last bundle, and how many bodies that has.
+    last: Option<(Head, usize)>,
+}
+
+impl Bundles {
+    /// Adds an envelope. One that is too long for the quick stream is handed back, to be told by itself.
+    pub(crate) fn add(&mut self, protocol: Protocol, envelope: &Envelope) -> Result<Option<Bytes>, TooOld> {
+        let head = Head::of(envelope);
+        if let Some((last, bodies)) = &mut self.last
+            && *last == head
+            && *bodies < bodies_max(protocol)
+            && self.tells.extend_last(|frames| encode_onto(protocol, &envelope.body, frames))
+        {
+            *bodies += 1;
+            return Ok(None);
+        }
+        let long = self.tells.add(|frames| encode_onto(protocol, envelope, frames))?;
+        if long.is_none() {
+            self.last = Some((head, 1));
+        }
+        Ok(long)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.tells.count() == 0
+    }
+}
+
+/// The envelopes of a bundle. Nothing follows an error.
+pub(crate) fn read(
+    protocol: Protocol,
+    payload: &[u8],
+) -> impl Iterator<Item = Result<Envelope, NotAMessage>> {
+    const WHAT: &str = "envelope";
+    let (mut unread, mut head, mut bodies) = (Some(payload), None::<Head>, 0);
+    std::iter::from_fn(move || {
+        let bytes = unread.take()?;
+        bodies += 1;
+        let decoded = match head {
+            None => decode_first(protocol, WHAT, bytes),
+            Some(_) if bodies > bodies_max(protocol) => {
+                Err(NotAMessage::Trailing { what: WHAT, bytes: bytes.len() })
+            }
+            Some(head) => decode_first(protocol, WHAT, bytes).map(|(body, rest)| (head.with(body), rest)),
+        };
+        Some(decoded.map(|(envelope, rest)| {
+            (head, unread) = (Some(Head::of(&envelope)), Some(rest).filter(|rest| !rest.is_empty()));
+            envelope
+        }))
+    })
+}
+
+fn bodies_max(protocol: Protocol) -> usize {
+    if protocol == Protocol::FIRST { 1 } else { BODIES_MAX }
+}
+
+impl Head {
+    fn of(&Envelope { from, boot, to, edition, is_draining, body: _ }: &Envelope) -> Self {
+        Self { from, boot, to, edition, is_draining }
+    }
+
+    fn with(self, body: Body) -> Envelope {
+        let Self { from, boot, to, edition, is_draining } = self;
+        Envelope { from, boot, to, edition, is_draining, body }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use dynamo_core::ids::OpId;
+    use dynamo_transport::QUICK_PAYLOAD_BYTES_MAX;
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use shared::wire::frame::FrameDecoder;
+    use shared::wire::protocol::{decode_from, encode_for};
+
+    use super::*;
+
+    fn envelope(is_draining: bool, body: Body) -> Envelope {
+        Envelope { from: NodeId(1), boot: Boot(1), to: NodeId(2), edition: None, is_draining, body }
+    }
+
+    /// What goes on the quick stream, and what is told by itself.
+    fn payloads(protocol: Protocol, envelopes: &[Envelope]) -> (Vec<Bytes>, Vec<Bytes>) {
+        let mut bundles = Bundles::default();
+        let long = envelopes.iter().filter_map(|envelope| bundles.add(protocol, envelope).unwrap()).collect();
+        let mut decoder = FrameDecoder::new(QUICK_PAYLOAD_BYTES_MAX);
+        decoder.push(bundles.tells.frames());
+        (std::iter::from_fn(|| decoder.next_frame().unwrap()).map(|frame| frame.payload).collect(), long)
+    }
+
+    fn any_envelope() -> impl Strategy<Value = Envelope> {
+        let reason_bytes = prop_oneof![20 => 0..50_usize, 2 => Just(30_000), 1 => Just(70_000)];
+        (prop::bool::weighted(0.1), reason_bytes).prop_map(|(is_draining, bytes)| {
+            envelope(
+                is_draining,
+                Body::NotStored { op: OpId { life: 1, sequence: 1 }, reason: "x".repeat(bytes) },
+            )
+        })
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(32))]
+
+        #[test]
+        fn envelopes_arrive_as_they_were_and_short_ones_in_their_order(sent in vec(any_envelope(), 0..150)) {
+            let (quick, long) = payloads(Protocol::NEWEST, &sent);
+            let heard = quick.iter().chain(&long).flat_map(|payload| read(Protocol::NEWEST, payload));
+            let is_short = |sent: &Envelope| shared::wire::encode(sent).len() <= QUICK_PAYLOAD_BYTES_MAX;
+            let (short, long): (Vec<_>, Vec<_>) = sent.into_iter().partition(is_short);
+            prop_assert!(heard.map(Result::unwrap).eq(short.into_iter().chain(long)));
+        }
+    }
+
+    #[test]
+    fn release_0_1_gets_a_frame_for_each_envelope_and_others_one_for_many() {
+        let pings = vec![envelope(false, Body::Ping); BODIES_MAX + 1];
+        let (old, _) = payloads(Protocol::FIRST, &pings);
+        let heard = old.iter().map(|payload| decode_from(Protocol::FIRST, "envelope", payload).unwrap());
+        assert_eq!(heard.collect::<Vec<Envelope>>(), pings);
+        assert_eq!(payloads(Protocol::NEWEST, &pings).0.len(), 2);
+    }
+
+    #[test]
+    fn what_is_no_envelope_and_too_many_bodies_are_refused() {
+        let error =
+            |protocol, payload: &[u8]| read(protocol, payload).last().unwrap().unwrap_err().to_string();
+        for protocol in Protocol::all() {
+            assert!(error(protocol, b"").contains("malformed envelope"));
+            assert!(error(protocol, b"\xff\xff").contains("malformed envelope"));
+            let first = encode_for(protocol, &envelope(false, Body::Ping)).unwrap();
+            let more = encode_for(protocol, &Body::Ping).unwrap().repeat(bodies_max(protocol));
+            assert!(error(protocol, &[&first[..], &more].concat()).contains("1 bytes after its end"));
+        }
+    }
+}
