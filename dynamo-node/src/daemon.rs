@@ -382,7 +382,7 @@ fn assemble(
     getrandom::fill(&mut seed)?;
     let (clocks, mut effects) = (Clocks::new(), Effects::default());
     let own = [me.address, endpoint.local_addr()];
-    let peers = Peers::new(me.node, own, endpoint.clone(), reception.doors.done.clone(), &config.seeds);
+    let peers = Peers::new(own, endpoint.clone(), Arc::clone(reception), &config.seeds);
     let archiver = Archiver::start(Archive::new(me.node, durable.boot));
     let archiver = archiver.map_err(|error| StartError::Interrupted(error.to_string()))?;
     let monitor =

@@ -46,6 +46,8 @@ pub(crate) enum Happened {
     Unlinked(NodeId),
     /// A node has connected to this one.
     Called(NodeId),
+    /// It has begun to speak on that connection, and so means to keep it.
+    Speaks { node: NodeId, connection: Connection },
     /// At the address of a seed that node answers.
     Found { node: NodeId, address: SocketAddr },
     /// Another node says something; it was checked that it says it in its own name, and to this node.

@@ -154,6 +154,10 @@ impl Admission {
         self.requests = self.requests.saturating_add(1);
         self.requests_now = self.requests_now.saturating_add(1);
         self.always.add(took_us);
+        // Not only when the share is judged next: a second at full speed spoils the tail of many.
+        if self.share == WHOLE && self.requests >= REQUESTS_MIN {
+            self.share = FIRST.max(self.least);
+        }
         // What is left at the least share is not the job's doing. So a load that has grown does not hold a job back for good.
         if !is_disturbed && (self.job_until.is_none() || self.share == self.least) {
             self.undisturbed.add(took_us);
@@ -200,7 +204,6 @@ impl Admission {
         let takes_us = self.always.end_window();
         let share = match (takes_us, self.may_take_us()) {
             _ if self.requests < REQUESTS_MIN => WHOLE,
-            _ if self.share == WHOLE => FIRST,
             (None, _) => self.share,
             (Some(takes_us), Some(may_take_us)) if takes_us <= may_take_us => {
                 (self.share + self.share / 4 + 1).min(MOST)

@@ -227,6 +227,10 @@ impl Runtime {
                     self.peers.called(node);
                     continue;
                 }
+                Happened::Speaks { node, connection } => {
+                    self.peers.speaks(node, connection);
+                    continue;
+                }
                 Happened::Found { node, address } => {
                     self.peers.found(node, address);
                     continue;

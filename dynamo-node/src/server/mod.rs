@@ -8,7 +8,7 @@
 mod admin;
 mod client;
 mod look;
-mod peer;
+pub(crate) mod peer;
 pub(crate) mod strangers;
 
 use std::sync::Arc;

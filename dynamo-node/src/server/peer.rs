@@ -24,7 +24,19 @@ pub(super) async fn serve(connection: &Connection, reception: &Reception) {
         return;
     }
     let mut batch = Vec::new();
-    while connection.take_incoming(&mut batch).await {
+    if connection.take_incoming(&mut batch).await {
+        _ = reception.doors.done.send(Happened::Speaks { node: caller, connection: connection.clone() });
+        hear(connection, reception, caller, batch).await;
+    }
+}
+
+/// Hands in what a node says on a connection that this one has dialled, until that is over.
+pub(crate) async fn listen(connection: &Connection, reception: &Reception, node: NodeId) {
+    hear(connection, reception, node, Vec::new()).await;
+}
+
+async fn hear(connection: &Connection, reception: &Reception, caller: NodeId, mut batch: Vec<Incoming>) {
+    while !batch.is_empty() || connection.take_incoming(&mut batch).await {
         let mut envelopes = Vec::with_capacity(ENVELOPES_USUAL);
         let checked: Result<(), String> = batch.drain(..).try_for_each(|incoming| {
             match incoming {

@@ -154,6 +154,16 @@ fn a_job_begins_with_short_pages_beside_requests_and_with_whole_ones_alone() {
 }
 
 #[test]
+fn a_job_steps_back_as_soon_as_requests_come() {
+    let mut scene = Scene::new();
+    scene.ask();
+    assert_eq!((scene.admitted().len(), scene.admission.percent()), (1, 100));
+    (0..REQUESTS_MIN).for_each(|_| scene.admission.answered(1_000, true));
+    scene.ask();
+    assert_eq!((scene.admitted().len(), scene.admission.percent()), (0, 2));
+}
+
+#[test]
 fn whoever_waits_gets_a_turn_before_long() {
     let mut scene = Scene::new();
     scene.pass(30, 8_000);

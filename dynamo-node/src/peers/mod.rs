@@ -4,48 +4,48 @@
 //! An envelope that finds no link, or a full queue, is dropped and counted: losing is allowed, waiting is not. Only
 //! before the first link of a node a few are kept, so that an introduction is not followed by silence.
 //!
+//! The traffic of gets and puts between two nodes shares the connection that the one with the lower id has dialled. Then QUIC's
+//! acknowledgements travel with what is said the other way, and need no datagrams of their own.
+//!
 //! Members are dialled by the addresses of the declared state; whoever is no member by the address that it told, or by
 //! the seed at which it was found.
 //!
 //! Deliberately absent: whether a node is alive. A link says that bytes can leave; the core judges by what it hears.
 
+mod dialer;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
 
 use dynamo_core::message::Envelope;
-use dynamo_transport::{Connection, Endpoint, LinkError};
+use dynamo_transport::{Connection, Endpoint};
 use shared::id::{Boot, NodeId};
 use shared::order::InsertAll;
-use shared::wire::Plane;
+use shared::wire::Protocol;
 use shared::wire::protocol::encode_for;
-use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
 use crate::bundle::Bundles;
 use crate::config::Seed;
-use crate::inbox::Happened;
 use crate::seeds::{Reached, Seeds};
+use crate::server::Reception;
+use dialer::Dialer;
 
 /// Envelopes that are kept for a node before its first link.
 const EARLY_MAX: usize = 64;
-
-/// Longest pause between two dials of one node. Shorter than the transport's own: a member that comes back is wanted.
-const PAUSE_MAX: Duration = Duration::from_secs(1);
-
-/// A dial that is younger than this is not begun anew when the other end calls.
-const FRESH: Duration = Duration::from_millis(250);
 
 /// Every other node that can be reached, or is being tried.
 #[derive(Debug)]
 pub(crate) struct Peers {
     me: NodeId,
     endpoint: Endpoint,
-    happened: UnboundedSender<Happened>,
+    reception: Arc<Reception>,
     table: BTreeMap<NodeId, Peer>,
+    /// What nodes with lower ids have dialled and speak on. They may do so before they are known.
+    theirs: BTreeMap<NodeId, Connection>,
     dropped: AtomicU64,
     seeds: Seeds,
 }
@@ -90,14 +90,22 @@ impl Drop for Peer {
 impl Peers {
     /// Nobody is known yet but by `seeds`; `own` is where this node itself is reached.
     pub(crate) fn new(
-        me: NodeId,
         own: [SocketAddr; 2],
         endpoint: Endpoint,
-        happened: UnboundedSender<Happened>,
+        reception: Arc<Reception>,
         seeds: &[Seed],
     ) -> Self {
-        let seeds = Seeds::seek(seeds, me, own, &endpoint, &happened);
-        Self { me, endpoint, happened, table: BTreeMap::new(), dropped: AtomicU64::new(0), seeds }
+        let me = reception.node;
+        let seeds = Seeds::seek(seeds, me, own, &endpoint, &reception.doors.done);
+        Self {
+            me,
+            endpoint,
+            reception,
+            table: BTreeMap::new(),
+            theirs: BTreeMap::new(),
+            dropped: AtomicU64::new(0),
+            seeds,
+        }
     }
 
     /// Learns where a node can be reached.
@@ -170,7 +178,8 @@ impl Peers {
         for (node, Bundles { tells, .. }) in
             outbox.0.iter_mut().take_while(|(_, bundles)| !bundles.is_empty())
         {
-            if self.connection(*node).is_none_or(|connection| connection.try_tell_all(tells).is_err()) {
+            if self.shared_connection(*node).is_none_or(|connection| connection.try_tell_all(tells).is_err())
+            {
                 self.dropped.fetch_add(tells.count(), Relaxed);
             }
             tells.clear();
@@ -182,6 +191,18 @@ impl Peers {
             Link::Up(connection) => Some(connection),
             Link::Early(_) | Link::Lost => None,
         }
+    }
+
+    /// The connection for gets and puts. Theirs has to lead where ours does: a clone of the node may have called, too.
+    fn shared_connection(&self, node: NodeId) -> Option<&Connection> {
+        let ours = self.connection(node)?;
+        let end = |connection: &Connection| (connection.remote_addr(), connection.protocol());
+        Some(
+            self.theirs
+                .get(&node)
+                .filter(|theirs| end(theirs) == end(ours) && theirs.is_open())
+                .unwrap_or(ours),
+        )
     }
 
     /// The nodes to which a link stands.
@@ -231,6 +252,14 @@ impl Peers {
         }
     }
 
+    /// A node speaks on a connection that it has dialled. Release 0.1 does not listen there.
+    pub(crate) fn speaks(&mut self, node: NodeId, connection: Connection) {
+        self.theirs.retain(|_, theirs| theirs.is_open());
+        if node < self.me && connection.protocol() > Protocol::FIRST {
+            self.theirs.insert(node, connection);
+        }
+    }
+
     /// A node has spoken. After a restart of it an old link leads to nobody; the network alone would take
     /// seconds to notice. A fresh one was made while it started, and carries the answers to its first requests.
     pub(crate) fn heard(&mut self, node: NodeId, boot: Boot) {
@@ -256,7 +285,7 @@ impl Peers {
             endpoint: self.endpoint.clone(),
             addresses,
             nudge: Arc::clone(&nudge),
-            happened: self.happened.clone(),
+            reception: Arc::clone(&self.reception),
             complained: String::new(),
         };
         let dialer = tokio::spawn(dialer.keep()).abort_handle();
@@ -279,94 +308,6 @@ impl Outbox {
     }
 }
 
-/// What dials one node.
-struct Dialer {
-    node: NodeId,
-    endpoint: Endpoint,
-    addresses: watch::Receiver<SocketAddr>,
-    nudge: Arc<Notify>,
-    happened: UnboundedSender<Happened>,
-    // The last failure that was logged: one line for each new kind of failure, not for each dial.
-    complained: String,
-}
-
-impl Dialer {
-    /// Until the node is forgotten, or the runtime is gone.
-    async fn keep(mut self) {
-        let mut failures = 0;
-        loop {
-            let address = *self.addresses.borrow_and_update();
-            let Some(dialled) = self.dial(address).await else { continue };
-            match dialled {
-                Ok(connection) => {
-                    (failures, self.complained) = (0, String::new());
-                    if !self.tend(connection).await {
-                        return;
-                    }
-                }
-                Err(error) => {
-                    self.complain(&error);
-                    let pause = self.pause(failures);
-                    failures = failures.saturating_add(1);
-                    tokio::select! {
-                        () = tokio::time::sleep(pause) => {}
-                        () = self.nudge.notified() => {}
-                        _ = self.addresses.changed() => {}
-                    }
-                }
-            }
-        }
-    }
-
-    /// One dial; `None` if there is reason to begin anew.
-    async fn dial(&mut self, address: SocketAddr) -> Option<Result<Connection, LinkError>> {
-        let begun = Instant::now();
-        let endpoint = self.endpoint.clone();
-        let dialled = dial(&endpoint, self.node, address);
-        tokio::pin!(dialled);
-        loop {
-            tokio::select! {
-                dialled = &mut dialled => return Some(dialled),
-                // A dial that began before the other end was there pauses ever longer between its packets.
-                () = self.nudge.notified() => if begun.elapsed() > FRESH { return None },
-                _ = self.addresses.changed() => return None,
-            }
-        }
-    }
-
-    /// Until the link is lost; `false` once nobody listens.
-    async fn tend(&mut self, connection: Connection) -> bool {
-        let linked = Happened::Linked { node: self.node, connection: connection.clone() };
-        if self.happened.send(linked).is_err() {
-            return false;
-        }
-        tokio::select! {
-            end = connection.closed() => tracing::info!(peer = %self.node, %end, "link lost"),
-            _ = self.addresses.changed() => connection.close("its address has changed"),
-        }
-        self.happened.send(Happened::Unlinked(self.node)).is_ok()
-    }
-
-    fn complain(&mut self, error: &LinkError) {
-        let words = error.to_string();
-        if words == self.complained {
-            return;
-        }
-        match error {
-            LinkError::Unreachable { .. } | LinkError::Closed { .. } => {
-                tracing::info!(peer = %self.node, %error, "cannot reach a node");
-            }
-            _ => tracing::warn!(peer = %self.node, %error, "no link to a node"),
-        }
-        self.complained = words;
-    }
-
-    fn pause(&self, failures: u32) -> Duration {
-        let settings = self.endpoint.settings();
-        settings.back_off_min.saturating_mul(1 << failures.min(16)).min(settings.back_off_max).min(PAUSE_MAX)
-    }
-}
-
 /// Sends over a link, in the protocol of the other end; `false` if it did not go.
 fn tell(connection: &Connection, envelope: &Envelope) -> bool {
     match encode_for(connection.protocol(), envelope) {
@@ -378,49 +319,5 @@ fn tell(connection: &Connection, envelope: &Envelope) -> bool {
     }
 }
 
-/// A connection to the node that is meant, and to no other that answers at its address.
-async fn dial(endpoint: &Endpoint, node: NodeId, address: SocketAddr) -> Result<Connection, LinkError> {
-    let connection = endpoint.dial(address, Plane::Peer).await?;
-    let found = connection.identity();
-    if found.node == Some(node) {
-        return Ok(connection);
-    }
-    let reason = format!("{found} answers there, the node {node} is meant");
-    connection.close("another node is meant");
-    Err(LinkError::WrongPeer { addr: address, reason })
-}
-
 #[cfg(test)]
-mod tests {
-    use dynamo_transport::{Authority, Clock, Credentials, Settings, Subject, Window};
-    use shared::id::ClusterId;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn a_restart_ends_a_link_unless_it_was_made_since_the_node_was_last_heard() {
-        let window = Window::days_from(Clock::system().now(), 1);
-        let authority = Authority::create(ClusterId(1), window).unwrap();
-        let [here, there] = [1, 2].map(|number| {
-            let subject =
-                Subject::Node { node: NodeId(number), name: format!("node-{number}").parse().unwrap() };
-            let issued = authority.issue(&subject, window).unwrap();
-            let (certificate, key) = (&issued.certificate_pem, &issued.key_pem);
-            let credentials =
-                Credentials::from_pem(authority.certificate_pem(), certificate, key, &Clock::system());
-            Endpoint::bind(([127, 0, 0, 1], 0).into(), &credentials.unwrap(), Settings::default()).unwrap()
-        });
-        let (other, (tell, mut happened)) = (NodeId(2), tokio::sync::mpsc::unbounded_channel());
-        let mut peers = Peers::new(NodeId(1), [here.local_addr(); 2], here, tell, &[]);
-        peers.meet(other, there.local_addr());
-        peers.heard(other, Boot(1));
-        let _accepted = there.accept().await;
-        let Some(Happened::Linked { connection, .. }) = happened.recv().await else { panic!("no link") };
-        peers.linked(other, connection.clone());
-
-        peers.heard(other, Boot(2));
-        assert!(connection.is_open());
-        peers.heard(other, Boot(3));
-        assert!(!connection.is_open());
-    }
-}
+mod tests;

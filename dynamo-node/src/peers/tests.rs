@@ -1,0 +1,115 @@
+//! The table of one node, over real connections to another.
+
+use dynamo_core::ids::ShardCount;
+use dynamo_core::message::Body;
+use dynamo_transport::{Authority, Clock, Credentials, Incoming, Settings, Subject, Window};
+use shared::id::ClusterId;
+use shared::wire::{self, Plane};
+use tempfile::TempDir;
+
+use super::*;
+use crate::audit::Audit;
+use crate::inbox::{self, Happened, Inbox};
+
+const LOWER: NodeId = NodeId(1);
+const HIGHER: NodeId = NodeId(2);
+
+/// A node that has dialled another.
+struct Pair {
+    authority: Authority,
+    peers: Peers,
+    inbox: Inbox,
+    there: Endpoint,
+    /// What the node has dialled, from here and from there.
+    ours: (Connection, Connection),
+    _dir: TempDir,
+}
+
+fn window() -> Window {
+    Window::days_from(Clock::system().now(), 1)
+}
+
+fn endpoint(authority: &Authority, node: NodeId) -> Endpoint {
+    let subject = Subject::Node { node, name: format!("node-{}", node.0).parse().unwrap() };
+    let issued = authority.issue(&subject, window()).unwrap();
+    let (certificate, key) = (&issued.certificate_pem, &issued.key_pem);
+    let credentials = Credentials::from_pem(authority.certificate_pem(), certificate, key, &Clock::system());
+    Endpoint::bind(([127, 0, 0, 1], 0).into(), &credentials.unwrap(), Settings::default()).unwrap()
+}
+
+fn ping(from: NodeId, to: NodeId) -> Envelope {
+    Envelope { from, boot: Boot(1), to, edition: None, is_draining: false, body: Body::Ping }
+}
+
+impl Pair {
+    async fn new(me: NodeId, other: NodeId) -> Self {
+        let authority = Authority::create(ClusterId(1), window()).unwrap();
+        let (here, there) = (endpoint(&authority, me), endpoint(&authority, other));
+        let dir = tempfile::tempdir().unwrap();
+        let auditor = Audit::open(dir.path(), "start").unwrap().auditor();
+        let (doors, inboxes) = inbox::doors(ShardCount::ONE);
+        let reception = Reception::new(me, "here".parse().unwrap(), doors, auditor);
+        let (mut peers, mut inbox) =
+            (Peers::new([here.local_addr(); 2], here, reception.into(), &[]), inboxes.node);
+        peers.meet(other, there.local_addr());
+        peers.heard(other, Boot(1));
+        let accepted = there.accept().await.unwrap().connection;
+        let Some(Happened::Linked { connection, .. }) = inbox.first().await else { panic!("no link") };
+        peers.linked(other, connection.clone());
+        Self { authority, peers, inbox, there, ours: (connection, accepted), _dir: dir }
+    }
+
+    /// The other node dials from an endpoint, and speaks. Returns its end.
+    async fn is_called_from(&mut self, endpoint: &Endpoint) -> Connection {
+        let here = &self.peers.endpoint;
+        let (dialled, accepted) = tokio::join!(endpoint.dial(here.local_addr(), Plane::Peer), here.accept());
+        let accepted = accepted.unwrap();
+        self.peers.speaks(accepted.identity.node.unwrap(), accepted.connection);
+        dialled.unwrap()
+    }
+
+    /// Sends as a shard does, and says whether it arrives on what the other node has dialled.
+    async fn sends_on(&self, theirs: &Connection) -> bool {
+        let (envelope, mut outbox) =
+            (ping(self.peers.me, self.there.identity().node.unwrap()), Outbox::default());
+        self.peers.gather(&envelope, &mut outbox);
+        self.peers.flush(&mut outbox);
+        tokio::select! {
+            Some(Incoming::Tell(_)) = theirs.next_incoming() => true,
+            Some(Incoming::Tell(_)) = self.ours.1.next_incoming() => false,
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_restart_ends_a_link_unless_it_was_made_since_the_node_was_last_heard() {
+    let Pair { mut peers, ours: (connection, _accepted), there: _there, .. } = Pair::new(LOWER, HIGHER).await;
+    peers.heard(HIGHER, Boot(2));
+    assert!(connection.is_open());
+    peers.heard(HIGHER, Boot(3));
+    assert!(!connection.is_open());
+}
+
+#[tokio::test]
+async fn both_send_on_what_the_lower_node_has_dialled_for_as_long_as_that_lasts() {
+    let mut lower = Pair::new(LOWER, HIGHER).await;
+    let theirs = lower.is_called_from(&lower.there.clone()).await;
+    assert!(!lower.sends_on(&theirs).await);
+    lower.ours.1.try_tell(wire::encode(&ping(HIGHER, LOWER))).unwrap();
+    assert!(matches!(lower.inbox.first().await, Some(Happened::Said(said)) if said == [ping(HIGHER, LOWER)]));
+
+    let mut higher = Pair::new(HIGHER, LOWER).await;
+    let theirs = higher.is_called_from(&higher.there.clone()).await;
+    assert!(higher.sends_on(&theirs).await);
+    theirs.close("it is done");
+    higher.peers.theirs[&LOWER].closed().await;
+    assert!(!higher.sends_on(&theirs).await);
+}
+
+#[tokio::test]
+async fn a_clone_that_calls_from_elsewhere_is_sent_nothing() {
+    let mut higher = Pair::new(HIGHER, LOWER).await;
+    let clone = endpoint(&higher.authority, LOWER);
+    let theirs = higher.is_called_from(&clone).await;
+    assert!(!higher.sends_on(&theirs).await);
+}
