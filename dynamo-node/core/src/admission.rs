@@ -15,7 +15,7 @@ use crate::effect::{Effect, Effects};
 use crate::store::{Query, StoreOp, Ticket};
 use crate::time::Instant;
 
-use latencies::Latencies;
+use latencies::{Latencies, Tail};
 use shared::order::Order;
 
 /// All of the time, in thousandths: nothing waits.
@@ -33,10 +33,10 @@ const JUDGE_EVERY_MS: u64 = 1_000;
 /// Fewer requests than this in the last seconds are no foreground, or too few to tell how slow the slowest are.
 const REQUESTS_MIN: u32 = 200;
 
-/// By how many percent the 99th percentile of the foreground may be above what it is without background work.
+/// By how many percent the percentiles of the foreground may be above what they are without background work.
 const SLOWER_PERCENT_MAX: u64 = 10;
 
-/// What is usual is the upper quartile of so many windows: one stall does not raise it.
+/// What is usual is taken from so many windows: one stall does not raise it.
 const USUAL_WINDOWS: usize = 8;
 
 /// A window with more than so many times the requests of the present one says nothing of what is usual now.
@@ -47,6 +47,9 @@ const SHARE_A_RECORD: u32 = 4;
 
 /// The shortest page. Below it, round trips cost more than records.
 const PAGE_RECORDS_MIN: u32 = 8;
+
+/// About what it takes to send, merge and sync a record, on all nodes together. That is many times what reading it takes.
+const RECORD_US: u64 = 100;
 
 /// A job counts as running for so long after a page: the page is still being sent, merged and synced, or the next one waits.
 const AFTER_PAGE_MS: u64 = 1_000;
@@ -81,7 +84,7 @@ pub(crate) struct Admission {
 #[derive(Debug)]
 struct Window {
     requests: u32,
-    p99_us: u64,
+    tail: Tail,
 }
 
 #[derive(Debug)]
@@ -138,10 +141,19 @@ impl Admission {
     pub(crate) fn ended(&mut self, now: Instant, ticket: Ticket) {
         self.under_way.remove(&ticket);
         if let Some((_, began)) = self.turn.take_if(|(turn, _)| *turn == ticket) {
-            let took_us = now.0.saturating_sub(began.0);
-            let pause_us = took_us.saturating_mul(u64::from(WHOLE - self.share)) / u64::from(self.share);
-            self.pause_until = Instant(now.0.saturating_add(pause_us));
+            self.pause_until = now;
+            self.pause_for(now, now.0.saturating_sub(began.0));
         }
+    }
+
+    /// So many records of a page are sent on or changed: the next turn waits for that work, too.
+    pub(crate) fn charge(&mut self, now: Instant, records: usize) {
+        self.pause_for(now, records as u64 * RECORD_US);
+    }
+
+    fn pause_for(&mut self, now: Instant, worked_us: u64) {
+        let pause_us = worked_us.saturating_mul(u64::from(WHOLE - self.share)) / u64::from(self.share);
+        self.pause_until = Instant(self.pause_until.max(now).0.saturating_add(pause_us));
     }
 
     /// Whether the store has background work of the node at this moment.
@@ -201,11 +213,10 @@ impl Admission {
             return;
         }
         self.judged = now;
-        let takes_us = self.always.end_window();
-        let share = match (takes_us, self.may_take_us()) {
+        let share = match (self.always.end_window(), self.longest_tail()) {
             _ if self.requests < REQUESTS_MIN => WHOLE,
             (None, _) => self.share,
-            (Some(takes_us), Some(may_take_us)) if takes_us <= may_take_us => {
+            (Some(tail), Some(longest)) if tail.p90_us <= longest.p90_us && tail.p99_us <= longest.p99_us => {
                 (self.share + self.share / 4 + 1).min(MOST)
             }
             (Some(_), _) => self.share / 2,
@@ -213,20 +224,24 @@ impl Admission {
         self.share = share.max(self.least);
         self.requests -= self.requests.div_ceil(8);
         let requests = std::mem::take(&mut self.requests_now);
-        self.usual.extend(self.undisturbed.end_window().map(|p99_us| Window { requests, p99_us }));
+        self.usual.extend(self.undisturbed.end_window().map(|tail| Window { requests, tail }));
         if self.usual.len() > USUAL_WINDOWS {
             self.usual.pop_front();
         }
     }
 
-    /// The most that the 99th percentile may be, in microseconds.
-    fn may_take_us(&self) -> Option<u64> {
+    /// How slow requests may be. The p99 of one second varies widely, so its bound is lax, and would let a job raise it by half. The p90 is
+    /// steady, and shows a job much sooner.
+    fn longest_tail(&self) -> Option<Tail> {
         let is_like_now = |window: &&Window| window.requests / HEAVIER_TIMES_MAX <= self.requests_now;
-        let mut usual_us: Vec<u64> =
-            self.usual.iter().filter(is_like_now).map(|window| window.p99_us).collect();
-        usual_us.order_by_key(|us| *us);
-        let us = usual_us.get(usual_us.len().saturating_sub(1) * 3 / 4)?;
-        Some(us + us * SLOWER_PERCENT_MAX / 100)
+        let longest_us = |percentile: fn(&Tail) -> u64, quartile: usize| {
+            let mut usual_us: Vec<u64> =
+                self.usual.iter().filter(is_like_now).map(|window| percentile(&window.tail)).collect();
+            usual_us.order_by_key(|us| *us);
+            let us = usual_us.get(usual_us.len().saturating_sub(1) * quartile / 4)?;
+            Some(us + us * SLOWER_PERCENT_MAX / 100)
+        };
+        Some(Tail { p90_us: longest_us(|tail| tail.p90_us, 2)?, p99_us: longest_us(|tail| tail.p99_us, 3)? })
     }
 }
 

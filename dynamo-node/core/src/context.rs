@@ -131,6 +131,13 @@ impl Context<'_> {
         }
     }
 
+    /// Background work sends or changes so many records that it has read.
+    pub(crate) fn charge(&mut self, records: usize) {
+        if let Background::Admitted(admission) = &mut self.background {
+            admission.charge(self.now.monotonic, records);
+        }
+    }
+
     /// Gives a read-merge-write of one row to the store.
     pub(crate) fn lane(&mut self, op: LaneOp, pending: Pending) {
         self.store(StoreOp::Lane(op), pending);

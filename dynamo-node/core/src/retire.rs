@@ -172,6 +172,7 @@ impl Retirement {
         if retired.is_empty() {
             return self.page_done(cx, view, next);
         }
+        cx.charge(retired.len());
         self.stage = RetireState::Dropping { left: retired.len(), next };
         for row in retired {
             cx.lane(view.synced(row, OpKind::Drop), Pending::Retire(RetireStep::Drop { look: self.look }));

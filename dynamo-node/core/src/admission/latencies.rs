@@ -10,6 +10,13 @@ const BUCKETS: usize = 448;
 /// Fewer than this say nothing of the slowest in a hundred.
 const COUNT_MIN: u32 = 200;
 
+/// The 90th and the 99th percentile.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Tail {
+    pub(super) p90_us: u64,
+    pub(super) p99_us: u64,
+}
+
 /// Counts by time taken, in buckets that grow with it.
 #[derive(Debug)]
 pub(super) struct Latencies {
@@ -33,21 +40,26 @@ impl Latencies {
         }
     }
 
-    /// Says how long the 99th percentile took, in microseconds, and begins anew. `None`: there are too few, and the window goes on.
-    pub(super) fn end_window(&mut self) -> Option<u64> {
+    /// Says how long the slower ones took, and begins anew. `None`: there are too few, and the window goes on.
+    pub(super) fn end_window(&mut self) -> Option<Tail> {
         if self.count < COUNT_MIN {
             return None;
         }
-        let mut slower = self.count / 100;
-        let counted = self.counts.iter().enumerate().rev();
-        let at = counted.map(|(at, &count)| (at, count)).find(|&(_, count)| {
+        let tail =
+            Tail { p90_us: self.exceeded_by(self.count / 10), p99_us: self.exceeded_by(self.count / 100) };
+        self.counts.fill(0);
+        self.count = 0;
+        Some(tail)
+    }
+
+    /// The time that at most so many took longer than.
+    fn exceeded_by(&self, mut slower: u32) -> u64 {
+        let at = self.counts.iter().rposition(|&count| {
             let is_it = count > slower;
             slower = slower.saturating_sub(count);
             is_it
         });
-        self.counts.fill(0);
-        self.count = 0;
-        at.map(|(at, _)| first_of(at))
+        at.map_or(0, first_of)
     }
 }
 
@@ -83,9 +95,9 @@ mod tests {
         (0..198).for_each(|_| latencies.add(100));
         assert_eq!(latencies.end_window(), None, "too few");
         (0..2).for_each(|_| latencies.add(50_000));
-        assert_eq!(latencies.end_window(), Some(100));
+        assert_eq!(latencies.end_window(), Some(Tail { p90_us: 100, p99_us: 100 }));
         (0..200).for_each(|number| latencies.add(if number < 3 { 50_000 } else { 100 }));
-        assert!(latencies.end_window().is_some_and(|us| us > 45_000));
+        assert!(latencies.end_window().is_some_and(|tail| tail.p90_us == 100 && tail.p99_us > 45_000));
         assert_eq!(latencies.end_window(), None);
     }
 }

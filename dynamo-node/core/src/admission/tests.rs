@@ -123,6 +123,23 @@ fn a_job_that_slows_requests_down_between_its_pages_steps_back_too() {
 }
 
 #[test]
+fn stalls_that_are_there_anyway_do_not_hide_a_job() {
+    let mut scene = Scene::new();
+    let requests = std::cell::Cell::new(0);
+    let took_us = |usual_us| {
+        requests.set(requests.get() + 1);
+        if requests.get() % 50 == 0 { 20_000 } else { usual_us }
+    };
+    for _ in 0..20_000 {
+        scene.now = scene.now.plus_ms(1);
+        scene.admission.answered(took_us(1_000), false);
+        scene.admitted();
+    }
+    scene.pass_with(60, |share, _| took_us(1_000 + u64::from(share - LEAST) * 20));
+    assert!(scene.admission.share <= 2 * LEAST, "{}", scene.admission.share);
+}
+
+#[test]
 fn a_heavy_load_that_is_over_does_not_excuse_a_job() {
     let mut scene = Scene::new();
     for _ in 0..20_000 {

@@ -12,8 +12,7 @@ use std::collections::btree_map::Entry;
 
 use crate::record::RecordHash;
 use crate::row::Row;
-use crate::store::Reaped;
-use crate::store::query::Reapable;
+use crate::store::{Reapable, Reaped};
 use crate::time::Instant;
 use shared::order::InsertAll;
 

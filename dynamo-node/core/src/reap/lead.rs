@@ -24,8 +24,7 @@ use crate::message::{Body, Reap};
 use crate::pending::{Pending, ReapStep};
 use crate::row::Row;
 use crate::small::SmallMap;
-use crate::store::query::Reapable;
-use crate::store::{Query, Reaped};
+use crate::store::{Query, Reapable, Reaped};
 use crate::time::Instant;
 use crate::view::View;
 

@@ -7,8 +7,10 @@
 //! An operation has two completions. *Applied*: reads see it, and other replicas may be told. *Synced*: it has
 //! reached the durability that was asked for, and counts.
 
+mod answer;
 pub mod change;
 pub mod epoch;
+mod found;
 pub mod memory;
 pub mod op;
 pub mod quarantine;
@@ -21,12 +23,14 @@ mod types;
 mod verify;
 pub mod view;
 
+pub use answer::answer;
 pub use change::Change;
 pub use epoch::{Raise, Raised, raise};
+pub use found::{Found, Hint, Reapable};
 pub use memory::MemoryStore;
 pub use op::{Effected, LaneOp, OpKind, Reaped, run};
 pub use quarantine::{Quarantine, QuarantineProgress, quarantine};
-pub use query::{Found, Query, answer};
+pub use query::Query;
 pub use removal::mend_leaf;
 pub use room::takes_room;
 pub use span::Span;

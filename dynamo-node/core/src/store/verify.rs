@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::change::{leaf_of, leaf_share};
-use super::query::Found;
+use super::found::Found;
 use super::types::TokenRange;
 use super::view::{Damaged, StoreView, Stored};
 use crate::row::Row;

@@ -64,6 +64,28 @@ fn hints_go_home_in_short_pages_beside_requests() {
     assert_eq!(first_page(100), 8);
 }
 
+/// Reading takes no time here, so only what the records cost elsewhere can hold a job back.
+#[test]
+fn records_go_home_no_faster_than_the_share_allows() {
+    for is_wiped in [false, true] {
+        let mut fixture = cluster(8);
+        fixture.stop(3);
+        fixture.pass(6_000);
+        fill(&mut fixture);
+        if is_wiped {
+            fixture.wipe(3);
+        }
+        pass(&mut fixture, 40_000, 0);
+        pass(&mut fixture, 2_000, 100);
+        fixture.start(3);
+        while fixture.objects(3) == 0 {
+            pass(&mut fixture, 100, 100);
+        }
+        pass(&mut fixture, 300, 100);
+        assert!(fixture.objects(3) < KEYS / 2, "{}", fixture.objects(3));
+    }
+}
+
 #[test]
 fn an_empty_node_is_refilled_in_short_pages_beside_requests() {
     let first_page = |gets_a_second| {

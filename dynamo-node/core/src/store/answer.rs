@@ -1,0 +1,304 @@
+//! Answer: finds what a query asks for. Pure: it reads a store, and changes nothing.
+
+use std::sync::Arc;
+
+use shared::id::{BucketId, NodeId};
+use shared::key::VALUE_BYTES_MAX;
+use shared::token::{PartitionId, Partitions};
+
+use super::found::{Found, Hint, Reapable};
+use super::op::Reaped;
+use super::query::{PASSED_OVER_MAX, Query};
+use super::span::Span;
+use super::types::{QuarantineEntry, TokenRange};
+use super::verify::read_back;
+use super::view::{Damaged, HintBody, StoreView, held, with_hints};
+use crate::record::{Garbage, Record, RecordHash};
+use crate::row::Row;
+use crate::time::Timestamp;
+
+/// Answers a query from what the store shows.
+pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, Damaged> {
+    Ok(match query {
+        Query::Held { row, partition } => {
+            // The epoch first: a stamp may be too old, never too new.
+            let stamped = store.epoch(*partition).raised;
+            Found::Held { record: held(store, row)?, hash: None, stamped }
+        }
+        Query::HeldUnless { row, partition, known } => {
+            let stamped = store.epoch(*partition).raised;
+            let object = store.object(row)?;
+            // A store knows the hash of what it has just read.
+            let is_same = object.as_ref().is_some_and(|object| store.fingerprint(row, object).0 == *known);
+            let record = with_hints(store, row, object.clone())?;
+            let is_all = record.as_ref().zip(object.as_ref()).is_some_and(|(all, one)| Arc::ptr_eq(all, one));
+            if is_same && is_all {
+                Found::Same { stamped }
+            } else {
+                Found::Held { record, hash: None, stamped }
+            }
+        }
+        Query::HeldMany { rows, partition, limit } => {
+            let stamped = store.epoch(*partition).raised;
+            let (records, damaged) = held_many(store, rows, *limit);
+            Found::HeldMany { records, damaged, stamped }
+        }
+        Query::Keys { arc, bucket, after, limit, wall } => {
+            let (mut objects, next) = page_of_bucket(store, *arc, *bucket, after.clone(), *limit)?;
+            let last = objects.last().map(|(row, _)| row.key().clone());
+            objects.retain(|(_, record)| record.is_visible(*wall));
+            Found::Keys { keys: objects.into_iter().map(|(row, _)| row.key().clone()).collect(), next, last }
+        }
+        Query::Hints { owner, after, limit, partitions } => {
+            Found::Hints(hints(store, *owner, after.as_ref(), *limit, *partitions)?)
+        }
+        Query::HintedOwners => Found::HintedOwners(store.hinted_owners()),
+        Query::Roots { partitions } => {
+            let read = |&(partition, arc): &(PartitionId, TokenRange)| {
+                let stamped = store.epoch(partition).raised;
+                (store.sum(Span::of(arc)), stamped)
+            };
+            Found::Roots(partitions.iter().map(read).collect())
+        }
+        Query::Sums { spans } => Found::Sums(spans.iter().map(|&span| store.sum(span)).collect()),
+        Query::Listed { spans, after, limit } => listed(store, spans, after.as_ref(), *limit)?,
+        Query::Lacking { rows } => Found::Lacking(lacking(store, rows)?),
+        Query::Hashes { arc, after, limit } => {
+            let rows = store.hashes(arc.first, arc.last, after.as_ref(), *limit)?;
+            let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
+            Found::Hashes { rows, next }
+        }
+        Query::Verify { arc, after, limit } => read_back(store, *arc, after.as_ref(), *limit)?,
+        Query::Conflicts { after, limit, wall } => {
+            let mut rows = store.conflicts(after.as_ref(), *limit)?;
+            let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
+            rows.retain(|(row, _)| is_read_as_conflict(store, row, *wall));
+            Found::Conflicts { rows, next }
+        }
+        Query::Garbage { arc, after, limit, wall } => {
+            let (rows, next) = garbage(store, *arc, after.as_ref(), *limit, *wall)?;
+            Found::Garbage { rows, next }
+        }
+        Query::Agreed { partition, rows, wall } => {
+            let agreed = |(row, hash): &(Row, RecordHash)| {
+                let record = store
+                    .object(row)
+                    .ok()
+                    .flatten()
+                    .filter(|record| store.fingerprint(row, record).0 == *hash)?;
+                Some((row.clone(), reapable(&record, *wall)?))
+            };
+            let rows = rows.iter().filter_map(agreed).collect();
+            Found::Agreed { rows, epoch: store.epoch(*partition) }
+        }
+        Query::Epochs { partitions } => {
+            Found::Epochs(partitions.iter().map(|&partition| store.epoch(partition)).collect())
+        }
+        Query::KnownQuarantined { arc, after, limit } => {
+            let looked_at = store.quarantined(after.as_ref(), *limit)?;
+            let next = (looked_at.len() >= *limit).then(|| looked_at.last().map(|(row, _)| row.clone()));
+            let within = looked_at.into_iter().filter(|(row, _)| arc.contains(row.token()));
+            let rows = within.filter(|(row, aside)| is_known(store, row, aside));
+            Found::KnownQuarantined { rows: rows.map(|(row, _)| row).collect(), next: next.flatten() }
+        }
+        Query::Quarantined { after, limit } => {
+            let rows = store.quarantined(after.as_ref(), *limit)?;
+            let next = (rows.len() >= *limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
+            Found::Quarantined { rows, next }
+        }
+    })
+}
+
+/// Whether all of a record that was set aside is held, or was seen by what is held.
+fn is_known<S: StoreView + ?Sized>(store: &S, row: &Row, aside: &QuarantineEntry) -> bool {
+    let Some(record) = &aside.record else { return false };
+    let Ok(Some(held)) = store.object(row) else { return false };
+    record.siblings.keys().all(|&dot| held.clock.contains(dot))
+}
+
+/// Whether a row of the conflict index has more than one sibling that has not expired. Only where the index of what could go says that
+/// something has, the record is looked at; one that cannot be read stays listed.
+fn is_read_as_conflict<S: StoreView + ?Sized>(store: &S, row: &Row, wall: Timestamp) -> bool {
+    let has_expired = match store.garbage_of(row) {
+        Ok(Some(Garbage::Dead { from } | Garbage::Expired { from })) => from <= wall,
+        Ok(Some(Garbage::Clock)) => true,
+        Ok(None) | Err(_) => false,
+    };
+    if !has_expired {
+        return true;
+    }
+    let Ok(Some(record)) = store.object(row) else { return true };
+    record.siblings.values().filter(|sibling| !sibling.is_expired(wall)).count() > 1
+}
+
+/// What can be reaped of a record by now.
+fn reapable(record: &Record, wall: Timestamp) -> Option<Reaped> {
+    let garbage = record.garbage()?;
+    if record.dead_from().is_some_and(|from| from <= wall) {
+        return Some(Reaped::Record);
+    }
+    match garbage {
+        Garbage::Dead { .. } => None,
+        Garbage::Clock => Some(Reaped::Entries(record.spare_entries().collect())),
+        Garbage::Expired { from } => (from <= wall).then(|| Reaped::Siblings(record.expired(wall))),
+    }
+}
+
+/// A page of hints ends with the one that reaches so many bytes: what is sent at once holds up nothing else for long.
+const HINTS_BYTES_MAX: usize = 4 << 20;
+
+fn garbage<S: StoreView + ?Sized>(
+    store: &S,
+    arc: TokenRange,
+    after: Option<&Row>,
+    limit: usize,
+    wall: Timestamp,
+) -> Result<(Vec<Reapable>, Option<Row>), Damaged> {
+    let looks_at = limit.saturating_mul(PASSED_OVER_MAX);
+    let entries = store.garbage(arc.first, arc.last, after, looks_at)?;
+    let mut next = entries.last().filter(|_| entries.len() >= looks_at).map(|(row, _)| row.clone());
+    let mut found = Vec::new();
+    for (row, garbage) in entries {
+        if found.len() >= limit {
+            next = found.last().map(|last: &Reapable| last.row.clone());
+            break;
+        }
+        if matches!(garbage, Garbage::Dead { from } | Garbage::Expired { from } if from > wall) {
+            continue;
+        }
+        // A damaged one waits until it is refilled: it must not hold the others up.
+        let Ok(Some(record)) = store.object(&row) else { continue };
+        if let Some(what) = reapable(&record, wall) {
+            let (hash, _) = store.fingerprint(&row, &record);
+            found.push(Reapable { row, hash, what });
+        }
+    }
+    Ok((found, next))
+}
+
+type Objects = Vec<(Row, Arc<Record>)>;
+
+/// A page of objects, and the row to go on after if the arc may hold more.
+fn page<S: StoreView + ?Sized>(
+    store: &S,
+    arc: TokenRange,
+    after: Option<&Row>,
+    limit: usize,
+) -> Result<(Objects, Option<Row>), Damaged> {
+    let objects = store.objects(arc.first, arc.last, after, limit)?;
+    let next = (objects.len() >= limit).then(|| objects.last().map(|(row, _)| row.clone())).flatten();
+    Ok((objects, next))
+}
+
+/// About so many rows of other buckets are passed over at once: writes wait meanwhile.
+const FOREIGN_ROWS_MAX: usize = 128;
+
+/// The same of one bucket.
+fn page_of_bucket<S: StoreView + ?Sized>(
+    store: &S,
+    arc: TokenRange,
+    bucket: BucketId,
+    mut after: Option<Row>,
+    limit: usize,
+) -> Result<(Objects, Option<Row>), Damaged> {
+    let mut looked_at = 0;
+    loop {
+        let (mut objects, next) = page(store, arc, after.as_ref(), limit)?;
+        looked_at += objects.len();
+        objects.retain(|(row, _)| row.bucket() == bucket);
+        if next.is_none() || !objects.is_empty() || looked_at >= FOREIGN_ROWS_MAX {
+            return Ok((objects, next));
+        }
+        after = next;
+    }
+}
+
+/// The first of them, up to what one message should carry, and one in any case: whoever wants the rest asks again. A damaged one
+/// must not hold the others up.
+fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row], limit: usize) -> (Objects, Vec<Row>) {
+    let (mut found, mut damaged): (Objects, Vec<Row>) = (Vec::new(), Vec::new());
+    let mut bytes = 0;
+    for row in rows {
+        let record = match held(store, row) {
+            Ok(Some(record)) => record,
+            Ok(None) => continue,
+            Err(_) => {
+                damaged.push(row.clone());
+                continue;
+            }
+        };
+        bytes += record.value_bytes();
+        if (bytes > VALUE_BYTES_MAX || found.len() >= limit) && !found.is_empty() {
+            break;
+        }
+        found.push((row.clone(), record));
+    }
+    (found, damaged)
+}
+
+/// A mark stands for the object, as it is now. What cannot be read must not hold the others up.
+fn hints<S: StoreView + ?Sized>(
+    store: &S,
+    owner: NodeId,
+    after: Option<&Row>,
+    limit: usize,
+    partitions: Partitions,
+) -> Result<Vec<Hint>, Damaged> {
+    let mut found: Vec<Hint> = Vec::new();
+    let mut bytes = 0;
+    while found.len() < limit && bytes < HINTS_BYTES_MAX {
+        // As many as are likely to fit, by those that were read before them, and never more than were read so far.
+        let each = bytes.checked_div(found.len()).unwrap_or_default().max(1);
+        let most = found.len().clamp(1, limit - found.len());
+        let fit = ((HINTS_BYTES_MAX - bytes) / each).clamp(1, most);
+        let after = found.last().map(|(row, ..)| row.clone()).or_else(|| after.cloned());
+        let read = store.hints_of(owner, after.as_ref(), fit)?;
+        let is_last = read.len() < fit;
+        for (row, body) in read {
+            // The epoch first: a stamp may be too old, never too new. So what was found is read once more.
+            let stamped = store.epoch(partitions.of(row.token())).raised;
+            let record = match store.hint(owner, &row).map(|now| now.or(body)) {
+                Ok(Some(HintBody::Full(record))) => Some(record),
+                Ok(Some(HintBody::Mark)) => store.object(&row).ok().map(Option::unwrap_or_default),
+                Ok(None) | Err(_) => None,
+            };
+            bytes += record.as_ref().map_or(0, |record| record.value_bytes());
+            found.push((row, record, stamped));
+        }
+        if is_last {
+            break;
+        }
+    }
+    Ok(found)
+}
+
+fn listed<S: StoreView + ?Sized>(
+    store: &S,
+    spans: &[Span],
+    after: Option<&Row>,
+    limit: usize,
+) -> Result<Found, Damaged> {
+    let mut rows: Vec<(Row, RecordHash)> = Vec::new();
+    for span in spans {
+        let (first, last) = span.ends();
+        if after.is_some_and(|after| last < after.token()) {
+            continue;
+        }
+        rows.extend(store.hashes(first, last, after, limit - rows.len())?);
+        if rows.len() >= limit {
+            break;
+        }
+    }
+    let next = (rows.len() >= limit).then(|| rows.last().map(|(row, _)| row.clone())).flatten();
+    Ok(Found::Listed { rows, next })
+}
+
+fn lacking<S: StoreView + ?Sized>(store: &S, rows: &[(Row, RecordHash)]) -> Result<Vec<Row>, Damaged> {
+    let mut lacking = Vec::new();
+    for (row, hash) in rows {
+        if store.hash_of(row)? != Some(*hash) {
+            lacking.push(row.clone());
+        }
+    }
+    Ok(lacking)
+}
