@@ -27,6 +27,7 @@ impl Node {
             (Pending::Sweep(partition), Outcome::Swept(swept)) => {
                 self.transfers.swept(&mut cx, view, partition, Some(swept));
             }
+            (Pending::Sweep(partition), Outcome::Query(_)) => self.transfers.has_turn(&mut cx, partition),
             (Pending::Leftovers(partitions), Outcome::Query(Found::Roots(roots))) => {
                 let roots: Vec<u128> = roots.into_iter().map(|(root, _)| root).collect();
                 self.transfers.found(&cx, view, &partitions, &roots);

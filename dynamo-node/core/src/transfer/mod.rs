@@ -35,6 +35,9 @@ const LOOK_MS: u64 = 100;
 /// How many old copies are verified at once: each is a comparison at every one of its owners, and with too many none ends in time.
 const VERIFYING_MAX: usize = 8;
 
+/// Beside requests, each old copy that is verified or deleted at once takes so many percent of the time.
+const PERCENT_A_COPY: u8 = 8;
+
 /// Everything on the move here.
 #[derive(Debug, Default)]
 pub(crate) struct Transfers {
@@ -131,14 +134,16 @@ impl Transfers {
         let state = view.state();
         let mut wants = self.fill(cx, view, &is_under_way);
         wants.extend(self.verify(cx.now.monotonic, state, cx.me.node, &is_under_way));
-        let mut verifying = 0;
+        let at_once = usize::from(cx.background_percent() / PERCENT_A_COPY).clamp(1, VERIFYING_MAX);
+        let mut busy = 0;
         for (&partition, copy) in &mut self.copies {
             let placed = state.placed(partition);
             copy.go_on(cx, view, partition, &placed);
             // One that waits for an owner who is down takes no turn.
             let can_end = placed.lists().flatten().all(|&owner| view.members.is_not_down(owner));
-            verifying += usize::from(can_end && copy.stage == CopyState::Verifying);
-            if verifying == VERIFYING_MAX {
+            busy +=
+                usize::from(if copy.stage == CopyState::Verifying { can_end } else { cx.has_foreground() });
+            if busy == at_once {
                 break;
             }
         }
@@ -230,6 +235,11 @@ impl Transfers {
                 break;
             }
         }
+    }
+
+    /// The deletion of an old copy may go on, if there still is one.
+    pub(crate) fn has_turn(&mut self, cx: &mut Context<'_>, partition: PartitionId) {
+        self.copies.get_mut(&partition).into_iter().for_each(|copy| copy.has_turn(cx));
     }
 
     /// The store has deleted a part of an old copy; or could not.

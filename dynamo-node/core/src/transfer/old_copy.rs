@@ -13,12 +13,15 @@ use crate::pending::Pending;
 use crate::ring::phase::Placed;
 use crate::row::Row;
 use crate::small::SmallMap;
-use crate::store::{StoreOp, Sweep, Swept};
+use crate::store::{Query, StoreOp, Sweep, Swept};
 use crate::time::Instant;
 use crate::view::View;
 
 /// How often owners that have not answered are asked again, in milliseconds.
 const ASK_AGAIN_MS: u64 = 1_000;
+
+/// Deleting so many rows here costs about as much as moving one record.
+const ROWS_A_RECORD: u64 = 4;
 
 /// One old copy.
 #[derive(Debug)]
@@ -28,6 +31,8 @@ pub(super) struct OldCopy {
     asked_at: Option<Instant>,
     verified: BTreeSet<NodeId>,
     pub(super) stage: CopyState,
+    /// The next step of the deletion, while it waits for its turn.
+    waiting: Option<Sweep>,
     pub(super) rows: u64,
     pub(super) bytes: u64,
     pub(super) since: Instant,
@@ -52,6 +57,7 @@ impl OldCopy {
             asked_at: None,
             verified: BTreeSet::new(),
             stage: CopyState::Verifying,
+            waiting: None,
             rows: 0,
             bytes: 0,
             since: now,
@@ -68,8 +74,8 @@ impl OldCopy {
     ) {
         if placed.epoch != self.epoch {
             // Others own it now: they have to be asked.
-            let (stage, rows, bytes) = (self.stage, self.rows, self.bytes);
-            *self = Self { stage, rows, bytes, ..Self::new(placed.epoch, cx.now.monotonic) };
+            let (stage, waiting, rows, bytes) = (self.stage, self.waiting.take(), self.rows, self.bytes);
+            *self = Self { stage, waiting, rows, bytes, ..Self::new(placed.epoch, cx.now.monotonic) };
         }
         if self.stage != CopyState::Verifying {
             return;
@@ -79,7 +85,7 @@ impl OldCopy {
         if is_verified || cx.config.flaws.drops_early {
             self.stage = CopyState::Dropping;
             self.since = cx.now.monotonic;
-            return step(cx, view, partition, None);
+            return self.step(cx, view, partition, None);
         }
         let now = cx.now.monotonic;
         if self.asked_at.is_some_and(|asked| now < asked.plus_ms(ASK_AGAIN_MS)) {
@@ -114,8 +120,9 @@ impl OldCopy {
         self.rows += swept.rows;
         self.bytes += swept.bytes;
         cx.counters.swept_records += swept.rows;
+        cx.charge(usize::try_from(swept.rows / ROWS_A_RECORD).unwrap_or_default());
         if swept.more {
-            step(cx, view, partition, swept.next);
+            self.step(cx, view, partition, swept.next);
         } else {
             self.stage = CopyState::Gone;
         }
@@ -123,13 +130,26 @@ impl OldCopy {
 
     /// The store could not: it is begun again at the next look.
     pub(super) fn failed(&mut self, now: Instant) {
-        self.stage = CopyState::Verifying;
+        (self.stage, self.waiting) = (CopyState::Verifying, None);
         self.asked_at = Some(now);
     }
-}
 
-fn step(cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, after: Option<Row>) {
-    let sweep =
-        Sweep { partition, arc: view.arc(partition), after, rows_max: cx.page_records(cx.config.sweep_rows) };
-    cx.store(StoreOp::Sweep(sweep), Pending::Sweep(partition));
+    /// The step that waits may be taken.
+    pub(super) fn has_turn(&mut self, cx: &mut Context<'_>) {
+        if let Some(sweep) = self.waiting.take() {
+            let pending = Pending::Sweep(sweep.partition);
+            cx.store(StoreOp::Sweep(sweep), pending);
+        }
+    }
+
+    fn step(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, after: Option<Row>) {
+        let rows_max = cx.page_records(cx.config.sweep_rows);
+        self.waiting = Some(Sweep { partition, arc: view.arc(partition), after, rows_max });
+        if cx.has_foreground() {
+            // A read of nothing waits in its place: by its turn, this node may hold the partition again.
+            cx.query(Query::Epochs { partitions: Vec::new() }, Pending::Sweep(partition));
+        } else {
+            self.has_turn(cx);
+        }
+    }
 }

@@ -140,6 +140,28 @@ fn a_join_takes_fewer_versions_of_the_state_beside_requests() {
 }
 
 #[test]
+fn old_copies_go_little_by_little_beside_requests() {
+    let mut fixture = cluster(8);
+    fill(&mut fixture);
+    fixture.arrive(4);
+    pass(&mut fixture, 3_000, 100);
+    let join = Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None };
+    let operation = fixture.change(1, &[join]);
+    let gone = |fixture: &Fixture| (1..=3).map(|node| KEYS - fixture.objects(node)).max().unwrap();
+    for _ in 0..1_200 {
+        if gone(&fixture) > 0 {
+            break;
+        }
+        (0..15).for_each(|number| _ = fixture.get(1 + number % 3, "other"));
+        fixture.pass(50);
+    }
+    let half_a_partition = KEYS / 16;
+    assert!((1..half_a_partition).contains(&gone(&fixture)), "{} at once", gone(&fixture));
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    assert_eq!((1..=4).map(|node| fixture.objects(node)).sum::<usize>(), 3 * KEYS);
+}
+
+#[test]
 fn verification_and_sweeps_go_in_short_pages_beside_requests() {
     let first_page = |gets_a_second, begin: fn(&mut Fixture)| {
         let mut fixture = cluster(8);
