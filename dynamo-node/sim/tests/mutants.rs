@@ -18,9 +18,9 @@ const SEEDS_MAX: u64 = 250;
 /// Mutants that few seeds catch, with one that does: the search begins there.
 /// A change of the core can move these. Then the test takes minutes, and `dynamo-sim --mutant NAME --seeds 250` names the new seed.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 162),
+    (Mutant::IgnoresAccepted, 181),
     (Mutant::ReapsOverLeftovers, 111),
-    (Mutant::RestoresUnnoticed, 170),
+    (Mutant::RestoresUnnoticed, 22),
     (Mutant::AbsenceAlwaysCounts, 10),
     (Mutant::UnknownSaidToBeRefused, 31),
     (Mutant::MinterOutlivesForgetting, 7),

@@ -21,7 +21,7 @@ use crate::store::StoreConfig;
 
 const ABSENT: NodeId = NodeId(7);
 
-fn write(request: u128) -> Write {
+pub(super) fn write(request: u128) -> Write {
     Write {
         request: RequestId(request),
         past: Past::default(),
@@ -47,7 +47,7 @@ fn record_of(values: u128) -> Arc<Record> {
     Arc::new(record)
 }
 
-fn op(kind: OpKind) -> LaneOp {
+pub(super) fn op(kind: OpKind) -> LaneOp {
     let (partition, arc) = arc_of(&row("cart"));
     LaneOp { row: row("cart"), partition, arc, durability: Durability::Synced, kind }
 }

@@ -6,6 +6,7 @@ mod damage;
 mod decoders;
 mod derived;
 mod directory;
+mod encoded;
 mod every_file;
 mod failed_sync;
 mod flushing;

@@ -1,0 +1,91 @@
+//! Records that come as their coordinator stored them.
+
+use std::sync::Arc;
+
+use dynamo_core::record::{Bounds, Encoded, Record, RecordHash, Write};
+use dynamo_core::store::change::{leaf_of, leaf_share};
+use dynamo_core::store::{Found, OpKind, Outcome, Query, StoreFailure, StoreOp, Ticket};
+use dynamo_core::version::Actor;
+use dynamo_core::version::actor::Minter;
+use shared::map::ConflictPolicy;
+use shared::wire;
+
+use super::limits::{op, write};
+use super::{Fixture, arc_of, fresh_dir, open, roomy, row};
+
+/// A record that one more write was minted on, by an actor of its own.
+fn after(mut record: Record, request: u8, write: impl Fn(u128) -> Write) -> Record {
+    let actor = Actor(request.into());
+    record.mint(write(request.into()), &mut Minter::new(actor), actor, &Bounds::NONE).unwrap();
+    record
+}
+
+fn submit(fixture: &mut Fixture, encoded: Encoded) -> Ticket {
+    fixture.submit(StoreOp::Lane(op(OpKind::MergeEncoded { encoded, stamped: 0 })))
+}
+
+fn merge(fixture: &mut Fixture, encoded: Encoded) -> Ticket {
+    let ticket = submit(fixture, encoded);
+    fixture.synced(ticket);
+    ticket
+}
+
+fn held(fixture: &mut Fixture) -> Result<Option<Arc<Record>>, StoreFailure> {
+    match fixture.ask(Query::Held { row: row("cart"), partition: arc_of(&row("cart")).0 })? {
+        Found::Held { record, .. } => Ok(record),
+        other => panic!("{other:?}"),
+    }
+}
+
+/// Bytes under a hash, whatever they are.
+fn claimed(hash: RecordHash, bytes: &[u8]) -> Encoded {
+    wire::decode("encoded", &wire::encode(&(hash, bytes))).unwrap()
+}
+
+#[test]
+fn a_new_a_newer_an_older_and_a_concurrent_record_are_merged_and_kept() {
+    let first = after(Record::default(), 1, write);
+    let newer = after(first.clone(), 2, |request| Write { past: first.past(), ..write(request) });
+    let concurrent = after(Record::default(), 3, write);
+    let (dir, mut expected) = (fresh_dir(), Record::default());
+    for record in [&first, &newer, &first, &concurrent] {
+        let mut fixture = open(dir.path(), roomy()).unwrap();
+        merge(&mut fixture, Encoded::of(record));
+        fixture.store.close();
+
+        expected.merge(record);
+        let mut fixture = open(dir.path(), roomy()).unwrap();
+        assert_eq!(held(&mut fixture).unwrap().as_deref(), Some(&expected));
+        let leaf = fixture.store.inner.leaves.get(leaf_of(row("cart").token()));
+        assert_eq!(leaf, leaf_share(&row("cart"), expected.hash()));
+        fixture.store.close();
+    }
+    assert!(expected.is_conflict());
+}
+
+#[test]
+fn a_value_that_last_writer_wins_drops_is_told() {
+    let lww = |request| Write { policy: ConflictPolicy::Lww, ..write(request) };
+    let dir = fresh_dir();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    merge(&mut fixture, Encoded::of(&after(Record::default(), 1, lww)));
+    let ticket = merge(&mut fixture, Encoded::of(&after(Record::default(), 2, lww)));
+    assert!(matches!(fixture.outcome(ticket), Ok(Outcome::Lane(effected)) if effected.losses.lww == 1));
+    fixture.store.close();
+}
+
+#[test]
+fn bytes_that_are_no_record_are_refused_and_a_wrong_hash_is_found_as_damage() {
+    let (dir, encoded) = (fresh_dir(), Encoded::of(&after(Record::default(), 1, write)));
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let ticket = submit(&mut fixture, claimed(encoded.hash(), &encoded.bytes()[..20]));
+    let refusal = fixture.outcome(ticket).unwrap_err().to_string();
+    assert!(refusal.contains("cart must not be stored: malformed record"), "{refusal}");
+    assert_eq!(held(&mut fixture), Ok(None));
+
+    merge(&mut fixture, claimed(RecordHash(7), encoded.bytes()));
+    fixture.store.close();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    assert!(matches!(held(&mut fixture), Err(StoreFailure::Damaged(_))));
+    fixture.store.close();
+}
