@@ -79,7 +79,7 @@ pub struct Config {
     /// The least share of the time that hand-off, transfers, comparisons and verification have beside requests, in percent; more than 100
     /// are taken for 100.
     ///
-    /// Default 1, which is about 100 records a second. Raise it on the nodes that send, where a refill or a join matters more than the
+    /// Default 1: that is about 100 records a second. Raise it on the nodes that send, where a refill or a join matters more than the
     /// latency of requests.
     pub background_percent_min: u8,
     /// Longest time that a request is worked on, whatever its client says, in milliseconds.
