@@ -79,7 +79,7 @@ pub(super) fn found(cx: &mut Context<'_>, view: View<'_>, to: NodeId, op: OpId, 
         (About::Rows, Found::Listed { rows, next }) => Compare::Rows { op, rows, next },
         (About::Records, Found::HeldMany { records, damaged, stamped }) => {
             cx.damaged.extend(damaged);
-            cx.charge(records.len());
+            cx.charge(view.chargeable(records.len()));
             Compare::Records { op, records, stamped }
         }
         _ => return,

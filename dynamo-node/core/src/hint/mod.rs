@@ -92,7 +92,7 @@ impl Hints {
             (HandoffStep::Kept, _) => self.recount(),
             (HandoffStep::Page { owner }, Outcome::Query(Found::Hints(hints))) => {
                 if let Some(handoff) = self.handoffs.get_mut(&owner) {
-                    cx.charge(hints.len());
+                    cx.charge(view.chargeable(hints.len()));
                     handoff.page(cx, view, hints);
                     self.go_on(cx, view, owner);
                 }

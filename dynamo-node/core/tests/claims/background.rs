@@ -1,6 +1,6 @@
 //! Foreground before background (Dynamo §6.5): each job goes in small steps beside requests, and ends.
 
-use crate::fixture::Fixture;
+use crate::fixture::{Fixture, How};
 use dynamo_core::config::Config;
 use dynamo_core::message::{Body, Compare, Envelope, Reap};
 use shared::id::NodeId;
@@ -84,6 +84,22 @@ fn records_go_home_no_faster_than_the_share_allows() {
         pass(&mut fixture, 300, 100);
         assert!(fixture.objects(3) < KEYS / 2, "{}", fixture.objects(3));
     }
+}
+
+#[test]
+fn a_node_catches_up_at_once_while_another_is_away() {
+    let mut fixture = cluster(8);
+    _ = fixture.put(1, "other", "value");
+    fixture.stop(3);
+    fixture.pass(6_000);
+    fill(&mut fixture);
+    pass(&mut fixture, 40_000, 0);
+    fixture.stop(2);
+    fixture.pass(6_000);
+    (0..300).for_each(|_| _ = fixture.get_with(1, "other", &How { r: Some(1), ..How::default() }));
+    fixture.start(3);
+    fixture.pass(1_000);
+    assert_eq!(fixture.objects(3), KEYS + 1);
 }
 
 #[test]
