@@ -19,8 +19,8 @@ const SEEDS_MAX: u64 = 250;
 /// A change of the core can move these. Then the test takes minutes, and `dynamo-sim --mutant NAME --seeds 250` names the new seed.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::IgnoresAccepted, 181),
-    (Mutant::ReapsOverLeftovers, 111),
-    (Mutant::RestoresUnnoticed, 22),
+    (Mutant::ReapsOverLeftovers, 56),
+    (Mutant::RestoresUnnoticed, 37),
     (Mutant::AbsenceAlwaysCounts, 10),
     (Mutant::UnknownSaidToBeRefused, 31),
     (Mutant::MinterOutlivesForgetting, 7),
