@@ -54,6 +54,9 @@ const RECORD_US: u64 = 100;
 /// A job counts as running for so long after a page: the page is still being sent, merged and synced, or the next one waits.
 const AFTER_PAGE_MS: u64 = 1_000;
 
+/// For so long after a read has failed for want of a comparison, nothing waits.
+const HURRY_MS: u64 = 2_000;
+
 /// How background work shares the store with requests.
 #[derive(Debug)]
 pub(crate) struct Admission {
@@ -79,6 +82,8 @@ pub(crate) struct Admission {
     usual: VecDeque<Window>,
     /// Until when a job counts as running.
     job_until: Option<Instant>,
+    /// Until when nothing waits, whatever the share.
+    hurry_until: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -111,6 +116,7 @@ impl Admission {
             requests_now: 0,
             usual: VecDeque::new(),
             job_until: None,
+            hurry_until: None,
         }
     }
 
@@ -121,10 +127,19 @@ impl Admission {
 
     /// How many records a page may have, of so many that are wanted. Requests wait behind a whole page, here and where it is sent.
     pub(crate) fn page_records(&self, wanted: usize) -> usize {
-        if self.share == WHOLE {
+        if self.is_unlimited() {
             return wanted;
         }
         wanted.min((self.share / SHARE_A_RECORD).max(PAGE_RECORDS_MIN) as usize)
+    }
+
+    /// A read has failed because an owner has not caught up. Slow answers are better than none.
+    pub(crate) fn hurry(&mut self, now: Instant) {
+        self.hurry_until = Some(now.plus_ms(HURRY_MS));
+    }
+
+    fn is_unlimited(&self) -> bool {
+        self.share == WHOLE || self.hurry_until.is_some()
     }
 
     /// A page is to be read.
@@ -141,7 +156,6 @@ impl Admission {
     pub(crate) fn ended(&mut self, now: Instant, ticket: Ticket) {
         self.under_way.remove(&ticket);
         if let Some((_, began)) = self.turn.take_if(|(turn, _)| *turn == ticket) {
-            self.pause_until = now;
             self.pause_for(now, now.0.saturating_sub(began.0));
         }
     }
@@ -180,13 +194,15 @@ impl Admission {
     pub(crate) fn admit(&mut self, now: Instant, longest_ms: u64, effects: &mut Effects) {
         self.judge(now);
         self.job_until.take_if(|until| *until <= now);
+        self.hurry_until.take_if(|until| *until <= now);
         while let Some(first) = self.waiting.front() {
-            let is_free = self.share == WHOLE || (self.turn.is_none() && now >= self.pause_until);
+            let is_free = self.is_unlimited() || (self.turn.is_none() && now >= self.pause_until);
             if !is_free && now < first.since.plus_ms(longest_ms) {
                 break;
             }
             let Some(Waiting { ticket, query, .. }) = self.waiting.pop_front() else { break };
-            self.turn = Some((ticket, now));
+            // A pause that was cut short is not made up for: such debts would grow without end.
+            (self.turn, self.pause_until) = (Some((ticket, now)), now);
             self.job_goes_on(now);
             self.under_way.insert(ticket);
             effects.push(Effect::Store(ticket, StoreOp::Query(query)));

@@ -37,7 +37,16 @@ pub(crate) enum Background<'a> {
     /// In the node's own turn: it waits for its share of the store.
     Admitted(&'a mut Admission),
     /// In a shard's turn: the node is told of it, and hears of its completions.
-    HandedOver(&'a mut Vec<(Ticket, Pending)>),
+    HandedOver(&'a mut HandedOver),
+}
+
+/// What a shard leaves to the node's background work.
+#[derive(Debug, Default)]
+pub(crate) struct HandedOver {
+    /// Work of the store whose completions go to other rooms.
+    pub(crate) work: Vec<(Ticket, Pending)>,
+    /// Whether a read has failed because an owner has not caught up.
+    pub(crate) is_urgent: bool,
 }
 
 /// What a room has at hand.
@@ -102,7 +111,7 @@ impl Context<'_> {
             && let Background::HandedOver(handed_over) = &mut self.background
         {
             let ticket = self.ids.ticket_for_node();
-            handed_over.push((ticket, pending));
+            handed_over.work.push((ticket, pending));
             return ticket;
         }
         let ticket = self.ids.ticket();
@@ -179,6 +188,11 @@ impl Context<'_> {
                 | Failure::ContextForeign
         );
         self.counters.refused_requests += u64::from(is_refusal);
+        if let Failure::QuorumNotMet { uncompared: 1.., .. } | Failure::DeadlinePassed { uncompared: 1.., .. } = failure
+            && let Background::HandedOver(handed_over) = &mut self.background
+        {
+            handed_over.is_urgent = true;
+        }
     }
 
     /// Answers a call.

@@ -181,6 +181,28 @@ fn a_job_steps_back_as_soon_as_requests_come() {
 }
 
 #[test]
+fn what_one_job_is_charged_during_the_turn_of_another_is_waited_for() {
+    let mut scene = Scene::new();
+    scene.rest(5);
+    scene.ask();
+    let turn = scene.admitted()[0];
+    scene.admission.charge(scene.now, 10);
+    scene.admission.ended(scene.now, turn);
+    scene.ask();
+    assert_eq!(scene.admission.deadline(LONGEST_MS), Some(scene.now.plus_ms(49)), "1 ms at a share of 2 %");
+}
+
+#[test]
+fn a_hurry_ends_by_itself() {
+    let mut scene = Scene::new();
+    scene.pass(30, 8_000);
+    scene.admission.hurry(scene.now);
+    assert_eq!(scene.admission.page_records(256), 256);
+    scene.pass(3, 8_000);
+    assert_eq!(scene.admission.page_records(256), 8);
+}
+
+#[test]
 fn whoever_waits_gets_a_turn_before_long() {
     let mut scene = Scene::new();
     scene.pass(30, 8_000);

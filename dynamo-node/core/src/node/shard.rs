@@ -12,7 +12,7 @@ use shared::wire::client::Request;
 use shared::wire::look::Counters;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
-use crate::context::Background;
+use crate::context::{Background, HandedOver};
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
 use crate::input::Input;
@@ -43,8 +43,7 @@ struct Report {
     is_new: bool,
     counters: Counters,
     damaged: Vec<Row>,
-    /// Work of the store whose completions go to other rooms.
-    handed_over: Vec<(Ticket, Pending)>,
+    handed_over: HandedOver,
     /// When each member was last heard.
     heard: SmallMap<NodeId, Instant>,
     /// How long requests took, and the store for each, in microseconds, and whether background work was under way.
@@ -308,7 +307,10 @@ impl Node {
             *is_new = false;
             self.counters = self.counters.plus(&std::mem::take(counters));
             self.damaged.append(damaged);
-            for (ticket, pending) in handed_over.drain(..) {
+            if std::mem::take(&mut handed_over.is_urgent) {
+                self.admission.hurry(now.monotonic);
+            }
+            for (ticket, pending) in handed_over.work.drain(..) {
                 if pending.is_background() {
                     self.admission.begins(ticket);
                 }

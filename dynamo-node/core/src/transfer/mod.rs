@@ -135,15 +135,16 @@ impl Transfers {
         let mut wants = self.fill(cx, view, &is_under_way);
         wants.extend(self.verify(cx.now.monotonic, state, cx.me.node, &is_under_way));
         let at_once = usize::from(cx.background_percent() / PERCENT_A_COPY).clamp(1, VERIFYING_MAX);
-        let mut busy = 0;
+        let (mut busy, mut overdue) = (0, 0);
         for (&partition, copy) in &mut self.copies {
             let placed = state.placed(partition);
             copy.go_on(cx, view, partition, &placed);
             // One that waits for an owner who is down takes no turn.
             let can_end = placed.lists().flatten().all(|&owner| view.members.is_not_down(owner));
-            busy +=
-                usize::from(if copy.stage == CopyState::Verifying { can_end } else { cx.has_foreground() });
-            if busy == at_once {
+            let takes_turn = if copy.stage == CopyState::Verifying { can_end } else { cx.has_foreground() };
+            let count = if copy.is_overdue(cx.now.monotonic) { &mut overdue } else { &mut busy };
+            *count += usize::from(takes_turn);
+            if busy == at_once || busy + overdue == VERIFYING_MAX {
                 break;
             }
         }

@@ -1,8 +1,11 @@
 //! Foreground before background (Dynamo §6.5): each job goes in small steps beside requests, and ends.
 
+use std::collections::BTreeSet;
+
 use crate::fixture::{Fixture, How};
 use dynamo_core::config::Config;
-use dynamo_core::message::{Body, Compare, Envelope, Reap};
+use dynamo_core::input::Input;
+use dynamo_core::message::{Body, Compare, Envelope, Reap, Transfer};
 use shared::id::NodeId;
 use shared::quorum::Quorum;
 use shared::wire::admin::{Admin, BucketExpects, Done};
@@ -100,6 +103,50 @@ fn a_node_catches_up_at_once_while_another_is_away() {
     fixture.start(3);
     fixture.pass(1_000);
     assert_eq!(fixture.objects(3), KEYS + 1);
+}
+
+/// Every request is disturbed from now on, so that background work stays at its least share.
+fn hold_back(fixture: &mut Fixture) {
+    (1..=3).for_each(|node| fixture.tell(node, Input::Merging(true)));
+}
+
+#[test]
+fn a_read_that_fails_for_want_of_a_comparison_hurries_it() {
+    let mut fixture = cluster(8);
+    hold_back(&mut fixture);
+    fixture.stop(3);
+    fixture.pass(6_000);
+    fill(&mut fixture);
+    pass(&mut fixture, 2_000, 100);
+    fixture.start(3);
+    pass(&mut fixture, 500, 100);
+    fixture.stop(2);
+    fixture.tell(1, Input::Unlinked(NodeId(2)));
+    let fails = |fixture: &mut Fixture| fixture.get_with(1, "other", &How::default()).is_err();
+    let failed = (0..100).take_while(|_| fails(&mut fixture).then(|| fixture.pass(50)).is_some()).count();
+    assert!((1..10).contains(&failed), "{failed} reads failed");
+}
+
+#[test]
+fn an_old_copy_that_cannot_be_verified_holds_the_others_back_only_for_a_while() {
+    let mut fixture = cluster(8);
+    hold_back(&mut fixture);
+    fixture.arrive(4);
+    fixture.is_lost = |body| matches!(body, Body::Transfer(Transfer::Verified { .. }));
+    pass(&mut fixture, 3_000, 100);
+    fixture.change(1, &[Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None }]);
+    let begun = |fixture: &Fixture| {
+        let of_first = fixture.heard.iter().filter(|said| said.from == NodeId(1));
+        let asked = of_first.filter_map(|said| match said.body {
+            Body::Transfer(Transfer::Verify { partition, .. }) => Some(partition),
+            _ => None,
+        });
+        asked.collect::<BTreeSet<_>>().len()
+    };
+    pass(&mut fixture, 10_000, 100);
+    assert_eq!(begun(&fixture), 1);
+    pass(&mut fixture, 15_000, 100);
+    assert_eq!(begun(&fixture), 2);
 }
 
 #[test]
