@@ -188,7 +188,8 @@ impl Context<'_> {
                 | Failure::ContextForeign
         );
         self.counters.refused_requests += u64::from(is_refusal);
-        if let Failure::QuorumNotMet { uncompared: 1.., .. } | Failure::DeadlinePassed { uncompared: 1.., .. } = failure
+        if let Failure::QuorumNotMet { uncompared: 1.., .. } | Failure::DeadlinePassed { uncompared: 1.., .. } =
+            failure
             && let Background::HandedOver(handed_over) = &mut self.background
         {
             handed_over.is_urgent = true;

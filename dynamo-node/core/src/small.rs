@@ -43,7 +43,7 @@ impl<K: Ord, V, const INLINE: usize> SmallMap<K, V, INLINE> {
 
     /// The entries, by ascending key.
     #[inline]
-    pub fn iter(&self) -> Iter<'_, K, V> {
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> + ExactSizeIterator + Clone {
         self.0.iter().map(|(key, value)| (key, value))
     }
 
@@ -186,7 +186,7 @@ impl<'a, K: Ord, V, const INLINE: usize> IntoIterator for &'a SmallMap<K, V, INL
     type IntoIter = Iter<'a, K, V>;
 
     fn into_iter(self) -> Self::IntoIter {
-        self.iter()
+        self.0.iter().map(|(key, value)| (key, value))
     }
 }
 

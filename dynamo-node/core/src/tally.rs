@@ -118,15 +118,15 @@ impl OwnerTally {
 
     fn verdict(&self) -> Verdict {
         let needed = usize::from(self.needed);
-        let all = || self.counted.iter().chain(self.awaited.values());
-        let distinct = all().enumerate().filter(|&(at, owner)| !all().take(at).any(|before| before == owner));
         if self.counted.len() >= needed {
-            Verdict::Reached
-        } else if distinct.count() >= needed {
-            Verdict::Pending
-        } else {
-            Verdict::Lost
+            return Verdict::Reached;
         }
+        let mut possible = self.counted.len();
+        for (at, owner) in self.awaited.values().enumerate() {
+            let is_again = self.awaited.values().take(at).any(|before| before == owner);
+            possible += usize::from(!is_again && !self.counted.contains(owner));
+        }
+        if possible >= needed { Verdict::Pending } else { Verdict::Lost }
     }
 }
 

@@ -16,7 +16,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
 use fjall::compaction::Leveled;
-use fjall::{AbstractTree, Database, Keyspace, KeyspaceCreateOptions, PersistMode, SeqNo, Slice};
+use fjall::{
+    AbstractTree, Database, Keyspace, KeyspaceCreateOptions, OwnedWriteBatch, PersistMode, SeqNo, Slice,
+};
 use lsm_tree::compaction::{Choice, CompactionStrategy};
 use lsm_tree::{AnyTree, Table, TableId};
 use shared::order::InsertAll;
@@ -114,6 +116,9 @@ fn is_refusal(error: &io::Error) -> bool {
 /// Rows to write; `None` removes one.
 pub(super) type Rows = std::collections::BTreeMap<(Space, Slice), Option<Slice>>;
 
+/// One of them.
+pub(super) type RowWrite = ((Space, Slice), Option<Slice>);
+
 impl Engine {
     /// Opens or creates the database.
     pub(super) fn open(path: &Path, config: &StoreConfig) -> Result<Self, Unopened> {
@@ -184,8 +189,18 @@ impl Engine {
 
     /// Writes rows as one batch, to the operating system or to the disk. May sleep for as long as the disk lags behind.
     pub(super) fn commit(&self, rows: Rows, mode: PersistMode) -> fjall::Result<()> {
-        let mut batch = self.database.batch().durability(Some(mode));
-        let mut objects = Vec::with_capacity(rows.len());
+        self.commit_distinct(&mut rows.into_iter(), mode)
+    }
+
+    /// The same for rows from anywhere. No key may be among them twice: all get the same sequence number.
+    pub(super) fn commit_distinct(
+        &self,
+        rows: &mut dyn ExactSizeIterator<Item = RowWrite>,
+        mode: PersistMode,
+    ) -> fjall::Result<()> {
+        let count = rows.len();
+        let mut batch = OwnedWriteBatch::with_capacity(self.database.clone(), count).durability(Some(mode));
+        let mut objects = Vec::with_capacity(count);
         for ((space, key), value) in rows {
             objects.extend((space == Space::Objects).then(|| KeyHash::of(&key)));
             match value {

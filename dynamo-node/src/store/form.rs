@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use byteview::ByteView;
 use dynamo_core::durable::Kept;
-use dynamo_core::record::{Garbage, Record, RecordHash};
+use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
 use dynamo_core::store::{Damaged, HintBody, QuarantineEntry, ReapEpoch};
 use dynamo_core::version::Actor;
 use fjall::Slice;
@@ -17,13 +17,12 @@ use shared::wire::protocol::{decode_from, decode_plain, encode_oldest, encode_pl
 
 use super::sizes::{RANGES_A_ROW, RangeSize};
 
-const RECORD_FORMAT: u8 = 1;
 const MARK_FORMAT: u8 = 2;
 const HASH_BYTES: usize = 16;
 
 /// How many bytes the record has, in its canonical form, of a row of so many.
 pub(super) fn record_bytes(row_bytes: usize) -> u64 {
-    row_bytes.saturating_sub(1 + HASH_BYTES) as u64
+    row_bytes.saturating_sub(Encoded::FRONT_BYTES) as u64
 }
 
 /// A hint as a row.
@@ -36,14 +35,7 @@ pub(super) fn encode_hint(body: &HintBody) -> Vec<u8> {
 
 /// Any bytes under their own hash, as a record is stored.
 pub(super) fn encode_hashed(bytes: &[u8]) -> Vec<u8> {
-    hashed(RecordHash::of_bytes(bytes), bytes).to_vec()
-}
-
-/// Bytes under their hash, as a row.
-pub(super) fn hashed(hash: RecordHash, bytes: &[u8]) -> Slice {
-    let mut front = [RECORD_FORMAT; 1 + HASH_BYTES];
-    front.split_at_mut(1).1.copy_from_slice(&hash.0.to_be_bytes());
-    ByteView::fused(&front, bytes).into()
+    Encoded::new(RecordHash::of_bytes(bytes), bytes).into_row().to_vec()
 }
 
 /// The record of a row, if it is the one that was stored.
@@ -82,7 +74,7 @@ pub(super) fn decode_hash(bytes: &[u8]) -> Result<RecordHash, Damaged> {
 
 fn split_hash(bytes: &[u8]) -> Result<(RecordHash, &[u8]), Damaged> {
     let (format, rest) = bytes.split_first().ok_or_else(|| Damaged("an empty row".to_owned()))?;
-    if *format != RECORD_FORMAT {
+    if *format != Encoded::FORMAT {
         return Err(Damaged(format!("a row of the unknown format {format}")));
     }
     let split = rest.split_first_chunk::<HASH_BYTES>();
@@ -117,20 +109,19 @@ pub(super) fn decode_quarantined(bytes: &[u8]) -> Result<QuarantineEntry, Damage
 
 /// What a node keeps of itself as a row, and the protocol that it takes to read it. The first byte tells the protocol: as in every row of a
 /// record for the first one, from then on one more than its number, since a mark has the two.
-pub(super) fn encode_kept(kept: &Kept) -> (Protocol, Vec<u8>) {
+pub(super) fn encode_kept(kept: &Kept) -> (Protocol, Slice) {
     let (protocol, bytes) = encode_oldest(kept);
-    let mut row = encode_hashed(&bytes);
-    if let (Some(format), true) = (row.first_mut(), protocol > Protocol::FIRST) {
-        *format = u8::try_from(protocol.number() + 1).expect("few protocols");
-    }
-    (protocol, row)
+    let newer = u8::try_from(protocol.number() + 1).expect("few protocols");
+    let format = if protocol == Protocol::FIRST { Encoded::FORMAT } else { newer };
+    let front = [[format].as_slice(), &RecordHash::of_bytes(&bytes).0.to_be_bytes()].concat();
+    (protocol, ByteView::fused(&front, &bytes).into())
 }
 
 /// What the node kept of itself; `None`: it is damaged.
 pub(super) fn decode_kept(row: &[u8]) -> Option<Kept> {
     let (&format, rest) = row.split_first()?;
     let protocol = match format {
-        RECORD_FORMAT => Protocol::FIRST,
+        Encoded::FORMAT => Protocol::FIRST,
         newer => {
             Protocol::known(u16::from(newer.checked_sub(1)?)).filter(|newer| *newer > Protocol::FIRST)?
         }

@@ -71,6 +71,7 @@ impl Lane {
         tasks: Vec<Task>,
     ) {
         self.notice_losses();
+        self.staged.reserve(tasks.iter().filter(|task| matches!(task, Task::Run(..))).count());
         for task in tasks {
             if self.told.len() >= TOLD_MAX || task.may_take_long() {
                 self.hand_on();

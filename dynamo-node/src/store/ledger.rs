@@ -13,7 +13,7 @@ use shared::order::InsertAll;
 use shared::wire::Protocol;
 use shared::wire::telemetry::RANGES;
 
-use super::engine::{Engine, Rows};
+use super::engine::{Engine, RowWrite, Rows};
 use super::form;
 use super::layout::{self, Space};
 use super::sizes::{RANGES_A_ROW, RangeSize};
@@ -33,6 +33,8 @@ pub(super) struct Ledger {
     sizes: Box<[RangeSize; RANGES]>,
     /// The number of the next entry; `None`: the rows of format 4 are written.
     next: Option<u64>,
+    /// Where an entry is put together.
+    scratch: Vec<u8>,
 }
 
 /// What some leaves and ranges are from now on.
@@ -44,21 +46,6 @@ struct Entry {
 
 impl Entry {
     /// Its number 8, and how many ranges it has 1; each range 1 with its records 8 and their bytes 8; each leaf 4 with its sum 16.
-    fn encode(&self) -> Slice {
-        let mut row = Vec::with_capacity(9 + 17 * self.sizes.len() + 20 * self.leaves.len());
-        row.extend_from_slice(&self.number.to_be_bytes());
-        row.push(u8::try_from(self.sizes.len()).expect("an entry has few changes"));
-        for (range, size) in &self.sizes {
-            row.push(*range);
-            row.extend_from_slice([size.records, size.bytes].map(u64::to_be_bytes).as_flattened());
-        }
-        for (leaf, sum) in &self.leaves {
-            row.extend_from_slice(&leaf.to_be_bytes());
-            row.extend_from_slice(&sum.to_be_bytes());
-        }
-        row.into()
-    }
-
     fn decode(mut row: &[u8]) -> Option<Self> {
         let (number, ranges) = (row.try_get_u64().ok()?, row.try_get_u8().ok()?);
         let mut entry = Self { number, leaves: Vec::new(), sizes: Vec::new() };
@@ -77,7 +64,7 @@ impl Entry {
 impl Default for Ledger {
     fn default() -> Self {
         let sizes = Box::new([RangeSize::default(); RANGES]);
-        Self { leaves: vec![0; LEAVES as usize].into(), sizes, next: None }
+        Self { leaves: vec![0; LEAVES as usize].into(), sizes, next: None, scratch: Vec::new() }
     }
 }
 
@@ -191,24 +178,33 @@ impl Ledger {
         self.leaves.get(leaf as usize).copied().unwrap_or_default()
     }
 
-    /// The next entry: these leaves and ranges, and those of its place.
+    /// The next entry, as [`Entry::decode`] reads it: these leaves and ranges, and those of its place.
     fn entry(
         &mut self,
-        leaves: impl Iterator<Item = u32>,
-        ranges: impl Iterator<Item = u8>,
-    ) -> ((Space, Slice), Option<Slice>) {
+        leaves: impl ExactSizeIterator<Item = u32>,
+        ranges: impl ExactSizeIterator<Item = u8>,
+    ) -> RowWrite {
         let number = self.next.unwrap_or_default();
         self.next = Some(number + 1);
         let place = place_of(number);
         let first = u32::from(place) * PAGE_LEAVES;
         let range = u8::try_from(usize::from(place) * RANGES / usize::from(PLACES)).unwrap_or_default();
-        let size = |range| self.sizes.get(usize::from(range)).map(|size| (range, *size));
-        let entry = Entry {
-            number,
-            leaves: leaves.chain(first..first + PAGE_LEAVES).map(|leaf| (leaf, self.leaf(leaf))).collect(),
-            sizes: ranges.chain([range]).filter_map(size).collect(),
-        };
-        ((Space::Index, layout::ledger_key(place).into()), Some(entry.encode()))
+        let mut row = std::mem::take(&mut self.scratch);
+        row.clear();
+        row.extend_from_slice(&number.to_be_bytes());
+        row.push(u8::try_from(ranges.len() + 1).expect("an entry has few changes"));
+        for range in ranges.chain([range]) {
+            let size = self.sizes.get(usize::from(range)).copied().unwrap_or_default();
+            row.push(range);
+            row.extend_from_slice([size.records, size.bytes].map(u64::to_be_bytes).as_flattened());
+        }
+        for leaf in leaves.chain(first..first + PAGE_LEAVES) {
+            row.extend_from_slice(&leaf.to_be_bytes());
+            row.extend_from_slice(&self.leaf(leaf).to_be_bytes());
+        }
+        let entry = ((Space::Index, layout::ledger_key(place).into()), Some(Slice::from(row.as_slice())));
+        self.scratch = row;
+        entry
     }
 }
 
@@ -217,7 +213,7 @@ fn place_of(number: u64) -> u16 {
 }
 
 /// A leaf in format 4: one without a row is zero.
-fn leaf_row(leaf: u32, sum: u128) -> ((Space, Slice), Option<Slice>) {
+fn leaf_row(leaf: u32, sum: u128) -> RowWrite {
     let sum = (sum != 0).then(|| Slice::from(sum.to_be_bytes()));
     ((Space::Index, Slice::from(layout::leaf_key(leaf))), sum)
 }

@@ -54,12 +54,8 @@ impl<'a> Stretch<'a> {
         self.after.filter(|after| after.token() >= self.first)
     }
 
-    /// Where its rows begin.
-    fn begin(&self) -> Bound<Row> {
-        match self.after() {
-            Some(after) => Bound::Excluded(after.clone()),
-            None => Bound::Included(Row::first_at(self.first)),
-        }
+    fn contains(&self, row: &Row) -> bool {
+        (self.first..=self.last).contains(&row.token()) && self.after.is_none_or(|after| row > after)
     }
 
     /// The keys; `None`: there can be none.
@@ -90,8 +86,7 @@ impl Inner {
     ) -> Overlaid<B> {
         let mut found = BTreeMap::new();
         for overlay in self.overlays_of(stretch.first, stretch.last) {
-            let from = layer(&overlay).since(stretch.begin());
-            let within = from.take_while(|(row, _)| row.token() <= stretch.last);
+            let within = layer(&overlay).iter().filter(|(row, _)| stretch.contains(row));
             found.extend(within.map(|(row, last)| (row.clone(), last.clone())));
         }
         found
@@ -101,8 +96,7 @@ impl Inner {
     pub(super) fn overlaid_hints(&self, owner: NodeId, stretch: &Stretch<'_>) -> Overlaid<HintBody> {
         let mut found = BTreeMap::new();
         for overlay in self.overlays_of(stretch.first, stretch.last) {
-            let from = overlay.hints.since(stretch.begin().map(|row| (owner, row)));
-            let within = from.take_while(|((of, row), _)| *of == owner && row.token() <= stretch.last);
+            let within = overlay.hints.iter().filter(|((of, row), _)| *of == owner && stretch.contains(row));
             found.extend(within.map(|((_, row), last)| (row.clone(), last.clone().map(|hint| hint.body))));
         }
         found

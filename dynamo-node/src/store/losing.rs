@@ -40,7 +40,7 @@ pub(super) fn read_around(block: &Unreadable) -> Suspect {
 /// The row of what a node keeps of itself.
 pub(super) fn kept_row(kept: &Kept) -> ((Space, Slice), Option<Slice>) {
     let (_, row) = form::encode_kept(kept);
-    ((Space::Index, Slice::from(layout::KEPT)), Some(Slice::from(row)))
+    ((Space::Index, Slice::from(layout::KEPT)), Some(row))
 }
 
 /// Takes blocks of objects out, and says what the leaves are then that are not zero. `lacking`: what the node keeps of itself, with the

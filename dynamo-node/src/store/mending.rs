@@ -274,8 +274,9 @@ impl Inner {
 
     /// Writes rows to the disk while lanes stand still, or have not begun.
     pub(super) fn commit_synced(&self, rows: Rows) -> fjall::Result<()> {
+        let rows = Vec::from_iter(rows);
         self.note_batch(&rows);
-        self.engine.commit(rows, PersistMode::SyncData)?;
+        self.engine.commit_distinct(&mut rows.into_iter(), PersistMode::SyncData)?;
         self.note_synced();
         Ok(())
     }

@@ -189,10 +189,13 @@ impl Store {
     /// Hands operations over, each lane's together: a thread that is woken for each costs more than what it is woken for. Returns at once; all
     /// else is told by completions.
     pub fn submit(&self, ops: impl IntoIterator<Item = (Ticket, StoreOp)>) {
-        let mut tasks: Vec<Vec<Task>> = self.backlogs.iter().map(|_| Vec::new()).collect();
-        for (ticket, op) in ops {
+        let (mut tasks, mut ops) = (<[Vec<Task>; tree::RUNS]>::default(), ops.into_iter());
+        while let Some((ticket, op)) = ops.next() {
             let (token, task) = task_of(ticket, op);
             if let Some(tasks) = tasks.get_mut(self.inner.lane_of(token)) {
+                if tasks.is_empty() {
+                    tasks.reserve(1 + ops.size_hint().0);
+                }
                 tasks.push(task);
             }
         }

@@ -1,14 +1,17 @@
 //! Overlay: what a lane has applied and the writer has not yet committed.
 
-use std::collections::BTreeMap;
-use std::ops::Bound;
+use std::hash::Hash;
 use std::sync::Arc;
 
 use dynamo_core::record::{Garbage, Record, RecordHash};
 use dynamo_core::row::Row;
 use dynamo_core::store::{HintBody, QuarantineEntry};
+use foldhash::HashMap;
 use shared::id::NodeId;
 use shared::wire::conflict::ConflictNote;
+
+/// A layer keeps room for so many rows when it has fewer. A listing looks through all of its room.
+const ROOM_ROWS: usize = 256;
 
 /// Rows of one lane, each as it was written last.
 #[derive(Default)]
@@ -60,7 +63,7 @@ impl Overlay {
 }
 
 /// Rows of one kind, each with the lane's generation that wrote it last.
-pub(super) struct Layer<K, V>(BTreeMap<K, (u64, Last<V>)>);
+pub(super) struct Layer<K, V>(HashMap<K, (u64, Last<V>)>);
 
 /// What became of a row.
 #[derive(Debug, Clone)]
@@ -93,11 +96,11 @@ impl<V> Last<V> {
 
 impl<K, V> Default for Layer<K, V> {
     fn default() -> Self {
-        Self(BTreeMap::new())
+        Self(HashMap::default())
     }
 }
 
-impl<K: Ord, V: Clone> Layer<K, V> {
+impl<K: Hash + Eq, V: Clone> Layer<K, V> {
     pub(super) fn put(&mut self, generation: u64, key: K, last: Last<V>) {
         self.0.insert(key, (generation, last));
     }
@@ -111,18 +114,15 @@ impl<K: Ord, V: Clone> Layer<K, V> {
         self.0.get(key).map(|(_, last)| last.clone())
     }
 
-    /// What is known from a key on, in order.
-    pub(super) fn since(&self, from: Bound<K>) -> impl Iterator<Item = (&K, &Last<V>)> {
-        self.0.range((from, Bound::Unbounded)).map(|(key, (_, last))| (key, last))
+    /// All that is known, in any order.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&K, &Last<V>)> {
+        self.0.iter().map(|(key, (_, last))| (key, last))
     }
 
     fn settle(&mut self, generation: u64) {
-        let is_later = |(written, _): &(u64, Last<V>)| *written > generation;
-        // Mostly all go, and then the tree need not be kept in balance.
-        if self.0.values().any(is_later) {
-            self.0.retain(|_, row| is_later(row));
-        } else {
-            self.0.clear();
+        if !self.is_empty() {
+            self.0.retain(|_, (written, _)| *written > generation);
+            self.0.shrink_to(ROOM_ROWS.max(2 * self.0.len()));
         }
     }
 }

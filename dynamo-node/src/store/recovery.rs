@@ -13,7 +13,7 @@ use shared::id::Boot;
 use super::config::StoreConfig;
 use super::contents::{Index, count_hints, counted, read_index};
 use super::directory::Directory;
-use super::engine::{Engine, Rows, Unopened};
+use super::engine::{Engine, Unopened};
 use super::error::OpenError;
 use super::journal::Mark;
 use super::journals;
@@ -101,9 +101,9 @@ fn recovery(noted: Option<Boot>, counted: Option<Boot>, extent: Extent) -> Recov
 /// Gives back the checksum of the batch that counts it.
 fn count_start(engine: &Engine, boot: Boot) -> fjall::Result<u64> {
     let row = ((Space::Index, Slice::from(layout::BOOT)), Some(Slice::from(&boot.0.to_be_bytes())));
-    let rows = Rows::from([row]);
+    let rows = [row];
     let checksum = checksum(engine, &rows);
-    engine.commit(rows, PersistMode::SyncData)?;
+    engine.commit(rows.into(), PersistMode::SyncData)?;
     Ok(checksum)
 }
 

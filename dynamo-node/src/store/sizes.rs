@@ -3,7 +3,6 @@
 //! Exact, and never counted by a scan: each batch carries the ranges that it changes. Here they are as of what was applied, in the
 //! `ledger` as of what was committed.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use shared::token::Token;
@@ -83,29 +82,20 @@ impl Sizes {
     }
 }
 
-/// By how much a batch grows each range that it changes.
-#[derive(Default)]
-pub(super) struct Growths(BTreeMap<u8, (i64, i64)>);
-
-impl Growths {
-    pub(super) fn add(&mut self, growth: Growth) {
-        let (records, bytes) = self.0.entry(growth.range).or_default();
-        *records += growth.records;
-        *bytes += growth.bytes;
+/// The ranges that a batch's growths leave otherwise than they were committed, and what they are now.
+pub(super) fn changed(growths: &mut [Growth], committed: &[RangeSize; RANGES]) -> Vec<(u8, RangeSize)> {
+    growths.sort_unstable_by_key(|growth| growth.range);
+    let mut changed = Vec::with_capacity(growths.len().min(RANGES));
+    for growths in growths.chunk_by(|left, right| left.range == right.range) {
+        let Some(&Growth { range, .. }) = growths.first() else { continue };
+        let Some(&before) = committed.get(usize::from(range)) else { continue };
+        let after = growths.iter().fold(before, |size, growth| RangeSize {
+            records: size.records.wrapping_add_signed(growth.records),
+            bytes: size.bytes.wrapping_add_signed(growth.bytes),
+        });
+        changed.extend((after != before).then_some((range, after)));
     }
-
-    /// The ranges that are not as they were committed, and what they are now.
-    pub(super) fn changed(self, committed: &[RangeSize; RANGES]) -> Vec<(u8, RangeSize)> {
-        let grown = |(range, (records, bytes))| {
-            let RangeSize { records: had, bytes: took } = committed.get(usize::from(range))?;
-            let size = RangeSize {
-                records: had.wrapping_add_signed(records),
-                bytes: took.wrapping_add_signed(bytes),
-            };
-            Some((range, size))
-        };
-        self.0.into_iter().filter(|(_, growth)| *growth != (0, 0)).filter_map(grown).collect()
-    }
+    changed
 }
 
 #[cfg(test)]
@@ -126,13 +116,13 @@ mod tests {
             Growth::of(FRONT, Some(10), Some(4)),
             Growth::of(END, Some(3), None),
         ];
-        let mut batch = Growths::default();
+        let mut batch = Vec::new();
         for growth in growths {
             sizes.grow(growth);
-            batch.add(growth);
+            batch.push(growth);
         }
         let front = RangeSize { records: 2, bytes: 9 };
-        assert_eq!(batch.changed(&committed), [(0, front)], "the other is as it was");
+        assert_eq!(changed(&mut batch, &committed), [(0, front)], "the other is as it was");
         committed[0] = front;
         assert_eq!(sizes.by_range(), committed);
         assert_eq!(RangeSize::sum(&committed), front);

@@ -10,6 +10,7 @@ use shared::level::Durability;
 use shared::wire::protocol::encode_plain;
 
 use super::Inner;
+use super::engine::RowWrite;
 use super::form;
 use super::layout::{self, Space};
 use super::overlay::{LaidHint, LaidObject, Last, Overlay};
@@ -24,7 +25,7 @@ pub(super) struct Staged {
     /// Counts the operations of the lane, up to the last of these.
     pub(super) generation: u64,
     pub(super) waiting: Vec<(Ticket, Durability)>,
-    pub(super) rows: Vec<((Space, Slice), Option<Slice>)>,
+    pub(super) rows: Vec<RowWrite>,
     /// What leaves have become.
     pub(super) leaves: Vec<(u32, u128)>,
     /// How the sizes change.
@@ -50,7 +51,7 @@ impl Inner {
                 let (hash, bytes) = (encoded.hash(), encoded.bytes().len() as u64);
                 let replaces = self.mended_bytes(&row, met).or(replaces);
                 staged.grow(self, Growth::of(row.token(), replaces, Some(bytes)));
-                let value = form::hashed(hash, encoded.bytes());
+                let value = Slice::from(encoded.into_row());
                 staged.rows.push(((Space::Objects, layout::row_slice(&row)), Some(value)));
                 let object = LaidObject { record, hash, bytes };
                 if let Some(recent) = self.recent(&row) {
@@ -117,6 +118,14 @@ impl Staged {
     /// Nothing yet, of a lane that has come so far.
     pub(super) fn new(lane: usize, generation: u64) -> Self {
         Self { lane, generation, ..Self::default() }
+    }
+
+    /// Makes room for so many more operations that write an object.
+    pub(super) fn reserve(&mut self, operations: usize) {
+        self.waiting.reserve(operations);
+        self.rows.reserve(operations);
+        self.leaves.reserve(operations);
+        self.growths.reserve(operations);
     }
 
     fn grow(&mut self, inner: &Inner, growth: Growth) {

@@ -16,7 +16,7 @@ use fjall::AbstractTree;
 use shared::id::Boot;
 
 use super::Inner;
-use super::engine::{Engine, Rows};
+use super::engine::{Engine, RowWrite};
 use super::journal::{self, Mark};
 use super::layout::Space;
 
@@ -89,7 +89,7 @@ impl Witness {
 
 impl Inner {
     /// These rows are about to be committed.
-    pub(super) fn note_batch(&self, rows: &Rows) {
+    pub(super) fn note_batch(&self, rows: &[RowWrite]) {
         self.directory.witness.checksum.store(checksum(&self.engine, rows), Relaxed);
     }
 
@@ -103,7 +103,7 @@ impl Inner {
 }
 
 /// The checksum of a batch in the journal.
-pub(super) fn checksum(engine: &Engine, rows: &Rows) -> u64 {
+pub(super) fn checksum(engine: &Engine, rows: &[RowWrite]) -> u64 {
     let numbers = Space::ALL.map(|space| (space, engine.space(space).id()));
     let number = |of| numbers.iter().find(|(space, _)| *space == of).map_or(0, |(_, number)| *number);
     journal::checksum(rows.iter().map(|((space, key), value)| (number(*space), &**key, value.as_deref())))

@@ -23,10 +23,10 @@ use shared::wire::Protocol;
 use super::Inner;
 use super::backlog::{Backlog, WriterComes};
 use super::completion::Completion;
-use super::engine::Rows;
+use super::engine::RowWrite;
 use super::form;
 use super::layout::{self, Space};
-use super::sizes::Growths;
+use super::sizes::{self, Growth};
 use super::staged::Staged;
 use super::tree::RUNS as LANES_MAX;
 
@@ -80,13 +80,14 @@ pub(super) struct Writer {
 /// What goes to the journal at once.
 #[derive(Default)]
 struct Batch {
-    rows: Rows,
+    /// Of several with one key the last holds.
+    rows: Vec<RowWrite>,
     bytes: usize,
     waiting: Vec<(Ticket, Durability)>,
     /// Of each lane the last one in the batch; zero: none.
     generations: [u64; LANES_MAX],
     leaves: Vec<(u32, u128)>,
-    growths: Growths,
+    growths: Vec<Growth>,
     ends_sweep: bool,
     /// What it takes to read all of it.
     protocol: Protocol,
@@ -102,6 +103,7 @@ impl Writer {
     }
 
     fn work_on(&mut self) -> fjall::Result<()> {
+        let mut batch = Batch::default();
         loop {
             let is_awaited = self.backlogs.iter().filter(|backlog| backlog.await_writer()).count() > 0;
             let jobs = match if is_awaited { Ok(Vec::new()) } else { self.next() } {
@@ -115,9 +117,10 @@ impl Writer {
             }
             let is_quick = shared_sync.is_some_and(|took| took <= DELAY_MAX);
             self.run_lanes(if is_quick { WriterComes::Soon } else { WriterComes::Later });
-            let batch = self.collect(jobs);
+            self.collect(jobs, &mut batch);
             if !batch.waiting.is_empty() {
-                self.write(batch)?;
+                self.write(&mut batch)?;
+                batch.clear();
             }
             if self.unsynced_since.is_some_and(|since| since.elapsed() >= self.sync_interval) {
                 self.sync()?;
@@ -147,19 +150,18 @@ impl Writer {
     }
 
     /// Everything that waits, up to the limits of a batch.
-    fn collect(&self, first: Vec<Job>) -> Batch {
-        let mut batch = Batch::default();
+    fn collect(&self, first: Vec<Job>, batch: &mut Batch) {
         first.into_iter().for_each(|job| batch.add(job, self.inner.boot));
         while batch.waiting.len() < BATCH_OPS_MAX && batch.bytes < BATCH_BYTES_MAX {
             let Ok(jobs) = self.jobs.try_recv() else { break };
             jobs.into_iter().for_each(|job| batch.add(job, self.inner.boot));
         }
-        batch
     }
 
-    fn write(&mut self, mut batch: Batch) -> fjall::Result<()> {
+    fn write(&mut self, batch: &mut Batch) -> fjall::Result<()> {
         let jobs = batch.waiting.len() as u64;
-        self.add_ledger(&mut batch);
+        self.add_ledger(batch);
+        batch.sort_rows();
         self.wait_for_flush();
         if self.inner.tally.is_disk_full.load(Relaxed) {
             // What is written now is the node's own, and has to find room: the reserve gives some if nothing else does.
@@ -172,7 +174,7 @@ impl Writer {
             let mode = if wants_sync { PersistMode::SyncData } else { PersistMode::Buffer };
             self.inner.note_batch(&batch.rows);
             let began = Instant::now();
-            self.inner.engine.commit(std::mem::take(&mut batch.rows), mode)?;
+            self.inner.engine.commit_distinct(&mut batch.rows.drain(..), mode)?;
             // A large batch takes long on a good disk, too.
             if wants_sync && batch.bytes < BATCH_BYTES_MAX / 4 {
                 let took_us = u64::try_from(began.elapsed().as_micros()).unwrap_or(0);
@@ -187,7 +189,7 @@ impl Writer {
         } else if wants_sync {
             self.sync()?;
         }
-        self.tell(batch.waiting);
+        self.tell(&batch.waiting);
         self.settle(batch.generations);
         self.inner.tally.unwritten.fetch_sub(jobs, Relaxed);
         if batch.ends_sweep {
@@ -201,7 +203,7 @@ impl Writer {
     fn add_ledger(&self, batch: &mut Batch) {
         let mut ledger = self.inner.ledger();
         batch.protocol = batch.protocol.max(ledger.follow(self.inner.directory.protocol()));
-        let sizes = std::mem::take(&mut batch.growths).changed(ledger.sizes());
+        let sizes = sizes::changed(&mut batch.growths, ledger.sizes());
         batch.rows.extend(ledger.change(&batch.leaves, &sizes));
     }
 
@@ -226,13 +228,13 @@ impl Writer {
     }
 
     /// A sync covers all that was committed before, so that a buffered write may get more than it asked for.
-    fn tell(&self, waiting: Vec<(Ticket, Durability)>) {
+    fn tell(&self, waiting: &[(Ticket, Durability)]) {
         let unsynced = self.unsynced_since.is_some();
         let reached = if unsynced { Durability::Buffered } else { Durability::Synced };
         if !unsynced {
             self.inner.note_synced();
         }
-        let synced = waiting.into_iter().map(|(ticket, _)| Completion::Synced(ticket, reached));
+        let synced = waiting.iter().map(|&(ticket, _)| Completion::Synced(ticket, reached));
         (self.inner.complete)(synced.collect());
     }
 
@@ -269,26 +271,48 @@ impl Batch {
                 let Staged { lane, generation, waiting, rows, leaves, growths, ends_sweep } = staged;
                 let length = |value: &Option<Slice>| value.as_ref().map_or(0, |value| value.len());
                 self.bytes += rows.iter().map(|((_, key), value)| key.len() + length(value)).sum::<usize>();
-                // The last one wins: a lane's jobs come in its order, and a key belongs to one lane.
+                // A lane's jobs come in its order, and a key belongs to one lane.
                 self.rows.extend(rows);
                 self.waiting.extend(waiting);
                 self.generations.get_mut(lane).into_iter().for_each(|last| *last = generation);
                 self.leaves.extend(leaves);
-                growths.into_iter().for_each(|growth| self.growths.add(growth));
+                self.growths.extend(growths);
                 self.ends_sweep |= ends_sweep;
             }
             Job::Keep(ticket, kept) => {
                 let (protocol, row) = form::encode_kept(&kept);
                 self.protocol = self.protocol.max(protocol);
-                self.put(Space::Index, layout::KEPT, &row);
+                self.put(layout::KEPT, row);
                 // After a loss the start is not counted before: see `recovery::recovery`.
-                self.put(Space::Index, layout::BOOT, &boot.0.to_be_bytes());
+                self.put(layout::BOOT, boot.0.to_be_bytes().into());
                 self.waiting.push((ticket, Durability::Synced));
             }
         }
     }
 
-    fn put(&mut self, space: Space, key: &[u8], value: &[u8]) {
-        self.rows.insert((space, Slice::from(key)), Some(Slice::from(value)));
+    fn put(&mut self, key: &[u8], value: Slice) {
+        self.rows.push(((Space::Index, Slice::from(key)), Some(value)));
+    }
+
+    /// Leaves the last row of each key, in the order of keys: neighbours take the same way into a memtable.
+    fn sort_rows(&mut self) {
+        self.rows.sort_by(|(left, _), (right, _)| left.cmp(right));
+        self.rows.dedup_by(|(key, later), (kept_key, kept)| {
+            let is_same = key == kept_key;
+            if is_same {
+                std::mem::swap(later, kept);
+            }
+            is_same
+        });
+    }
+
+    /// Its room is kept for the next one.
+    fn clear(&mut self) {
+        let Self { rows, bytes, waiting, generations, leaves, growths, ends_sweep, protocol } = self;
+        rows.clear();
+        waiting.clear();
+        leaves.clear();
+        growths.clear();
+        (*bytes, *generations, *ends_sweep, *protocol) = Default::default();
     }
 }

@@ -5,6 +5,7 @@
 
 pub mod access;
 pub mod admin;
+mod append;
 pub mod audit;
 pub mod client;
 pub mod cluster;

@@ -60,6 +60,7 @@ use bytes::Bytes;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::append::Append;
 use super::{NotAMessage, SCRATCH, SCRATCH_BYTES_MAX};
 
 /// Which messages and rows there are, and what they look like. Every newer one can say all that older ones can.
@@ -172,47 +173,11 @@ pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes
 pub fn encode_onto<T: Serialize>(protocol: Protocol, message: &T, bytes: &mut Vec<u8>) -> Result<(), TooOld> {
     let _before = speak(protocol);
     NEEDED.set(Protocol::FIRST);
-    postcard::serialize_with_flavor(message, Append(bytes)).map_err(|error| {
+    postcard::serialize_with_flavor(message, Append::to(bytes)).map_err(|error| {
         let needs = NEEDED.get();
         assert!(needs > protocol, "messages hold only sized sequences: {error}");
         TooOld { needs, spoken: protocol }
     })
-}
-
-/// Appends whole slices. Postcard's own way into a given vector goes byte by byte.
-struct Append<'a>(&'a mut Vec<u8>);
-
-impl postcard::ser_flavors::Flavor for Append<'_> {
-    type Output = ();
-
-    #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.0.push(byte);
-        Ok(())
-    }
-
-    #[inline]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        match *bytes {
-            // Numbers are short, and a call to copy them costs more than they do.
-            [byte] => self.0.push(byte),
-            [low, high] => self.0.extend_from_slice(&[low, high]),
-            _ => match (bytes.first_chunk::<8>(), bytes.last_chunk::<8>()) {
-                (Some(first), Some(last)) if bytes.len() <= 16 => {
-                    let last_at = self.0.len() + bytes.len() - last.len();
-                    self.0.extend_from_slice(first);
-                    self.0.truncate(last_at);
-                    self.0.extend_from_slice(last);
-                }
-                _ => self.0.extend_from_slice(bytes),
-            },
-        }
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
-    }
 }
 
 /// The same in the oldest protocol that can say it, for what is stored or hashed. Where nothing new is said, the bytes stay the same for

@@ -391,6 +391,8 @@ impl Coordinator {
         // An answer to an earlier life of this node may have the same number.
         let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
         let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
+        // A put does not mind being woken early, and mostly ends before: that is cheaper than moving its wake at each step.
+        let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Woken);
         let (renamed, step) = entry.operation.on(cx, view, op, event);
         if let Operation::Get(get) = &mut entry.operation
             && let Some(node) = get.take_quick()
@@ -399,6 +401,7 @@ impl Coordinator {
         }
         let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
         match step {
+            Step::Wait(next) if keeps_wake && next >= wake => {}
             Step::Wait(next) if renamed == op => {
                 if std::mem::replace(&mut entry.wake, next) != next {
                     self.wakes.remove(&(wake, op.number()));

@@ -129,7 +129,8 @@ impl Put {
         });
         put.store(cx, view, op, write);
         cx.counters.puts += 1;
-        Ok((put, Step::Wait(deadline)))
+        let step = Step::Wait(put.reroute_at.min(deadline));
+        Ok((put, step))
     }
 
     /// Who waits for it, and what they can be told: it may have been written.

@@ -3,6 +3,7 @@
 
 use shared::error::Failure;
 use shared::id::NodeId;
+use smallvec::SmallVec;
 
 use crate::ring::preference::{PreferenceList, Target};
 use crate::small::{SmallMap, SmallSet};
@@ -228,12 +229,15 @@ impl Spread {
     }
 }
 
-fn targets(view: View<'_>, list: &PreferenceList, manner: Manner) -> Vec<Target> {
-    let mut targets: Vec<Target> = if manner.strict {
-        Vec::new()
+fn targets(view: View<'_>, list: &PreferenceList, manner: Manner) -> SmallVec<[Target; 4]> {
+    if list.holders.iter().all(|&owner| view.members.is_up(owner)) {
+        return list.holders.iter().map(|&node| Target { node, stands_in_for: None }).collect();
+    }
+    let mut targets: SmallVec<[Target; 4]> = if manner.strict {
+        SmallVec::new()
     } else {
         let (takes, spared) = (|node| can_take(view, list, node), |node| view.members.is_draining(node));
-        list.sloppy_targets(&list.holders, &view.state().ring, takes, spared)
+        list.sloppy_targets(&list.holders, &view.state().ring, takes, spared).into()
     };
     for &node in list.holders.iter().filter(|&&owner| view.members.is_not_down(owner)) {
         if !targets.iter().any(|target| target.node == node) {

@@ -1,44 +1,96 @@
 //! Encoded: a record as it is stored, so that the node that made it is the only one to encode and hash it.
+//!
+//! It is the very memory that the storage engine keeps. An owner copies it once, out of the frame that it came in.
 
-use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use std::fmt;
+
+use byteview::ByteView;
+use serde::de::Visitor;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use shared::wire::NotAMessage;
-use shared::wire::protocol::decode_plain;
+use shared::wire::protocol::{decode_plain, with_plain};
 
 use super::{Record, RecordHash};
 
-/// A record's canonical bytes and their hash.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Encoded {
-    hash: RecordHash,
-    bytes: Bytes,
-}
+/// [`Self::FORMAT`], a record's canonical hash (big-endian) and its canonical bytes. What came from another node may be anything.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Encoded(ByteView);
 
 impl Encoded {
+    /// The first byte.
+    pub const FORMAT: u8 = 1;
+
+    /// How many bytes come before the canonical ones.
+    pub const FRONT_BYTES: usize = 1 + size_of::<u128>();
+
     /// Encodes and hashes a record.
     pub fn of(record: &Record) -> Self {
-        let bytes = record.to_canonical_bytes();
-        Self { hash: RecordHash::of_bytes(&bytes), bytes }
+        with_plain(record, |bytes| Self::new(RecordHash::of_bytes(bytes), bytes))
+    }
+
+    /// Any bytes under any hash.
+    pub fn new(hash: RecordHash, bytes: &[u8]) -> Self {
+        let mut front = [Self::FORMAT; Self::FRONT_BYTES];
+        front.split_at_mut(1).1.copy_from_slice(&hash.0.to_be_bytes());
+        Self(ByteView::fused(&front, bytes))
     }
 
     /// The record. Its hash is not checked here: a store does that whenever it loads the bytes.
     pub fn decode(&self) -> Result<Record, NotAMessage> {
-        decode_plain("record", &self.bytes)
+        if self.0.first() != Some(&Self::FORMAT) {
+            return Err(NotAMessage::Malformed {
+                what: "record",
+                reason: "its format is unknown".to_owned(),
+            });
+        }
+        decode_plain("record", self.bytes())
     }
 
     /// The canonical hash.
     pub fn hash(&self) -> RecordHash {
-        self.hash
+        let hash = self.0.get(1..).and_then(<[u8]>::first_chunk).copied();
+        RecordHash(u128::from_be_bytes(hash.unwrap_or_default()))
     }
 
     /// The canonical bytes.
     pub fn bytes(&self) -> &[u8] {
-        &self.bytes
+        self.0.get(Self::FRONT_BYTES..).unwrap_or_default()
+    }
+
+    /// All of it.
+    pub fn into_row(self) -> ByteView {
+        self.0
     }
 }
 
-impl std::fmt::Debug for Encoded {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{:?}, {} bytes", self.hash, self.bytes.len())
+impl Serialize for Encoded {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Encoded {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_bytes(EncodedBytes)
+    }
+}
+
+struct EncodedBytes;
+
+impl Visitor<'_> for EncodedBytes {
+    type Value = Encoded;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("byte array")
+    }
+
+    fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Encoded, E> {
+        Ok(Encoded(ByteView::new(bytes)))
+    }
+}
+
+impl fmt::Debug for Encoded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}, {} bytes", self.hash(), self.bytes().len())
     }
 }

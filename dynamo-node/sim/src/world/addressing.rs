@@ -79,8 +79,8 @@ impl World {
     /// A node finds out who answers at its seed.
     pub(super) fn ask_seed(&mut self, position: usize) {
         let active = self.in_force().members.iter().filter(|(_, member)| member.status != Status::Joining);
-        let mut seeds = active.filter_map(|(&node, _)| self.position_of(node));
-        let seed = seeds.find(|&seed| seed != position && !self.machine(seed).is_destroyed);
+        let is_seed = |&seed: &usize| seed != position && !self.machine(seed).is_destroyed;
+        let seed = active.filter_map(|(&node, _)| self.position_of(node)).find(is_seed);
         if let Some(seed) = seed.filter(|&seed| self.receiving_life(position, seed).is_some()) {
             let me = &self.machine(seed).me;
             self.note_address(position, me.node, Some(me.address));

@@ -37,11 +37,6 @@ fn held(fixture: &mut Fixture) -> Result<Option<Arc<Record>>, StoreFailure> {
     }
 }
 
-/// Bytes under a hash, whatever they are.
-fn claimed(hash: RecordHash, bytes: &[u8]) -> Encoded {
-    wire::decode("encoded", &wire::encode(&(hash, bytes))).unwrap()
-}
-
 #[test]
 fn a_new_a_newer_an_older_and_a_concurrent_record_are_merged_and_kept() {
     let first = after(Record::default(), 1, write);
@@ -78,12 +73,15 @@ fn a_value_that_last_writer_wins_drops_is_told() {
 fn bytes_that_are_no_record_are_refused_and_a_wrong_hash_is_found_as_damage() {
     let (dir, encoded) = (fresh_dir(), Encoded::of(&after(Record::default(), 1, write)));
     let mut fixture = open(dir.path(), roomy()).unwrap();
-    let ticket = submit(&mut fixture, claimed(encoded.hash(), &encoded.bytes()[..20]));
-    let refusal = fixture.outcome(ticket).unwrap_err().to_string();
-    assert!(refusal.contains("cart must not be stored: malformed record"), "{refusal}");
-    assert_eq!(held(&mut fixture), Ok(None));
+    let row = encoded.clone().into_row();
+    for bytes in [&row[..40], &row[..5], &[], &[&[2], &row[1..]].concat()] {
+        let ticket = submit(&mut fixture, wire::decode("encoded", &wire::encode(&bytes)).unwrap());
+        let refusal = fixture.outcome(ticket).unwrap_err().to_string();
+        assert!(refusal.contains("cart must not be stored: malformed record"), "{refusal}");
+        assert_eq!(held(&mut fixture), Ok(None));
+    }
 
-    merge(&mut fixture, claimed(RecordHash(7), encoded.bytes()));
+    merge(&mut fixture, Encoded::new(RecordHash(7), encoded.bytes()));
     fixture.store.close();
     let mut fixture = open(dir.path(), roomy()).unwrap();
     assert!(matches!(held(&mut fixture), Err(StoreFailure::Damaged(_))));
