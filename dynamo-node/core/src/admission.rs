@@ -33,6 +33,9 @@ const JUDGE_EVERY_MS: u64 = 1_000;
 /// Fewer requests than this in the last seconds are no foreground, or too few to tell how slow the slowest are.
 const REQUESTS_MIN: u32 = 200;
 
+/// No more are remembered, so that six seconds without any end a foreground, however heavy it was.
+const REQUESTS_MAX: u32 = 2 * REQUESTS_MIN;
+
 /// By how many percent the percentiles of the foreground may be above what they are without background work.
 const SLOWER_PERCENT_MAX: u64 = 10;
 
@@ -177,7 +180,7 @@ impl Admission {
 
     /// A request, or the store's part of one, was answered after so long, beside background work or not.
     pub(crate) fn answered(&mut self, took_us: u64, is_disturbed: bool) {
-        self.requests = self.requests.saturating_add(1);
+        self.requests = (self.requests + 1).min(REQUESTS_MAX);
         self.requests_now = self.requests_now.saturating_add(1);
         self.always.add(took_us);
         // Not only when the share is judged next: a second at full speed spoils the tail of many.

@@ -193,6 +193,18 @@ fn what_one_job_is_charged_during_the_turn_of_another_is_waited_for() {
 }
 
 #[test]
+fn a_job_has_all_the_time_soon_after_a_heavy_load_has_ended() {
+    let mut scene = Scene::new();
+    scene.pass(30, 8_000);
+    let percents = [(); 7].map(|()| {
+        scene.now = scene.now.plus_ms(1_000);
+        scene.admitted();
+        scene.admission.percent()
+    });
+    assert!(percents[3] < 10 && percents[6] == 100, "{percents:?}");
+}
+
+#[test]
 fn a_hurry_ends_by_itself() {
     let mut scene = Scene::new();
     scene.pass(30, 8_000);
