@@ -1,30 +1,23 @@
-//! Gossip at size: how long a new version of the declared state takes to be everywhere, and what gossip costs when there is
-//! nothing new. `cargo run -p dynamo-sim --example gossip -- 10 100 1000`
+//! Large clusters: what gossip and a round of the core cost when there is nothing new, how long a plan takes, and how long a new version of
+//! the declared state takes to be everywhere. PERFORMANCE.md has the command and its figures.
 //!
 //! One process of plain nodes, without clients, disks that fail or links that break. *By pairs alone*: nothing but digests and
 //! deltas is delivered, so that only the random pair of each round spreads the news; *by everything*: probes are
-//! delivered as well, and every message says which version its sender has.
-//!
-//! Measured, in seconds, which are rounds, and bytes a node sends a second in peace:
-//!
-//! | nodes | by pairs alone | by everything | gossip B/s | probes B/s |
-//! |---|---|---|---|---|
-//! | 10 | 4.0 s | 0.02 s | 90 | 1,192 |
-//! | 100 | 7.0 s | 0.02 s | 89 | 13,407 |
-//! | 1,000 | 9.0 s | under 0.1 s | 91 | 18,008 |
-//!
-//! Probes are bounded by `Config::probes_max` a round, and time is looked at every 20 ms.
+//! delivered as well, and every message says which version its sender has. Time is looked at every 20 ms.
 
 #![expect(clippy::indexing_slicing, reason = "positions are those of the nodes that were made")]
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::net::{Ipv4Addr, SocketAddr};
+use std::process::ExitCode;
 use std::sync::Arc;
+use std::time::Duration;
 
 use dynamo_core::config::Config;
 use dynamo_core::durable::{Durable, Kept, Me, Recovery};
-use dynamo_core::effect::{Effect, Effects};
+use dynamo_core::effect::{Effect, Effects, Reply};
+use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::message::{Body, Delta, Envelope};
 use dynamo_core::node::Node;
@@ -34,8 +27,11 @@ use dynamo_core::time::{Instant, Now, Timestamp};
 use dynamo_sim::rng::Rng;
 use dynamo_sim::setup::Setup;
 use shared::id::{Boot, ClusterId, NodeId};
+use shared::token::Partitions;
 use shared::wire;
 use shared::wire::cluster::Program;
+use shared::wire::look::Look;
+use shared::wire::plan::Change;
 
 /// How long peace is measured, after as long has passed for everything to settle, in microseconds.
 const PEACE_US: u64 = 5_000_000;
@@ -43,11 +39,19 @@ const PEACE_US: u64 = 5_000_000;
 /// When it is given up, in microseconds.
 const PATIENCE_US: u64 = 60_000_000;
 
+/// How large a cluster is.
+#[derive(Clone, Copy)]
+struct Size {
+    nodes: usize,
+    partitions: u32,
+}
+
 /// What was found out.
 struct Measured {
     spread_us: u64,
     gossip_bytes: u64,
     probe_bytes: u64,
+    in_cores: Duration,
 }
 
 struct Town {
@@ -63,24 +67,45 @@ struct Town {
     pairs_alone: bool,
     gossip_bytes: u64,
     probe_bytes: u64,
+    /// How much real time all cores have taken.
+    in_cores: Duration,
 }
 
-fn main() {
-    let sizes: Vec<usize> = std::env::args().skip(1).filter_map(|size| size.parse().ok()).collect();
-    let sizes = if sizes.is_empty() { vec![10, 100] } else { sizes };
-    say("nodes  pairs alone  everything  gossip B/s  probes B/s");
+fn main() -> ExitCode {
+    let sizes: Option<Vec<Size>> = std::env::args().skip(1).map(|size| parse_size(&size)).collect();
+    let Some(sizes) = sizes.filter(|sizes| !sizes.is_empty()) else {
+        say("usage: size NODESxPARTITIONS..., with 3 nodes or more and a power of two, such as 100x4096");
+        return ExitCode::from(2);
+    };
+    say(
+        "| nodes | partitions | gossip a second | probes a second | core, a second | a plan | news, by pairs alone | by everything |",
+    );
+    say("|---|---|---|---|---|---|---|---|");
     for size in sizes {
-        let (alone, all) = (measure(size, true), measure(size, false));
-        let per_second = |bytes: u64| bytes / (size as u64) / (PEACE_US / 1_000_000);
+        let alone = measure(&mut Town::new(size, true));
+        let mut town = Town::new(size, false);
+        let all = measure(&mut town);
+        let each = |all: u64| all / (size.nodes as u64) / (PEACE_US / 1_000_000);
         let seconds = |us: u64| format!("{}.{:02} s", us / 1_000_000, us / 10_000 % 100);
         say(&format!(
-            "{size:>5}  {:>11}  {:>10}  {:>10}  {:>10}",
+            "| {} | {} | {} B | {} B | {} us | {} ms | {} | {} |",
+            size.nodes,
+            size.partitions,
+            each(all.gossip_bytes),
+            each(all.probe_bytes),
+            each(u64::try_from(all.in_cores.as_micros()).unwrap_or(u64::MAX)),
+            town.plan().as_millis(),
             seconds(alone.spread_us),
             seconds(all.spread_us),
-            per_second(all.gossip_bytes),
-            per_second(all.probe_bytes)
         ));
     }
+    ExitCode::SUCCESS
+}
+
+fn parse_size(text: &str) -> Option<Size> {
+    let (nodes, partitions) = text.split_once('x')?;
+    let size = Size { nodes: nodes.parse().ok()?, partitions: partitions.parse().ok()? };
+    (size.nodes >= 3 && Partitions::new(size.partitions).is_ok()).then_some(size)
 }
 
 #[expect(clippy::print_stdout, reason = "it prints what it measures")]
@@ -88,22 +113,20 @@ fn say(line: &str) {
     println!("{line}");
 }
 
-fn measure(size: usize, pairs_alone: bool) -> Measured {
-    let mut town = Town::new(size, pairs_alone);
+fn measure(town: &mut Town) -> Measured {
     town.pass(PEACE_US);
-    (town.gossip_bytes, town.probe_bytes) = (0, 0);
+    (town.gossip_bytes, town.probe_bytes, town.in_cores) = Default::default();
     town.pass(PEACE_US);
-    let (gossip_bytes, probe_bytes) = (town.gossip_bytes, town.probe_bytes);
-    let began_us = town.now_us;
+    let Town { gossip_bytes, probe_bytes, in_cores, now_us: began_us, .. } = *town;
     town.tell_news();
     while !town.is_everywhere() && town.now_us < began_us + PATIENCE_US {
         town.pass(20_000);
     }
-    Measured { spread_us: town.now_us - began_us, gossip_bytes, probe_bytes }
+    Measured { spread_us: town.now_us - began_us, gossip_bytes, probe_bytes, in_cores }
 }
 
 impl Town {
-    fn new(size: usize, pairs_alone: bool) -> Self {
+    fn new(Size { nodes: size, partitions }: Size, pairs_alone: bool) -> Self {
         let mut rng = Rng::new(size as u64);
         let cluster = ClusterId(1);
         let me = |position: usize, node: NodeId| Me {
@@ -115,7 +138,7 @@ impl Town {
             program: Program::this(),
         };
         let all: Vec<Me> = (0..size).map(|position| me(position, NodeId(rng.draw()))).collect();
-        let declared = Arc::new(Setup::of(size).declare(cluster, &all, &mut rng));
+        let declared = Arc::new(Setup { partitions, ..Setup::of(size) }.declare(cluster, &all, &mut rng));
         let positions = all.iter().enumerate().map(|(position, me)| (me.node, position)).collect();
         let mut town = Self {
             now_us: 0,
@@ -130,6 +153,7 @@ impl Town {
             pairs_alone,
             gossip_bytes: 0,
             probe_bytes: 0,
+            in_cores: Duration::ZERO,
         };
         for (position, me) in all.into_iter().enumerate() {
             let kept = Some(Kept::of(Arc::clone(&declared)));
@@ -172,7 +196,9 @@ impl Town {
             }
             let mut effects = Effects::default();
             let now = self.now(position);
+            let began = std::time::Instant::now();
             self.nodes[position].handle(now, input, &mut effects);
+            self.in_cores += began.elapsed();
             self.perform(position, effects);
             self.arm(position);
         }
@@ -219,6 +245,19 @@ impl Town {
             let to = self.positions[&envelope.to];
             self.arrange(in_us, to, Input::Peer(envelope));
         }
+    }
+
+    /// How long the first node takes to plan that another's weight is doubled.
+    fn plan(&mut self) -> Duration {
+        let changes = vec![Change::Weight { node: self.nodes[1].me().name.clone(), weight: 2 }];
+        let (now, mut effects, began) = (self.now(0), Effects::default(), std::time::Instant::now());
+        self.nodes[0].handle(now, Input::Look(CallId(1), Look::Plan { changes }), &mut effects);
+        let took = began.elapsed();
+        assert!(
+            effects.drain().any(|effect| matches!(effect, Effect::Reply(_, Reply::Look(Ok(_))))),
+            "no plan"
+        );
+        took
     }
 
     /// The first node learns of the next version, from the second.

@@ -10,6 +10,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::audit::Audit;
 use crate::inbox::{self, Happened, Inbox};
+use crate::server::peer;
 
 const LOWER: NodeId = NodeId(1);
 const HIGHER: NodeId = NodeId(2);
@@ -19,6 +20,7 @@ struct Pair {
     authority: Authority,
     peers: Peers,
     inbox: Inbox,
+    reception: Arc<Reception>,
     there: Endpoint,
     /// What the node has dialled, from here and from there.
     ours: (Connection, Connection),
@@ -48,24 +50,32 @@ impl Pair {
         let dir = tempfile::tempdir().unwrap();
         let auditor = Audit::open(dir.path(), "start").unwrap().auditor();
         let (doors, inboxes) = inbox::doors(ShardCount::ONE);
-        let reception = Reception::new(me, "here".parse().unwrap(), doors, auditor);
+        let reception = Arc::new(Reception::new(me, "here".parse().unwrap(), doors, auditor));
         let (mut peers, mut inbox) =
-            (Peers::new([here.local_addr(); 2], here, reception.into(), &[]), inboxes.node);
+            (Peers::new([here.local_addr(); 2], here, Arc::clone(&reception), &[]), inboxes.node);
         peers.meet(other, there.local_addr());
         peers.heard(other, Boot(1));
         let accepted = there.accept().await.unwrap().connection;
         let Some(Happened::Linked { connection, .. }) = inbox.first().await else { panic!("no link") };
         peers.linked(other, connection.clone());
-        Self { authority, peers, inbox, there, ours: (connection, accepted), _dir: dir }
+        Self { authority, peers, inbox, reception, there, ours: (connection, accepted), _dir: dir }
     }
 
     /// The other node dials from an endpoint, and speaks. Returns its end.
     async fn is_called_from(&mut self, endpoint: &Endpoint) -> Connection {
         let here = &self.peers.endpoint;
         let (dialled, accepted) = tokio::join!(endpoint.dial(here.local_addr(), Plane::Peer), here.accept());
-        let accepted = accepted.unwrap();
-        self.peers.speaks(accepted.identity.node.unwrap(), accepted.connection);
-        dialled.unwrap()
+        let (dialled, accepted, reception) =
+            (dialled.unwrap(), accepted.unwrap(), Arc::clone(&self.reception));
+        dialled.try_tell(wire::encode(&ping(endpoint.identity().node.unwrap(), self.peers.me))).unwrap();
+        tokio::spawn(async move { peer::serve(&accepted.connection, &reception).await });
+        loop {
+            match self.inbox.first().await.unwrap() {
+                Happened::Speaks { node, connection } => self.peers.speaks(node, connection),
+                Happened::Said(_) => return dialled,
+                _ => {}
+            }
+        }
     }
 
     /// Sends as a shard does, and says whether it arrives on what the other node has dialled.

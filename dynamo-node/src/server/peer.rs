@@ -14,7 +14,7 @@ use crate::inbox::Happened;
 /// Room for so many is made at once. Under load that is about what one read brings.
 const ENVELOPES_USUAL: usize = 16;
 
-pub(super) async fn serve(connection: &Connection, reception: &Reception) {
+pub(crate) async fn serve(connection: &Connection, reception: &Reception) {
     // The transport lets nobody but nodes onto this plane, and every node's certificate names it.
     let Some(caller) = connection.identity().node else { return };
     if caller == reception.node {

@@ -69,10 +69,24 @@ impl AntiEntropy {
             }
             self.give_up_on(cx, id);
         }
-        let peers: Vec<NodeId> = view.members.liveness.up().collect();
+        let peers = self.schedule.peers(view, cx.me.node);
+        let peers: Vec<NodeId> = peers.filter(|&peer| view.members.is_up(peer)).collect();
+        let busy = |is_of_kind: fn(Purpose) -> bool| -> BTreeSet<NodeId> {
+            let of_kind = self.exchanges.values().filter(|exchange| is_of_kind(exchange.purpose));
+            of_kind.map(|exchange| exchange.peer).insert_all()
+        };
+        let (catching_up, repairing) =
+            (busy(|purpose| purpose == Purpose::CatchUp), busy(Purpose::is_repair));
+        // What is due comes after transfers that are on the move.
+        let is_moving =
+            self.exchanges.values().any(|exchange| exchange.purpose.is_transfer() && !exchange.is_held());
         for peer in peers {
-            self.catch_up(cx, view, peer);
-            self.keep_to_schedule(cx, view, peer);
+            if !catching_up.contains(&peer) {
+                self.catch_up(cx, view, peer);
+            }
+            if !is_moving && !repairing.contains(&peer) && self.schedule.may_go(now, peer) {
+                self.keep_to_schedule(cx, view, peer);
+            }
         }
     }
 
@@ -116,8 +130,8 @@ impl AntiEntropy {
     }
 
     /// How the comparisons on the schedule went.
-    pub(crate) fn rounds(&self, now: Instant, view: View<'_>, me: NodeId) -> Vec<Round> {
-        self.schedule.show(now, view, me)
+    pub(crate) fn rounds(&self, now: Instant) -> Vec<Round> {
+        self.schedule.show(now)
     }
 
     /// The comparisons that are under way, the oldest first.
@@ -265,32 +279,24 @@ impl AntiEntropy {
     }
 
     fn catch_up(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId) {
-        let catches_up = |exchange: &Exchange| exchange.peer == peer && exchange.purpose == Purpose::CatchUp;
-        if self.exchanges.values().any(catches_up) {
+        let wanting = || view.members.caught_up.wanting(peer, view.state(), cx.now.monotonic);
+        if wanting().next().is_none() {
             return;
         }
         // Two peers would send the same records side by side. After one of them, the other's root is mostly equal.
         let others = self.exchanges.values().filter(|exchange| exchange.purpose == Purpose::CatchUp);
         let taken: BTreeSet<PartitionId> = others.flat_map(Exchange::left).insert_all();
-        let wanting = || view.members.caught_up.wanting(peer, view.state(), cx.now.monotonic);
         let mut partitions: Vec<PartitionId> =
             wanting().filter(|partition| !taken.contains(partition)).take(at_once(cx)).collect();
         if partitions.is_empty() {
             // The other peer may be slow, or never get to them.
             partitions.extend(wanting().take(at_once(cx)));
         }
-        if !partitions.is_empty() {
-            let purpose = Purpose::CatchUp;
-            self.start(cx, view, Plan { peer, purpose, partitions, want: None, bucket: None });
-        }
+        let purpose = Purpose::CatchUp;
+        self.start(cx, view, Plan { peer, purpose, partitions, want: None, bucket: None });
     }
 
-    /// What is due comes after transfers that are on the move.
     fn keep_to_schedule(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId) {
-        let moves = |exchange: &Exchange| exchange.purpose.is_transfer() && !exchange.is_held();
-        if !self.is_free(cx.now.monotonic, view, peer) || self.exchanges.values().any(moves) {
-            return;
-        }
         let most = at_once(cx);
         if let Some((purpose, partitions)) = self.schedule.due(cx, view, peer, most) {
             self.start(cx, view, Plan { peer, purpose, partitions, want: None, bucket: None });

@@ -15,6 +15,7 @@ use crate::comparison::{Compared, Course, Purpose, Verdict};
 use crate::context::Context;
 use crate::message::Standing;
 use crate::small::SmallMap;
+use crate::state::Edition;
 use crate::time::Instant;
 use crate::view::View;
 
@@ -25,6 +26,10 @@ const TRIES_MAX: u32 = 3;
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
     turns: SmallMap<NodeId, Turn>,
+    /// The partitions that this node shares with each peer, of those that have any. In a large cluster most have none.
+    shared: SmallMap<NodeId, Vec<PartitionId>>,
+    /// The version of the declared state by which that is so.
+    edition: Option<Edition>,
 }
 
 /// One peer.
@@ -53,6 +58,20 @@ struct Gone {
 }
 
 impl Schedule {
+    /// The peers that this node shares partitions with, by the version that is in force.
+    pub(super) fn peers(&mut self, view: View<'_>, me: NodeId) -> impl Iterator<Item = NodeId> {
+        let state = view.state();
+        if self.edition.replace(state.edition()) != Some(state.edition()) {
+            self.shared.clear();
+            for partition in state.answered_by(me) {
+                let others = state.placed(partition).readers().iter().filter(|&&peer| peer != me);
+                others.for_each(|&peer| self.shared.get_or_default(peer).push(partition));
+            }
+            self.turns.retain(|peer, _| self.shared.contains_key(peer));
+        }
+        self.shared.keys().copied()
+    }
+
     /// A peer is back: its round is due.
     pub(super) fn hurry(&mut self, peer: NodeId) {
         let turn = self.turns.get_or_default(peer);
@@ -72,7 +91,7 @@ impl Schedule {
         not_before.is_none_or(|not_before| now >= not_before)
     }
 
-    /// What is to be compared with a peer now, at most so many partitions.
+    /// What is to be compared with one of [`Self::peers`] now, at most so many partitions.
     pub(super) fn due(
         &mut self,
         cx: &mut Context<'_>,
@@ -81,11 +100,10 @@ impl Schedule {
         most: usize,
     ) -> Option<(Purpose, Vec<PartitionId>)> {
         let (now, me) = (cx.now.monotonic, cx.me.node);
-        self.turns.retain(|peer, _| view.state().members.contains_key(peer));
         let turn = self.turns.get_or_default(peer);
         if turn.next.is_none_or(|next| now >= next) {
             turn.next = Some(now.plus_ms(jittered(cx)));
-            turn.begin(shared(view, me, peer).insert_all());
+            turn.begin(self.shared.get(&peer).into_iter().flatten().copied().insert_all());
         }
         for (purpose, partitions) in
             [(Purpose::Invited, &mut turn.invited), (Purpose::Scheduled, &mut turn.ahead)]
@@ -142,13 +160,13 @@ impl Schedule {
     }
 
     /// How the last rounds went.
-    pub(super) fn show(&self, now: Instant, view: View<'_>, me: NodeId) -> Vec<Round> {
+    pub(super) fn show(&self, now: Instant) -> Vec<Round> {
         let show = |(&peer, turn): (&NodeId, &Turn)| {
             let (gone, ended) = match (turn.last, turn.round) {
                 (Some((gone, ended)), _) => (gone, Some(ended)),
                 (None, round) => (round.unwrap_or_default(), None),
             };
-            let partitions = u32::try_from(shared(view, me, peer).count()).unwrap_or(u32::MAX);
+            let partitions = u32::try_from(self.shared.get(&peer).map_or(0, Vec::len)).unwrap_or(u32::MAX);
             (partitions > 0).then_some(Round {
                 peer,
                 partitions,
@@ -182,11 +200,6 @@ fn jittered(cx: &mut Context<'_>) -> u64 {
     let interval_ms = cx.config.repair_interval_ms;
     let spread = usize::try_from(interval_ms / 2).unwrap_or(usize::MAX);
     interval_ms - interval_ms / 4 + cx.entropy.draw_below(spread) as u64
-}
-
-fn shared(view: View<'_>, me: NodeId, peer: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
-    let partitions = view.state().partitions.iter();
-    partitions.filter(move |&partition| is_shared(view, partition, me, peer))
 }
 
 /// Whether both answer for it: a new owner that is being filled compares itself anyway.

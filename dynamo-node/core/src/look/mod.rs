@@ -91,7 +91,7 @@ fn show(cx: &Context<'_>, view: View<'_>, rooms: &Rooms<'_>, look: &Look) -> Res
         Look::Repair => Seen::Repair(Box::new(RepairStatus {
             tasks: rooms.repairs.tasks(),
             interval_ms: cx.config.repair_interval_ms,
-            rounds: rooms.anti_entropy.rounds(now.monotonic, view, me),
+            rounds: rooms.anti_entropy.rounds(now.monotonic),
             comparisons: rooms.anti_entropy.under_way(now.monotonic),
             reaping: rooms.reaper.show(now.monotonic),
             // Filled in by whoever holds the store.

@@ -221,8 +221,12 @@ impl LivenessTable {
             .filter(|(_, peer)| now.since_ms(last(peer)) >= interval_ms)
             .map(|(&node, peer)| (last(peer), node))
             .collect();
+        if due.len() > cx.config.probes_max {
+            due.select_nth_unstable(cx.config.probes_max);
+            due.truncate(cx.config.probes_max);
+        }
         due.order();
-        for (_, node) in due.into_iter().take(cx.config.probes_max) {
+        for (_, node) in due {
             if let Some(peer) = self.peers.get_mut(&node) {
                 peer.probe(node, cx);
             }

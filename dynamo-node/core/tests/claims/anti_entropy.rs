@@ -15,6 +15,7 @@ use shared::quorum::Quorum;
 use shared::token::PartitionId;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
 use shared::wire::look::{Look, Seen};
+use shared::wire::plan;
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
 use crate::fixture::Fixture;
@@ -246,6 +247,24 @@ fn what_two_sides_have_each_alone_is_on_both_after_an_interval() {
 }
 
 /// A node that was cut off holds less than the others when it is back, and nobody kept hints for it.
+#[test]
+fn a_node_that_has_joined_is_compared_in_turn_like_the_others() {
+    let mut fixture = with_interval(3, 2_000);
+    fixture.pass(3_000);
+    fixture.arrive(4);
+    fixture.pass(3_000);
+    let join = plan::Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None };
+    let operation = fixture.change(1, &[join]);
+    fixture.wait(1, operation);
+    fixture.pass(3_000);
+    let key =
+        (0..99).map(|number| format!("key-{number}")).find(|key| fixture.owners(key).contains(&4)).unwrap();
+    fixture.lay(4, &key, &record_of(1));
+    fixture.pass(3_000);
+    assert!(fixture.owners(&key).into_iter().all(|owner| fixture.object(owner, &key).is_some()));
+    assert_eq!(status(&mut fixture, 1).rounds.len(), 3);
+}
+
 #[test]
 fn a_node_that_returns_is_compared_at_once() {
     let mut fixture = quiet(3);
