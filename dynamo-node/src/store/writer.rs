@@ -316,3 +316,19 @@ impl Batch {
         (*bytes, *generations, *ends_sweep, *protocol) = Default::default();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_the_rows_of_one_key_the_last_is_written() {
+        let row = |key: &str, value: Option<&str>| ((Space::Objects, key.into()), value.map(Slice::from));
+        let [b1, a1, b2, a2, b3] =
+            [("b", Some("1")), ("a", Some("1")), ("b", None), ("a", None), ("b", Some("3"))]
+                .map(|(key, value)| row(key, value));
+        let mut batch = Batch { rows: vec![b1, a1, b2, a2.clone(), b3.clone()], ..Batch::default() };
+        batch.sort_rows();
+        assert_eq!(batch.rows, [a2, b3]);
+    }
+}

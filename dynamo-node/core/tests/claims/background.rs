@@ -34,6 +34,11 @@ fn pass(fixture: &mut Fixture, ms: u64, gets_a_second: u64) {
     }
 }
 
+/// How many records a page of a comparison has.
+fn records(body: &Body) -> Option<usize> {
+    if let Body::Compare(Compare::Records { records, .. }) = body { Some(records.len()) } else { None }
+}
+
 /// Starts the third node, and waits until it has every key.
 fn bring_back(fixture: &mut Fixture, gets_a_second: u64) {
     fixture.heard.clear();
@@ -112,19 +117,24 @@ fn hold_back(fixture: &mut Fixture) {
 
 #[test]
 fn a_read_that_fails_for_want_of_a_comparison_hurries_it() {
-    let mut fixture = cluster(8);
-    hold_back(&mut fixture);
-    fixture.stop(3);
-    fixture.pass(6_000);
-    fill(&mut fixture);
-    pass(&mut fixture, 2_000, 100);
-    fixture.start(3);
-    pass(&mut fixture, 500, 100);
-    fixture.stop(2);
-    fixture.tell(1, Input::Unlinked(NodeId(2)));
-    let fails = |fixture: &mut Fixture| fixture.get_with(1, "other", &How::default()).is_err();
-    let failed = (0..100).take_while(|_| fails(&mut fixture).then(|| fixture.pass(50)).is_some()).count();
-    assert!((1..10).contains(&failed), "{failed} reads failed");
+    let longest_page = |r| {
+        let mut fixture = cluster(8);
+        hold_back(&mut fixture);
+        fill(&mut fixture);
+        fixture.stop(3);
+        fixture.wipe(3);
+        pass(&mut fixture, 2_000, 100);
+        fixture.start(3);
+        pass(&mut fixture, 500, 100);
+        let got = fixture.get_with(1, "other", &How { r: Some(r), ..How::default() });
+        assert_eq!(got.is_err(), r == 3);
+        fixture.heard.clear();
+        fixture.pass(500);
+        let of_first = fixture.heard.iter().filter(|said| said.from == NodeId(1));
+        of_first.filter_map(|said| records(&said.body)).max().unwrap()
+    };
+    assert_eq!(longest_page(2), 8);
+    assert!(longest_page(3) > 32);
 }
 
 #[test]
@@ -159,10 +169,6 @@ fn an_empty_node_is_refilled_in_short_pages_beside_requests() {
         pass(&mut fixture, 40_000, 0);
         pass(&mut fixture, 2_000, gets_a_second);
         bring_back(&mut fixture, gets_a_second);
-        let records = |body: &Body| match body {
-            Body::Compare(Compare::Records { records, .. }) => Some(records.len()),
-            _ => None,
-        };
         fixture.heard.iter().find_map(|said| records(&said.body)).unwrap()
     };
     assert!(first_page(0) > 32 && first_page(100) <= 32);
@@ -175,11 +181,7 @@ fn an_empty_node_gets_each_record_from_one_owner_and_not_from_both() {
     fixture.stop(3);
     fixture.wipe(3);
     bring_back(&mut fixture, 0);
-    let records = |body: &Body| match body {
-        Body::Compare(Compare::Records { records, .. }) => records.len(),
-        _ => 0,
-    };
-    let sent: usize = fixture.heard.iter().map(|said| records(&said.body)).sum();
+    let sent: usize = fixture.heard.iter().filter_map(|said| records(&said.body)).sum();
     assert!(sent < KEYS + KEYS / 4, "{sent}");
 }
 
