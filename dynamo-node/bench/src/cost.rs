@@ -3,6 +3,13 @@
 use std::fs;
 use std::time::Duration;
 
+/// How often in the length of a turn it is looked whether servers are quiet.
+const LOOKS_A_TURN: u32 = 6;
+
+/// Quiet servers use no more than this part of the time between two looks, and write no more than so many bytes.
+const QUIET_PART: u32 = 25;
+const QUIET_BYTES: u64 = 256 * 1024;
+
 /// What processes have used since they began, all of them together.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Cost {
@@ -25,6 +32,27 @@ impl Cost {
                 memory_bytes: sum.memory_bytes + 1024 * number_after(&read("status"), "VmRSS:"),
             }
         })
+    }
+
+    /// What was used since then, and the memory of now.
+    pub(crate) fn since(self, before: Self) -> Self {
+        let written_bytes = self.written_bytes.saturating_sub(before.written_bytes);
+        Self { cpu: self.cpu.saturating_sub(before.cpu), written_bytes, ..self }
+    }
+
+    /// Waits until processes are quiet, for three turns at most, and says what they have used by then. Flushes and merges that are left
+    /// after a turn are part of its cost, and would slow the next system down.
+    pub(crate) async fn when_quiet(cost: impl Fn() -> Self, turn: Duration) -> Self {
+        let (look, mut last) = (turn / LOOKS_A_TURN, cost());
+        for _ in 0..3 * LOOKS_A_TURN {
+            tokio::time::sleep(look).await;
+            let now = cost();
+            let used = now.since(std::mem::replace(&mut last, now));
+            if used.cpu <= look / QUIET_PART && used.written_bytes <= QUIET_BYTES {
+                break;
+            }
+        }
+        last
     }
 }
 
@@ -53,6 +81,20 @@ mod tests {
         let io = "wchar: 5\nwrite_bytes: 4096\ncancelled_write_bytes: 7\n";
         assert_eq!(number_after(io, "write_bytes:"), 4096);
         assert_eq!(number_after("VmRSS:\t  12 kB\n", "VmRSS:"), 12);
+    }
+
+    #[tokio::test]
+    async fn work_that_is_left_after_a_turn_is_counted() {
+        let at = |cpu_ms, written_mib: u64| Cost {
+            cpu: Duration::from_millis(cpu_ms),
+            written_bytes: written_mib << 20,
+            memory_bytes: 0,
+        };
+        // A merge reads, then waits for the disk, and is over. What comes later is another turn's.
+        let seen =
+            std::cell::RefCell::new([at(0, 0), at(30, 0), at(30, 8), at(30, 8), at(90, 9)].into_iter());
+        let cost = || seen.borrow_mut().next().unwrap();
+        assert_eq!(Cost::when_quiet(cost, Duration::from_millis(6)).await, at(30, 8));
     }
 
     #[test]

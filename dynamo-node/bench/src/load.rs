@@ -28,16 +28,19 @@ const WORKERS_AT_A_RATE: u32 = 8_192;
 pub(crate) struct Turn {
     pub(crate) done: Done,
     pub(crate) took: Duration,
-    /// By all of its servers; the memory is that of the end.
+    /// By all of its servers, from the first operation until they were quiet; the memory is that of the load's end.
     pub(crate) used: Cost,
 }
 
-/// Operations that ended while it counted.
+/// The operations of a turn.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Done {
-    pub(crate) latencies: Vec<Duration>,
-    /// How many of them were puts.
+    /// How many succeeded, the warm-up included, and how many of them were puts.
+    pub(crate) operations: usize,
     pub(crate) puts: u64,
+    /// Of those that succeeded after the warm-up.
+    pub(crate) latencies: Vec<Duration>,
+    /// How many failed after it.
     pub(crate) failed: u64,
     /// What the first one said that failed.
     pub(crate) complaint: Option<String>,
@@ -54,6 +57,7 @@ pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
     for cell in options.cells() {
         for system in &mut systems {
             system.prepare(cell).await?;
+            Cost::when_quiet(|| system.cost(), options.duration).await;
         }
         let closed = take_rounds(&mut systems, options, cell, &[], &mut turn).await?;
         report.tell(cell, &closed);
@@ -138,16 +142,16 @@ async fn take_turn(
     });
     let workers: Vec<_> = workers.collect();
     // Making thousands of workers takes a while. Operations that came due meanwhile would all be sent at once.
-    let now = Instant::now();
+    let (before, now) = (system.cost(), Instant::now());
     start.set(now)?;
     let window = Window::after(now, duration);
     sleep_until(window.from).await;
-    let (began, before) = (Instant::now(), system.cost());
+    let began = Instant::now();
     sleep_until(window.from + duration / 2).await;
     let frozen = options.freeze.then(|| system.freeze_one());
     sleep_until(window.to).await;
     drop(frozen);
-    let (took, after) = (began.elapsed(), system.cost());
+    let (took, memory_bytes) = (began.elapsed(), system.cost().memory_bytes);
     let (mut done, mut hands) = (Done::default(), Vec::new());
     for worker in workers {
         let (hand, did) = worker.await?;
@@ -155,12 +159,8 @@ async fn take_turn(
         done.add(did);
     }
     system.give_back(hands);
-    let used = Cost {
-        cpu: after.cpu.saturating_sub(before.cpu),
-        written_bytes: after.written_bytes.saturating_sub(before.written_bytes),
-        memory_bytes: after.memory_bytes,
-    };
-    Ok(Turn { done, took, used })
+    let used = Cost::when_quiet(|| system.cost(), duration).await.since(before);
+    Ok(Turn { done, took, used: Cost { memory_bytes, ..used } })
 }
 
 async fn work(
@@ -183,14 +183,15 @@ async fn work(
         let operation = worker.next();
         let ended = timeout(PATIENCE, hand.operate(&operation, &value)).await;
         let now = Instant::now();
+        if matches!(ended, Ok(Ok(()))) {
+            done.operations += 1;
+            done.puts += u64::from(matches!(operation, Operation::Put { .. }));
+        }
         if now < window.from || now > window.to {
             continue;
         }
         match ended {
-            Ok(Ok(())) => {
-                done.latencies.push(now - began);
-                done.puts += u64::from(matches!(operation, Operation::Put { .. }));
-            }
+            Ok(Ok(())) => done.latencies.push(now - began),
             Ok(Err(problem)) => done.fail(problem.to_string()),
             Err(_) => done.fail(format!("no answer within {PATIENCE:?}")),
         }
@@ -206,6 +207,7 @@ impl Done {
     /// Both.
     pub(crate) fn add(&mut self, other: Self) {
         self.latencies.extend(other.latencies);
+        self.operations += other.operations;
         self.puts += other.puts;
         self.failed += other.failed;
         self.complaint = self.complaint.take().or(other.complaint);

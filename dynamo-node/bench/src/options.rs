@@ -105,7 +105,7 @@ pub(crate) struct Options {
     /// How often each system has its turn.
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) rounds: u32,
-    /// How long a turn is measured, after a quarter of it that does not count.
+    /// How long a turn is timed, after a quarter of it that warms up.
     #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = quantity::duration)]
     pub(crate) duration: Duration,
     /// Where all data lies, in a folder that is removed at the end: the disk that is measured [default: the system's temporary folder].

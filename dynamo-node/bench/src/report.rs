@@ -82,7 +82,7 @@ impl Sum {
         let mut done = Done::default();
         turns.iter().for_each(|turn| done.add(turn.done.clone()));
         done.latencies.sort_unstable();
-        let cpu_us = turns.iter().map(|turn| each_us(turn.used.cpu, turn.done.latencies.len()));
+        let cpu_us = turns.iter().map(|turn| each_us(turn.used.cpu, turn.done.operations));
         Self {
             done,
             took: turns.iter().map(|turn| turn.took).sum(),
@@ -94,7 +94,7 @@ impl Sum {
     }
 
     fn cpu_us(&self) -> f64 {
-        each_us(self.cpu, self.done.latencies.len())
+        each_us(self.cpu, self.done.operations)
     }
 
     #[expect(clippy::cast_precision_loss, reason = "a rate is not exact")]
@@ -204,7 +204,7 @@ mod tests {
     /// A hundred puts in a second, of 1 ms to 100 ms.
     fn sum(cpu_ms: u64) -> Sum {
         let latencies = (1..=100).map(Duration::from_millis).collect();
-        let done = Done { latencies, puts: 100, ..Done::default() };
+        let done = Done { latencies, operations: 100, puts: 100, ..Done::default() };
         let cpu = Duration::from_millis(cpu_ms);
         let used = Cost { cpu, written_bytes: 200 * 1024, memory_bytes: 3 << 20 };
         Sum::of(&[Turn { done, took: Duration::from_secs(1), used }])
