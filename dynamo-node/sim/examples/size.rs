@@ -72,8 +72,10 @@ struct Town {
 }
 
 fn main() -> ExitCode {
-    let sizes: Option<Vec<Size>> = std::env::args().skip(1).map(|size| parse_size(&size)).collect();
-    let Some(sizes) = sizes.filter(|sizes| !sizes.is_empty()) else {
+    let sizes: Result<Vec<Size>, String> =
+        std::env::args().skip(1).map(|size| parse_size(&size).ok_or(size)).collect();
+    let sizes = sizes.inspect_err(|size| say(&format!("error: '{size}' is no size of a cluster")));
+    let Some(sizes) = sizes.ok().filter(|sizes| !sizes.is_empty()) else {
         say("usage: size NODESxPARTITIONS..., with 3 nodes or more and a power of two, such as 100x4096");
         return ExitCode::from(2);
     };
