@@ -51,6 +51,8 @@
 //! assert!(encode_for(old, &Request::Count(())).is_err());
 //! ```
 //!
+//! A newer protocol may also say the same in fewer bytes: such a field asks [`Protocol::spoken`] which form to take.
+//!
 //! The number is that of [`Protocol::NEWEST`] if that was not released yet; if it was, it is raised by one with the first change.
 //! `dynamo-core/tests/formats` holds every form that was released, and says what to do when it fails.
 
@@ -87,6 +89,11 @@ impl Protocol {
     /// The one of that number, which may be one that this program does not speak.
     pub fn numbered(number: u16) -> Self {
         Self(number)
+    }
+
+    /// That of the message which this thread encodes or decodes at this moment.
+    pub fn spoken() -> Self {
+        SPOKEN.get()
     }
 
     /// Its number.

@@ -63,8 +63,9 @@ impl Schedule {
         let state = view.state();
         if self.edition.replace(state.edition()) != Some(state.edition()) {
             self.shared.clear();
-            for partition in state.answered_by(me) {
-                let others = state.placed(partition).readers().iter().filter(|&&peer| peer != me);
+            for (partition, placed) in state.all_placed().filter(|(_, placed)| placed.readers().contains(&me))
+            {
+                let others = placed.readers().iter().filter(|&&peer| peer != me);
                 others.for_each(|&peer| self.shared.get_or_default(peer).push(partition));
             }
             self.turns.retain(|peer, _| self.shared.contains_key(peer));

@@ -82,8 +82,8 @@ fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
     let state = view.state();
     let seen: SmallMap<NodeId, Seen> = view.members.liveness.iter().map(|seen| (seen.node, seen)).collect();
     let mut held: SmallMap<NodeId, (u32, u32)> = SmallMap::new();
-    for partition in state.partitions.iter() {
-        for (place, &node) in state.placed(partition).readers().iter().enumerate() {
+    for (_, placed) in state.all_placed() {
+        for (place, &node) in placed.readers().iter().enumerate() {
             let (all, first) = held.get_or_default(node);
             *all += 1;
             *first += u32::from(place == 0);

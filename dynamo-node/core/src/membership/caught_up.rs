@@ -40,8 +40,8 @@ pub(crate) struct CaughtUp {
     refilled: Vec<PartitionId>,
     /// Partitions owned here, with the owners they were compared with since the start; taken out when they count.
     waiting: BTreeMap<PartitionId, Comparisons>,
-    /// Partitions that this node answers for.
-    answered: BTreeSet<PartitionId>,
+    /// Partitions that this node answers for, clockwise.
+    answered: Vec<PartitionId>,
     /// Members that have said, since this start, that they keep no hints for this node.
     hintless: BTreeSet<NodeId>,
     /// When the others were last asked for hints.
@@ -52,10 +52,10 @@ impl CaughtUp {
     /// Begins a start on a declared state: nothing is compared yet.
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.lost_data = lost_data;
-        self.answered = state.answered_by(me).insert_all();
+        self.answered = state.answered_by(me).collect();
         self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).insert_all();
         // The others may say only now that the store is a copy, when part of it is set aside already.
-        self.lost.retain(|partition| self.answered.contains(partition));
+        self.lost.retain(|partition| self.answered.binary_search(partition).is_ok());
         self.hintless.clear();
         self.asked = None;
     }
@@ -74,15 +74,13 @@ impl CaughtUp {
         is_filled: impl Fn(PartitionId) -> bool,
     ) -> bool {
         self.began_empty
-            && state
-                .answered_by(me)
-                .any(|partition| !self.answered.contains(&partition) && !is_filled(partition))
+            && gained(&self.answered, state.answered_by(me)).any(|partition| !is_filled(partition))
     }
 
     /// What was here of a partition is set aside: nothing that this node answers for it counts until it is refilled. False if it
     /// answers for it to nobody, and so lacks nothing.
     pub(crate) fn lose(&mut self, partition: PartitionId) -> bool {
-        let is_answered = self.answered.contains(&partition);
+        let is_answered = self.answered.binary_search(&partition).is_ok();
         if is_answered {
             self.waiting.insert(partition, Comparisons::new());
             self.lost.insert(partition);
@@ -109,13 +107,13 @@ impl CaughtUp {
         me: NodeId,
         is_filled: impl Fn(PartitionId) -> bool,
     ) {
-        let answered: BTreeSet<PartitionId> = state.answered_by(me).insert_all();
-        self.waiting.retain(|partition, _| answered.contains(partition));
+        let answered: Vec<PartitionId> = state.answered_by(me).collect();
+        self.waiting.retain(|partition, _| answered.binary_search(partition).is_ok());
         for (&partition, compared) in &mut self.waiting {
             // A former owner gets no writes any more: having been compared with it says nothing.
             compared.retain(|peer, _| state.placed(partition).readers().contains(peer));
         }
-        for &partition in answered.difference(&self.answered) {
+        for partition in gained(&self.answered, answered.iter().copied()) {
             if !is_filled(partition) {
                 self.waiting.insert(partition, Comparisons::new());
                 self.lost.extend(self.began_empty.then_some(partition));
@@ -252,4 +250,16 @@ impl CaughtUp {
         let needed = if is_lost { (others_without_it + 1).max(2) } else { others_without_it };
         needed.min(owners.saturating_sub(1))
     }
+}
+
+/// The partitions of `now` that `before` lacks. Both are clockwise.
+fn gained(
+    before: &[PartitionId],
+    now: impl Iterator<Item = PartitionId>,
+) -> impl Iterator<Item = PartitionId> {
+    let mut before = before.iter().peekable();
+    now.filter(move |partition| {
+        while before.next_if(|known| *known < partition).is_some() {}
+        before.peek() != Some(&partition)
+    })
 }

@@ -50,7 +50,7 @@ impl<'a> Placed<'a> {
 
     /// Whether a node takes writes.
     pub fn is_holder(&self, node: NodeId) -> bool {
-        self.lists().any(|list| list.contains(&node))
+        self.current.contains(&node) || self.next.is_some_and(|next| next.contains(&node))
     }
 
     /// Whether a node is on the new list only, and not complete yet.

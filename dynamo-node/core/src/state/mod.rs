@@ -8,6 +8,7 @@
 pub mod consensus;
 pub(crate) mod durable_state;
 pub(crate) mod gossip;
+pub mod packed;
 mod quorums;
 pub(crate) mod relocation;
 pub mod transition;
@@ -33,7 +34,7 @@ use crate::ring::phase::Placed;
 use crate::ring::placement::Candidate;
 use crate::small::SmallMap;
 use crate::version::context::Secret;
-use transition::Transition;
+use transition::{Moving, Transition};
 
 /// Where a member stands, as declared (Dynamo §4.8.1). Who waits is no member yet, and who left is none any more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,6 +104,7 @@ pub struct ClusterState {
     /// Q, for good.
     pub partitions: Partitions,
     /// Who holds which partition.
+    #[serde(with = "packed")]
     pub ring: Ring,
     /// The version in which replica lists, members' weights or zones last changed: what plans start from.
     pub ring_version: u64,
@@ -135,6 +137,7 @@ pub struct ClusterState {
     /// Operations that ended, the newest first, at most [`OPERATIONS_KEPT`].
     pub operations: Vec<Operation>,
     /// How the ring came to be what it is, the newest first, at most [`CHANGES_KEPT`].
+    #[serde(with = "packed")]
     pub history: Vec<RingChange>,
     /// The protocol that every member has to speak: no version of this document says what takes a newer one.
     #[serde(with = "Required")]
@@ -275,9 +278,28 @@ impl ClusterState {
 
     /// Where a partition is, and where it is going.
     pub fn placed(&self, partition: PartitionId) -> Placed<'_> {
-        let current = self.ring.owners(partition);
-        let epoch = self.epochs.get(&partition).copied().unwrap_or(1);
         let moving = self.transition.as_ref().and_then(|transition| transition.moves.get(&partition));
+        self.placed_by(partition, self.epochs.get(&partition), moving)
+    }
+
+    /// The same of every partition, clockwise, without a search for each.
+    pub(crate) fn all_placed(&self) -> impl Iterator<Item = (PartitionId, Placed<'_>)> {
+        let mut epochs = self.epochs.iter().peekable();
+        let mut moves = self.transition.iter().flat_map(|transition| &transition.moves).peekable();
+        self.partitions.iter().map(move |partition| {
+            let epoch = epochs.next_if(|(of, _)| **of == partition).map(|(_, epoch)| epoch);
+            let moving = moves.next_if(|(of, _)| **of == partition).map(|(_, moving)| moving);
+            (partition, self.placed_by(partition, epoch, moving))
+        })
+    }
+
+    fn placed_by<'a>(
+        &'a self,
+        partition: PartitionId,
+        epoch: Option<&u64>,
+        moving: Option<&'a Moving>,
+    ) -> Placed<'a> {
+        let (current, epoch) = (self.ring.owners(partition), epoch.copied().unwrap_or(1));
         match moving {
             Some(moving) if moving.phase != Phase::Old => {
                 Placed { current, next: Some(&moving.next), phase: moving.phase, epoch }
@@ -288,12 +310,13 @@ impl ClusterState {
 
     /// Every partition that a node has to take writes for, clockwise.
     pub fn held_by(&self, node: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
-        self.partitions.iter().filter(move |&partition| self.placed(partition).is_holder(node))
+        self.all_placed().filter_map(move |(partition, placed)| placed.is_holder(node).then_some(partition))
     }
 
     /// Every partition that a node answers for, clockwise.
     pub fn answered_by(&self, node: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
-        self.partitions.iter().filter(move |&partition| self.placed(partition).readers().contains(&node))
+        self.all_placed()
+            .filter_map(move |(partition, placed)| placed.readers().contains(&node).then_some(partition))
     }
 
     /// The members that agree on the next version: those that hold data and are not given up. Joiners get their vote with
@@ -332,7 +355,6 @@ impl ClusterState {
             address: member.address,
             zone: member.zone.clone(),
         };
-        let readers = |partition| self.placed(partition).readers().to_vec();
         ClusterMap {
             cluster: self.cluster,
             name: self.name.clone(),
@@ -344,7 +366,7 @@ impl ClusterState {
             siblings_max: self.siblings_max,
             partitions: self.partitions,
             members: self.members.iter().map(|(&node, declared)| (node, member(declared))).insert_all(),
-            replicas: self.partitions.iter().map(readers).collect(),
+            replicas: self.all_placed().map(|(_, placed)| placed.readers().to_vec()).collect(),
             buckets: self.buckets.clone().into_iter().insert_all(),
         }
     }

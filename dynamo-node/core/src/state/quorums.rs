@@ -49,7 +49,7 @@ impl ClusterState {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
 
     use shared::id::ClusterId;
     use shared::level::Durability;
@@ -62,7 +62,10 @@ mod tests {
     use crate::state::First;
 
     /// A cluster with these settings, and a bucket for each of the others.
-    fn state(quorum: (u8, u8, u8), buckets: &[(Option<u8>, Option<u8>)]) -> ClusterState {
+    pub(in crate::state) fn state(
+        quorum: (u8, u8, u8),
+        buckets: &[(Option<u8>, Option<u8>)],
+    ) -> ClusterState {
         let bucket = |(id, &(r, w)): (u64, &(Option<u8>, Option<u8>))| {
             let plain = Bucket::plain(format!("b{id}").parse().unwrap());
             (BucketId(id), Bucket { r, w, ..plain })

@@ -13,7 +13,7 @@ use shared::wire::cluster::{Phase, RingChange};
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::plan::{Author, Change};
 
-use super::{CHANGES_KEPT, ClusterState, FORMER_LISTS_KEPT, Member, OPERATIONS_KEPT, Status};
+use super::{CHANGES_KEPT, ClusterState, FORMER_LISTS_KEPT, Member, OPERATIONS_KEPT, Status, packed};
 use crate::ring::Ring;
 use crate::ring::phase::Placed;
 use crate::small::SmallMap;
@@ -49,8 +49,10 @@ pub struct Transition {
     /// Whether it is being taken back.
     pub is_cancelled: bool,
     /// What is not settled yet.
+    #[serde(with = "packed")]
     pub moves: BTreeMap<PartitionId, Moving>,
     /// What is settled, with the lists before.
+    #[serde(with = "packed")]
     pub settled: BTreeMap<PartitionId, Vec<NodeId>>,
     /// How many partitions were to move.
     pub partitions: u32,
@@ -257,12 +259,14 @@ impl ClusterState {
     /// Handed over, and enough old owners refuse the joint phase: nobody can read the old list any more.
     fn settle(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
         let mut settled = Vec::new();
-        for (&partition, moving) in &transition.moves {
-            let placed = self.placed_in(partition, moving);
+        for (&partition, moving) in
+            transition.moves.iter().filter(|(_, moving)| moving.phase == Phase::Handover)
+        {
+            let placed = self.placed_by(partition, self.epochs.get(&partition), Some(moving));
             let behind_it = placed.current.iter().filter(|&&node| (facts.version_of)(node) >= placed.epoch);
             let fence = self.fence(placed.current.len());
             let fence = self.or_what_is_left(&placed, fence, transition.accepts_loss);
-            if moving.phase == Phase::Handover && behind_it.count() >= fence {
+            if behind_it.count() >= fence {
                 settled.push(partition);
             }
         }
@@ -395,13 +399,6 @@ impl ClusterState {
             if transition.is_cancelled { OperationState::Cancelled } else { OperationState::Done };
         self.operations.insert(0, operation);
         self.operations.truncate(OPERATIONS_KEPT);
-    }
-
-    /// Where a partition of a transition stands that was taken out of the document for the moment.
-    fn placed_in<'a>(&'a self, partition: PartitionId, moving: &'a Moving) -> Placed<'a> {
-        let next = (moving.phase != Phase::Old).then_some(moving.next.as_slice());
-        let epoch = self.epochs.get(&partition).copied().unwrap_or(1);
-        Placed { current: self.ring.owners(partition), next, phase: moving.phase, epoch }
     }
 
     /// An operation was taken back: it changed the ring only where partitions stay with their new owners, or where somebody who came

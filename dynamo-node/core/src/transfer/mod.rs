@@ -108,16 +108,13 @@ impl Transfers {
             placed.is_filling(me) && placed.epoch == fill.epoch
         });
         self.copies.retain(|&partition, _| !state.placed(partition).is_holder(me));
-        for partition in moving(state) {
-            let placed = state.placed(partition);
+        let mut before = before.into_iter().flat_map(ClusterState::all_placed);
+        for (partition, placed) in state.all_placed() {
             if placed.is_filling(me) {
                 self.fills.entry(partition).or_insert_with(|| Fill::new(placed.epoch, now));
             }
-        }
-        let Some(before) = before else { return };
-        for partition in state.partitions.iter() {
-            let was_holder = before.placed(partition).is_holder(me);
-            if was_holder && !state.placed(partition).is_holder(me) {
+            let was_holder = before.next().is_some_and(|(_, before)| before.is_holder(me));
+            if was_holder && !placed.is_holder(me) {
                 self.note_copy(cx, view, partition);
             }
         }
@@ -378,8 +375,4 @@ impl Transfers {
         }
         wants
     }
-}
-
-fn moving(state: &ClusterState) -> impl Iterator<Item = PartitionId> + '_ {
-    state.transition.iter().flat_map(|transition| transition.moves.keys().copied())
 }

@@ -10,7 +10,7 @@ use serde::de::{self, DeserializeSeed, Deserializer, EnumAccess, IntoDeserialize
 use serde::de::{VariantAccess, Visitor};
 use serde::{Deserialize, forward_to_deserialize_any};
 
-use super::form::Unread;
+use super::form::{PACKED, Unread, read_packed};
 
 /// How many draws before only the tamest values are left.
 const DRAWS_MAX: u64 = 40;
@@ -200,9 +200,12 @@ impl<'de> Deserializer<'de> for &mut Drawing {
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         visitor: V,
     ) -> Result<V::Value, Unread> {
+        if name == PACKED {
+            return read_packed(&Vec::deserialize(self)?, visitor);
+        }
         visitor.visit_newtype_struct(self)
     }
 

@@ -5,10 +5,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use serde::de::value::U32Deserializer;
+use dynamo_core::state::packed::PackedLists;
+use serde::de::value::{BytesDeserializer, U32Deserializer};
 use serde::de::{self, DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, MapAccess, SeqAccess};
 use serde::de::{VariantAccess, Visitor};
 use serde::{Deserialize, forward_to_deserialize_any};
+use shared::id::NodeId;
+use shared::wire::protocol::{decode_plain, encode_plain};
+
+/// The type whose bytes have a form of their own, which only the samples show.
+pub(crate) const PACKED: &str = "PackedLists";
+
+/// Gives that type these lists: bytes that are drawn would hardly ever be any.
+pub(crate) fn read_packed<'de, V: Visitor<'de>>(
+    lists: &[(u32, Vec<NodeId>)],
+    visitor: V,
+) -> Result<V::Value, Unread> {
+    let packed = PackedLists::of(lists.iter().map(|(label, list)| (u64::from(*label), list.as_slice())));
+    let bytes: Vec<u8> = decode_plain("lists", &encode_plain(&packed)).unwrap();
+    visitor.visit_newtype_struct(BytesDeserializer::new(&bytes))
+}
 
 /// What is known of one variant, or of a structure: each part with its form.
 type Parts = Vec<String>;
@@ -273,9 +289,13 @@ impl<'de> Deserializer<'de> for Reading<'_> {
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         visitor: V,
     ) -> Result<V::Value, Unread> {
+        if name == PACKED {
+            name.clone_into(self.form);
+            return read_packed(&[], visitor);
+        }
         visitor.visit_newtype_struct(self)
     }
 
