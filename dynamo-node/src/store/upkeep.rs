@@ -26,6 +26,9 @@ const FLUSH_PATIENCE: Duration = Duration::from_secs(30);
 /// Which part of a memtable's limit is worth a table of its own, when so much was removed.
 const REMOVED_PART: u64 = 4;
 
+/// Beside requests, removals get a table of their own only so often: each such table has others merged.
+const WANTED_REST: Duration = Duration::from_mins(1);
+
 /// The upkeep's own things.
 pub(super) struct Upkeep {
     pub(super) inner: Arc<Inner>,
@@ -71,8 +74,7 @@ impl Upkeep {
             if is_time {
                 self.notice_removals(&mut removed_bytes);
             }
-            // Each such table has others merged, so it keeps to the share of merges.
-            let may_want = is_time && wanted.elapsed() >= self.inner.engine.pace.rest_after(INTERVAL);
+            let may_want = is_time && wanted.elapsed() >= self.rest_after_wanted();
             if may_want && self.inner.wants_seal.load(Relaxed) {
                 wanted = Instant::now();
             }
@@ -92,6 +94,12 @@ impl Upkeep {
             }
             wait = if sealed { INTERVAL } else { RETRY };
         }
+    }
+
+    /// How long after one table for removals the next may be written.
+    fn rest_after_wanted(&self) -> Duration {
+        let can_wait = self.inner.engine.pace.has_foreground() && !self.inner.needs_room();
+        if can_wait { WANTED_REST } else { Duration::ZERO }
     }
 
     /// Wants memtables sealed when much was removed one by one, and nothing more is: a bucket that was deleted is gone, or what could
@@ -124,7 +132,8 @@ impl Upkeep {
             return true;
         }
         if !inner.may_seal() {
-            return false;
+            // No write waits for a table that is only wanted, so merges need not hurry.
+            return !is_full;
         }
         *full_bytes = self.draw_full_bytes();
         // Before they are sealed: a sweep that ends meanwhile asks anew.
@@ -168,12 +177,14 @@ impl Drop for Closing<'_> {
 impl Inner {
     /// Gives back what is of no more use each time that it is woken, until the upkeep ends.
     fn dispose(&self, wakes: &Receiver<()>) {
-        let needs_room = || {
-            let (free, used) = (&self.tally.disk_free_bytes, &self.tally.disk_used_bytes);
-            free.load(Relaxed)
-                < used.load(Relaxed).min(ROOM_BYTES).saturating_add(self.config.disk_free_bytes_min)
-        };
-        wakes.iter().for_each(|()| self.engine.disposal.dispose(&self.engine.pace, needs_room));
+        wakes.iter().for_each(|()| self.engine.disposal.dispose(&self.engine.pace, || self.needs_room()));
+    }
+
+    /// Whether the disk is so nearly full that space has to come back at once.
+    fn needs_room(&self) -> bool {
+        let (free, used) = (&self.tally.disk_free_bytes, &self.tally.disk_used_bytes);
+        free.load(Relaxed)
+            < used.load(Relaxed).min(ROOM_BYTES).saturating_add(self.config.disk_free_bytes_min)
     }
 
     /// Reads how full the disk is.

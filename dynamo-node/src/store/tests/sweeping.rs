@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
@@ -313,6 +314,24 @@ fn the_space_of_what_was_given_up_comes_back_while_nothing_else_is_written() {
     fixture.check_derived();
     fixture.store.close();
     assert_eq!(open(dir.path(), config).unwrap().rows(), expected);
+}
+
+#[test]
+fn beside_requests_a_sweep_gets_no_table_of_its_own_until_they_end() {
+    let dir = fresh_dir();
+    let mut fixture = open(dir.path(), roomy()).unwrap();
+    fixture.store.pace_merges(90);
+    fill(&mut fixture, &rows(200, true));
+    sweep_all(&mut fixture, 500);
+    let inner = &fixture.store.inner;
+    // The upkeep looks at the disk each time that it has thought of sealing.
+    for _ in 0..3 {
+        inner.tally.disk_free_bytes.store(u64::MAX, Relaxed);
+        await_condition("a look at the disk", || inner.tally.disk_free_bytes.load(Relaxed) < u64::MAX);
+    }
+    assert!(inner.engine.memtable_bytes() > MIB);
+    fixture.store.pace_merges(100);
+    await_condition("a flush", || inner.engine.memtable_bytes() < MIB);
 }
 
 #[test]
