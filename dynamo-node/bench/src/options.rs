@@ -106,7 +106,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub(crate) rounds: u32,
     /// How long a turn is timed, after a quarter of it that warms up.
-    #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = quantity::duration)]
+    #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = turn)]
     pub(crate) duration: Duration,
     /// Where all data lies, in a folder that is removed at the end: the disk that is measured [default: the system's temporary folder].
     #[arg(long, value_name = "FOLDER")]
@@ -146,6 +146,14 @@ fn standard() -> Vec<Cell> {
     middle.chain(around).collect()
 }
 
+/// Linux counts the CPU of a process in hundredths of a second, so a shorter turn measures nothing.
+fn turn(text: &str) -> Result<Duration, String> {
+    match quantity::duration(text) {
+        Ok(turn) if turn < Duration::from_millis(10) => Err("a turn takes 10ms at least".to_owned()),
+        parsed => parsed.map_err(|error| error.to_string()),
+    }
+}
+
 fn or_else<'a, T>(chosen: &'a [T], usual: &'a [T]) -> &'a [T] {
     if chosen.is_empty() { usual } else { chosen }
 }
@@ -165,6 +173,12 @@ mod tests {
         let (new, get) = (Workload::New, Workload::Get);
         assert_eq!(named, [cell(new, 1), cell(get, 1), cell(new, 64), cell(get, 64)]);
         assert_eq!(cells(&["--value-size", "64KiB"]).len(), Workload::value_variants().len());
+    }
+
+    #[test]
+    fn a_turn_that_is_too_short_to_measure_is_refused() {
+        let refusal = Cli::try_parse_from(["dynamo-bench", "--duration", "0s"]).err().unwrap().to_string();
+        assert!(refusal.contains("'0s'") && refusal.contains("10ms at least"), "{refusal}");
     }
 
     #[test]
