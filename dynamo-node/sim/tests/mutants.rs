@@ -18,13 +18,13 @@ const SEEDS_MAX: u64 = 250;
 /// Mutants that few seeds catch, with one that does: the search begins there.
 /// A change of the core can move these. Then the test takes minutes, and `dynamo-sim --mutant NAME --seeds 250` names the new seed.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 137),
-    (Mutant::ReapsOverLeftovers, 39),
-    (Mutant::RestoresUnnoticed, 37),
+    (Mutant::IgnoresAccepted, 9),
+    (Mutant::ReapsOverLeftovers, 56),
+    (Mutant::RestoresUnnoticed, 14),
     (Mutant::AbsenceAlwaysCounts, 10),
-    (Mutant::UnknownSaidToBeRefused, 31),
+    (Mutant::UnknownSaidToBeRefused, 25),
     (Mutant::MinterOutlivesForgetting, 7),
-    (Mutant::RetrySaidToBeSentOnce, 5),
+    (Mutant::RetrySaidToBeSentOnce, 57),
 ];
 
 /// So many seeds run without the flaw, beside the one that caught it.

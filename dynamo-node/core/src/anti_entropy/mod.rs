@@ -42,6 +42,8 @@ use schedule::Schedule;
 pub(crate) struct AntiEntropy {
     exchanges: SmallMap<OpId, Exchange>,
     schedule: Schedule,
+    /// Peers that are not compared with on the schedule at present.
+    put_off: BTreeSet<NodeId>,
     /// For how long to wait for each peer.
     backoff: Backoff,
     /// What was taken in by transfers, and not yet reported.
@@ -80,11 +82,13 @@ impl AntiEntropy {
         // What is due comes after transfers that are on the move.
         let is_moving =
             self.exchanges.values().any(|exchange| exchange.purpose.is_transfer() && !exchange.is_held());
+        let awaits_hints = view.members.caught_up.awaits_hints(view.members.liveness.up(), now);
         for peer in peers {
-            if !catching_up.contains(&peer) {
+            if !awaits_hints && !catching_up.contains(&peer) {
                 self.catch_up(cx, view, peer);
             }
-            if !is_moving && !repairing.contains(&peer) && self.schedule.may_go(now, peer) {
+            let waits = is_moving || repairing.contains(&peer) || self.put_off.contains(&peer);
+            if !waits && self.schedule.may_go(now, peer) {
                 self.keep_to_schedule(cx, view, peer);
             }
         }
@@ -94,6 +98,11 @@ impl AntiEntropy {
     pub(crate) fn returned(&mut self, peer: NodeId) {
         self.backoff.succeeded(peer);
         self.schedule.hurry(peer);
+    }
+
+    /// These peers are being sent what they have missed. Until that is done, a round would find them different nearly everywhere.
+    pub(crate) fn put_off(&mut self, peers: impl Iterator<Item = NodeId>) {
+        self.put_off = peers.insert_all();
     }
 
     /// Begins a comparison that another room wants, unless it is under way.

@@ -22,6 +22,9 @@ use crate::view::View;
 /// How often a round begins again with what did not get on, before that is left to the next round.
 const TRIES_MAX: u32 = 3;
 
+/// After how long partitions that have to wait are looked through again, in milliseconds.
+const LOOK_AGAIN_MS: u64 = 500;
+
 /// Whose turn it is, for each peer.
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
@@ -43,6 +46,8 @@ struct Turn {
     invited: BTreeSet<PartitionId>,
     /// What did not get on rests until then.
     not_before: Option<Instant>,
+    /// While this node catches up: when to look again whether any partition may go.
+    next_look: Instant,
     tries: u32,
     /// The present round.
     round: Option<Gone>,
@@ -106,6 +111,11 @@ impl Schedule {
             turn.next = Some(now.plus_ms(jittered(cx)));
             turn.begin(self.shared.get(&peer).into_iter().flatten().copied().insert_all());
         }
+        // Each step of catching up comes here, and would walk over all the partitions that it has still to do.
+        let is_catching_up = view.members.caught_up.is_waiting();
+        if is_catching_up && now < turn.next_look {
+            return None;
+        }
         for (purpose, partitions) in
             [(Purpose::Invited, &mut turn.invited), (Purpose::Scheduled, &mut turn.ahead)]
         {
@@ -116,6 +126,9 @@ impl Schedule {
             };
             let due: Vec<PartitionId> =
                 partitions.extract_if(.., goes).filter(is_shared).take(most).collect();
+            if due.len() < most && !partitions.is_empty() {
+                turn.next_look = now.plus_ms(LOOK_AGAIN_MS);
+            }
             if !due.is_empty() {
                 return Some((purpose, due));
             }

@@ -37,6 +37,8 @@ pub(crate) struct Hints {
     handoffs: SmallMap<NodeId, Handoff>,
     /// For how long to wait for each owner to confirm.
     backoff: Backoff,
+    /// Owners that have returned, until a delivery to them ends.
+    returned: BTreeSet<NodeId>,
     /// Members that want to hear when nothing is kept for them any more.
     asked: BTreeSet<NodeId>,
     /// With which ring, and how many deleted buckets, everything kept for an owner was last looked through.
@@ -127,6 +129,7 @@ impl Hints {
 
     /// A delivery is over, or is begun again later. `reason`: why it is before everything was looked at.
     fn end(&mut self, now: Now, owner: NodeId, reason: Option<&str>) {
+        self.returned.remove(&owner);
         let given_up = self.handoffs.remove(&owner).and_then(|handoff| handoff.into_given_up(now, reason));
         self.given_up.extend(given_up.map(|given_up| (owner, given_up)));
     }
@@ -206,6 +209,12 @@ impl Hints {
     /// An owner is back: how slow it was before says nothing of now.
     pub(crate) fn returned(&mut self, owner: NodeId) {
         self.backoff.succeeded(owner);
+        self.returned.insert(owner);
+    }
+
+    /// The owners to whom the first delivery since their return is under way. That ends, even if hints keep coming.
+    pub(crate) fn on_their_way(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.handoffs.keys().copied().filter(|owner| self.returned.contains(owner))
     }
 
     /// Begins what can begin, begins again what does not move, and gives up on those that do not answer.

@@ -11,7 +11,8 @@ use shared::id::NodeId;
 use shared::order::InsertAll;
 use shared::token::PartitionId;
 
-use crate::message::Standing;
+use crate::context::Context;
+use crate::message::{Body, Standing};
 use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
@@ -28,6 +29,15 @@ pub(crate) enum Coverage {
 /// The owners that a partition was compared with.
 type Comparisons = SmallMap<NodeId, Coverage>;
 
+/// The hints that one member keeps for this node.
+#[derive(Debug, Clone, Copy)]
+struct Coming {
+    /// The fewest that it has reported.
+    count: u64,
+    /// Until when comparisons wait for them to get fewer.
+    awaited_until: Instant,
+}
+
 /// What a start has learned of what it may have missed.
 #[derive(Debug, Default)]
 pub(crate) struct CaughtUp {
@@ -40,10 +50,14 @@ pub(crate) struct CaughtUp {
     refilled: Vec<PartitionId>,
     /// Partitions owned here, with the owners they were compared with since the start; taken out when they count.
     waiting: BTreeMap<PartitionId, Comparisons>,
+    /// Those of them that may count by now. A large ring is not looked through after each comparison.
+    changed: BTreeSet<PartitionId>,
     /// Partitions that this node answers for, clockwise.
     answered: Vec<PartitionId>,
     /// Members that have said, since this start, that they keep no hints for this node.
     hintless: BTreeSet<NodeId>,
+    /// What is known of the hints at other members.
+    coming: SmallMap<NodeId, Coming>,
     /// When the others were last asked for hints.
     asked: Option<Instant>,
 }
@@ -56,7 +70,9 @@ impl CaughtUp {
         self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).insert_all();
         // The others may say only now that the store is a copy, when part of it is set aside already.
         self.lost.retain(|partition| self.answered.binary_search(partition).is_ok());
+        self.changed = self.waiting.keys().copied().insert_all();
         self.hintless.clear();
+        self.coming.clear();
         self.asked = None;
     }
 
@@ -83,6 +99,7 @@ impl CaughtUp {
         let is_answered = self.answered.binary_search(&partition).is_ok();
         if is_answered {
             self.waiting.insert(partition, Comparisons::new());
+            self.changed.insert(partition);
             self.lost.insert(partition);
         }
         is_answered
@@ -119,6 +136,7 @@ impl CaughtUp {
                 self.lost.extend(self.began_empty.then_some(partition));
             }
         }
+        self.changed = self.waiting.keys().copied().insert_all();
         self.answered = answered;
     }
 
@@ -178,6 +196,7 @@ impl CaughtUp {
             if *known != Coverage::Whole {
                 *known = coverage;
             }
+            self.changed.insert(partition);
         }
     }
 
@@ -186,15 +205,36 @@ impl CaughtUp {
         std::mem::take(&mut self.refilled)
     }
 
-    /// A member keeps no hints for this node, or none any more.
-    pub(crate) fn no_hints_at(&mut self, member: NodeId) {
-        self.hintless.insert(member);
+    /// A member keeps so many hints for this node.
+    pub(crate) fn hints_at(&mut self, cx: &Context<'_>, member: NodeId, count: u64) {
+        if count == 0 {
+            self.hintless.insert(member);
+        } else if self.coming.get(&member).is_none_or(|coming| count < coming.count) {
+            // It reports once in `retry_after_ms`.
+            let awaited_until = cx.now.monotonic.plus_ms(2 * cx.config.retry_after_ms);
+            self.coming.insert(member, Coming { count, awaited_until });
+        }
     }
 
-    /// Whether this member still has to say that it keeps no hints for this node. Each is asked after a start even if nothing waits for it:
-    /// its answer also tells whether it has met a later start.
-    pub(crate) fn asks_hints_of(&self, member: NodeId) -> bool {
-        !self.hintless.contains(&member)
+    /// Whether comparisons wait for hints from one of these members. They would bring the same records a second time, and count only
+    /// afterwards anyway. Lost data does not wait: it has one copy too few.
+    pub(crate) fn awaits_hints(&self, mut reachable: impl Iterator<Item = NodeId>, now: Instant) -> bool {
+        let is_awaited = |member: NodeId| {
+            !self.hintless.contains(&member)
+                && self.coming.get(&member).is_some_and(|coming| now < coming.awaited_until)
+        };
+        self.is_waiting() && !self.lacks_data() && reachable.any(is_awaited)
+    }
+
+    /// Asks a member for hints, unless it has said that it keeps none. Each is asked after a start even if nothing waits for it: its
+    /// answer also tells whether it has met a later start.
+    pub(crate) fn ask_hints_of(&mut self, cx: &mut Context<'_>, member: NodeId) {
+        if !self.hintless.contains(&member) {
+            // Until it answers, it may keep any number.
+            self.hints_at(cx, member, u64::MAX);
+            let life = cx.ids.life();
+            cx.send(member, Body::AskHints { life });
+        }
     }
 
     /// Whether it is time to ask again for hints; an answer may have been lost.
@@ -220,14 +260,16 @@ impl CaughtUp {
         if self.waiting.is_empty() || !reachable.all(|member| self.hintless.contains(&member)) {
             return false;
         }
-        let mut waiting = std::mem::take(&mut self.waiting);
-        let settled =
-            waiting.extract_if(.., |&partition, compared| self.is_enough(state, partition, compared));
-        let settled: Vec<PartitionId> = settled.map(|(partition, _)| partition).collect();
-        // What was set aside before a restart is not known here any more: any of them may have been.
-        self.refilled
-            .extend(settled.into_iter().filter(|partition| self.lost.remove(partition) || self.lost_data));
-        self.waiting = waiting;
+        for partition in std::mem::take(&mut self.changed) {
+            if self.waiting.get(&partition).is_some_and(|compared| self.is_enough(state, partition, compared))
+            {
+                self.waiting.remove(&partition);
+                // What was set aside before a restart is not known here any more: any of them may have been.
+                if self.lost.remove(&partition) || self.lost_data {
+                    self.refilled.push(partition);
+                }
+            }
+        }
         self.waiting.is_empty()
     }
 

@@ -24,7 +24,6 @@ use shared::wire::cluster::Program;
 use load::Load;
 
 use crate::context::Context;
-use crate::message::Body;
 use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
@@ -67,10 +66,7 @@ impl Members {
     /// Asks every member that answers whether it keeps hints for this node, until it keeps none (rule P7).
     pub(crate) fn ask_hints(&mut self, cx: &mut Context<'_>) {
         if self.caught_up.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
-            for member in self.liveness.up().filter(|&member| self.caught_up.asks_hints_of(member)) {
-                let life = cx.ids.life();
-                cx.send(member, Body::AskHints { life });
-            }
+            self.liveness.up().for_each(|member| self.caught_up.ask_hints_of(cx, member));
         }
     }
 

@@ -21,6 +21,7 @@ impl Node {
         for demand in self.repairs.tick(&mut cx, view, is_free) {
             self.anti_entropy.demand(&mut cx, view, demand);
         }
+        self.anti_entropy.put_off(self.hints.on_their_way());
         self.anti_entropy.tick(&mut cx, view);
     }
 

@@ -161,10 +161,9 @@ impl Node {
                     let is_another = boot == self.boot && life != self.ids.life();
                     self.count_on_from(now, if is_another { boot.next() } else { boot }, effects);
                 }
-                if count == 0 {
-                    self.members.caught_up.no_hints_at(from);
-                }
+                self.members.caught_up.hints_at(&cx!(self, now, effects), from, count);
                 self.settle(now, effects);
+                self.compare(now, effects);
             }
             Body::Compare(said) => {
                 let (transfers, me) = (&self.transfers, self.me.node);

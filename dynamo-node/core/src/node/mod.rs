@@ -489,12 +489,11 @@ impl Node {
 
     /// A node is heard that was not up: it may want its hints, and it may keep some for this node.
     fn returned(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
+        if view!(self).is_some() {
+            self.members.caught_up.ask_hints_of(&mut cx!(self, now, effects), node);
+        }
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
-        if view.members.caught_up.asks_hints_of(node) {
-            let life = cx.ids.life();
-            cx.send(node, Body::AskHints { life });
-        }
         self.hints.returned(node);
         self.hints.tick(&mut cx, view);
         self.anti_entropy.returned(node);

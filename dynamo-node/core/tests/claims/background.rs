@@ -185,6 +185,38 @@ fn an_empty_node_gets_each_record_from_one_owner_and_not_from_both() {
     assert!(sent < KEYS + KEYS / 4, "{sent}");
 }
 
+/// The third node has missed every key, and the others keep hints for it.
+fn with_hints() -> Fixture {
+    let mut fixture = cluster(64);
+    hold_back(&mut fixture);
+    fixture.stop(3);
+    fixture.pass(6_000);
+    fill(&mut fixture);
+    pass(&mut fixture, 2_000, 100);
+    fixture
+}
+
+fn has_caught_up(fixture: &mut Fixture) -> bool {
+    fixture.get_with(3, "never-written", &How { r: Some(3), ..How::default() }).is_ok()
+}
+
+#[test]
+fn what_hints_bring_home_is_not_compared_as_well() {
+    let mut fixture = with_hints();
+    bring_back(&mut fixture, 100);
+    pass(&mut fixture, 1_000, 100);
+    assert!(has_caught_up(&mut fixture));
+    assert_eq!(fixture.heard_of(|body| matches!(body, Body::Compare(Compare::List { .. }))), 0);
+}
+
+#[test]
+fn hints_that_do_not_get_home_hold_comparisons_back_only_for_a_while() {
+    let mut fixture = with_hints();
+    fixture.is_lost = |body| matches!(body, Body::Replicate(_));
+    bring_back(&mut fixture, 100);
+    assert_eq!(fixture.hints(1, 3), KEYS);
+}
+
 #[test]
 fn a_join_takes_fewer_versions_of_the_state_beside_requests() {
     let versions = |gets_a_second| {
