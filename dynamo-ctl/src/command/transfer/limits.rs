@@ -14,6 +14,8 @@ pub(super) struct TransferLimit {
     #[arg(long, value_name = "SIZE", value_parser = size_or_none)]
     bytes_per_second: Option<u64>,
     /// Partitions that may be on the move at once, in the whole cluster; at least 1.
+    ///
+    /// Beside requests the steps of a change are up to 8 seconds apart, and a partition takes two. So more at once end it sooner.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
     partitions: Option<u32>,
     /// Only say what the limits would be.

@@ -89,7 +89,11 @@ impl Conductor {
         if self.next_step.is_some_and(|next_step| now < next_step) {
             return None;
         }
-        self.next_step = Some(now.plus_ms(step_after_ms(state.pause_ms(), cx.background_percent())));
+        // Requests mostly wait for a version before the core sees them, so the share that they seem to allow is no guide. But while a
+        // member is away, the change may be what restores its copies.
+        let keeps_to_least = cx.has_foreground() && view.are_all_up();
+        let percent = if keeps_to_least { cx.config.background_percent_min } else { cx.background_percent() };
+        self.next_step = Some(now.plus_ms(step_after_ms(state.pause_ms(), percent)));
         self.reports.insert(cx.me.node, (state.version, own()));
         self.step(cx, view)
     }

@@ -217,6 +217,28 @@ fn hints_that_do_not_get_home_hold_comparisons_back_only_for_a_while() {
     assert_eq!(fixture.hints(1, 3), KEYS);
 }
 
+/// Requests take no time here, so the share grows as far as it can.
+#[test]
+fn steps_of_a_change_stay_apart_whatever_the_share_unless_a_member_is_away() {
+    let steps_in_ten_seconds = |is_away| {
+        let mut fixture = cluster(1_024);
+        fixture.arrive(4);
+        pass(&mut fixture, 10_000, 100);
+        fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(8) }).unwrap();
+        fixture.change(1, &[Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None }]);
+        if is_away {
+            fixture.stop(3);
+        }
+        pass(&mut fixture, 30_000, 100);
+        let version = |fixture: &Fixture| fixture.declared(1).unwrap().state.version;
+        let before = version(&fixture);
+        pass(&mut fixture, 10_000, 100);
+        version(&fixture) - before
+    };
+    let (whole, away) = (steps_in_ten_seconds(false), steps_in_ten_seconds(true));
+    assert!((1..=2).contains(&whole) && away > 5, "{whole} with all members, {away} without one");
+}
+
 #[test]
 fn a_join_takes_fewer_versions_of_the_state_beside_requests() {
     let versions = |gets_a_second| {
