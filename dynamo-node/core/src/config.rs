@@ -80,7 +80,7 @@ pub struct Config {
     /// are taken for 100.
     ///
     /// Default 1: that is about 100 records a second. Raise it on the nodes that send, where a refill or a join matters more than the
-    /// latency of requests. From 4 on, it also brings the steps of a change of 1,024 partitions closer together.
+    /// latency of requests. Raise it on all nodes, to 4 or more, to bring the steps of a change of the ring closer together.
     pub background_percent_min: u8,
     /// Longest time that a request is worked on, whatever its client says, in milliseconds.
     ///

@@ -94,7 +94,7 @@ impl AntiEntropy {
         }
     }
 
-    /// A peer is back: what is shared with it is compared at once.
+    /// A peer is back: what is shared with it is compared at once, unless that is put off.
     pub(crate) fn returned(&mut self, peer: NodeId) {
         self.backoff.succeeded(peer);
         self.schedule.hurry(peer);

@@ -1,8 +1,8 @@
 //! Schedule: when partitions are compared with their other owners, without anybody asking for it.
 //!
 //! Each node goes round the partitions that it shares with each peer, once in an interval, some of them in a message; and begins
-//! at once with a peer that has returned. Partitions that a peer has found to differ go before. Those that this node is still
-//! catching up in wait: it is comparing them anyway.
+//! with a peer that has returned as soon as its hints are home. Partitions that a peer has found to differ go before. Those that
+//! this node is still catching up in wait: it is comparing them anyway.
 
 use std::collections::BTreeSet;
 
