@@ -434,6 +434,10 @@ impl<'a> Asking<'a> {
 
     /// Nobody did it: what that means.
     fn give_up(&mut self) -> ClientError {
+        if matches!(self.call.verb, Verb::Keys(_) | Verb::Listing(_)) {
+            let silent = self.listened_to.iter().map(|listening| &listening.candidate.address);
+            silent.chain(&self.unreachable).for_each(|&address| self.messenger.memory.give_up(address));
+        }
         let mut maybe_done = self.maybe_done;
         let mut reached = false;
         for listening in std::mem::take(&mut self.listened_to) {

@@ -272,10 +272,10 @@ impl Client {
         owners.find(|owner| map.members.get(owner).is_some_and(|member| !memory.avoids(member.address, now)))
     }
 
-    /// Whether every owner of a partition failed a moment ago.
-    pub(crate) fn avoids_all_owners(&self, map: &ClusterMap, partition: PartitionId) -> bool {
+    /// Whether listings have waited in vain for every owner of a partition a moment ago.
+    pub(crate) fn has_given_up_all_owners(&self, map: &ClusterMap, partition: PartitionId) -> bool {
         let (memory, now) = (&self.inner.messenger.memory, Instant::now());
-        route::owners(map, partition).iter().all(|owner| memory.avoids(owner.address, now))
+        route::owners(map, partition).iter().all(|owner| memory.is_given_up(owner.address, now))
     }
 
     pub(crate) fn deadline(&self, timeout: Option<Duration>) -> Instant {

@@ -165,7 +165,7 @@ impl Client {
         after: Option<Key>,
         timeout: Option<Duration>,
     ) -> Result<KeysPage, ClientError> {
-        if after.is_none() && self.avoids_all_owners(map, partition) {
+        if after.is_none() && self.has_given_up_all_owners(map, partition) {
             // They were asked for another partition a moment ago; waiting for them again would add up.
             let failure = shared::error::Failure::PartitionUnreachable { partition: partition.0 };
             return Err(failed(failure));

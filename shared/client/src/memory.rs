@@ -1,7 +1,7 @@
 //! Which nodes could not be reached lately: asked last, until some time has passed. Gets and puts also wait until the node
 //! has answered a probe, so that none of them pays for finding out that it is still away.
 //!
-//! An observation of this client alone, and a short one: it orders whom to ask and forbids nobody.
+//! An observation of this client alone, and a short one: it orders whom to ask. Only a node that a listing has waited for to the end is left out.
 
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -17,6 +17,14 @@ struct Failing {
     until: Instant,
     /// `None`: it has answered a probe since it last failed.
     doubt: Option<Doubt>,
+    /// Whether a listing has waited for it in vain. Being late for a moment is not that.
+    is_given_up: bool,
+}
+
+impl Failing {
+    fn until(until: Instant) -> Self {
+        Self { failures: 0, until, doubt: None, is_given_up: false }
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -33,16 +41,27 @@ impl Memory {
     /// A node could not be reached, or was silent for too long.
     pub(crate) fn failed(&self, address: SocketAddr, now: Instant, settings: &Settings) {
         let mut nodes = self.lock();
-        let failing = nodes.entry(address).or_insert(Failing { failures: 0, until: now, doubt: None });
+        let failing = nodes.entry(address).or_insert(Failing::until(now));
         let pause = settings.avoid_min.saturating_mul(1 << failing.failures.min(16)).min(settings.avoid_max);
         let until = now + pause;
         let doubt = Doubt { since: failing.doubt.map_or(now, |doubt| doubt.since), probe_at: until };
-        *failing = Failing { failures: failing.failures.saturating_add(1), until, doubt: Some(doubt) };
+        *failing =
+            Failing { failures: failing.failures.saturating_add(1), until, doubt: Some(doubt), ..*failing };
+    }
+
+    /// A listing has ended without a word from a node that had failed.
+    pub(crate) fn give_up(&self, address: SocketAddr) {
+        self.lock().entry(address).and_modify(|failing| failing.is_given_up = true);
+    }
+
+    /// Whether the next listing would only wait for it again.
+    pub(crate) fn is_given_up(&self, address: SocketAddr, now: Instant) -> bool {
+        self.lock().get(&address).is_some_and(|failing| failing.is_given_up && failing.until > now)
     }
 
     /// A node would rather have others asked for a while.
     pub(crate) fn spare(&self, address: SocketAddr, until: Instant) {
-        self.lock().insert(address, Failing { failures: 0, until, doubt: None });
+        self.lock().insert(address, Failing::until(until));
     }
 
     /// A node answered.
@@ -74,7 +93,7 @@ impl Memory {
 
     /// Its failures still count: a node whose disk hangs answers probes.
     pub(crate) fn answered_probe(&self, address: SocketAddr) {
-        self.lock().entry(address).and_modify(|failing| failing.doubt = None);
+        self.lock().entry(address).and_modify(|failing| (failing.doubt, failing.is_given_up) = (None, false));
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<SocketAddr, Failing>> {

@@ -139,3 +139,40 @@ async fn a_quorum_lists_the_keys_that_any_one_owner_lacks() {
         keys
     );
 }
+
+/// A client that remembers for longer than a test runs who has failed.
+async fn unforgiving(fixture: &Fixture) -> Client {
+    let hour = Duration::from_hours(1);
+    let settings = Settings { avoid_min: hour, avoid_max: hour, rounds_max: 1, ..hasty() };
+    Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap()
+}
+
+#[tokio::test]
+async fn owners_that_have_all_failed_another_request_are_still_asked_for_their_keys() {
+    for trouble in [|_: &Request| Reply::Overloaded(1_000), |_: &Request| Reply::Hang] {
+        let fixture = Fixture::of(3);
+        fixture.script_all(trouble);
+        let client = unforgiving(&fixture).await;
+        get(&client, "cart").await.unwrap_err();
+        fixture.script_all(two_pages);
+        let page = client.keys_page(&default_bucket(), PartitionId(4), None, None).await.unwrap();
+        assert_eq!(page.keys, [key("a4")]);
+    }
+}
+
+#[tokio::test]
+async fn owners_that_left_a_listing_unanswered_are_not_waited_for_again_for_each_partition() {
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Silence);
+    let client = unforgiving(&fixture).await;
+    let mut codes = Vec::new();
+    for partition in (0..8).map(PartitionId) {
+        let page =
+            client.keys_page(&default_bucket(), partition, None, Some(Duration::from_millis(300))).await;
+        codes.push(page.unwrap_err().code());
+    }
+    assert_ne!(codes[0], "partition-unreachable", "the first is asked for");
+    assert_eq!(codes[7], "partition-unreachable", "{codes:?}");
+    let is_last = |request: &Request| matches!(&request.verb, Verb::Keys(keys) if keys.partition.0 == 7);
+    assert!(!fixture.heard().iter().any(|(_, request)| is_last(request)));
+}
