@@ -1,9 +1,21 @@
 //! `bench` against a real cluster: what it counts, what it leaves behind, and what its gates end with.
 
 use std::fs;
+use std::time::UNIX_EPOCH;
 
 use dynamo_testkit::Lab;
 use serde_json::Value;
+
+fn now_us() -> u128 {
+    UNIX_EPOCH.elapsed().unwrap().as_micros()
+}
+
+/// The fields of each operation.
+fn timeline(lab: &Lab, file: &str) -> Vec<Vec<String>> {
+    let text = fs::read_to_string(lab.path().join(file)).unwrap();
+    let lines = text.strip_prefix("began_us,latency_us,operation,result\n").unwrap().lines();
+    lines.map(|line| line.split(',').map(str::to_owned).collect()).collect()
+}
 
 #[test]
 fn a_load_is_measured_and_cleaned_up_after() {
@@ -15,10 +27,11 @@ fn a_load_is_measured_and_cleaned_up_after() {
         serde_json::from_slice(&output.stdout).unwrap_or_default()
     };
 
+    let first_us = now_us();
     let closed = bench(
         0,
         "--keys 20 --count 200 --warm-up 0s --concurrency 4 --value-size 10..20 --distribution zipf --prefix b: \
-         --gate errors<=0 --gate throughput>0 --gate p99<1h --hdr out.hgrm",
+         --gate errors<=0 --gate throughput>0 --gate p99<1h --hdr out.hgrm --timeline out.csv",
     );
     assert_eq!(
         (&closed["loop"], &closed["keys"], &closed["concurrency"]),
@@ -30,6 +43,11 @@ fn a_load_is_measured_and_cleaned_up_after() {
     assert!(closed["gates"].as_array().unwrap().iter().all(|gate| gate["is_met"] == true), "{closed:#}");
     let text = fs::read_to_string(lab.path().join("out.hgrm")).unwrap();
     assert!(text.contains("Total count    =          200"), "{text}");
+    let lines = timeline(&lab, "out.csv");
+    let of_kind = |kind: &str| lines.iter().filter(|line| line[2] == kind && line[3] == "ok").count() as u64;
+    assert_eq!([lines.len() as u64, of_kind("read"), of_kind("write")], done[..]);
+    let began_us = |line: &Vec<String>| line[0].parse::<u128>().unwrap();
+    assert!(lines.iter().all(|line| (first_us..now_us()).contains(&began_us(line))), "{lines:?}");
     assert_eq!(lab.ctl(&["keys", "--prefix", "b:"]).expect_code(0).text().lines().count(), 20);
     let value = lab.ctl(&["get", "b:0", "--sibling", "1"]).expect_code(0).stdout;
     assert!((10..=20).contains(&value.len()), "{value:?}");
@@ -81,7 +99,7 @@ fn a_load_is_measured_and_cleaned_up_after() {
     // Without a quorum nothing succeeds, the cleaning neither: what was measured is told all the same.
     cluster.kill9(2);
     cluster.kill9(3);
-    let line = "bench --no-fill --keys 2 --count 4 --warm-up 0s --timeout 500ms --prefix c: --hdr failed.hgrm --gate p50<1h";
+    let line = "bench --no-fill --keys 2 --count 4 --warm-up 0s --timeout 500ms --prefix c: --hdr failed.hgrm --timeline failed.csv --gate p50<1h";
     let line: Vec<&str> = line.split(' ').collect();
     let failed = lab.ctl(&line).expect_code(15);
     assert!(failed.text().contains("gate p50<1h: missed, too many operations failed"), "{}", failed.text());
@@ -97,4 +115,6 @@ fn a_load_is_measured_and_cleaned_up_after() {
     assert!(not_filled.stderr.contains("may be left in the bucket default"), "{}", not_filled.stderr);
     let text = fs::read_to_string(lab.path().join("failed.hgrm")).unwrap();
     assert!(text.contains("Total count    =            0"), "{text}");
+    let lines = timeline(&lab, "failed.csv");
+    assert!(lines.len() == 4 && lines.iter().all(|line| line[3] != "ok"), "{lines:?}");
 }

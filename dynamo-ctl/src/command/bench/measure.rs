@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
+use std::time::SystemTime;
 
 use hdrhistogram::Histogram;
 
+use super::timeline::{Ended, Timeline};
 use crate::prelude::*;
 
 /// The longest latency that is told apart from longer ones: an hour, in microseconds.
@@ -104,9 +106,10 @@ pub(super) struct Failed {
 }
 
 /// What is being measured, by many at the same time.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Measuring {
     books: Mutex<Totals>,
+    timeline: Mutex<Option<Timeline>>,
 }
 
 #[derive(Debug, Default)]
@@ -114,13 +117,39 @@ struct Totals {
     read: Stats,
     write: Stats,
     failures: BTreeMap<&'static str, (u64, String)>,
+    /// What is not in the timeline yet, if there is one.
+    unwritten: Option<Vec<Ended>>,
 }
 
 impl Measuring {
+    pub(super) fn new(timeline: Option<Timeline>) -> Self {
+        let books = Totals { unwritten: timeline.is_some().then(Vec::new), ..Totals::default() };
+        Self { books: books.into(), timeline: timeline.into() }
+    }
+
+    /// Writes what has ended since the last call. No operation waits for the file.
+    pub(super) fn write_timeline(&self) {
+        let ended =
+            self.books.lock().unwrap_or_else(PoisonError::into_inner).unwritten.as_mut().map(std::mem::take);
+        if let Some(timeline) = &mut *self.timeline.lock().unwrap_or_else(PoisonError::into_inner) {
+            timeline.add(&ended.unwrap_or_default());
+        }
+    }
+
+    /// Writes the rest, and says whether the file has all of it.
+    pub(super) fn end_timeline(&self) -> Result<(), Problem> {
+        self.write_timeline();
+        self.timeline.lock().unwrap_or_else(PoisonError::into_inner).take().map_or(Ok(()), Timeline::end)
+    }
+
     /// An operation has come to its end.
     pub(super) fn note(&self, is_read: bool, latency: Duration, ended: Result<(), Problem>) {
         let mut books = self.books.lock().unwrap_or_else(PoisonError::into_inner);
         let failure = ended.err();
+        if let Some(unwritten) = &mut books.unwritten {
+            let failure = failure.as_ref().map(|problem| problem.code);
+            unwritten.push(Ended { at: SystemTime::now(), latency, is_read, failure });
+        }
         let stats = if is_read { &mut books.read } else { &mut books.write };
         match failure {
             None => stats.record(latency),
@@ -156,7 +185,7 @@ pub(super) mod tests {
 
     /// Writes of these latencies within ten seconds, and so many that failed.
     pub(in crate::command::bench) fn measured(latencies_us: &[u64], failed: u64) -> Measured {
-        let measuring = Measuring::default();
+        let measuring = Measuring::new(None);
         for us in latencies_us {
             measuring.note(false, Duration::from_micros(*us), Ok(()));
         }

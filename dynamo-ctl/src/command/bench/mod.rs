@@ -7,6 +7,7 @@ mod own;
 mod percentiles;
 mod random;
 mod report;
+mod timeline;
 
 use std::fs;
 use std::sync::Arc;
@@ -25,6 +26,7 @@ use self::load::{Load, RunOutcome, Schedule};
 use self::measure::{Measured, Measuring};
 use self::random::{Chooser, Distribution, Sizes};
 use self::report::{BenchHead, BenchPlan, Live, rows};
+use self::timeline::Timeline;
 use crate::command::bench::report::BenchRow;
 use crate::command::place::{Place, WriteArgs, unknown_bucket};
 use crate::dump::pace;
@@ -114,6 +116,9 @@ pub(super) struct Bench {
     /// Write the latencies to this file, as percentile text that HdrHistogram's plotters read.
     #[arg(long, value_name = "FILE")]
     hdr: Option<PathBuf>,
+    /// Write a line of CSV for each operation to this file: when it began, in microseconds since 1970, its latency, and its result.
+    #[arg(long, value_name = "FILE")]
+    timeline: Option<PathBuf>,
     /// Answers that a read waits for, from 1 to N [default: the bucket's].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
@@ -171,6 +176,7 @@ impl Verb for Bench {
         if let Some(path) = &self.hdr {
             fs::write(path, "").map_err(|error| Problem::file("write", path, &error))?;
         }
+        let measuring = Arc::new(Measuring::new(self.timeline.as_deref().map(Timeline::begin).transpose()?));
         app.interrupt.handle();
         let mut display = Display::new(self.progress.quiet_off_a_terminal(), &app.output);
         let mut is_interrupted = false;
@@ -186,11 +192,11 @@ impl Verb for Bench {
             }
             is_interrupted = filled?;
         }
-        let measuring = Arc::<Measuring>::default();
         let mut went = RunOutcome::default();
         if !is_interrupted {
             (went, is_interrupted) = self.measure(app, &mut display, &load, &measuring).await?;
         }
+        let timeline = measuring.end_timeline();
         let cleaned = if self.cleanup {
             self.each_key(app, &mut display, &load, Phase::Clean).await
         } else {
@@ -199,7 +205,7 @@ impl Verb for Bench {
         display.clear();
         // What was measured is told before anything that failed afterwards: it cannot be had again.
         let measured = measuring.so_far(went.took);
-        let kept = self.keep_latencies(&measured);
+        let kept = self.keep_latencies(&measured).and(timeline);
         let missed = self.tell(app, &load, &measured, went, is_interrupted)?;
         if cleaned.is_err() {
             self.tell_what_may_be_left(app, &load);
@@ -408,6 +414,7 @@ impl Bench {
                     load.is_over.store(true, Relaxed);
                 }
                 _ = tick.tick() => {
+                    measuring.write_timeline();
                     let passed = began.elapsed();
                     let live = self.live(measuring, passed, duration, &mut rate);
                     display.show(&live, &mut app.output)?;

@@ -1,0 +1,58 @@
+//! Timeline: a line of CSV for each operation, so that latencies can be laid beside whatever else happened at the time.
+
+use std::fmt::Write as _;
+use std::fs::File;
+use std::io::Write as _;
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use crate::prelude::*;
+
+const HEADER: &str = "began_us,latency_us,operation,result\n";
+
+/// An operation that has ended.
+#[derive(Debug)]
+pub(super) struct Ended {
+    pub(super) at: SystemTime,
+    pub(super) latency: Duration,
+    pub(super) is_read: bool,
+    /// The code of its failure.
+    pub(super) failure: Option<&'static str>,
+}
+
+/// The file, while it is written.
+#[derive(Debug)]
+pub(super) struct Timeline {
+    path: PathBuf,
+    /// After an error nothing more is written, so that no line is missing in the middle.
+    file: std::io::Result<File>,
+}
+
+impl Timeline {
+    /// Replaces what the file had.
+    pub(super) fn begin(path: &Path) -> Result<Self, Problem> {
+        let begun = File::create(path).and_then(|mut file| file.write_all(HEADER.as_bytes()).map(|()| file));
+        let file = begun.map_err(|error| Problem::file("write", path, &error))?;
+        Ok(Self { path: path.to_owned(), file: Ok(file) })
+    }
+
+    /// An error does not end the load: it is told by [`Self::end`].
+    pub(super) fn add(&mut self, operations: &[Ended]) {
+        let mut lines = String::new();
+        for Ended { at, latency, is_read, failure } in operations {
+            let began = at.duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(*latency);
+            let (operation, result) = (if *is_read { "read" } else { "write" }, failure.unwrap_or("ok"));
+            _ = writeln!(lines, "{},{},{operation},{result}", began.as_micros(), latency.as_micros());
+        }
+        if let Ok(file) = &mut self.file
+            && let Err(error) = file.write_all(lines.as_bytes())
+        {
+            self.file = Err(error);
+        }
+    }
+
+    /// Whether all of it was written.
+    pub(super) fn end(self) -> Result<(), Problem> {
+        self.file.map(drop).map_err(|error| Problem::file("write", &self.path, &error))
+    }
+}
