@@ -15,6 +15,9 @@ use super::writeback::{TableFiles, Writeback};
 /// How long a merge works between two pauses.
 const SLICE: Duration = Duration::from_millis(1);
 
+/// How often it offers its processor meanwhile. The scheduler lets a thread that is woken for a request wait for the end of the slice.
+const YIELD_EVERY: Duration = Duration::from_micros(50);
+
 /// The longest pause: a slice that waited for the disk has taken nobody's time.
 const PAUSE_MAX: Duration = Duration::from_millis(50);
 
@@ -113,14 +116,53 @@ impl Factory for Pacer {
 /// A flush, a merge, or what comes before and after them.
 pub(super) struct PacedWork {
     pace: Arc<Pace>,
-    resumed: Instant,
+    slice: Slice,
     writeback: Option<Writeback>,
+}
+
+/// The work between two pauses.
+struct Slice {
+    worked: Duration,
+    /// What others took when the processor was offered. It counts as part of the pause, so that a busy machine leaves the share whole.
+    yielded: Duration,
+    resumed: Instant,
+}
+
+/// How work makes way.
+#[derive(Debug, PartialEq, Eq)]
+enum Break {
+    Yield,
+    Pause(Duration),
+}
+
+impl Slice {
+    fn begin(now: Instant) -> Self {
+        Self { worked: Duration::ZERO, yielded: Duration::ZERO, resumed: now }
+    }
+
+    /// The break that is due, if any.
+    fn due(&mut self, pace: &Pace, now: Instant) -> Option<Break> {
+        if now - self.resumed < YIELD_EVERY {
+            return None;
+        }
+        self.worked += now - std::mem::replace(&mut self.resumed, now);
+        let left = pace.pause_after(self.worked).saturating_sub(self.yielded);
+        if self.worked >= SLICE {
+            Some(Break::Pause(left))
+        } else {
+            (!left.is_zero()).then_some(Break::Yield)
+        }
+    }
+
+    fn has_yielded(&mut self, now: Instant) {
+        self.yielded += now - std::mem::replace(&mut self.resumed, now);
+    }
 }
 
 impl PacedWork {
     pub(super) fn begin(pace: &Arc<Pace>) -> Self {
         pace.working.fetch_add(1, Relaxed);
-        Self { pace: Arc::clone(pace), resumed: Instant::now(), writeback: None }
+        Self { pace: Arc::clone(pace), slice: Slice::begin(Instant::now()), writeback: None }
     }
 
     /// Work that is about to write tables.
@@ -136,23 +178,27 @@ impl PacedWork {
         self.writeback.as_mut().map_or(Ok(()), |writeback| writeback.add_row(row_bytes, step_bytes))
     }
 
-    /// Pauses if it has worked for a slice.
+    /// Lets others have the processor, and pauses if it has worked for a slice.
     pub(super) fn make_way(&mut self) {
         self.make_way_unless(|| false);
     }
 
     /// The same, unless it cannot afford to.
     pub(super) fn make_way_unless(&mut self, is_behind: impl FnOnce() -> bool) {
-        let worked = self.resumed.elapsed();
-        if worked < SLICE {
-            return;
+        match self.slice.due(&self.pace, Instant::now()) {
+            None => {}
+            Some(_) if is_behind() => self.slice = Slice::begin(Instant::now()),
+            Some(Break::Yield) => {
+                std::thread::yield_now();
+                self.slice.has_yielded(Instant::now());
+            }
+            Some(Break::Pause(pause)) => {
+                self.pace.working.fetch_sub(1, Relaxed);
+                std::thread::sleep(pause);
+                self.pace.working.fetch_add(1, Relaxed);
+                self.slice = Slice::begin(Instant::now());
+            }
         }
-        if !is_behind() {
-            self.pace.working.fetch_sub(1, Relaxed);
-            std::thread::sleep(self.pace.pause_after(worked));
-            self.pace.working.fetch_add(1, Relaxed);
-        }
-        self.resumed = Instant::now();
     }
 }
 
@@ -183,5 +229,31 @@ mod tests {
         assert_eq!(pace.hurry(|| pace.pause_after(SLICE)), Duration::ZERO);
         pace.need(50);
         assert_eq!(pace.pause_after(SLICE), SLICE);
+    }
+
+    /// How often a slice yields, and how long it takes with its pause, if others keep the processor for so long each time.
+    fn go_through_a_slice(pace: &Pace, kept: Duration) -> (u32, Duration) {
+        let began = Instant::now();
+        let (mut slice, mut now, mut yields) = (Slice::begin(began), began, 0);
+        loop {
+            now += Duration::from_micros(10);
+            match slice.due(pace, now) {
+                None => {}
+                Some(Break::Yield) => {
+                    (now, yields) = (now + kept, yields + 1);
+                    slice.has_yielded(now);
+                }
+                Some(Break::Pause(pause)) => return (yields, now + pause - began),
+            }
+        }
+    }
+
+    #[test]
+    fn a_merge_offers_its_processor_beside_requests_and_keeps_its_share_on_a_busy_machine() {
+        let pace = Pace::default();
+        assert_eq!(go_through_a_slice(&pace, SLICE), (0, SLICE));
+        pace.grant(10);
+        assert_eq!(go_through_a_slice(&pace, Duration::from_micros(100)), (19, SLICE * 10));
+        assert_eq!(go_through_a_slice(&pace, SLICE * 3), (3, SLICE * 10));
     }
 }
