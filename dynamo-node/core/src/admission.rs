@@ -3,6 +3,7 @@
 //! Hand-off and comparisons, transfers among them, go on from page to page. Reading the next one waits here for its turn: one at a time,
 //! with a pause after each, so that only a share of the time is theirs. The share follows what the foreground feels: how long
 //! requests take now, against how long they took while no job ran. A small share also makes pages short.
+//! A long job steps back for a second now and then, to see whether requests have become faster than that.
 //!
 //! Whatever waits gets its turn before long in any case, so that every job ends. Where there are hardly any requests, nothing waits.
 //! Only reads do: a change that came late might meet a ring that has changed meanwhile.
@@ -13,7 +14,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use crate::effect::{Effect, Effects};
 use crate::store::{Query, StoreOp, Ticket};
-use crate::time::Instant;
+use crate::time::{Instant, Timestamp};
 
 use latencies::{Latencies, Tail};
 use shared::order::Order;
@@ -41,6 +42,13 @@ const SLOWER_PERCENT_MAX: u64 = 10;
 
 /// What is usual is taken from so many windows: one stall does not raise it.
 const USUAL_WINDOWS: usize = 8;
+
+/// In so many milliseconds of the wall clock, a job has the least share for the first so many. So all nodes step back together.
+const LULL_EVERY_MS: u64 = 5_000;
+const LULL_MS: u64 = 1_000;
+
+/// By how many percent the p90 may be above that of the last lulls. They are short, and a tighter bound would keep every job at the least.
+const SLOWER_THAN_LULL_PERCENT_MAX: u64 = 20;
 
 /// A window with more than so many times the requests of the present one says nothing of what is usual now.
 const HEAVIER_TIMES_MAX: u32 = 2;
@@ -83,6 +91,12 @@ pub(crate) struct Admission {
     undisturbed: Latencies,
     /// The last such windows. They are remembered for as long as a job runs.
     usual: VecDeque<Window>,
+    /// Whether it is the time of a lull, should a job run.
+    is_lull_due: bool,
+    /// How long requests took in lulls since that was last judged.
+    lull: Latencies,
+    /// The p90s of the last two such windows of the present job.
+    lulls_p90_us: [Option<u64>; 2],
     /// Until when a job counts as running.
     job_until: Option<Instant>,
     /// Until when nothing waits, whatever the share.
@@ -118,6 +132,9 @@ impl Admission {
             requests: 0,
             requests_now: 0,
             usual: VecDeque::new(),
+            is_lull_due: false,
+            lull: Latencies::default(),
+            lulls_p90_us: [None; 2],
             job_until: None,
             hurry_until: None,
         }
@@ -133,12 +150,25 @@ impl Admission {
         if self.is_unlimited() {
             return wanted;
         }
-        wanted.min((self.share / SHARE_A_RECORD).max(PAGE_RECORDS_MIN) as usize)
+        wanted.min((self.present_share() / SHARE_A_RECORD).max(PAGE_RECORDS_MIN) as usize)
     }
 
     /// A read has failed because an owner has not caught up. Slow answers are better than none.
     pub(crate) fn hurry(&mut self, now: Instant) {
         self.hurry_until = Some(now.plus_ms(HURRY_MS));
+    }
+
+    /// Wall clocks that differ only make lulls tell less.
+    pub(crate) fn read_wall_clock(&mut self, wall: Timestamp) {
+        self.is_lull_due = wall.0 % LULL_EVERY_MS < LULL_MS;
+    }
+
+    fn is_lull(&self) -> bool {
+        self.is_lull_due && self.job_until.is_some() && !self.is_unlimited()
+    }
+
+    fn present_share(&self) -> u32 {
+        if self.is_lull() { self.least } else { self.share }
     }
 
     fn is_unlimited(&self) -> bool {
@@ -169,7 +199,8 @@ impl Admission {
     }
 
     fn pause_for(&mut self, now: Instant, worked_us: u64) {
-        let pause_us = worked_us.saturating_mul(u64::from(WHOLE - self.share)) / u64::from(self.share);
+        let share = self.present_share();
+        let pause_us = worked_us.saturating_mul(u64::from(WHOLE - share)) / u64::from(share);
         self.pause_until = Instant(self.pause_until.max(now).0.saturating_add(pause_us));
     }
 
@@ -182,7 +213,7 @@ impl Admission {
     pub(crate) fn answered(&mut self, took_us: u64, is_disturbed: bool) {
         self.requests = (self.requests + 1).min(REQUESTS_MAX);
         self.requests_now = self.requests_now.saturating_add(1);
-        self.always.add(took_us);
+        if self.is_lull() { &mut self.lull } else { &mut self.always }.add(took_us);
         // Not only when the share is judged next: a second at full speed spoils the tail of many.
         if self.share == WHOLE && self.requests >= REQUESTS_MIN {
             self.share = FIRST.max(self.least);
@@ -196,7 +227,9 @@ impl Admission {
     /// Lets in whose turn it is. `longest_ms`: after how long everybody's has come.
     pub(crate) fn admit(&mut self, now: Instant, longest_ms: u64, effects: &mut Effects) {
         self.judge(now);
-        self.job_until.take_if(|until| *until <= now);
+        if self.job_until.take_if(|until| *until <= now).is_some() {
+            self.lulls_p90_us = [None; 2];
+        }
         self.hurry_until.take_if(|until| *until <= now);
         while let Some(first) = self.waiting.front() {
             let is_free = self.is_unlimited() || (self.turn.is_none() && now >= self.pause_until);
@@ -232,6 +265,9 @@ impl Admission {
             return;
         }
         self.judged = now;
+        if let Some(tail) = self.lull.end_window() {
+            self.lulls_p90_us = [self.lulls_p90_us[1], Some(tail.p90_us)];
+        }
         let share = match (self.always.end_window(), self.longest_tail()) {
             _ if self.requests < REQUESTS_MIN => WHOLE,
             (None, _) => self.share,
@@ -253,15 +289,27 @@ impl Admission {
     /// steady, and shows a job much sooner.
     fn longest_tail(&self) -> Option<Tail> {
         let is_like_now = |window: &&Window| window.requests / HEAVIER_TIMES_MAX <= self.requests_now;
-        let longest_us = |percentile: fn(&Tail) -> u64, quartile: usize| {
-            let mut usual_us: Vec<u64> =
+        let usual_us = |percentile: fn(&Tail) -> u64, quartile: usize| {
+            let mut all_us: Vec<u64> =
                 self.usual.iter().filter(is_like_now).map(|window| percentile(&window.tail)).collect();
-            usual_us.order_by_key(|us| *us);
-            let us = usual_us.get(usual_us.len().saturating_sub(1) * quartile / 4)?;
-            Some(us + us * SLOWER_PERCENT_MAX / 100)
+            all_us.order_by_key(|us| *us);
+            all_us.get(all_us.len().saturating_sub(1) * quartile / 4).copied()
         };
-        Some(Tail { p90_us: longest_us(|tail| tail.p90_us, 2)?, p99_us: longest_us(|tail| tail.p99_us, 3)? })
+        let (p90_us, p99_us) = (usual_us(|tail| tail.p90_us, 2)?, usual_us(|tail| tail.p99_us, 3)?);
+        // Lulls only lower the bound: the job of a node whose clock differs goes on in them. One alone may be fast by chance.
+        let [older, newer] = self.lulls_p90_us;
+        let lull_us = older
+            .zip(newer)
+            .map(|(older, newer)| plus_percent(older.max(newer), SLOWER_THAN_LULL_PERCENT_MAX));
+        Some(Tail {
+            p90_us: plus_percent(p90_us, SLOWER_PERCENT_MAX).min(lull_us.unwrap_or(u64::MAX)),
+            p99_us: plus_percent(p99_us, SLOWER_PERCENT_MAX),
+        })
     }
+}
+
+fn plus_percent(us: u64, percent: u64) -> u64 {
+    us + us * percent / 100
 }
 
 #[cfg(test)]

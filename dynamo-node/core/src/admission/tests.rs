@@ -27,6 +27,7 @@ impl Scene {
     /// Who is let in now.
     fn admitted(&mut self) -> Vec<Ticket> {
         let mut effects = Effects::default();
+        self.admission.read_wall_clock(Timestamp(self.now.0 / 1_000));
         self.admission.admit(self.now, LONGEST_MS, &mut effects);
         let ticket = |effect| match effect {
             Effect::Store(ticket, StoreOp::Query(_)) => ticket,
@@ -59,7 +60,7 @@ impl Scene {
                 self.admission.ended(self.now, ticket);
                 self.pages += 1;
             }
-            let took_us = took_us(self.admission.share, reading.is_some());
+            let took_us = took_us(self.admission.present_share(), reading.is_some());
             (0..2).for_each(|_| self.admission.answered(took_us, self.admission.is_under_way()));
             if reading.is_none() && self.admission.waiting.is_empty() {
                 self.ask();
@@ -153,6 +154,18 @@ fn a_heavy_load_that_is_over_does_not_excuse_a_job() {
 }
 
 #[test]
+fn a_disk_that_was_slow_before_a_job_began_does_not_excuse_it() {
+    let mut scene = Scene::new();
+    for _ in 0..20_000 {
+        scene.now = scene.now.plus_ms(1);
+        scene.admission.answered(20_000, false);
+        scene.admitted();
+    }
+    scene.pass_with(20, |share, _| 1_000 + u64::from(share - LEAST) * 20);
+    assert!(scene.admission.share <= 3 * LEAST, "{}", scene.admission.share);
+}
+
+#[test]
 fn a_job_is_not_held_back_for_good_by_requests_that_became_slower_without_it() {
     let mut scene = Scene::new();
     scene.rest(20);
@@ -183,7 +196,8 @@ fn a_job_steps_back_as_soon_as_requests_come() {
 #[test]
 fn what_one_job_is_charged_during_the_turn_of_another_is_waited_for() {
     let mut scene = Scene::new();
-    scene.rest(5);
+    // Past a lull.
+    scene.rest(7);
     scene.ask();
     let turn = scene.admitted()[0];
     scene.admission.charge(scene.now, 10);

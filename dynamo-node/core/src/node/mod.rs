@@ -359,6 +359,7 @@ impl Node {
         if self.declared.as_ref().is_some_and(|declared| declared.state.transition.is_some()) {
             self.admission.job_goes_on(now.monotonic);
         }
+        self.admission.read_wall_clock(now.wall);
         self.admission.admit(now.monotonic, self.longest_wait_ms(), effects);
     }
 
