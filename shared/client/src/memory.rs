@@ -1,7 +1,8 @@
 //! Which nodes could not be reached lately: asked last, until some time has passed. Gets and puts also wait until the node
 //! has answered a probe, so that none of them pays for finding out that it is still away.
 //!
-//! An observation of this client alone, and a short one: it orders whom to ask. Only a node that a listing has waited for to the end is left out.
+//! An observation of this client alone, and a short one: it orders whom to ask. Listings alone leave a node out, after one of them
+//! has waited for it to the end.
 
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
