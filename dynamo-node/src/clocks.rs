@@ -19,15 +19,19 @@ impl Clocks {
 
     pub(crate) fn now(self) -> Now {
         let micros = u64::try_from(self.start.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let wall_ms = u64::try_from(wall.as_millis()).unwrap_or(u64::MAX);
-        Now { monotonic: time::Instant(micros), wall: Timestamp(wall_ms) }
+        Now { monotonic: time::Instant(micros), wall: wall() }
     }
 
     /// When the monotonic clock will show that.
     pub(crate) fn at(self, instant: time::Instant) -> tokio::time::Instant {
         (self.start + Duration::from_micros(instant.0)).into()
     }
+}
+
+/// What the wall clock shows.
+pub(crate) fn wall() -> Timestamp {
+    let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    Timestamp(u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX))
 }
 
 /// A timer that rings no later than it was told to. One that rings early costs a waking; setting it each time would cost more.

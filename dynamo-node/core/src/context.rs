@@ -13,13 +13,14 @@ use crate::durable::Me;
 use crate::effect::{Effect, Effects, Notice, Reply};
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, OpId};
+use crate::lull;
 use crate::measure::Measure;
 use crate::message::{Body, Envelope};
 use crate::pending::{Pending, PendingTable, ReapStep};
 use crate::row::Row;
 use crate::state::Edition;
 use crate::store::{LaneOp, Query, Raise, StoreOp, Ticket};
-use crate::time::Now;
+use crate::time::{Instant, Now};
 
 /// Who asked for an operation, and is to be answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,12 +85,8 @@ impl Context<'_> {
 
     /// Gives something to the store; its completions go to the room that waits.
     pub(crate) fn store(&mut self, op: StoreOp, pending: Pending) {
-        let is_background = pending.is_background();
         let value_bytes = if let StoreOp::Lane(op) = &op { op.kind.value_bytes() } else { 0 };
         let ticket = self.ticket(pending, value_bytes);
-        if is_background && let Background::Admitted(admission) = &mut self.background {
-            admission.begins(ticket);
-        }
         self.effects.push(Effect::Store(ticket, op));
     }
 
@@ -130,6 +127,20 @@ impl Context<'_> {
     /// Whether there are requests to make way for.
     pub(crate) fn has_foreground(&self) -> bool {
         self.background_percent() < 100
+    }
+
+    /// How long work that waits for no turn pauses after so much of it, in milliseconds.
+    pub(crate) fn pause_ms(&self, worked_us: u64) -> u64 {
+        match &self.background {
+            Background::Admitted(admission) => admission.pause_us(worked_us) / 1_000,
+            Background::HandedOver(_) => 0,
+        }
+    }
+
+    /// When background work may go on, if it has to rest now.
+    pub(crate) fn lull_until(&self) -> Option<Instant> {
+        let left_ms = lull::left_ms(self.now.wall, self.background_percent())?;
+        Some(self.now.monotonic.plus_ms(left_ms))
     }
 
     /// How many records background work may read at once, of so many that it wants.

@@ -46,7 +46,7 @@ pub enum Input {
     Unlinked(NodeId),
     /// What the store holds, and what room it has; told now and then.
     Load(Load),
-    /// The store begins or ceases to work on merging its tables.
+    /// The store begins or ceases to flush or merge tables.
     Merging(bool),
     /// Time has passed.
     Tick,

@@ -17,6 +17,7 @@ use std::time::Duration;
 use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
+use dynamo_core::lull;
 use dynamo_core::measure::Measure;
 use dynamo_core::membership::load::Load;
 use dynamo_core::message::{Body, Envelope};
@@ -178,9 +179,9 @@ impl Runtime {
         if let Some(mut second) = self.recorder.roll(now) {
             let workers = self.workers.iter_mut().map(worker_of);
             workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
-            let has_foreground = self.node.background_percent() < 100;
-            if let Some(asked) =
-                self.monitor.crowding.next(self.store.status().conflicts, has_foreground, now.monotonic)
+            let (percent, conflicts) = (self.node.background_percent(), self.store.status().conflicts);
+            if lull::left_ms(now.wall, percent).is_none()
+                && let Some(asked) = self.monitor.crowding.next(conflicts, percent < 100, now.monotonic)
             {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
             }

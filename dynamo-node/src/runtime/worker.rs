@@ -119,7 +119,6 @@ impl Worker {
     fn take_turn(&mut self, runtime: &Runtime, batch: &mut Vec<ForShard>) -> Option<Instant> {
         let (now, doors) = (runtime.clocks.now(), &runtime.reception.doors);
         self.roll(now);
-        self.tell(runtime, now, Input::Merging(runtime.store.is_merging()));
         if self.shard.as_ref()?.deadline().is_some_and(|deadline| deadline <= now.monotonic) {
             self.tell(runtime, now, Input::Tick);
         }

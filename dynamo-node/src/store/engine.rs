@@ -281,7 +281,7 @@ impl Engine {
     /// Merges all tables of a keyspace, so that removals meet what they remove and both are gone. Meanwhile nobody else can merge any,
     /// so that of a large store the newest level would fill up until writes stop.
     pub(super) fn merge_whole(&self, space: Space) -> fjall::Result<()> {
-        let merge = |tree: &AnyTree| self.pace.hurry(|| tree.major_compact(TABLE_BYTES, SeqNo::MAX));
+        let merge = |tree: &AnyTree| tree.major_compact(TABLE_BYTES, SeqNo::MAX);
         self.run_merge(space, self.whole(space), merge).map(|_| ())
     }
 

@@ -252,7 +252,7 @@ impl Store {
         self.inner.engine.pace.grant(percent);
     }
 
-    /// Whether tables are being merged at this very moment.
+    /// Whether tables are being flushed or merged.
     pub fn is_merging(&self) -> bool {
         self.inner.engine.pace.is_working()
     }

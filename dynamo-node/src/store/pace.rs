@@ -8,9 +8,12 @@ use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use dynamo_core::lull;
+use dynamo_core::time::Timestamp;
 use lsm_tree::compaction::filter::{CompactionFilter, Context, Factory, ItemAccessor, Verdict};
 
 use super::writeback::{TableFiles, Writeback};
+use crate::clocks;
 
 /// How long a merge works between two pauses.
 const SLICE: Duration = Duration::from_millis(1);
@@ -60,7 +63,7 @@ impl Pace {
         result
     }
 
-    /// Whether a merge is between two pauses.
+    /// Whether a flush or a merge has begun and not ended.
     pub(super) fn is_working(&self) -> bool {
         self.working.load(Relaxed) > 0
     }
@@ -79,17 +82,21 @@ impl Pace {
     }
 
     fn pause_after(&self, worked: Duration) -> Duration {
-        if self.hurrying.load(Relaxed) > 0 {
-            return Duration::ZERO;
-        }
-        self.rest_after(worked).min(PAUSE_MAX)
+        let (percent, worked_us) = (self.percent(), u64::try_from(worked.as_micros()).unwrap_or(u64::MAX));
+        let pause_us = worked_us.saturating_mul(u64::from(100 - percent)) / u64::from(percent);
+        Duration::from_micros(lull::shorten_pause_us(pause_us, worked_us, percent)).min(PAUSE_MAX)
     }
 
-    /// How long to rest after so much work, to keep to the share.
-    pub(super) fn rest_after(&self, worked: Duration) -> Duration {
-        let percent = self.granted_percent.load(Relaxed).max(self.needed_percent.load(Relaxed));
-        let percent = u32::from(percent.clamp(PERCENT_MIN, 100));
-        worked * (100 - percent) / percent
+    /// For how long to rest with all other background work.
+    fn lull_left(&self, wall: Timestamp) -> Duration {
+        Duration::from_millis(lull::left_ms(wall, self.percent()).unwrap_or(0))
+    }
+
+    fn percent(&self) -> u8 {
+        if self.hurrying.load(Relaxed) > 0 {
+            return 100;
+        }
+        self.granted_percent.load(Relaxed).max(self.needed_percent.load(Relaxed)).clamp(PERCENT_MIN, 100)
     }
 }
 
@@ -184,7 +191,7 @@ impl PacedWork {
     }
 
     /// The same, unless it cannot afford to.
-    pub(super) fn make_way_unless(&mut self, is_behind: impl FnOnce() -> bool) {
+    pub(super) fn make_way_unless(&mut self, is_behind: impl Fn() -> bool) {
         match self.slice.due(&self.pace, Instant::now()) {
             None => {}
             Some(_) if is_behind() => self.slice = Slice::begin(Instant::now()),
@@ -193,11 +200,19 @@ impl PacedWork {
                 self.slice.has_yielded(Instant::now());
             }
             Some(Break::Pause(pause)) => {
-                self.pace.working.fetch_sub(1, Relaxed);
                 std::thread::sleep(pause);
-                self.pace.working.fetch_add(1, Relaxed);
+                self.rest_in_lull(is_behind);
                 self.slice = Slice::begin(Instant::now());
             }
+        }
+    }
+
+    /// In steps, since it may fall behind or be hurried meanwhile. No more of them than a lull takes, whatever the wall clock does.
+    fn rest_in_lull(&self, is_behind: impl Fn() -> bool) {
+        let mut left = self.pace.lull_left(clocks::wall());
+        while !left.is_zero() && !is_behind() {
+            std::thread::sleep(left.min(PAUSE_MAX));
+            left = left.saturating_sub(PAUSE_MAX).min(self.pace.lull_left(clocks::wall()));
         }
     }
 }
@@ -225,10 +240,22 @@ mod tests {
         let pace = Pace::default();
         assert_eq!(pace.pause_after(SLICE), Duration::ZERO);
         pace.grant(10);
-        assert_eq!(pace.pause_after(SLICE), SLICE * 9);
+        assert_eq!(pace.pause_after(SLICE), SLICE * 7, "a fifth of the time is lulls");
         assert_eq!(pace.hurry(|| pace.pause_after(SLICE)), Duration::ZERO);
         pace.need(50);
-        assert_eq!(pace.pause_after(SLICE), SLICE);
+        assert_eq!(pace.pause_after(SLICE), SLICE * 3 / 5);
+    }
+
+    #[test]
+    fn merges_rest_in_a_lull_unless_they_are_far_behind_or_hurried() {
+        let (pace, in_lull) = (Pace::default(), Timestamp(100));
+        assert_eq!(pace.lull_left(in_lull), Duration::ZERO, "there are no requests");
+        pace.grant(10);
+        assert_eq!(pace.lull_left(in_lull), Duration::from_millis(146));
+        assert_eq!(pace.lull_left(Timestamp(246)), Duration::ZERO);
+        assert_eq!(pace.hurry(|| pace.lull_left(in_lull)), Duration::ZERO);
+        pace.need(83);
+        assert_eq!(pace.lull_left(in_lull), Duration::ZERO);
     }
 
     /// How often a slice yields, and how long it takes with its pause, if others keep the processor for so long each time.
@@ -253,7 +280,7 @@ mod tests {
         let pace = Pace::default();
         assert_eq!(go_through_a_slice(&pace, SLICE), (0, SLICE));
         pace.grant(10);
-        assert_eq!(go_through_a_slice(&pace, Duration::from_micros(100)), (19, SLICE * 10));
+        assert_eq!(go_through_a_slice(&pace, Duration::from_micros(100)), (19, SLICE * 8));
         assert_eq!(go_through_a_slice(&pace, SLICE * 3), (3, SLICE * 10));
     }
 }

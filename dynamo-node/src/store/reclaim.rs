@@ -73,7 +73,7 @@ impl Reclaim {
                 let (left, took) = (engine.removals(), begun.elapsed());
                 let took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
                 tracing::debug!(removals, left, took_ms, "merged tables for the space of what was removed");
-                took.saturating_mul(REST_TIMES).max(engine.pace.rest_after(took)).max(INTERVAL)
+                took.saturating_mul(REST_TIMES).max(INTERVAL)
             }
             Ok(false) => RETRY,
             Err(error) => {
@@ -86,13 +86,14 @@ impl Reclaim {
     /// Merges as much as there is room for: all objects if they are few, some tables otherwise. `false`: nothing can be gained now.
     fn merge_down(&self) -> fjall::Result<bool> {
         let (inner, engine) = (&*self.inner, &self.inner.engine);
-        // A merge of all cannot pause, since no other can run meanwhile. Beside requests it is left for last.
+        // No other merge can run beside a merge of all, so beside requests it is left for last. It speeds up when others are due.
         let makes_way = engine.pace.has_foreground() && !inner.tally.is_disk_full.load(Relaxed);
         let is_whole_wanted = !makes_way || engine.due_down().is_none();
         let (due, merged) = if let Some(due) = engine.whole(Space::Objects).filter(|_| is_whole_wanted)
             && let Some(_claim) = inner.claim_room(due.bytes)
         {
-            (due, inner.merge_whole().map(|()| true))
+            let merge = || inner.merge_whole().map(|()| true);
+            (due, if makes_way { merge() } else { engine.pace.hurry(merge) })
         } else {
             let Some(due) = engine.due_down() else { return Ok(false) };
             let Some(_claim) = inner.claim_room(due.bytes) else { return Ok(false) };

@@ -89,6 +89,10 @@ impl Conductor {
         if self.next_step.is_some_and(|next_step| now < next_step) {
             return None;
         }
+        if let Some(until) = cx.lull_until() {
+            self.next_step = Some(until);
+            return None;
+        }
         // Requests mostly wait for a version before the core sees them, so the share that they seem to allow is no guide. But while a
         // member is away, the change may be what restores its copies.
         let keeps_to_least = cx.has_foreground() && view.are_all_up();

@@ -7,16 +7,6 @@ const PARTS_BITS: u32 = PARTS.trailing_zeros();
 /// Times up to some 15 minutes are told apart.
 const BUCKETS: usize = 448;
 
-/// Fewer than this say nothing of the slowest in a hundred.
-const COUNT_MIN: u32 = 200;
-
-/// The 90th and the 99th percentile.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Tail {
-    pub(super) p90_us: u64,
-    pub(super) p99_us: u64,
-}
-
 /// Counts by time taken, in buckets that grow with it.
 #[derive(Debug)]
 pub(super) struct Latencies {
@@ -40,20 +30,12 @@ impl Latencies {
         }
     }
 
-    /// Says how long the slower ones took, and begins anew. `None`: there are too few, and the window goes on.
-    pub(super) fn end_window(&mut self) -> Option<Tail> {
-        if self.count < COUNT_MIN {
-            return None;
-        }
-        let tail =
-            Tail { p90_us: self.exceeded_by(self.count / 10), p99_us: self.exceeded_by(self.count / 100) };
-        self.counts.fill(0);
-        self.count = 0;
-        Some(tail)
+    pub(super) fn count(&self) -> u32 {
+        self.count
     }
 
     /// The time that at most so many took longer than.
-    fn exceeded_by(&self, mut slower: u32) -> u64 {
+    pub(super) fn exceeded_by(&self, mut slower: u32) -> u64 {
         let at = self.counts.iter().rposition(|&count| {
             let is_it = count > slower;
             slower = slower.saturating_sub(count);
@@ -90,14 +72,9 @@ mod tests {
     }
 
     #[test]
-    fn one_in_a_hundred_is_slower_and_a_window_knows_nothing_of_the_last() {
+    fn so_many_took_longer_than_the_time_that_is_given() {
         let mut latencies = Latencies::default();
-        (0..198).for_each(|_| latencies.add(100));
-        assert_eq!(latencies.end_window(), None, "too few");
-        (0..2).for_each(|_| latencies.add(50_000));
-        assert_eq!(latencies.end_window(), Some(Tail { p90_us: 100, p99_us: 100 }));
-        (0..200).for_each(|number| latencies.add(if number < 3 { 50_000 } else { 100 }));
-        assert!(latencies.end_window().is_some_and(|tail| tail.p90_us == 100 && tail.p99_us > 45_000));
-        assert_eq!(latencies.end_window(), None);
+        (0..200).for_each(|number| latencies.add(if number < 3 { 49_152 } else { 100 }));
+        assert_eq!([0, 2, 3, 199].map(|slower| latencies.exceeded_by(slower)), [49_152, 49_152, 100, 100]);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::store::StoreOp;
+use crate::time::Timestamp;
 
 const LONGEST_MS: u64 = 500;
 const LEAST: u32 = 10;
@@ -12,11 +13,22 @@ struct Scene {
     now: Instant,
     tickets: u64,
     pages: u32,
+    /// When the wall clock has stopped.
+    stopped_at: Option<Instant>,
 }
 
 impl Scene {
     fn new() -> Self {
-        Self { admission: Admission::new(1), now: Instant(5_000_000), tickets: 0, pages: 0 }
+        Self { admission: Admission::new(1), now: Instant(5_000_000), tickets: 0, pages: 0, stopped_at: None }
+    }
+
+    fn wall(&self) -> Timestamp {
+        Timestamp(self.stopped_at.unwrap_or(self.now).0 / 1_000)
+    }
+
+    /// A request begins, and is going to take so long.
+    fn answer(&mut self, took_us: u64) {
+        self.admission.answered(Took::until(Timestamp(self.wall().0 + took_us / 1_000), took_us));
     }
 
     fn ask(&mut self) {
@@ -27,8 +39,7 @@ impl Scene {
     /// Who is let in now.
     fn admitted(&mut self) -> Vec<Ticket> {
         let mut effects = Effects::default();
-        self.admission.read_wall_clock(Timestamp(self.now.0 / 1_000));
-        self.admission.admit(self.now, LONGEST_MS, &mut effects);
+        self.admission.admit(Now { monotonic: self.now, wall: self.wall() }, LONGEST_MS, &mut effects);
         let ticket = |effect| match effect {
             Effect::Store(ticket, StoreOp::Query(_)) => ticket,
             other => panic!("{other:?}"),
@@ -46,12 +57,12 @@ impl Scene {
         self.admission.waiting.clear();
         for _ in 0..seconds * 1_000 {
             self.now = self.now.plus_ms(1);
-            self.admission.answered(1_000, false);
+            self.answer(1_000);
             assert_eq!(self.admitted(), []);
         }
     }
 
-    /// The same as `pass`. `took_us` is told the share, and whether a page is being read.
+    /// The same as `pass`. `took_us` is told the share, which is none in a lull, and whether a page is being read.
     fn pass_with(&mut self, seconds: u64, took_us: impl Fn(u32, bool) -> u64) {
         let mut reading: Option<(Ticket, Instant)> = None;
         for _ in 0..seconds * 1_000 {
@@ -60,8 +71,8 @@ impl Scene {
                 self.admission.ended(self.now, ticket);
                 self.pages += 1;
             }
-            let took_us = took_us(self.admission.present_share(), reading.is_some());
-            (0..2).for_each(|_| self.admission.answered(took_us, self.admission.is_under_way()));
+            let share = if self.admission.lull_until.is_some() { 0 } else { self.admission.share };
+            (0..2).for_each(|_| self.answer(took_us(share, reading.is_some())));
             if reading.is_none() && self.admission.waiting.is_empty() {
                 self.ask();
             }
@@ -117,7 +128,7 @@ fn an_operator_can_put_a_job_before_requests() {
 fn a_job_that_slows_requests_down_between_its_pages_steps_back_too() {
     let mut scene = Scene::new();
     scene.rest(20);
-    scene.pass_with(60, |share, _| 1_000 + u64::from(share - LEAST) * 20);
+    scene.pass_with(60, |share, _| 1_000 + u64::from(share) * 8);
     let share = scene.admission.share;
     assert!(share <= 2 * LEAST, "{share}");
     assert!(scene.admission.page_records(256) <= 25);
@@ -133,10 +144,10 @@ fn stalls_that_are_there_anyway_do_not_hide_a_job() {
     };
     for _ in 0..20_000 {
         scene.now = scene.now.plus_ms(1);
-        scene.admission.answered(took_us(1_000), false);
+        scene.answer(took_us(1_000));
         scene.admitted();
     }
-    scene.pass_with(60, |share, _| took_us(1_000 + u64::from(share - LEAST) * 20));
+    scene.pass_with(60, |share, _| took_us(1_000 + u64::from(share) * 8));
     assert!(scene.admission.share <= 2 * LEAST, "{}", scene.admission.share);
 }
 
@@ -145,11 +156,11 @@ fn a_heavy_load_that_is_over_does_not_excuse_a_job() {
     let mut scene = Scene::new();
     for _ in 0..20_000 {
         scene.now = scene.now.plus_ms(1);
-        (0..10).for_each(|_| scene.admission.answered(50_000, false));
+        (0..10).for_each(|_| scene.answer(50_000));
         scene.admitted();
     }
     scene.rest(1);
-    scene.pass_with(10, |share, _| 1_000 + u64::from(share - LEAST) * 20);
+    scene.pass_with(10, |share, _| 1_000 + u64::from(share) * 8);
     assert!(scene.admission.share <= 2 * LEAST, "{}", scene.admission.share);
 }
 
@@ -158,10 +169,10 @@ fn a_disk_that_was_slow_before_a_job_began_does_not_excuse_it() {
     let mut scene = Scene::new();
     for _ in 0..20_000 {
         scene.now = scene.now.plus_ms(1);
-        scene.admission.answered(20_000, false);
+        scene.answer(20_000);
         scene.admitted();
     }
-    scene.pass_with(20, |share, _| 1_000 + u64::from(share - LEAST) * 20);
+    scene.pass_with(20, |share, _| 1_000 + u64::from(share) * 8);
     assert!(scene.admission.share <= 3 * LEAST, "{}", scene.admission.share);
 }
 
@@ -188,7 +199,7 @@ fn a_job_steps_back_as_soon_as_requests_come() {
     let mut scene = Scene::new();
     scene.ask();
     assert_eq!((scene.admitted().len(), scene.admission.percent()), (1, 100));
-    (0..REQUESTS_MIN).for_each(|_| scene.admission.answered(1_000, true));
+    (0..REQUESTS_MIN).for_each(|_| scene.answer(1_000));
     scene.ask();
     assert_eq!((scene.admitted().len(), scene.admission.percent()), (0, 2));
 }
@@ -196,14 +207,17 @@ fn a_job_steps_back_as_soon_as_requests_come() {
 #[test]
 fn what_one_job_is_charged_during_the_turn_of_another_is_waited_for() {
     let mut scene = Scene::new();
-    // Past a lull.
     scene.rest(7);
     scene.ask();
     let turn = scene.admitted()[0];
     scene.admission.charge(scene.now, 10);
     scene.admission.ended(scene.now, turn);
     scene.ask();
-    assert_eq!(scene.admission.deadline(LONGEST_MS), Some(scene.now.plus_ms(49)), "1 ms at a share of 2 %");
+    assert_eq!(
+        scene.admission.deadline(LONGEST_MS),
+        Some(scene.now.plus_ms(39)),
+        "1 ms in 50, less the lulls"
+    );
 }
 
 #[test]
@@ -240,14 +254,59 @@ fn whoever_waits_gets_a_turn_before_long() {
     assert_eq!(scene.admitted().len(), 3);
 }
 
-#[test]
-fn merges_that_slow_requests_down_get_the_least_share() {
-    let Scene { mut admission, mut now, .. } = Scene::new();
-    for ms in 0..20_000 {
-        now = now.plus_ms(1);
-        let is_merging = ms % 10 == 0;
-        admission.answered(if is_merging { 8_000 } else { 1_000 }, is_merging);
-        admission.judge(now);
+/// The share after a minute of requests that take so long outside of lulls, beside merges or not.
+fn share_without_pages(is_merging: bool, took_us: u64) -> u32 {
+    let mut scene = Scene::new();
+    scene.admission.note_merging(is_merging);
+    for _ in 0..60_000 {
+        scene.now = scene.now.plus_ms(1);
+        scene.admitted();
+        let took_us = if scene.admission.lull_until.is_some() { 1_000 } else { took_us };
+        (0..2).for_each(|_| scene.answer(took_us));
     }
-    assert_eq!(admission.share, LEAST);
+    scene.admission.share
+}
+
+#[test]
+fn merges_get_the_share_that_requests_bear_and_begin_with_little() {
+    assert_eq!(share_without_pages(true, 8_000), LEAST);
+    assert_eq!(share_without_pages(true, 1_000), MOST);
+    assert_eq!(share_without_pages(false, 1_000), FIRST);
+}
+
+#[test]
+fn a_machine_whose_speed_changes_all_the_time_neither_holds_a_job_back_nor_excuses_it() {
+    let share_if_it_costs = |percent_a_share: u64| {
+        let mut scene = Scene::new();
+        scene.rest(5);
+        for turn in 0..30 {
+            let usual_us = [1_000, 9_000, 2_000, 30_000][turn % 4];
+            scene.pass_with(7, |share, _| usual_us + usual_us * u64::from(share) * percent_a_share / 100);
+        }
+        scene.admission.share
+    };
+    assert!(share_if_it_costs(0) >= MOST / 2, "{}", share_if_it_costs(0));
+    assert!(share_if_it_costs(2) <= 3 * LEAST, "{}", share_if_it_costs(2));
+}
+
+#[test]
+fn no_page_is_read_in_a_lull_and_the_job_has_its_share_all_the_same() {
+    let mut scene = Scene { admission: Admission::new(10), ..Scene::new() };
+    scene.rest(5);
+    let reads_in_lulls = std::cell::Cell::new(0);
+    scene.pass_with(123, |share, is_reading| {
+        reads_in_lulls.set(reads_in_lulls.get() + u32::from(share == 0 && is_reading));
+        if share == 0 { 1_000 } else { 8_000 }
+    });
+    assert!(reads_in_lulls.get() <= 2 * 100, "only the end of a page in each: {reads_in_lulls:?}");
+    assert!((5_900..=6_400).contains(&scene.pages), "a tenth of the time is 6,150 pages: {}", scene.pages);
+}
+
+#[test]
+fn a_wall_clock_that_stands_still_in_a_lull_does_not_stop_a_job() {
+    let mut scene = Scene::new();
+    scene.rest(5);
+    scene.stopped_at = Some(Instant(lull::EVERY_MS * 1_000));
+    scene.pass(30, 1_000);
+    assert!(scene.pages >= 30, "{}", scene.pages);
 }

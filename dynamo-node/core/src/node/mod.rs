@@ -343,9 +343,7 @@ impl Node {
             Input::Load(load) => {
                 self.members.loads.insert(self.me.node, load);
             }
-            Input::Merging(is_merging) => {
-                self.shards.iter_mut().for_each(|shard| shard.is_merging = is_merging);
-            }
+            Input::Merging(is_merging) => self.admission.note_merging(is_merging),
             Input::Tick => {
                 self.tick(now, effects);
                 self.admit(now, effects);
@@ -359,8 +357,7 @@ impl Node {
         if self.declared.as_ref().is_some_and(|declared| declared.state.transition.is_some()) {
             self.admission.job_goes_on(now.monotonic);
         }
-        self.admission.read_wall_clock(now.wall);
-        self.admission.admit(now.monotonic, self.longest_wait_ms(), effects);
+        self.admission.admit(now, self.longest_wait_ms(), effects);
     }
 
     /// For how long background work may be kept from reading a page: not at all while this node's own answers do not count yet, and

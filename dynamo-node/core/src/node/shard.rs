@@ -12,6 +12,7 @@ use shared::wire::client::Request;
 use shared::wire::look::Counters;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
+use crate::admission::Took;
 use crate::context::{Background, HandedOver};
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
@@ -30,8 +31,6 @@ use crate::view::View;
 pub struct Shard {
     pub(super) coordinator: Coordinator,
     pub(super) pending: PendingTable,
-    /// Whether the store merges tables at this moment. It keeps to the share of background work by itself.
-    pub(super) is_merging: bool,
     ids: Ids,
     own: VecDeque<Body>,
     report: Report,
@@ -46,8 +45,8 @@ struct Report {
     handed_over: HandedOver,
     /// When each member was last heard.
     heard: SmallMap<NodeId, Instant>,
-    /// How long requests took, and the store for each, in microseconds, and whether background work was under way.
-    latencies: Vec<(u64, bool)>,
+    /// How long requests took, and the store for each.
+    latencies: Vec<Took>,
     /// Whether a put may have left a hint that the last count missed.
     recounts_hints: bool,
 }
@@ -57,7 +56,6 @@ impl Shard {
         Self {
             coordinator: Coordinator::default(),
             pending: PendingTable::default(),
-            is_merging: false,
             ids: Ids::of_shard(life, id),
             own: VecDeque::new(),
             report: Report::default(),
@@ -101,7 +99,6 @@ impl Shard {
                     coordinator.tick(cx, view);
                 }
             }),
-            Input::Merging(is_merging) => turn.shard.is_merging = is_merging,
             input => return Some(input),
         }
         None
@@ -227,8 +224,7 @@ impl Turn<'_> {
 
     /// Notes how long a request has taken, or the store for one.
     fn took(&mut self, took_us: u64) {
-        let is_disturbed = self.shard.is_merging || self.node.admission.is_under_way();
-        self.shard.report.latencies.push((took_us, is_disturbed));
+        self.shard.report.latencies.push(Took::until(self.now.wall, took_us));
     }
 }
 
@@ -311,16 +307,11 @@ impl Node {
                 self.admission.hurry(now.monotonic);
             }
             for (ticket, pending) in handed_over.work.drain(..) {
-                if pending.is_background() {
-                    self.admission.begins(ticket);
-                }
                 self.pending.insert(ticket, pending, now.monotonic, 0);
             }
             heard.iter().for_each(|(&node, &at)| self.members.liveness.heard_again(node, at));
             heard.clear();
-            latencies
-                .drain(..)
-                .for_each(|(took_us, is_disturbed)| self.admission.answered(took_us, is_disturbed));
+            latencies.drain(..).for_each(|took| self.admission.answered(took));
             if std::mem::take(recounts_hints) {
                 self.hints.recount();
             }

@@ -22,6 +22,7 @@ use shared::token::PartitionId;
 use shared::wire::repair::{HeldUp, Reaping};
 
 use crate::context::Context;
+use crate::lull;
 use crate::message::Reap;
 use crate::pending::{Pending, ReapStep};
 use crate::small::SmallMap;
@@ -64,6 +65,10 @@ const PAGES_MAX: u64 = 1_500;
 /// Such a page has so many rows; or this part of what waits in its partition, so that a reaping that is behind catches up.
 const PAGE_ROWS_MIN: usize = 64;
 const PAGE_PART: u64 = 8;
+
+/// About what the round trips and syncs of one reaping take, on all nodes together. Its rows are not counted: they have to go as fast as
+/// they are deleted.
+const REAPING_US: u64 = 5_000;
 
 impl Reaper {
     /// Leads what can be led, asks again what was not answered, and begins a round when the last one is over.
@@ -262,7 +267,10 @@ impl Reaper {
             }
         }
         while self.wants_look() && cx.now.monotonic >= self.next_look {
-            self.look(cx, view);
+            match cx.lull_until() {
+                Some(until) => self.next_look = until,
+                None => self.look(cx, view),
+            }
         }
     }
 
@@ -281,7 +289,8 @@ impl Reaper {
         if cx.has_foreground() {
             let part = dead.map_or(0, Dead::count) / PAGE_PART;
             limit = usize::try_from(part).unwrap_or(limit).max(PAGE_ROWS_MIN);
-            self.next_look = cx.now.monotonic.plus_ms(self.pause_ms);
+            let pause_us = lull::shorten_pause_us(self.pause_ms * 1_000, 0, cx.background_percent());
+            self.next_look = cx.now.monotonic.plus_ms(pause_us / 1_000);
         }
         lead.look(cx, view, dead.and_then(Dead::after), limit);
     }
@@ -302,6 +311,9 @@ impl Reaper {
         }
         if let Some(lead) = self.leads.get_mut(&partition) {
             lead.found(cx, view, Page { rows, ripe, has_more: is_full && dead.after().is_some() });
+            if !lead.is_paused() && !lead.is_over() {
+                self.next_look = self.next_look.plus_ms(cx.pause_ms(REAPING_US));
+            }
         }
         self.sweep(cx, view);
     }

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::fixture::{Fixture, How};
 use dynamo_core::config::Config;
-use dynamo_core::input::Input;
+use dynamo_core::lull;
 use dynamo_core::message::{Body, Compare, Envelope, Reap, Transfer};
+use dynamo_core::time::Timestamp;
 use shared::id::NodeId;
 use shared::quorum::Quorum;
 use shared::wire::admin::{Admin, BucketExpects, Done};
@@ -110,16 +111,10 @@ fn a_node_catches_up_at_once_while_another_is_away() {
     assert_eq!(fixture.objects(3), KEYS + 1);
 }
 
-/// Every request is disturbed from now on, so that background work stays at its least share.
-fn hold_back(fixture: &mut Fixture) {
-    (1..=3).for_each(|node| fixture.tell(node, Input::Merging(true)));
-}
-
 #[test]
 fn a_read_that_fails_for_want_of_a_comparison_hurries_it() {
     let longest_page = |r| {
         let mut fixture = cluster(8);
-        hold_back(&mut fixture);
         fill(&mut fixture);
         fixture.stop(3);
         fixture.wipe(3);
@@ -140,7 +135,6 @@ fn a_read_that_fails_for_want_of_a_comparison_hurries_it() {
 #[test]
 fn an_old_copy_that_cannot_be_verified_holds_the_others_back_only_for_a_while() {
     let mut fixture = cluster(8);
-    hold_back(&mut fixture);
     fixture.arrive(4);
     fixture.is_lost = |body| matches!(body, Body::Transfer(Transfer::Verified { .. }));
     pass(&mut fixture, 3_000, 100);
@@ -188,7 +182,6 @@ fn an_empty_node_gets_each_record_from_one_owner_and_not_from_both() {
 /// The third node has missed every key, and the others keep hints for it.
 fn with_hints() -> Fixture {
     let mut fixture = cluster(64);
-    hold_back(&mut fixture);
     fixture.stop(3);
     fixture.pass(6_000);
     fill(&mut fixture);
@@ -332,6 +325,54 @@ fn deleted_keys_are_found_in_short_pages_beside_requests_and_a_partition_is_reap
     assert!((1..=128).contains(&most), "{most}");
     let goes = |said: &&Envelope| matches!(said.body, Body::Reap(Reap::Go { .. }));
     assert_eq!(fixture.heard.iter().filter(goes).count(), 8 * 2, "one for each partition and other owner");
+}
+
+/// Beside requests, for so long. Says how many messages of a kind were sent in lulls, and how many at other times.
+fn sent_in_lulls_and_outside(fixture: &mut Fixture, ms: u64, kind: fn(&Body) -> bool) -> (usize, usize) {
+    let (mut in_lulls, mut outside) = (0, 0);
+    for _ in 0..ms / 50 {
+        fixture.heard.clear();
+        (1..=3).cycle().take(15).for_each(|node| _ = fixture.get(node, "other"));
+        fixture.pass(50);
+        let is_lull = lull::left_ms(Timestamp(fixture.now_ms), 1).is_some();
+        *(if is_lull { &mut in_lulls } else { &mut outside }) += fixture.heard_of(kind);
+    }
+    (in_lulls, outside)
+}
+
+#[test]
+fn reapings_rest_in_lulls_and_keep_to_the_share() {
+    let goes_in_ten_seconds = |background_percent_min| {
+        let config = Config { reap_interval_ms: 5_000, reap_after_ms: 20_000, ..Config::default() };
+        let config = Config { background_percent_min, ..config };
+        let mut fixture = Fixture::cut_into(1_024, 3, Quorum::majority(3).unwrap(), config);
+        fill(&mut fixture);
+        (0..KEYS).for_each(|key| _ = fixture.delete(1, &format!("key-{key}")));
+        let is_go = |body: &Body| matches!(body, Body::Reap(Reap::Go { .. }));
+        let has_begun = (0..100).any(|_| sent_in_lulls_and_outside(&mut fixture, 1_000, is_go) != (0, 0));
+        assert!(has_begun);
+        sent_in_lulls_and_outside(&mut fixture, 10_000, is_go)
+    };
+    let ((in_lulls, little), (_, much)) = (goes_in_ten_seconds(1), goes_in_ten_seconds(50));
+    assert!(in_lulls == 0 && little > 0 && 3 * little < 2 * much, "{in_lulls}, {little}, {much}");
+}
+
+#[test]
+fn a_change_of_the_ring_takes_no_step_in_a_lull() {
+    let config = Config { background_percent_min: 50, ..Config::default() };
+    let mut fixture = Fixture::cut_into(1_024, 3, Quorum::majority(3).unwrap(), config);
+    fixture.arrive(4);
+    pass(&mut fixture, 3_000, 100);
+    fixture.admin(1, Admin::Limit { bytes_per_second: None, partitions_at_once: Some(8) }).unwrap();
+    fixture.change(1, &[Change::Join { node: "node-4".parse().unwrap(), weight: 1, zone: None }]);
+    let version = |fixture: &Fixture| fixture.declared(1).unwrap().state.version;
+    let first = version(&fixture);
+    for _ in 0..400 {
+        let before = version(&fixture);
+        sent_in_lulls_and_outside(&mut fixture, 50, |_| false);
+        assert!(version(&fixture) == before || lull::left_ms(Timestamp(fixture.now_ms), 1).is_none());
+    }
+    assert!(version(&fixture) > first + 20, "{}", version(&fixture) - first);
 }
 
 #[test]
