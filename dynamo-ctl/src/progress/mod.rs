@@ -131,6 +131,11 @@ impl Display {
         Ok(())
     }
 
+    /// Whether people read it, and not a program or nobody.
+    pub fn is_for_people(&self) -> bool {
+        matches!(self.mode, Mode::Bar | Mode::Plain)
+    }
+
     /// Lines above the bars, where there are any.
     pub fn above(&self, output: &mut Output, lines: &[String]) {
         match &self.bars {

@@ -211,6 +211,26 @@ impl Waiting {
 }
 
 #[test]
+fn whoever_waits_beside_requests_is_told_why_it_takes_long() {
+    let lab = Lab::new();
+    let _cluster = with_a_node_that_waits(&lab);
+    expect(&lab, 0, &["transfer", "pause"]);
+    expect(&lab, 0, &["node", "join", "node-4"]);
+    commit(&lab);
+    let is_told = |progress| {
+        let waited = expect(&lab, 8, &["op", "wait", "--timeout", "1s", "--progress", progress]);
+        waited.stderr.contains("note: requests come first")
+    };
+    assert!(!is_told("plain"), "there are no requests");
+    let is_told_after_requests = |progress| {
+        lab.ctl(&["bench", "--keys", "10", "--count", "2000", "--warm-up", "0s"]);
+        is_told(progress)
+    };
+    assert!(await_until(PATIENCE, || is_told_after_requests("plain")));
+    assert!(!is_told_after_requests("json"), "a program reads that");
+}
+
+#[test]
 fn whoever_watches_may_go_and_whoever_is_asked_may_die_and_the_operation_goes_on() {
     let lab = Lab::new();
     let mut cluster = with_a_node_that_waits(&lab);
