@@ -18,12 +18,12 @@ const SEEDS_MAX: u64 = 250;
 /// Mutants that few seeds catch, with one that does: the search begins there.
 /// A change of the core can move these. Then the test takes minutes, and `dynamo-sim --mutant NAME --seeds 250` names the new seed.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 9),
-    (Mutant::ReapsOverLeftovers, 56),
-    (Mutant::RestoresUnnoticed, 14),
+    (Mutant::IgnoresAccepted, 55),
+    (Mutant::ReapsOverLeftovers, 50),
+    (Mutant::RestoresUnnoticed, 88),
     (Mutant::AbsenceAlwaysCounts, 10),
-    (Mutant::UnknownSaidToBeRefused, 25),
-    (Mutant::MinterOutlivesForgetting, 7),
+    (Mutant::UnknownSaidToBeRefused, 79),
+    (Mutant::MinterOutlivesForgetting, 4),
     (Mutant::RetrySaidToBeSentOnce, 57),
 ];
 

@@ -25,7 +25,7 @@ const YIELD_EVERY: Duration = Duration::from_micros(50);
 const PAUSE_MAX: Duration = Duration::from_millis(50);
 
 /// They have this much, however little is granted: unlike a page, a merge costs only the time that it is seen to take.
-const PERCENT_MIN: u8 = 5;
+const PERCENT_MIN: u8 = 2;
 
 /// How much of a table is synced at once while merges keep up. Each quarter of the time that they need doubles it.
 const WRITEBACK_BYTES: u64 = 512 * 1024;

@@ -6,7 +6,8 @@
 //! nothing has to be remembered across a restart.
 //!
 //! It rests for a multiple of the time that each merge takes, so that it never has more than a part of the disk; and while few
-//! are removed beside what there is, as deleted keys are reaped all the time, it does not begin for each of them.
+//! are removed beside what there is, as deleted keys are reaped all the time, it does not begin for each of them. Beside requests it
+//! also waits while more are being removed.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -27,7 +28,7 @@ const REST_TIMES: u32 = 3;
 /// Up to one removal in so many records is few: what they hide is a small part of the disk.
 const FEW: u64 = 16;
 
-/// For how long few removals may wait for more.
+/// For how long removals may wait for more.
 const PATIENCE: Duration = Duration::from_mins(10);
 
 /// How soon it tries again when nothing can be merged: the engine's workers have the tables, or more has to be written.
@@ -44,14 +45,18 @@ impl Reclaim {
     /// Works until the upkeep is gone.
     pub(super) fn work(self) {
         let mut rest = INTERVAL;
-        let mut none_since = Instant::now();
+        let (mut none_since, mut removed_bytes) = (Instant::now(), 0);
         while self.closing.recv_timeout(rest) != Err(RecvTimeoutError::Disconnected) {
             let removals = self.inner.engine.removals();
             if removals == 0 {
                 none_since = Instant::now();
             }
             let is_full = self.inner.tally.is_disk_full.load(Relaxed);
-            let is_due = is_full || !self.are_few(removals) || none_since.elapsed() >= PATIENCE;
+            let before = std::mem::replace(&mut removed_bytes, self.inner.tally.removed_bytes.load(Relaxed));
+            // The same tables would be merged again for those that follow.
+            let awaits_more = removed_bytes != before && self.inner.engine.pace.has_foreground();
+            let is_worth_it = !awaits_more && !self.are_few(removals);
+            let is_due = is_full || is_worth_it || none_since.elapsed() >= PATIENCE;
             let is_wanted =
                 removals > 0 && is_due && self.inner.has_room() && self.inner.poison.reason().is_none();
             rest = if is_wanted { self.bring_back() } else { INTERVAL };
