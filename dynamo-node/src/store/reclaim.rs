@@ -41,6 +41,28 @@ pub(super) struct Reclaim {
     pub(super) closing: Receiver<()>,
 }
 
+/// What decides whether a merge is worth it now.
+#[derive(Clone, Copy)]
+struct Seen {
+    /// How many removals the tables hold.
+    removals: u64,
+    /// How many records there are.
+    records: u64,
+    /// Since when tables have held some.
+    waited: Duration,
+    /// More are being removed beside requests. The same tables would be merged again for those.
+    awaits_more: bool,
+    is_disk_full: bool,
+}
+
+impl Seen {
+    fn is_due(self) -> bool {
+        let are_few = self.removals.saturating_mul(FEW) <= self.records;
+        let is_worth_it = !self.awaits_more && !are_few;
+        self.removals > 0 && (self.is_disk_full || is_worth_it || self.waited >= PATIENCE)
+    }
+}
+
 impl Reclaim {
     /// Works until the upkeep is gone.
     pub(super) fn work(self) {
@@ -51,22 +73,17 @@ impl Reclaim {
             if removals == 0 {
                 none_since = Instant::now();
             }
-            let is_full = self.inner.tally.is_disk_full.load(Relaxed);
             let before = std::mem::replace(&mut removed_bytes, self.inner.tally.removed_bytes.load(Relaxed));
-            // The same tables would be merged again for those that follow.
-            let awaits_more = removed_bytes != before && self.inner.engine.pace.has_foreground();
-            let is_worth_it = !awaits_more && !self.are_few(removals);
-            let is_due = is_full || is_worth_it || none_since.elapsed() >= PATIENCE;
-            let is_wanted =
-                removals > 0 && is_due && self.inner.has_room() && self.inner.poison.reason().is_none();
+            let seen = Seen {
+                removals,
+                records: RangeSize::sum(&self.inner.sizes.by_range()).records,
+                waited: none_since.elapsed(),
+                awaits_more: removed_bytes != before && self.inner.engine.pace.has_foreground(),
+                is_disk_full: self.inner.tally.is_disk_full.load(Relaxed),
+            };
+            let is_wanted = seen.is_due() && self.inner.has_room() && self.inner.poison.reason().is_none();
             rest = if is_wanted { self.bring_back() } else { INTERVAL };
         }
-    }
-
-    /// Whether there are few removals beside what there is.
-    fn are_few(&self, removals: u64) -> bool {
-        let records = RangeSize::sum(&self.inner.sizes.by_range()).records;
-        removals.saturating_mul(FEW) <= records
     }
 
     /// Merges once; says how long to rest.
@@ -107,5 +124,23 @@ impl Reclaim {
         merged.or_else(
             |error| if inner.merge_failed(Space::Objects, due, &error) { Ok(false) } else { Err(error) },
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn removals_wait_for_more_but_not_for_ever_and_not_on_a_full_disk() {
+        let many =
+            Seen { removals: 500, records: 1_000, waited: INTERVAL, awaits_more: false, is_disk_full: false };
+        assert!(many.is_due());
+        for waiting in [Seen { awaits_more: true, ..many }, Seen { removals: 5, ..many }] {
+            assert!(!waiting.is_due());
+            assert!(Seen { waited: PATIENCE, ..waiting }.is_due());
+            assert!(Seen { is_disk_full: true, ..waiting }.is_due());
+        }
+        assert!(!Seen { removals: 0, is_disk_full: true, ..many }.is_due());
     }
 }

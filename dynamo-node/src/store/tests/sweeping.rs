@@ -317,6 +317,22 @@ fn the_space_of_what_was_given_up_comes_back_while_nothing_else_is_written() {
 }
 
 #[test]
+fn the_space_comes_back_though_requests_leave_merges_the_least_share() {
+    let dir = fresh_dir();
+    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..roomy() }).unwrap();
+    fill(&mut fixture, &rows(1_200, true));
+    await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 8 * MIB);
+    fixture.store.pace_merges(1);
+    sweep_all(&mut fixture, 500);
+    // The requests' own writes bring the removals into a table.
+    fill(&mut fixture, &rows(150, false));
+    let expected = fixture.rows();
+    await_condition("the space is back", || table_bytes(&dir.path().join("db")) < 3 * MIB);
+    assert_eq!(fixture.rows(), expected);
+    fixture.check_derived();
+}
+
+#[test]
 fn beside_requests_a_sweep_gets_no_table_of_its_own_until_they_end() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), roomy()).unwrap();
