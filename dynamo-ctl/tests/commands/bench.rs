@@ -1,6 +1,8 @@
 //! `bench` against a real cluster: what it counts, what it leaves behind, and what its gates end with.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
+use std::process::Command;
 use std::time::UNIX_EPOCH;
 
 use dynamo_testkit::Lab;
@@ -117,4 +119,20 @@ fn a_load_is_measured_and_cleaned_up_after() {
     assert!(text.contains("Total count    =            0"), "{text}");
     let lines = timeline(&lab, "failed.csv");
     assert!(lines.len() == 4 && lines.iter().all(|line| line[3] != "ok"), "{lines:?}");
+}
+
+#[test]
+fn a_timeline_that_breaks_off_is_named_and_the_figures_are_told_all_the_same() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
+    let pipe = lab.path().join("pipe.csv");
+    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    // More lines are written than a pipe holds, so some meet it closed.
+    let reader = std::thread::spawn(|| BufReader::new(fs::File::open(pipe).unwrap()).lines().next());
+    let line = "bench -o json --keys 2 --reads 100 --count 4000 --warm-up 0s --timeline pipe.csv";
+    let broken = lab.ctl(&line.split(' ').collect::<Vec<_>>()).expect_code(1);
+    assert!(reader.join().unwrap().unwrap().unwrap().starts_with("began_us,"));
+    assert!(broken.stderr.contains("pipe.csv"), "{}", broken.stderr);
+    let told: Value = serde_json::from_slice(&broken.stdout).unwrap();
+    assert_eq!(told["items"][0]["done"], 4000);
 }
