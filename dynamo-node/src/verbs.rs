@@ -14,6 +14,11 @@ use crate::{Config, Daemon, telemetry};
 pub fn run(args: &RunArgs) -> Result<(), Trouble> {
     let config = Config::read(&args.config)?;
     telemetry::start(args.log_level.as_deref(), &config.log)?;
+    // The allocator leaves much of each huge page unused. PERFORMANCE.md has what they cost.
+    #[cfg(target_os = "linux")]
+    if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
+        tracing::warn!(%error, "huge pages stay on, so the node may take more memory; allow it the system call prctl");
+    }
     // The scheduler for one thread runs tasks in the order in which they woke, so that what arrived together is handled together.
     let threads = match config.threads() {
         1 => Builder::new_current_thread().enable_all().build(),

@@ -10,6 +10,8 @@ mod dev;
 mod fixture;
 mod identity;
 mod log;
+#[cfg(target_os = "linux")]
+mod memory;
 mod restart;
 mod seeds;
 mod telemetry;

@@ -42,6 +42,9 @@ pub(crate) fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> std
 
 /// Runs one node until its standard input is closed, which whoever started it does at the latest when it ends.
 pub(crate) fn run(options: &FloorNode) -> Result<(), Problem> {
+    // As a node of the store does.
+    #[cfg(target_os = "linux")]
+    rustix::thread::disable_transparent_huge_pages(true)?;
     // One thread for the network and one for the disk: with more of them messages would only change hands more often.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
