@@ -12,6 +12,9 @@ use crate::Problem;
 /// Most puts in a batch: as many as in one of the store's.
 const BATCH_MAX: usize = 1024;
 
+/// As many as the store's engine has. With two, one of them spins for as long as the other merges.
+const WORKERS: usize = 4;
+
 /// A put, and what is to be done once it is synced.
 pub(super) struct Put<D> {
     pub(super) payload: Bytes,
@@ -23,7 +26,7 @@ pub(super) fn start<D: Send + 'static>(
     folder: &Path,
     done: impl Fn(D) + Send + 'static,
 ) -> Result<(Keyspace, Sender<Put<D>>), Problem> {
-    let database = Database::builder(folder).open()?;
+    let database = Database::builder(folder).worker_threads(WORKERS).open()?;
     let keyspace = database.keyspace("rows", KeyspaceCreateOptions::default)?;
     let (sender, puts) = channel();
     let rows = keyspace.clone();
