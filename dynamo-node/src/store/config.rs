@@ -35,7 +35,8 @@ pub struct StoreConfig {
     pub cache_bytes: u64,
     /// How many bytes are written to memory before they are sorted into tables on the disk.
     ///
-    /// Default 32 MiB: up to six times as much is held when the disk lags behind, then writes wait for it.
+    /// Default 64 MiB: with half of that, tables are merged twice as often, and a third more is written to the disk. Up to six times
+    /// as much is held when the disk lags behind, then writes wait for it.
     pub memtable_bytes: u64,
 }
 
@@ -54,7 +55,7 @@ impl Default for StoreConfig {
             disk_free_bytes_min: 1024 * MIB,
             sync_interval_ms: 100,
             cache_bytes: 128 * MIB,
-            memtable_bytes: 32 * MIB,
+            memtable_bytes: 64 * MIB,
         }
     }
 }

@@ -9,8 +9,8 @@ use fjall::{AbstractTree, SeqNo, Slice};
 use lsm_tree::AnyTree;
 use lsm_tree::table::filter::standard_bloom::Builder as Bloom;
 
-/// How many bits a filter has. A memtable holds some tens of thousands of keys, or a quarter of a million small ones.
-const BITS: u64 = 1 << 20;
+/// How many bits a filter has. A memtable holds some tens of thousands of keys, or half a million small ones.
+const BITS: u64 = 1 << 21;
 
 /// Filters over the keys of one keyspace's memtables. They may say yes of a key that is not there, and never no of one that is.
 pub(super) struct Unflushed(RwLock<Filters>);

@@ -24,7 +24,7 @@ const RETRY: Duration = Duration::from_millis(20);
 const FLUSH_PATIENCE: Duration = Duration::from_secs(30);
 
 /// Which part of a memtable's limit is worth a table of its own, when so much was removed.
-const REMOVED_PART: u64 = 4;
+const REMOVED_PART: u64 = 8;
 
 /// Beside requests, removals get a table of their own only so often: each such table has others merged.
 const WANTED_REST: Duration = Duration::from_mins(1);
