@@ -28,6 +28,9 @@ const LONG_QUEUE_ANSWERS_MIN: usize = 16;
 /// So many may wait at once, however few did before.
 const BURST: usize = 4 * FEW;
 
+/// So many periods in a row that beat the unloaded latency show that it was taken during a stall. One may be luck.
+const FASTER_PERIODS: usize = 3;
+
 /// The limit for one kind of request.
 #[derive(Debug, Default)]
 pub(super) struct Limiter {
@@ -38,6 +41,8 @@ pub(super) struct Limiter {
     unloaded_us: u64,
     /// Whether there was such a period, apart from the very first.
     was_quiet: bool,
+    /// The latest periods, if they all beat `unloaded_us`: how many they are, and their fastest answer.
+    faster: Option<(usize, u64)>,
     /// How many waited at most in the last period. It grows only with a period whose last answer was in time.
     borne: usize,
     period: Period,
@@ -87,9 +92,24 @@ impl Limiter {
         }
     }
 
+    /// A stall looks like distance. Overload brings no quiet period that would put it right, so faster answers have to.
+    fn unlearn_stall(&mut self, fastest_us: u64) {
+        let (periods, best_us) = self.faster.take().unwrap_or((0, fastest_us));
+        if fastest_us >= self.unloaded_us {
+            return;
+        }
+        let (periods, best_us) = (periods + 1, best_us.min(fastest_us));
+        if periods < FASTER_PERIODS {
+            self.faster = Some((periods, best_us));
+        } else {
+            self.unloaded_us = best_us;
+        }
+    }
+
     fn judge(&mut self, fastest_us: u64, latest_us: u64, config: &Config) {
         let waiting = self.period.waiting_max;
         self.learn_unloaded(fastest_us);
+        self.unlearn_stall(fastest_us);
         let queue_us = config.overload_after_ms.saturating_mul(1_000);
         let allowed_us = self.unloaded_us.saturating_add(queue_us);
         self.borne = if latest_us <= allowed_us { waiting } else { self.borne.min(waiting) };
@@ -185,6 +205,35 @@ mod tests {
         limiter.period = Period::default();
         let (_, _, slowest_ms) = serve_with(limiter, 20, 10, 20, 1);
         assert!(slowest_ms < 2 * Config::default().overload_after_ms, "{slowest_ms}");
+    }
+
+    #[test]
+    fn a_stall_does_not_excuse_a_queue_for_ever_either() {
+        let mut limiter = Limiter::default();
+        for (began_ms, ended_ms) in [(100, 101), (200, 201), (300, 380)] {
+            limiter.began();
+            limiter.ended(Instant(began_ms * 1_000), Instant(ended_ms * 1_000), &Config::default());
+        }
+        limiter.period = Period::default();
+        let (done, _, slowest_ms) = serve_with(limiter, 20, 10, 20, 1);
+        assert_eq!(done, 10_000);
+        assert!(slowest_ms < 2 * Config::default().overload_after_ms, "{slowest_ms}");
+    }
+
+    #[test]
+    fn one_fast_answer_does_not_make_far_replicas_an_overload() {
+        let mut limiter = Limiter::default();
+        for (began_ms, ended_ms) in [(0, 150), (150, 300)] {
+            limiter.began();
+            limiter.ended(Instant(began_ms * 1_000), Instant(ended_ms * 1_000), &Config::default());
+        }
+        (0..2 * FEW).for_each(|_| limiter.began());
+        for (period, took_ms) in (4..).zip([150, 1, 150, 150, 1, 150, 1, 150]) {
+            limiter.began();
+            let (began, now) = (Instant((period * 100 - took_ms) * 1_000), Instant(period * 100_000));
+            limiter.ended(began, now, &Config::default());
+            assert!(limiter.admits(), "{period}");
+        }
     }
 
     #[test]
