@@ -27,6 +27,7 @@ use shared::wire::trace::Traced;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use crate::bunch::Bunches;
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::latency::Latencies;
 use crate::memory::Memory;
@@ -47,6 +48,7 @@ pub(crate) struct Messenger {
     pub(crate) memory: Arc<Memory>,
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
+    pub(crate) bunches: Bunches,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
     gets: Latencies,
     puts: Latencies,
@@ -76,8 +78,8 @@ impl Messenger {
     /// One that knows nothing of any node yet.
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts) = (Latencies::default(), Latencies::default());
-        let (memory, throttle, sent_once) = Default::default();
-        Self { pool, memory, settings, throttle, sent_once, gets, puts }
+        let (memory, throttle, bunches, sent_once) = Default::default();
+        Self { pool, memory, settings, throttle, bunches, sent_once, gets, puts }
     }
 
     fn with_sent_once<R>(&self, node: SocketAddr, act: impl FnOnce(&mut SentOnce) -> R) -> R {

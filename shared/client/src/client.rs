@@ -211,9 +211,14 @@ impl Client {
         let patience = if rounds_max > 1 { half } else { half.min(IMPATIENT_WAIT) };
         let _slot = messenger.throttle.slot(patience).await.map_err(|node| failed(Failure::Busy { node }))?;
         let mut candidates = route::owners_and_others(map, partition);
-        let owners = candidates.get_mut(..map.owners(partition).len());
-        if let Some((latencies, owners)) = messenger.latencies(&verb).zip(owners) {
-            latencies.sort(owners, Instant::now());
+        let owners = candidates.get_mut(..map.owners(partition).len()).unwrap_or_default();
+        let now = Instant::now();
+        let _under_way = match &verb {
+            Verb::Put(put) => Some(messenger.bunches.begin(map, put, owners, now)),
+            _ => None,
+        };
+        if let Some(latencies) = messenger.latencies(&verb) {
+            latencies.sort(owners, now);
         }
         let writes_at = matches!(verb, Verb::Put(_)).then_some(token);
         self.run(Call { writes_at, rounds_max, ..call(verb)? }, candidates, deadline).await

@@ -55,7 +55,8 @@
 //! | [`shell`] | words in commands that are shown to be pasted |
 //!
 //! Behind them: `call` (one request on its way to somebody who does it), `route` (whom to ask), `memory` (who failed
-//! lately), `latency` (who is fast), `throttle` (how many at once), `channel` (one question to one node).
+//! lately), `latency` (who is fast), `throttle` (how many at once), `bunch` (many puts to one owner),
+//! `channel` (one question to one node).
 //!
 //! Deliberately absent: any retry after the deadline, any change of a request between two attempts, and any cache of
 //! values.
@@ -63,6 +64,7 @@
 pub mod acquaintances;
 pub mod address;
 pub mod admin;
+mod bunch;
 mod call;
 pub mod census;
 mod channel;
