@@ -17,11 +17,11 @@ use shared::level::Durability;
 use shared::map::{Bucket, ClusterMap, Member};
 use shared::token::Partitions;
 use shared::wire::admin::{Admin, AdminResult, Done};
-use shared::wire::client::{Answer, Request, Response, Verb};
 use shared::wire::cluster::{ClusterView, RingView};
 use shared::wire::look::{Look, LookResult, Seen};
 use shared::wire::operation::{OperationState, Transfer};
 use shared::wire::plan::{Author, Change, Plan, Proposal, Staged};
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::{Plane, decode, encode};
 use tempfile::TempDir;
 
@@ -223,7 +223,7 @@ impl Fake {
             Verb::Map { .. } => Ok(Answer::Map(Some(Arc::new(self.map())))),
             verb => (self.requests)(verb),
         };
-        Response { state_version: self.view.version, is_draining: false, result, retry_after_ms: None }
+        Response::new(self.view.version, result)
     }
 
     fn look(&mut self, number: usize, look: Look) -> LookResult {

@@ -15,10 +15,10 @@ use dynamo_transport::{Connection, Responder};
 use serde::Serialize;
 use shared::id::NodeId;
 use shared::wire::admin::Admin;
-use shared::wire::client::Request;
 use shared::wire::look::Look;
 use shared::wire::plan::Author;
 use shared::wire::protocol::encode_for;
+use shared::wire::rpc::Request;
 use shared::wire::vitals::CertificateSummary;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 

@@ -10,9 +10,10 @@ use shared::id::{BucketId, NodeId};
 use shared::key::{Key, Value};
 use shared::level::Durability;
 use shared::token::Token;
-use shared::wire::client::{Answer, Got, Put, Verb, Written};
+use shared::wire::client::{Got, Put, Written};
 use shared::wire::conflict::{Cause, Conflict, ConflictNote, ConflictsPage};
 use shared::wire::look::{Look, Seen};
+use shared::wire::rpc::{Answer, Verb};
 
 use crate::command::conflict::sample;
 use crate::fake::FakeCluster;

@@ -11,10 +11,11 @@ use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::token::PartitionId;
 use shared::wire::admin::Admin;
-use shared::wire::client::{Answer, ClockEntry, Got, Sibling, Verb, Written};
+use shared::wire::client::{ClockEntry, Got, Sibling, Written};
 use shared::wire::conflict::Circumstances;
 use shared::wire::look::{Look, Seen};
 use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue, RepairStatus, Scope, Task};
+use shared::wire::rpc::{Answer, Verb};
 
 use crate::fake::FakeCluster;
 use crate::form::sample;

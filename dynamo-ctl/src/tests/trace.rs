@@ -2,7 +2,7 @@
 
 use shared::error::Failure;
 use shared::key::Value;
-use shared::wire::client::{Answer, Verb};
+use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, Traced};
 
 use crate::fake::FakeCluster;

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use shared::error::Failure;
 use shared::id::{Boot, NodeId};
-use shared::wire::client::{Answer, Response};
 use shared::wire::look::Counters;
+use shared::wire::rpc::{Answer, Response};
 
 use crate::admission::Admission;
 use crate::config::Config;
@@ -177,8 +177,9 @@ impl Context<'_> {
             self.count_failure(failure);
         }
         let is_busy = matches!(result, Err(Failure::Busy { .. }));
-        let retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
-        let response = Response { state_version, is_draining: self.is_draining, result, retry_after_ms };
+        let mut response = Response::new(state_version, result);
+        response.is_draining = self.is_draining;
+        response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
         match caller {
             Caller::Client(call) => self.reply(call, Reply::Client(response)),
             Caller::Node(node, op) => self.send(node, Body::Forwarded { op, response: Box::new(response) }),

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use shared::id::NodeId;
 use shared::wire::admin::AdminResult;
-use shared::wire::client::Response;
 use shared::wire::look::{Liveness, LookResult};
+use shared::wire::rpc::Response;
 
 use crate::ids::CallId;
 use crate::measure::Measure;

@@ -4,9 +4,9 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::Token;
 use shared::wire::admin::Admin;
-use shared::wire::client::{Request, Verb};
 use shared::wire::look::Look;
 use shared::wire::plan::Author;
+use shared::wire::rpc::{Request, Verb};
 use shared::wire::trace::Traced;
 
 use crate::ids::{CallId, ShardCount, ShardId};
@@ -72,7 +72,7 @@ pub fn shard_of_request(request: &Request, shards: ShardCount) -> ShardId {
         _ if shards == ShardCount::ONE => ShardId::default(),
         Verb::Get(get) | Verb::Trace(Traced::Get(get)) => shards.of(Token::of(get.bucket, &get.key)),
         Verb::Put(put) | Verb::Trace(Traced::Put(put)) => shards.of(Token::of(put.bucket, &put.key)),
-        Verb::Keys(_) | Verb::Listing(_) | Verb::Map { .. } => ShardId::default(),
+        _ => ShardId::default(),
     }
 }
 

@@ -11,9 +11,9 @@ use shared::error::Failure;
 use shared::id::{Boot, Name, NodeId};
 use shared::level::Durability;
 use shared::token::PartitionId;
-use shared::wire::client::{Request, Response};
 use shared::wire::cluster::Program;
 use shared::wire::protocol::{InfoSince, MessageSince, Protocol};
+use shared::wire::rpc::{Request, Response};
 use shared::wire::vitals::Machine;
 
 use crate::ids::OpId;

@@ -22,7 +22,7 @@ use shared::error::Failure;
 use shared::id::{Boot, NodeId};
 use shared::level::Durability;
 use shared::token::PartitionId;
-use shared::wire::client::Answer;
+use shared::wire::rpc::Answer;
 
 use crate::administrators::Government;
 use crate::check::Check;

@@ -19,7 +19,8 @@ use shared::key::{Key, Value};
 use shared::level::Durability;
 use shared::sent_once::SentOnce;
 use shared::token::Token;
-use shared::wire::client::{Answer, Get, Got, Put, Request, Response, Verb};
+use shared::wire::client::{Get, Got, Put};
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 
 use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
@@ -173,7 +174,7 @@ impl Workload {
         };
         let is_told = world.mutant != Some(Mutant::OwnClockDecides);
         let sent_ms = if is_told { EPOCH_MS + world.now_us / 1_000 } else { 0 };
-        let request = Request { id, sent_ms, timeout_ms: 0, verb, sent_once: Vec::new() };
+        let request = Request::new(id, sent_ms, 0, verb);
         let deadline_us = world.now_us + job.patience_ms * 1_000;
         let operation = Operation {
             job,
@@ -228,7 +229,8 @@ impl Workload {
         operation.request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
         operation.at = whom(world, operation.at);
         let sent_once = self.sent_once(client, &operation).map(|(puts, token)| puts.take(token));
-        let request = Request { sent_once: sent_once.unwrap_or_default(), ..operation.request.clone() };
+        let mut request = operation.request.clone();
+        request.sent_once = sent_once.unwrap_or_default();
         operation.call = world.ask(operation.at, |call| Input::Client(call, request));
         let patience_ms = world.rng.between(60, 700).min(left_ms.max(1));
         world.alarm(patience_ms * 1_000, Alarm::Attempt(client, operation.call));

@@ -16,8 +16,9 @@ use shared::map::ConflictPolicy;
 use shared::sent_once::SentOnce;
 use shared::token::Token;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
-use shared::wire::client::{Answer, Get, Got, Put, Request, Sibling, Verb, Written};
+use shared::wire::client::{Get, Got, Put, Sibling, Written};
 use shared::wire::plan::Author;
+use shared::wire::rpc::{Answer, Request, Verb};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
@@ -207,6 +208,11 @@ impl Backend {
         }
     }
 
+    /// A get that only watches for a change, and does not count as foreground load.
+    pub(super) async fn poll(&self, get: Get) -> Result<Got, Failure> {
+        self.get(get).await
+    }
+
     /// Writes as of `sent_ms`, which last-writer-wins and the time to live go by.
     pub(super) async fn put(
         &self,
@@ -239,7 +245,8 @@ impl Backend {
             let timeout_ms =
                 u32::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u32::MAX);
             let sent_once = token.map(|token| self.sent_once().take(token)).unwrap_or_default();
-            let request = Request { id, sent_ms, timeout_ms, verb: verb.clone(), sent_once };
+            let mut request = Request::new(id, sent_ms, timeout_ms, verb.clone());
+            request.sent_once = sent_once;
             let intake = match turn {
                 _ if is_relayed => Intake::Relayed,
                 Some(_) => Intake::Unlimited,

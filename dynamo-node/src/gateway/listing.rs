@@ -4,7 +4,8 @@ use shared::error::Failure;
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::token::{PartitionId, Token};
-use shared::wire::client::{Answer, Keys, LISTING_PARTITIONS_MAX, Listing, Verb};
+use shared::wire::client::{Keys, LISTING_PARTITIONS_MAX, Listing};
+use shared::wire::rpc::{Answer, Verb};
 
 use super::backend::{Backend, now_ms, strange};
 

@@ -12,7 +12,7 @@ use dynamo_core::store::{Found, Outcome, StoreOp, Ticket};
 use dynamo_core::time::{Instant, Now};
 use foldhash::HashMap;
 use shared::id::{Boot, NodeId};
-use shared::wire::client::Response;
+use shared::wire::rpc::Response;
 use tokio::sync::RwLock;
 
 use super::Runtime;

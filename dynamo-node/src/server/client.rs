@@ -6,14 +6,14 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_transport::Connection;
 use shared::error::Failure;
-use shared::wire::client::Response;
+use shared::wire::rpc::Response;
 
 use super::{Reception, Wanted, converse};
 
 pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     let refusal = |failure: Failure| {
         let state_version = reception.state_version.load(Relaxed);
-        Response { state_version, is_draining: false, result: Err(failure), retry_after_ms: None }
+        Response::new(state_version, Err(failure))
     };
     let into_wanted = |request| Ok(Wanted::Request(request));
     converse(connection, reception, "request", into_wanted, refusal).await;

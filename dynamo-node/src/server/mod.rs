@@ -21,9 +21,9 @@ use serde::de::DeserializeOwned;
 use shared::error::Failure;
 use shared::id::{Name, NodeId};
 use shared::wire::admin::Admin;
-use shared::wire::client::Request;
 use shared::wire::plan::Author;
 use shared::wire::protocol::decode_from;
+use shared::wire::rpc::Request;
 use shared::wire::{Plane, Protocol};
 use tokio::sync::watch;
 

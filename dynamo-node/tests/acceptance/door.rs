@@ -8,7 +8,8 @@ use shared::error::Failure;
 use shared::id::{BucketId, RequestId};
 use shared::key::{Key, Value};
 use shared::wire;
-use shared::wire::client::{Answer, Get, Got, Put, Request, Response, Verb, Written};
+use shared::wire::client::{Get, Got, Put, Written};
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 use tokio::time::Instant;
 
 /// As long as a client waits.
@@ -60,13 +61,12 @@ impl Door {
         let mut id = [0; 16];
         getrandom::fill(&mut id).unwrap();
         let sent = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-        let request = Request {
-            id: RequestId(u128::from_be_bytes(id)),
-            sent_ms: u64::try_from(sent.as_millis()).unwrap(),
-            timeout_ms: u32::try_from(TIMEOUT.as_millis()).unwrap(),
+        let request = Request::new(
+            RequestId(u128::from_be_bytes(id)),
+            u64::try_from(sent.as_millis()).unwrap(),
+            u32::try_from(TIMEOUT.as_millis()).unwrap(),
             verb,
-            sent_once: Vec::new(),
-        };
+        );
         // The node's own words come first, also when they come at the last moment.
         let deadline = Instant::now() + TIMEOUT * 2;
         let answer = self.connection.ask(wire::encode(&request), deadline).await.unwrap();

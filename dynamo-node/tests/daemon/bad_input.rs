@@ -10,8 +10,8 @@ use shared::context::Context;
 use shared::error::Failure;
 use shared::id::BucketId;
 use shared::key::Value;
-use shared::wire::client::{Answer, Response, Verb};
 use shared::wire::look::LookResult;
+use shared::wire::rpc::{Answer, Response, Verb};
 use shared::wire::{self, Plane};
 
 use crate::fixture::{Fixture, get, key, node_subject, put};

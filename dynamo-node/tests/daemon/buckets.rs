@@ -7,8 +7,9 @@ use shared::quorum::Quorum;
 use shared::token::PartitionId;
 use shared::wire::Plane;
 use shared::wire::admin::{Admin, AdminResult, BucketExpects, BucketPatch, Done};
-use shared::wire::client::{Answer, Keys, Put, Verb};
+use shared::wire::client::{Keys, Put};
 use shared::wire::look::NodeStatus;
+use shared::wire::rpc::{Answer, Verb};
 
 use crate::fixture::{Caller, Fixture, name};
 

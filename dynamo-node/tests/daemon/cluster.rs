@@ -3,8 +3,8 @@
 use shared::error::Failure;
 use shared::quorum::Quorum;
 use shared::wire::admin::Done;
-use shared::wire::client::{Response, Verb};
 use shared::wire::look::Liveness;
+use shared::wire::rpc::{Response, Verb};
 
 use crate::fixture::{Fixture, put, request};
 

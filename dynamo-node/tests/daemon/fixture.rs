@@ -24,8 +24,9 @@ use shared::level::Durability;
 use shared::quorum::Quorum;
 use shared::token::Partitions;
 use shared::wire::admin::{Admin, AdminResult, Init, InitMember};
-use shared::wire::client::{Answer, Get, Got, Put, Request, Response, Verb, Written};
+use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::look::{Look, LookResult, NodeStatus, Seen, Whoami};
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::{self, Plane};
 use tempfile::TempDir;
 use tokio::time::Instant;
@@ -417,7 +418,7 @@ pub(crate) fn request(verb: Verb) -> Request {
     static REQUESTS: AtomicU64 = AtomicU64::new(0);
     let id = u128::from(std::process::id()) << 64 | u128::from(REQUESTS.fetch_add(1, Relaxed));
     let sent_ms = u64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
-    Request { id: RequestId(id), sent_ms, timeout_ms: 30_000, verb, sent_once: Vec::new() }
+    Request::new(RequestId(id), sent_ms, 30_000, verb)
 }
 
 pub(crate) fn key(text: &str) -> Key {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 use shared::quorum::Quorum;
-use shared::wire::client::Response;
+use shared::wire::rpc::Response;
 
 use crate::fixture::{Fixture, request};
 use tokio::sync::Mutex;
@@ -29,7 +29,7 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
                 for n in 0.. {
                     let key = format!("round-{round}-writer-{writer}-{n}");
                     let put = crate::fixture::put(bucket, &key, Some(&key), None);
-                    let put = request(shared::wire::client::Verb::Put(put));
+                    let put = request(shared::wire::rpc::Verb::Put(put));
                     // The node is gone: whether this one was written is unknown, and nobody was told that it was.
                     let Ok(response) = client.try_ask::<_, Response>(&put).await else {
                         return;

@@ -21,13 +21,14 @@ use shared::id::RequestId;
 use shared::sent_once::SentOnce;
 use shared::token::Token;
 use shared::wire::Plane;
-use shared::wire::client::{Answer, Request, Response, Verb};
 use shared::wire::protocol::{TooOld, decode_from, encode_for};
+use shared::wire::rpc::{Answer, Options, Request, Response, Verb};
 use shared::wire::trace::Traced;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::bunch::Bunches;
+use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::latency::Latencies;
 use crate::memory::Memory;
@@ -49,6 +50,7 @@ pub(crate) struct Messenger {
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
     pub(crate) bunches: Bunches,
+    pub(crate) clock: StampClock,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
     gets: Latencies,
     puts: Latencies,
@@ -60,6 +62,7 @@ pub(crate) struct Call {
     pub(crate) id: RequestId,
     pub(crate) sent_ms: u64,
     pub(crate) verb: Verb,
+    pub(crate) options: Options,
     /// Where its key lies, if it is a put that nobody makes again when this call is over.
     pub(crate) writes_at: Option<Token>,
     /// How often the candidates are gone through.
@@ -78,8 +81,8 @@ impl Messenger {
     /// One that knows nothing of any node yet.
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts) = (Latencies::default(), Latencies::default());
-        let (memory, throttle, bunches, sent_once) = Default::default();
-        Self { pool, memory, settings, throttle, bunches, sent_once, gets, puts }
+        let (memory, throttle, bunches, clock, sent_once) = Default::default();
+        Self { pool, memory, settings, throttle, bunches, clock, sent_once, gets, puts }
     }
 
     fn with_sent_once<R>(&self, node: SocketAddr, act: impl FnOnce(&mut SentOnce) -> R) -> R {
@@ -171,7 +174,7 @@ impl Messenger {
             return;
         }
         let verb = Verb::Map { known_version: u64::MAX };
-        let request = Request { id: RequestId(0), sent_ms: 0, timeout_ms: 0, verb, sent_once: Vec::new() };
+        let request = Request::new(RequestId(0), 0, 0, verb);
         let probe = dial_and_attempt(self.pool.clone(), node, request, deadline, Arc::default());
         let memory = Arc::clone(&self.memory);
         tokio::spawn(async move {
@@ -326,9 +329,11 @@ impl<'a> Asking<'a> {
 
     /// How long the node has for it is known only when it leaves.
     fn request_for(&self, node: SocketAddr) -> Request {
-        let Call { id, sent_ms, ref verb, writes_at, .. } = *self.call;
+        let Call { id, sent_ms, ref verb, options, writes_at, .. } = *self.call;
         let sent_once = writes_at.map(|token| self.messenger.with_sent_once(node, |puts| puts.take(token)));
-        Request { id, sent_ms, timeout_ms: 0, verb: verb.clone(), sent_once: sent_once.unwrap_or_default() }
+        let mut request = Request::new(id, sent_ms, 0, verb.clone());
+        (request.sent_once, request.options) = (sent_once.unwrap_or_default(), options);
+        request
     }
 
     /// Drives the attempts, and takes out one that has ended.
@@ -392,14 +397,19 @@ impl<'a> Asking<'a> {
         let candidate = listening.candidate;
         self.reached |= sent;
         match went {
-            Ok(Response { state_version, is_draining, result: Ok(answer), .. }) => {
+            Ok(Response { state_version, is_draining, result: Ok(answer), wall_ms, .. }) => {
+                if let Some(wall_ms) = wall_ms {
+                    self.messenger.clock.observe(now_ms(), wall_ms);
+                }
                 if let Some(latencies) = self.messenger.latencies(&self.call.verb) {
                     let now = Instant::now();
                     latencies.add(candidate.address, now - listening.since, now);
                 }
                 self.messenger.heard(candidate.address, is_draining);
                 let was_alone = self.in_vain.is_empty() && self.listened_to.is_empty();
-                if let Some(token) = self.call.writes_at.filter(|_| was_alone) {
+                if let Some(token) =
+                    self.call.writes_at.filter(|_| was_alone && matches!(answer, Answer::Written(_)))
+                {
                     self.messenger.with_sent_once(candidate.address, |puts| puts.add(token, self.call.id));
                 }
                 return Some(Ok(Brought { answer, state_version, from: candidate }));

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, PoisonError, RwLock};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use dynamo_transport::{Credentials, Endpoint, Pool};
 use shared::error::{Failure, Outcome};
@@ -12,12 +12,14 @@ use shared::key::{Key, Value};
 use shared::map::ClusterMap;
 use shared::token::{PartitionId, Token};
 use shared::wire::Plane;
-use shared::wire::client::{Answer, Get, Got, Put, Verb, Written};
+use shared::wire::client::{Get, Got, Put, Written};
+use shared::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
 use tokio::time::Instant;
 
 use crate::address::resolve_within;
 use crate::call::{Brought, Call, Messenger, deadline_after, failed};
-use crate::error::ClientError;
+use crate::clock::now_ms;
+use crate::error::{Attempts, ClientError};
 use crate::near::near;
 use crate::options::{DeleteOptions, GetOptions, PutOptions};
 use crate::profile::Profile;
@@ -68,7 +70,7 @@ impl Client {
         let mut messenger = Messenger::new(Pool::new(endpoint), hasty);
         let deadline = deadline_after(settings.timeout);
         let candidates = seeds.iter().copied().map(Candidate::unnamed).collect();
-        let map = fetch_map(&messenger, 0, candidates, deadline).await?;
+        let map = fetch_map(&messenger, 0, Options::default(), candidates, deadline).await?;
         messenger.settings = settings;
         let map = map.ok_or_else(|| ClientError::Strange {
             address: seeds.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
@@ -92,7 +94,7 @@ impl Client {
 
     /// Asks for a newer map and returns the newest.
     pub async fn refresh(&self) -> Result<Arc<ClusterMap>, ClientError> {
-        self.inner.refresh(None).await?;
+        self.inner.refresh(None, Options::default()).await?;
         Ok(self.map())
     }
 
@@ -100,7 +102,7 @@ impl Client {
     pub async fn get(&self, bucket: &Name, key: &Key, options: &GetOptions) -> Result<Got, ClientError> {
         let deadline = self.deadline(options.timeout);
         let (map, get) = self.get_of(bucket, key, options).await?;
-        match self.ask(&map, Token::of(get.bucket, key), Verb::Get(get), deadline).await? {
+        match self.ask(&map, Token::of(get.bucket, key), call(Verb::Get(get))?, deadline).await? {
             Brought { answer: Answer::Got(got), .. } => Ok(got),
             other => Err(strange(&other)),
         }
@@ -126,7 +128,22 @@ impl Client {
         value: Value,
         options: &PutOptions,
     ) -> Result<Written, ClientError> {
-        self.write(bucket, key, Some(value), options).await
+        self.write(bucket, key, Some(value), None, options).await
+    }
+
+    /// Writes an existing version again, as a restore does; `None` is a deletion.
+    ///
+    /// It replaces only what the context saw. Under last-writer-wins it keeps its original time, so it loses to newer writes. Nodes older
+    /// than release 0.3 treat it as an ordinary write.
+    pub async fn put_backdated(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        value: Option<Value>,
+        origin: Origin,
+        options: &PutOptions,
+    ) -> Result<Written, ClientError> {
+        self.write(bucket, key, value, Some(origin), options).await
     }
 
     /// Writes a tombstone over what the context saw.
@@ -138,7 +155,7 @@ impl Client {
     ) -> Result<Written, ClientError> {
         let DeleteOptions { context, w, strict, durability, timeout } = options.clone();
         let options = PutOptions { context, w, strict, durability, timeout, time_to_live: None };
-        self.write(bucket, key, None, &options).await
+        self.write(bucket, key, None, None, &options).await
     }
 
     async fn write(
@@ -146,11 +163,22 @@ impl Client {
         bucket: &Name,
         key: &Key,
         value: Option<Value>,
+        origin: Option<Origin>,
         options: &PutOptions,
     ) -> Result<Written, ClientError> {
         let deadline = self.deadline(options.timeout);
         let (map, put) = self.put_of(bucket, key, value, options).await?;
-        match self.ask(&map, Token::of(put.bucket, key), Verb::Put(put), deadline).await? {
+        let token = Token::of(put.bucket, key);
+        let mut call = call(Verb::Put(put))?;
+        let present = Stamping::At(self.inner.messenger.clock.correct(call.sent_ms));
+        call.options.stamping = origin.map_or(present, Stamping::Backdated);
+        let mut brought =
+            self.ask(&map, token, Call { writes_at: Some(token), ..call.clone() }, deadline).await?;
+        if let Answer::Outranked(rank) = brought.answer {
+            call.options.stamping = Stamping::Above(rank);
+            brought = self.ask(&map, token, call, deadline).await.map_err(outcome_unknown)?;
+        }
+        match brought {
             Brought { answer: Answer::Written(written), .. } => Ok(written),
             other => Err(strange(&other)),
         }
@@ -189,7 +217,11 @@ impl Client {
         if let Some((id, _)) = map.bucket_named(name) {
             return Ok((id, map));
         }
-        let map = self.refresh().await?;
+        // A node with stale metadata must not make an existing bucket look absent.
+        let mut confirmed = Options::default();
+        confirmed.confirms_metadata = true;
+        self.inner.refresh(None, confirmed).await?;
+        let map = self.map();
         if let Some((id, _)) = map.bucket_named(name) {
             return Ok((id, map));
         }
@@ -201,7 +233,7 @@ impl Client {
         &self,
         map: &ClusterMap,
         token: Token,
-        verb: Verb,
+        call: Call,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
         let (messenger, partition) = (&self.inner.messenger, map.partitions.of(token));
@@ -213,15 +245,14 @@ impl Client {
         let mut candidates = route::owners_and_others(map, partition);
         let owners = candidates.get_mut(..map.owners(partition).len()).unwrap_or_default();
         let now = Instant::now();
-        let _under_way = match &verb {
+        let _under_way = match &call.verb {
             Verb::Put(put) => Some(messenger.bunches.begin(map, put, owners, now)),
             _ => None,
         };
-        if let Some(latencies) = messenger.latencies(&verb) {
+        if let Some(latencies) = messenger.latencies(&call.verb) {
             latencies.sort(owners, now);
         }
-        let writes_at = matches!(verb, Verb::Put(_)).then_some(token);
-        self.run(Call { writes_at, rounds_max, ..call(verb)? }, candidates, deadline).await
+        self.run(Call { rounds_max, ..call }, candidates, deadline).await
     }
 
     /// Asks these nodes one after the other, each only once the one before has said that it did nothing, or cannot be reached.
@@ -304,7 +335,7 @@ impl Client {
         if brought.state_version > before {
             let (inner, from) = (Arc::clone(&self.inner), brought.from.clone());
             tokio::spawn(async move {
-                if let Err(error) = inner.refresh(Some(from)).await {
+                if let Err(error) = inner.refresh(Some(from), Options::default()).await {
                     tracing::debug!(%error, "the newer map cannot be had yet");
                     // The next reply tries again.
                     inner.newest_version.store(inner.version(), Relaxed);
@@ -320,7 +351,7 @@ impl Inner {
     }
 
     /// Fetches the map if there is a newer one: from whoever spoke of it, else from any member, else from a seed.
-    async fn refresh(&self, first: Option<Candidate>) -> Result<(), ClientError> {
+    async fn refresh(&self, first: Option<Candidate>, options: Options) -> Result<(), ClientError> {
         let _only_one = self.refreshing.lock().await;
         let map = Arc::clone(&self.map.read().unwrap_or_else(PoisonError::into_inner));
         let seeds = self.seeds.iter().copied().map(Candidate::unnamed);
@@ -331,7 +362,7 @@ impl Inner {
             }
         }
         let deadline = deadline_after(self.messenger.settings.timeout);
-        if let Some(newer) = fetch_map(&self.messenger, map.version, candidates, deadline).await? {
+        if let Some(newer) = fetch_map(&self.messenger, map.version, options, candidates, deadline).await? {
             let mut map = self.map.write().unwrap_or_else(PoisonError::into_inner);
             if newer.version > map.version {
                 self.newest_version.fetch_max(newer.version, Relaxed);
@@ -345,10 +376,12 @@ impl Inner {
 async fn fetch_map(
     messenger: &Messenger,
     known_version: u64,
+    options: Options,
     candidates: Vec<Candidate>,
     deadline: Instant,
 ) -> Result<Option<Arc<ClusterMap>>, ClientError> {
-    match messenger.run(&call(Verb::Map { known_version })?, candidates, deadline).await? {
+    match messenger.run(&Call { options, ..call(Verb::Map { known_version })? }, candidates, deadline).await?
+    {
         Brought { answer: Answer::Map(map), .. } => Ok(map),
         other => Err(strange(&other)),
     }
@@ -358,8 +391,20 @@ async fn fetch_map(
 fn call(verb: Verb) -> Result<Call, ClientError> {
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(ClientError::NoRandomness)?;
-    let sent_ms = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, in_ms);
-    Ok(Call { id: RequestId::short(u128::from_be_bytes(id)), sent_ms, verb, writes_at: None, rounds_max: 1 })
+    let id = RequestId::short(u128::from_be_bytes(id));
+    Ok(Call { id, sent_ms: now_ms(), verb, options: Options::default(), writes_at: None, rounds_max: 1 })
+}
+
+/// The second round of a write has failed, but replicas may show the first.
+fn outcome_unknown(error: ClientError) -> ClientError {
+    let attempts = match error {
+        ClientError::OutcomeUnknown { attempts }
+        | ClientError::Failed { attempts, .. }
+        | ClientError::NoAnswer { attempts }
+        | ClientError::NoNodeReachable { attempts } => attempts,
+        _ => Attempts::default(),
+    };
+    ClientError::OutcomeUnknown { attempts }
 }
 
 /// Whether another node may do what this one certainly did not.

@@ -14,9 +14,9 @@ use shared::key::Key;
 use shared::map::ClusterMap;
 use shared::token::Token;
 use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::client::{Answer, Request, Response, Verb};
 use shared::wire::look::{Look, LookResult};
 use shared::wire::protocol::{decode_from, encode_for};
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::{Plane, Protocol};
 
 use crate::client::Client;
@@ -228,8 +228,8 @@ impl Shared {
             Reply::Fail(failure) => self.respond(Err(failure), responder),
             Reply::Overloaded(pause_ms) => {
                 let result = Err(Failure::Busy { node: format!("n{}", number + 1) });
-                let response =
-                    Response { state_version: 0, is_draining: false, result, retry_after_ms: Some(pause_ms) };
+                let mut response = Response::new(0, result);
+                response.retry_after_ms = Some(pause_ms);
                 self.say(Some(response), responder);
             }
             Reply::Silence => self.silenced.lock().unwrap().push(responder),
@@ -250,10 +250,7 @@ impl Shared {
 
     fn respond(&self, result: Result<Answer, Failure>, responder: Responder) {
         let state_version = self.map.lock().unwrap().version;
-        self.say(
-            Some(Response { state_version, is_draining: false, result, retry_after_ms: None }),
-            responder,
-        );
+        self.say(Some(Response::new(state_version, result)), responder);
     }
 
     fn say<T: Serialize>(&self, answer: Option<T>, responder: Responder) {

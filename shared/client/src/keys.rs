@@ -10,9 +10,8 @@ use shared::id::{BucketId, Name, NodeId};
 use shared::key::Key;
 use shared::map::ClusterMap;
 use shared::token::{PartitionId, Token};
-use shared::wire::client::{
-    self, Answer, KEYS_PAGE_MAX, Keys, KeysPage, LISTING_PARTITIONS_MAX, Listed, Verb,
-};
+use shared::wire::client::{self, KEYS_PAGE_MAX, Keys, KeysPage, LISTING_PARTITIONS_MAX, Listed};
+use shared::wire::rpc::{Answer, Verb};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 

@@ -69,6 +69,7 @@ mod call;
 pub mod census;
 mod channel;
 pub mod client;
+mod clock;
 pub mod conflicts;
 pub mod error;
 pub mod findings;
@@ -106,6 +107,7 @@ pub use settings::Settings;
 pub use shared::id::Name;
 pub use shared::key::{Key, Value};
 pub use shared::wire::client::{Got, Sibling, Written};
+pub use shared::wire::rpc::Origin;
 #[expect(deprecated, reason = "programs of release 0.1 find them here")]
 pub use {conflicts::Told, look::Looker};
 

@@ -21,11 +21,10 @@ use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::Protocol;
 use shared::wire::admin::{Admin, Done, Init};
-use shared::wire::client::{
-    Answer, ClockEntry, Got, KeysPage, Listed, Listing, Request, Sibling, Verb, Written,
-};
+use shared::wire::client::{ClockEntry, Got, KeysPage, Listed, Listing, Sibling, Written};
 use shared::wire::conflict::Circumstances;
 use shared::wire::look::{Look, Seen, Whoami};
+use shared::wire::rpc::{Answer, Request, Verb};
 
 use crate::error::ClientError;
 use crate::fixture::{Fixture, Reply, brisk, default_bucket, hasty, key};

@@ -4,7 +4,7 @@
 use shared::id::Name;
 use shared::key::{Key, Value};
 use shared::token::Token;
-use shared::wire::client::{Answer, Verb};
+use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, Traced};
 use tokio::time::Instant;
 

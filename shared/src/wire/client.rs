@@ -1,4 +1,6 @@
 //! The client plane: get, put, delete, keys, and the map that tells whom to ask.
+//!
+//! These types are released and do not change. Nodes and clients wrap them in the envelopes of [`rpc`](super::rpc).
 
 use std::sync::Arc;
 
@@ -15,7 +17,7 @@ use crate::wire::conflict::Circumstances;
 use crate::wire::protocol::{InfoSince, MessageSince};
 use crate::wire::trace::{Trace, Traced};
 
-/// A request of a client.
+/// A request of protocols 1 and 2, kept for programs written against them. See [`rpc::Request`](super::rpc::Request).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
     /// The same at every retry of this request (rule P3).

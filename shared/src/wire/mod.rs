@@ -17,6 +17,7 @@ pub mod operation;
 pub mod plan;
 pub mod protocol;
 pub mod repair;
+pub mod rpc;
 pub mod telemetry;
 pub mod trace;
 pub mod vitals;

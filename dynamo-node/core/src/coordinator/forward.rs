@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::order::Order;
-use shared::wire::client::{self, Request, Response, Verb};
+use shared::wire::client;
+use shared::wire::rpc::{Request, Response, Verb};
 use shared::wire::trace::Traced;
 
 use super::settings::{Own, Settings};
@@ -242,8 +243,6 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
             let row = Row::new(asked.bucket, asked.key.clone());
             Ok(relieving(view.placed(&row).readers()))
         }
-        // Any node asks the replicas of a key itself, and lists what it owns of several partitions.
-        Verb::Get(_) | Verb::Map { .. } | Verb::Trace(Traced::Get(_)) | Verb::Listing(_) => Ok(None),
         Verb::Keys(asked) => {
             let owners = state.placed(asked.partition).readers();
             if owners.contains(&me) {
@@ -272,5 +271,7 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
             let is_first = fallbacks.first().is_none_or(|&node| node == me);
             Ok((!is_first).then(|| fallbacks.into_iter().filter(|&node| node != me).collect()))
         }
+        // Any node can coordinate a read.
+        _ => Ok(None),
     }
 }

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::order::Order;
-use shared::wire::client::{self, Answer, ClockEntry, Got};
+use shared::wire::client::{self, ClockEntry, Got};
+use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
 
 use super::settings::{Own, Settings};

@@ -3,7 +3,8 @@
 use shared::error::Failure;
 use shared::id::BucketId;
 use shared::token::PartitionId;
-use shared::wire::client::{self, Answer, KEYS_PAGE_MAX, KeysPage};
+use shared::wire::client::{self, KEYS_PAGE_MAX, KeysPage};
+use shared::wire::rpc::Answer;
 
 use super::{Charge, Event, Step};
 use crate::context::{Caller, Context};

@@ -6,7 +6,8 @@ use shared::error::Failure;
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::token::PartitionId;
-use shared::wire::client::{self, Answer, KEYS_PAGE_MAX, LISTING_PARTITIONS_MAX, Listed};
+use shared::wire::client::{self, KEYS_PAGE_MAX, LISTING_PARTITIONS_MAX, Listed};
+use shared::wire::rpc::Answer;
 
 use super::{Charge, Event, Step, keys};
 use crate::context::{Caller, Context};

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::wire::client::{Answer, Request, Response, Verb};
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 
 use crate::context::{Caller, Context};
 use crate::effect::Notice;

@@ -1,7 +1,7 @@
 //! Operation: one machine of whatever kind, from the request that starts it to its end.
 
 use shared::error::Failure;
-use shared::wire::client::{Request, Verb};
+use shared::wire::rpc::{Request, Verb};
 
 use super::forward::Forward;
 use super::get::Get;
@@ -120,8 +120,6 @@ pub(super) fn start(
             let (listing, step) = Listing::start(cx, view, op, &charge, asked)?;
             Ok((Operation::Listing(Box::new(listing)), step))
         }
-        Verb::Trace(_) | Verb::Map { .. } => {
-            Err(Failure::Malformed { reason: "it is dealt with elsewhere".to_owned() })
-        }
+        _ => Err(Failure::Malformed { reason: "it is dealt with elsewhere".to_owned() }),
     }
 }

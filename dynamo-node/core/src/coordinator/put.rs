@@ -10,7 +10,8 @@ use shared::id::{NodeId, RequestId};
 use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::Protocol;
-use shared::wire::client::{self, Answer, Written};
+use shared::wire::client::{self, Written};
+use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
 
 use super::intake::{Named, bounds, check_length, write_of};

@@ -2,7 +2,7 @@
 
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
-use shared::wire::client::Answer;
+use shared::wire::rpc::Answer;
 
 use crate::context::Context;
 use crate::measure::{Ending, Kind, Measure};

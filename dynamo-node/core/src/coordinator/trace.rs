@@ -9,7 +9,8 @@ use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::order::Order;
-use shared::wire::client::{Answer, ClockEntry, Verb};
+use shared::wire::client::ClockEntry;
+use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
 
 use crate::context::{Caller, Context};

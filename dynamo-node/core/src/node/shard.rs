@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::wire::client::Request;
 use shared::wire::look::Counters;
+use shared::wire::rpc::Request;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
 use crate::admission::Took;

@@ -16,8 +16,9 @@ use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
 use shared::order::Order;
 use shared::wire::admin::{Admin, Done};
-use shared::wire::client::{Get, Request, Verb};
+use shared::wire::client::Get;
 use shared::wire::repair::{Scope, Task, TaskKind};
+use shared::wire::rpc::{Request, Verb};
 
 use crate::comparison::{Demand, Report};
 use crate::context::Context;
@@ -238,11 +239,5 @@ fn new_task(kind: TaskKind, scope: Scope, wall: Timestamp, total: usize) -> Task
 
 fn refill(now: Now, row: &Row) -> Request {
     let get = Get { bucket: row.bucket(), key: row.key().clone(), r: None, strict: Some(true) };
-    Request {
-        id: RequestId(0),
-        sent_ms: now.wall.0,
-        timeout_ms: 2_000,
-        verb: Verb::Get(get),
-        sent_once: Vec::new(),
-    }
+    Request::new(RequestId(0), now.wall.0, 2_000, Verb::Get(get))
 }

@@ -9,8 +9,8 @@ use proptest::prelude::*;
 use shared::id::NodeId;
 use shared::wire;
 use shared::wire::admin::Admin;
-use shared::wire::client::{Request, Response};
 use shared::wire::look::Look;
+use shared::wire::rpc::{Request, Response};
 
 /// Everything that was said while a cluster was founded, written to, split, healed, and restarted.
 fn overheard() -> Vec<Envelope> {

@@ -12,10 +12,11 @@ use shared::key::Key;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;
 use shared::wire::admin::{Admin, BucketExpects, Done};
-use shared::wire::client::{Answer, Keys, Listing, Verb};
+use shared::wire::client::{Keys, Listing};
 use shared::wire::conflict::{ConflictsAsked, ConflictsPage};
 use shared::wire::look::{Look, Seen};
 use shared::wire::repair::QuarantinePage;
+use shared::wire::rpc::{Answer, Verb};
 
 use crate::fixture::{Fixture, How};
 

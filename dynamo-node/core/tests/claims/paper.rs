@@ -8,7 +8,8 @@ use dynamo_core::message::{Body, Held};
 use shared::error::Failure;
 use shared::key::{KEY_BYTES_MAX, Key, VALUE_BYTES_MAX, Value};
 use shared::quorum::Quorum;
-use shared::wire::client::{self, Answer, Verb};
+use shared::wire::client;
+use shared::wire::rpc::{Answer, Verb};
 
 /// §4.1: "The get(key) operation locates the object replicas ... and returns a single object or a list of objects with
 /// conflicting versions along with a context."

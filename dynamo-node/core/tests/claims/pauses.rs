@@ -4,7 +4,8 @@ use crate::fixture::Fixture;
 use dynamo_core::message::{Body, Envelope};
 use shared::id::{Boot, NodeId};
 use shared::key::Key;
-use shared::wire::client::{Answer, Get, Verb};
+use shared::wire::client::Get;
+use shared::wire::rpc::{Answer, Verb};
 
 /// One owner has placed the partition otherwise, and another is silent: both are to be asked again. A coordinator that looked at its
 /// clock late, when both were due, took that for a mistake of its own, and failed the read.

@@ -6,8 +6,8 @@ use dynamo_core::store::HintBody;
 use shared::id::{Boot, NodeId};
 use shared::level::Durability;
 use shared::quorum::Quorum;
-use shared::wire::client::{Answer, Verb};
 use shared::wire::plan::Change;
+use shared::wire::rpc::{Answer, Verb};
 
 fn leave(node: u64) -> Change {
     Change::Leave { node: format!("node-{node}").parse().unwrap() }

@@ -7,7 +7,7 @@ use crate::fixture::{Fixture, How};
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::wire::client::Verb;
+use shared::wire::rpc::Verb;
 use shared::wire::trace::{Trace, TraceStep, TracedAnswer};
 
 fn found(trace: &Trace) -> Vec<String> {

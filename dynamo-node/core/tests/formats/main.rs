@@ -21,11 +21,14 @@ use form::Forms;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use shared::wire::admin::{Admin, AdminResult};
-use shared::wire::client::{Request, Response};
 use shared::wire::conflict::ConflictNote;
 use shared::wire::look::{Look, LookResult};
 use shared::wire::protocol::{Protocol, decode_from, encode_for, speaking};
+use shared::wire::rpc::{Request, Response};
 use shared::wire::telemetry::Sample;
+
+/// The newest released protocol. `UPDATE=1` never rewrites its files, or older ones.
+const RELEASED: u16 = 2;
 
 /// What is done with every type that crosses a link or lies in a store.
 trait Visit {
@@ -73,7 +76,7 @@ fn file(protocol: Protocol, ending: &str) -> PathBuf {
 #[expect(clippy::disallowed_methods, reason = "a test records what is true today")]
 fn recorded(protocol: Protocol, ending: &str, today: impl FnOnce() -> String) -> String {
     let file = file(protocol, ending);
-    if protocol == Protocol::NEWEST && std::env::var_os("UPDATE").is_some() {
+    if protocol.number() > RELEASED && std::env::var_os("UPDATE").is_some() {
         std::fs::write(&file, today()).unwrap();
     }
     std::fs::read_to_string(&file).unwrap_or_default()

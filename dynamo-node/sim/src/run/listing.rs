@@ -7,7 +7,8 @@ use dynamo_core::input::Input;
 use shared::id::RequestId;
 use shared::key::Key;
 use shared::token::Token;
-use shared::wire::client::{Answer, Keys, Request, Response, Verb};
+use shared::wire::client::Keys;
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 
 use super::{Run, owners};
 use crate::check::Violation;
@@ -41,13 +42,7 @@ impl Run {
         loop {
             let verb = Verb::Keys(Keys { bucket: place.bucket, partition, after, limit: 1 });
             let id = RequestId(self.world.rng.draw_u128());
-            let request = Request {
-                id,
-                sent_ms: EPOCH_MS + self.world.now_us / 1_000,
-                timeout_ms: PATIENCE_MS,
-                verb,
-                sent_once: Vec::new(),
-            };
+            let request = Request::new(id, EPOCH_MS + self.world.now_us / 1_000, PATIENCE_MS, verb);
             let call = self.world.ask(owner, |call| Input::Client(call, request));
             let patience_us = u64::from(PATIENCE_MS) * 1_000;
             let until_us = self.world.now_us + patience_us;

@@ -8,8 +8,9 @@ use shared::error::Failure;
 use shared::id::RequestId;
 use shared::key::Value;
 use shared::level::Durability;
-use shared::wire::client::{Answer, Get, Got, Put, Request, Response, Verb, Written};
+use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::look::{Look, NodeStatus, Seen};
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 
 use super::{Cluster, in_words, key_of, row, values};
 use crate::clock::EPOCH_MS;
@@ -180,7 +181,7 @@ impl At<'_> {
         let world = &mut self.cluster.world;
         let id = id.unwrap_or(RequestId(world.rng.draw_u128()));
         let sent_ms = EPOCH_MS + world.now_us / 1_000;
-        let request = Request { id, sent_ms, timeout_ms: 5_000, verb, sent_once: Vec::new() };
+        let request = Request::new(id, sent_ms, 5_000, verb);
         match self.cluster.call(self.position, |call| Input::Client(call, request)) {
             Some(Reply::Client(Response { result, .. })) => result,
             None => Err(Failure::OutcomeUnknown { needed: 0, reached: 0 }),

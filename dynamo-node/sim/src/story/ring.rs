@@ -9,10 +9,10 @@ use dynamo_core::row::Row;
 use shared::error::Failure;
 use shared::id::{OperationId, PlanId, RequestId};
 use shared::wire::admin::{Admin, AdminResult, Commit, Done};
-use shared::wire::client::{Answer, Request, Response, Verb};
 use shared::wire::look::{Look, Seen};
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
+use shared::wire::rpc::{Answer, Request, Response, Verb};
 
 use super::{At, Cluster, PATIENCE_MS, Wish, row, somebody};
 use crate::clock::EPOCH_MS;
@@ -53,7 +53,7 @@ impl Cluster {
                 let verb = Verb::Put(super::at::put(key, Some(key), wish));
                 let id = RequestId(self.world.rng.draw_u128());
                 let sent_ms = EPOCH_MS + self.world.now_us / 1_000;
-                let request = Request { id, sent_ms, timeout_ms: 1_000, verb, sent_once: Vec::new() };
+                let request = Request::new(id, sent_ms, 1_000, verb);
                 let call = self.world.ask(number - 1, |call| input(call, request));
                 asked.insert(call, (row(key), id));
             }

@@ -4,7 +4,8 @@ use dynamo_core::message::Body;
 use shared::error::Failure;
 use shared::token::PartitionId;
 use shared::wire::admin::BucketPatch;
-use shared::wire::client::{Keys, Verb};
+use shared::wire::client::Keys;
+use shared::wire::rpc::Verb;
 
 use super::{delete, left, use_bucket};
 use crate::fixture::disk::Disk;

@@ -1,0 +1,1 @@
+//! The Redis and HTTP protocols at their limits.

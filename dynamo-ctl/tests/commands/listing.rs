@@ -1,0 +1,1 @@
+//! Listings are complete or fail.

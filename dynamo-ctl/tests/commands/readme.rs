@@ -1,0 +1,1 @@
+//! The README works from top to bottom.

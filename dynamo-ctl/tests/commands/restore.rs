@@ -1,0 +1,1 @@
+//! Restores beside live writes and from damaged backups.

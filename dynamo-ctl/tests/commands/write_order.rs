@@ -1,0 +1,1 @@
+//! Write order and expiry under clock skew.
