@@ -163,7 +163,7 @@ fn a_key_that_others_can_read_exits_2_and_says_what_to_do() {
     let fixture = Fixture::new();
     let file = fixture.config_file(1);
     let key = fixture.folder(1).join("node.key");
-    std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o640)).unwrap();
+    std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o644)).unwrap();
     let (code, [_, cause, _]) = refused(&fixture.run(&["run", "--config", file.to_str().unwrap()]));
     assert_eq!(code, 2);
     assert!(cause.contains("chmod 600"), "{cause}");

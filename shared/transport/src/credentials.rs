@@ -7,7 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::CertifiedKey;
 
 use crate::authority::Believed;
@@ -40,7 +40,7 @@ pub enum CredentialsError {
         /// What was found wrong.
         reason: String,
     },
-    /// Others than its owner may read the key.
+    /// The key is accessible to all users, or writable by its group.
     #[error("the private key {path} can be read by others (mode {mode:04o}): run `chmod 600 {path}`", path = .path.display())]
     KeyExposed {
         /// Which file.
@@ -135,17 +135,9 @@ struct Paths<'a> {
 impl Credentials {
     /// Reads the authority's certificate, the own certificate (with any chain below the authority), and its key.
     pub fn read(authority: &Path, certificate: &Path, key: &Path) -> Result<Self, CredentialsError> {
-        let unreadable = |path: &Path| {
-            let path = path.to_owned();
-            move |source| CredentialsError::Unreadable { path, source }
-        };
-        let contents = |path: &Path| files::read_pem(path).map_err(unreadable(path));
-        let (authority_pem, certificate_pem) = (contents(authority)?, contents(certificate)?);
-        if let Some(mode) = files::exposed(key).map_err(unreadable(key))? {
-            return Err(CredentialsError::KeyExposed { path: key.to_owned(), mode });
-        }
+        let (authority_pem, certificate_pem) = (read_pem(authority)?, read_pem(certificate)?);
         let paths = Paths { authority, certificate, key };
-        Self::checked(&paths, &authority_pem, &certificate_pem, &contents(key)?, &Clock::system())
+        Self::checked(&paths, &authority_pem, &certificate_pem, &read_key(key)?, &Clock::system())
     }
 
     /// The same from memory, with the time to check the certificate's validity against.
@@ -207,22 +199,55 @@ impl Credentials {
         let key = pem::private_key(key_pem).map_err(|reason| malformed(paths.key, "private key", &reason))?;
         let identity = verified(paths, &authorities, &trust, &chain, clock)?;
         let reset = ResetSecrets::of(key.secret_der());
-        let key = CertifiedKey::from_der(chain, key, &tls::provider()).map_err(|error| match error {
-            rustls::Error::InconsistentKeys(_) => CredentialsError::Mismatch {
-                certificate: paths.certificate.to_owned(),
-                key: paths.key.to_owned(),
-            },
-            other => unusable(paths.key, &other),
-        })?;
-        Ok(Self {
-            identity: Arc::new(identity),
-            authorities: believed,
-            ended,
-            trust,
-            key: Arc::new(key),
-            reset,
-        })
+        let key = certified_key(paths.certificate, paths.key, chain, key)?;
+        Ok(Self { identity: Arc::new(identity), authorities: believed, ended, trust, key, reset })
     }
+}
+
+pub(crate) fn read_pem(path: &Path) -> Result<String, CredentialsError> {
+    files::read_pem(path).map_err(|source| CredentialsError::Unreadable { path: path.to_owned(), source })
+}
+
+/// The group may read a key: that is how Kubernetes and Debian's `ssl-cert` group hand one to a service.
+pub(crate) fn read_key(path: &Path) -> Result<String, CredentialsError> {
+    match files::exposed(path) {
+        Err(source) => Err(CredentialsError::Unreadable { path: path.to_owned(), source }),
+        Ok(Some(mode)) if !files::is_shared_with_group_only(mode) => {
+            Err(CredentialsError::KeyExposed { path: path.to_owned(), mode })
+        }
+        Ok(_) => read_pem(path),
+    }
+}
+
+/// Pairs a chain with its private key. The paths are for errors.
+pub(crate) fn certified_key(
+    certificate: &Path,
+    key: &Path,
+    chain: Vec<CertificateDer<'static>>,
+    private: PrivateKeyDer<'static>,
+) -> Result<Arc<CertifiedKey>, CredentialsError> {
+    CertifiedKey::from_der(chain, private, &tls::provider()).map(Arc::new).map_err(|error| match error {
+        rustls::Error::InconsistentKeys(_) => {
+            CredentialsError::Mismatch { certificate: certificate.to_owned(), key: key.to_owned() }
+        }
+        rustls::Error::InvalidCertificate(_) => unusable(certificate, &error),
+        other => unusable(key, &other),
+    })
+}
+
+pub(crate) fn check_validity(
+    path: &Path,
+    not_before: u64,
+    not_after: u64,
+    now: u64,
+) -> Result<(), CredentialsError> {
+    if now > not_after {
+        return Err(CredentialsError::Expired { path: path.to_owned(), not_after });
+    }
+    if now < not_before {
+        return Err(CredentialsError::NotYetValid { path: path.to_owned(), not_before });
+    }
+    Ok(())
 }
 
 /// Whom the certificate speaks for, once the authority and the clock agree to it.
@@ -240,12 +265,7 @@ fn verified(
     let identity =
         Identity::from_der(own).map_err(|source| CredentialsError::Nobody { path: path(), source })?;
     let now = clock.now();
-    if now > identity.not_after {
-        return Err(CredentialsError::Expired { path: path(), not_after: identity.not_after });
-    }
-    if now < identity.not_before {
-        return Err(CredentialsError::NotYetValid { path: path(), not_before: identity.not_before });
-    }
+    check_validity(paths.certificate, identity.not_before, identity.not_after, now)?;
     let issuer = authorities.iter().find(|(_, authority)| authority.name == identity.issuer);
     if let Some((_, authority)) = issuer.filter(|(_, authority)| now > authority.not_after) {
         let (path, not_after) = (paths.authority.to_owned(), authority.not_after);
@@ -280,15 +300,18 @@ fn described(authority: &Believed) -> String {
 }
 
 /// At least one certificate.
-fn certificates(path: &Path, text: &str) -> Result<Vec<CertificateDer<'static>>, CredentialsError> {
+pub(crate) fn certificates(
+    path: &Path,
+    text: &str,
+) -> Result<Vec<CertificateDer<'static>>, CredentialsError> {
     pem::certificates(text).map_err(|reason| malformed(path, "certificate", &reason))
 }
 
-fn malformed(path: &Path, what: &'static str, reason: &dyn fmt::Display) -> CredentialsError {
+pub(crate) fn malformed(path: &Path, what: &'static str, reason: &dyn fmt::Display) -> CredentialsError {
     CredentialsError::Malformed { path: path.to_owned(), what, reason: reason.to_string() }
 }
 
-fn unusable(path: &Path, reason: &dyn fmt::Display) -> CredentialsError {
+pub(crate) fn unusable(path: &Path, reason: &dyn fmt::Display) -> CredentialsError {
     CredentialsError::Unusable { path: path.to_owned(), reason: reason.to_string() }
 }
 

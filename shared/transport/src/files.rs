@@ -1,9 +1,9 @@
 //! Files of settings, certificates and keys: read up to a limit; and those that only their owner may read, written whole
 //! or not at all, and refused when others could have read them.
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::Path;
 
 use shared::text;
@@ -16,6 +16,7 @@ pub const TEXT_BYTES_MAX: usize = 1024 * 1024;
 
 /// The bits that let anyone but the owner in.
 const GROUP_AND_OTHERS: u32 = 0o077;
+const GROUP_READ: u32 = 0o040;
 
 /// The text of a file of settings, however it was saved ([`shared::text`]). One that is longer than any of them is refused
 /// before it is read to its end: it may have none.
@@ -53,7 +54,9 @@ pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(beside)?;
     if let Ok(old) = fs::symlink_metadata(path) {
         // A key that root renews has to stay readable for its node. Others may not give files away, and keep theirs.
-        _ = fchown(&file, Some(old.uid()), Some(old.gid()));
+        if fchown(&file, Some(old.uid()), Some(old.gid())).is_ok() && is_shared_with_group_only(old.mode()) {
+            file.set_permissions(Permissions::from_mode(mode | GROUP_READ))?;
+        }
     }
     file.write_all(contents.as_bytes())?;
     file.sync_all()?;
@@ -63,7 +66,15 @@ pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
 /// Gives a file that is written and synced the name of another, in its place: a crash leaves the one or the other.
 pub fn take_place(beside: &Path, path: &Path) -> io::Result<()> {
     fs::rename(beside, path)?;
-    File::open(folder_of(path))?.sync_all()
+    sync_directory(folder_of(path))
+}
+
+/// Makes a directory's entries durable. Some network and FUSE file systems do not support that, which is not an error.
+pub fn sync_directory(path: &Path) -> io::Result<()> {
+    match File::open(path)?.sync_all() {
+        Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
+        synced => synced,
+    }
 }
 
 fn folder_of(path: &Path) -> &Path {
@@ -74,6 +85,11 @@ fn folder_of(path: &Path) -> &Path {
 pub(crate) fn exposed(path: &Path) -> io::Result<Option<u32>> {
     let mode = fs::metadata(path)?.mode() & 0o7777;
     Ok((mode & GROUP_AND_OTHERS != 0).then_some(mode))
+}
+
+/// Whether the only access besides the owner's is read access for the group.
+pub(crate) fn is_shared_with_group_only(mode: u32) -> bool {
+    mode & GROUP_AND_OTHERS == GROUP_READ
 }
 
 #[cfg(test)]
@@ -91,6 +107,11 @@ mod tests {
         write(&path, "new", 0o600).unwrap();
         let after = fs::metadata(&path).unwrap();
         assert_eq!((after.uid(), after.gid(), after.mode()), (before.uid(), before.gid(), before.mode()));
+        for (old, new) in [(0o640, 0o640), (0o644, 0o600)] {
+            fs::set_permissions(&path, Permissions::from_mode(old)).unwrap();
+            write(&path, "renewed", 0o600).unwrap();
+            assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, new);
+        }
     }
 
     #[test]

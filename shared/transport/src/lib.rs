@@ -5,6 +5,7 @@
 //! | [`authority`] | a cluster's private certificate authority, and the certificates it issues |
 //! | [`identity`] | cluster, role, node and name, out of a certificate |
 //! | [`credentials`] | certificate, key and authority from files, refused before they can surprise |
+//! | [`ServerCertificate`] | a certificate from any CA, for the ports that applications use |
 //! | [`settings`] | every limit and interval of a link, with its default |
 //! | [`endpoint`] | one UDP port: accept, dial, take over new credentials |
 //! | [`connection`] | one live link: ask, tell, what comes in |
@@ -41,6 +42,7 @@ pub mod pool;
 mod queue;
 mod reset;
 mod revoked;
+mod server_certificate;
 pub mod settings;
 mod socket;
 mod stream;
@@ -60,6 +62,7 @@ pub use identity::{Identity, NotAnIdentity, Role};
 pub use incoming::{Incoming, Responder};
 pub use pool::Pool;
 pub use revoked::serial_in_certificate;
+pub use server_certificate::ServerCertificate;
 pub use settings::{Clock, QUICK_PAYLOAD_BYTES_MAX, Settings};
 pub use tells::Tells;
 pub use turned_away::TurnedAway;

@@ -1,4 +1,5 @@
-//! TLS configurations that verify both ways: version 1.3 only, certificates on both sides, nothing remembered.
+//! TLS configurations that verify both ways: version 1.3 only, certificates on both sides, nothing remembered. The TCP ports for
+//! applications also accept version 1.2, and clients without a certificate.
 //!
 //! The name check of TLS is satisfied by one fixed name that every node's certificate carries; who the other end is
 //! comes from the URI in its certificate, which is looked at after the handshake. A session that resumes would not
@@ -10,11 +11,12 @@ use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::client::Resumption;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::server::NoServerSessionStorage;
-use rustls::sign::SingleCertAndKey;
-use rustls::version::TLS13;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::version::{TLS12, TLS13};
 use shared::wire::Plane;
 
 use crate::credentials::Credentials;
+use crate::server_certificate::ServerCertificate;
 use crate::settings::Settings;
 
 /// The DNS name in every node's certificate.
@@ -81,10 +83,22 @@ pub(crate) fn server(
 impl Credentials {
     /// What a node accepts applications with over TCP. A caller may come without a certificate, so the server has to ask for a token then.
     pub fn tcp_server(&self) -> Result<rustls::ServerConfig, rustls::Error> {
+        self.tcp_config(&self.key)
+    }
+
+    /// The same, presenting `certificate` instead of the node's own. Client certificates are still verified against the cluster's CA.
+    pub fn tcp_server_with(
+        &self,
+        certificate: &ServerCertificate,
+    ) -> Result<rustls::ServerConfig, rustls::Error> {
+        self.tcp_config(&certificate.key)
+    }
+
+    fn tcp_config(&self, key: &Arc<CertifiedKey>) -> Result<rustls::ServerConfig, rustls::Error> {
         let mut tls = rustls::ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_protocol_versions(&[&TLS13])?
+            .with_protocol_versions(&[&TLS13, &TLS12])?
             .with_client_cert_verifier(Arc::new(crate::trust::IfShown { all: self.trust.callers() }))
-            .with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&self.key))));
+            .with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(key))));
         tls.send_tls13_tickets = 0;
         tls.session_storage = Arc::new(NoServerSessionStorage {});
         Ok(tls)

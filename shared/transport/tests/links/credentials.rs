@@ -74,7 +74,11 @@ fn renewing_replaces_the_files_in_place() {
 #[test]
 fn a_key_that_others_can_read_is_refused_with_the_command_that_mends_it() {
     let files = Files::new(&authority(7), long());
-    for mode in [0o640, 0o604, 0o660] {
+    for mode in [0o440, 0o640] {
+        fs::set_permissions(&files.key, fs::Permissions::from_mode(mode)).unwrap();
+        files.read().expect("the group may read it");
+    }
+    for mode in [0o644, 0o604, 0o660, 0o620] {
         fs::set_permissions(&files.key, fs::Permissions::from_mode(mode)).unwrap();
         let words = files.words();
         assert!(words.contains(&format!("mode 0{mode:o}")), "{words}");
