@@ -1,10 +1,13 @@
-//! Certificate: until when the node's own is valid, in its log; once it has expired nobody speaks to the node any more.
+//! Certificate: until when the node's own is valid, in its log; once it has expired nobody speaks to the node any more. The
+//! gateway's certificate is watched in the same way.
 
 use std::time::Duration;
 
-use dynamo_transport::{Clock, Identity};
+use dynamo_transport::{Clock, Identity, ServerCertificate};
 use tokio::sync::watch;
 use tokio::time::timeout;
+
+use crate::gateway::GatewayTls;
 
 /// From so few days of validity on, a certificate is warned about.
 const DAYS_LOW: u64 = 14;
@@ -14,27 +17,56 @@ const BETWEEN_LOOKS: Duration = Duration::from_secs(10);
 
 /// How a certificate stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Standing {
+pub(crate) enum Standing {
     Valid,
     ExpiresSoon,
     Expired,
 }
 
 impl Standing {
-    fn of(identity: &Identity, now: u64) -> Self {
-        match identity.not_after.checked_sub(now) {
+    fn of(not_after: u64, now: u64) -> Self {
+        match not_after.checked_sub(now) {
             None => Self::Expired,
             Some(left_s) if left_s / 86_400 < DAYS_LOW => Self::ExpiresSoon,
             Some(_) => Self::Valid,
         }
     }
+}
 
-    fn say(self, identity: &Identity, now: u64) {
-        let (days, serial) = (identity.not_after.saturating_sub(now) / 86_400, &identity.serial);
-        match self {
-            Self::Valid => tracing::info!(days, serial, "the certificate is valid"),
-            Self::ExpiresSoon => tracing::warn!(days, serial, "the certificate expires soon"),
-            Self::Expired => tracing::error!(
+/// Something with a certificate that expires.
+pub(crate) trait Expiring: Clone {
+    fn not_after(&self) -> u64;
+    fn log(&self, standing: Standing, now: u64);
+}
+
+impl Expiring for GatewayTls {
+    fn not_after(&self) -> u64 {
+        self.certificate.as_ref().map_or(u64::MAX, ServerCertificate::not_after)
+    }
+
+    fn log(&self, standing: Standing, _now: u64) {
+        let Some(certificate) = &self.certificate else { return };
+        match standing {
+            Standing::Valid => tracing::info!(%certificate, "the gateway certificate is valid"),
+            Standing::ExpiresSoon => tracing::warn!(%certificate, "the gateway certificate expires soon"),
+            Standing::Expired => {
+                tracing::error!(%certificate, "the gateway certificate has expired; replace it and send SIGHUP")
+            }
+        }
+    }
+}
+
+impl Expiring for Identity {
+    fn not_after(&self) -> u64 {
+        self.not_after
+    }
+
+    fn log(&self, standing: Standing, now: u64) {
+        let (days, serial) = (self.not_after.saturating_sub(now) / 86_400, &self.serial);
+        match standing {
+            Standing::Valid => tracing::info!(days, serial, "the certificate is valid"),
+            Standing::ExpiresSoon => tracing::warn!(days, serial, "the certificate expires soon"),
+            Standing::Expired => tracing::error!(
                 serial,
                 "the certificate has expired: nobody speaks to this node until it has another; `dynamo-ctl cert renew` renews it"
             ),
@@ -43,13 +75,13 @@ impl Standing {
 }
 
 /// Says how it stands with every certificate that the node shows, and again whenever that becomes another. Ends with the sender.
-pub(crate) async fn watch(mut shown: watch::Receiver<Identity>, clock: Clock) {
+pub(crate) async fn watch(mut shown: watch::Receiver<impl Expiring>, clock: Clock) {
     let mut said = None;
     loop {
-        let (identity, now) = (shown.borrow_and_update().clone(), clock.now());
-        let standing = Standing::of(&identity, now);
+        let (certificate, now) = (shown.borrow_and_update().clone(), clock.now());
+        let standing = Standing::of(certificate.not_after(), now);
         if said != Some(standing) {
-            standing.say(&identity, now);
+            certificate.log(standing, now);
             said = Some(standing);
         }
         match timeout(BETWEEN_LOOKS, shown.changed()).await {
@@ -80,7 +112,7 @@ mod tests {
             (30, Standing::ExpiresSoon),
             (31, Standing::Expired),
         ] {
-            assert_eq!(Standing::of(&identity, begin + days * day_s), standing, "{days}");
+            assert_eq!(Standing::of(identity.not_after, begin + days * day_s), standing, "{days}");
         }
     }
 }

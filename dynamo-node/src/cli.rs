@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 
+use crate::config::Advertise;
 use crate::dev::DevArgs;
 
 const AFTER_HELP: &str = "\
@@ -16,8 +17,8 @@ Exit status:
   5  the store failed while it ran: start the node again
 
 Signals:
-  SIGTERM, SIGINT  stop: finish what is under way, at most five seconds, and close
-  SIGHUP           read certificate, key and authority again";
+  SIGTERM, SIGINT  drain for drain_ms, finish the requests in flight, and stop
+  SIGHUP           reload the CA, and the certificates and keys of the node and the gateway";
 
 /// Examples first: they answer most questions.
 const TEMPLATE: &str = "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
@@ -55,7 +56,7 @@ pub enum Command {
         help_template = TEMPLATE,
         before_help = "Examples:\n  dynamo-node check\n  dynamo-node check && systemctl restart dynamo-node"
     )]
-    Check(CheckArgs),
+    Check(ConfigArgs),
     /// Run a whole cluster on this machine, to try things out.
     ///
     /// Makes an authority and certificates, starts nodes, creates the cluster, and writes a profile through which
@@ -70,15 +71,9 @@ pub enum Command {
 /// What `run` is told.
 #[derive(Debug, Args)]
 pub struct RunArgs {
-    /// Where the configuration is.
-    #[arg(
-        short,
-        long,
-        value_name = "FILE",
-        env = "DYNAMO_NODE_CONFIG",
-        default_value = "/etc/dynamo/node.toml"
-    )]
-    pub config: PathBuf,
+    /// The configuration.
+    #[command(flatten)]
+    pub source: ConfigArgs,
     /// What is logged to standard error: error, warn, info, debug, trace, or directives such as `info,dynamo_node=debug`.
     ///
     /// Goes before the environment's DYNAMO_LOG, and that before the configuration's `[log] level`.
@@ -86,9 +81,9 @@ pub struct RunArgs {
     pub log_level: Option<String>,
 }
 
-/// What `check` is told.
+/// Where `run` and `check` take the configuration from.
 #[derive(Debug, Args)]
-pub struct CheckArgs {
+pub struct ConfigArgs {
     /// Where the configuration is.
     #[arg(
         short,
@@ -98,6 +93,11 @@ pub struct CheckArgs {
         default_value = "/etc/dynamo/node.toml"
     )]
     pub config: PathBuf,
+    /// The address at which others reach this node: an IP address or a host name, with an optional port.
+    ///
+    /// Overrides `advertise` in the configuration. The port defaults to that of `listen`.
+    #[arg(long, value_name = "ADDRESS", env = "DYNAMO_NODE_ADVERTISE")]
+    pub advertise: Option<Advertise>,
 }
 
 #[cfg(test)]

@@ -3,6 +3,8 @@
 //! Who the node is does not stand here: cluster, id and name come from its certificate. Members are not here either:
 //! they are declared by administrators and kept by the nodes themselves; a node that knows none yet begins at its seeds.
 
+mod advertise;
+mod memory;
 mod mistake;
 mod quantities;
 mod seed;
@@ -18,6 +20,7 @@ use shared::id::Name;
 use crate::gateway::GatewayConfig;
 use crate::store::StoreConfig;
 use crate::telemetry;
+pub use advertise::Advertise;
 pub use mistake::ConfigError;
 use mistake::Document;
 pub use seed::{NotASeed, Seed};
@@ -31,11 +34,12 @@ pub struct Config {
     /// Default 127.0.0.1:7000: nothing is reachable from outside before somebody says so.
     #[serde(default = "default_listen")]
     pub listen: SocketAddr,
-    /// The address at which the other nodes and the clients reach this node.
+    /// The address at which the other nodes and the clients reach this node: an IP address or a host name, with the port of `listen`
+    /// unless one is given. A name is resolved once, at startup. `--advertise` overrides it.
     ///
     /// Default: `listen`. Has to be given when that is every address of the machine (`0.0.0.0` or `[::]`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub advertise: Option<SocketAddr>,
+    pub advertise: Option<Advertise>,
     /// Where to look for nodes of the cluster as long as none is known: `host:port`, by name or by address.
     ///
     /// A node that is not a member yet waits, and makes itself known at its seeds; a member needs them only if the others
@@ -62,7 +66,8 @@ pub struct Config {
     /// processors, a second one makes a put cost a fifth more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threads: Option<NonZeroU16>,
-    /// For so long a node that is told to stop goes on serving, while it sends clients to the others. At most 20 seconds.
+    /// For so long a node that is told to stop goes on serving, while it fails its readiness check and sends clients to the
+    /// others. At most 20 seconds.
     ///
     /// Default 0: it only finishes what is under way.
     #[serde(default)]
@@ -78,7 +83,7 @@ pub struct Config {
     /// What is logged.
     #[serde(default)]
     pub log: Log,
-    /// Numbers and checks of health for whoever runs on the same machine.
+    /// Metrics and health checks.
     #[serde(default)]
     pub http: Http,
     /// Ports for applications.
@@ -87,6 +92,12 @@ pub struct Config {
     /// The file that this was read from. It is no setting.
     #[serde(skip)]
     pub file: Option<PathBuf>,
+    /// Whether `advertise` comes from the command line or the environment.
+    #[serde(skip)]
+    pub is_advertise_overridden: bool,
+    /// The memory limit of the process's cgroup, in bytes.
+    #[serde(skip)]
+    pub memory_limit: Option<u64>,
 }
 
 /// Numbers for Prometheus and checks of health, over plain HTTP.
@@ -95,10 +106,13 @@ pub struct Config {
 pub struct Http {
     /// The TCP address and port at which `/metrics`, `/health/live` and `/health/ready` are answered.
     ///
-    /// Default: none, nothing listens. It has to be a loopback address: there are no certificates, and whoever can reach it may
-    /// read how the node is doing, though no data. 127.0.0.1:9107 is a good choice.
+    /// Default: none, nothing listens. It has to be a loopback address unless `allow_remote` is set. 127.0.0.1:9107 is a good choice.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub listen: Option<SocketAddr>,
+    /// Whether `listen` may be an address that other hosts can reach.
+    ///
+    /// Default `false`: the port has no TLS and no authentication. It reveals metrics, but no keys or values.
+    pub allow_remote: bool,
 }
 
 /// Certificate files, PEM. Relative paths start at the configuration's folder.
@@ -109,7 +123,7 @@ pub struct Tls {
     pub ca: PathBuf,
     /// The node's certificate, which says who it is.
     pub cert: PathBuf,
-    /// The node's key; only its owner may read it (mode 0600).
+    /// The node's key; only its owner and its group may read it (mode 0640 or stricter).
     pub key: PathBuf,
 }
 
@@ -153,24 +167,43 @@ impl Config {
 
     /// Reads and checks a file; paths in it become absolute or relative to the present folder.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
+        Self::read_with(path, None)
+    }
+
+    /// The same, with an address that overrides the file's `advertise`.
+    pub fn read_with(path: &Path, advertise: Option<Advertise>) -> Result<Self, ConfigError> {
         let text = files::read_text(path)
             .map_err(|source| ConfigError::Unreadable { path: path.to_owned(), source })?;
-        Ok(Self { file: Some(path.to_owned()), ..Self::parse(&text, path)? })
+        let mut config = Self { file: Some(path.to_owned()), ..Self::parse_with(&text, path, advertise)? };
+        if let Some(limit) = memory::cgroup_limit(Path::new("/")) {
+            config.fit_memory(limit, &Document::new(&text, path));
+        }
+        Ok(config)
     }
 
     /// Checks the text of a file; `path` is where it stands, for messages and for relative paths in it.
     pub fn parse(text: &str, path: &Path) -> Result<Self, ConfigError> {
+        Self::parse_with(text, path, None)
+    }
+
+    fn parse_with(text: &str, path: &Path, advertise: Option<Advertise>) -> Result<Self, ConfigError> {
         let document = Document::new(text, path);
         let numbers = quantities::as_numbers(text, &document)?;
         let mut config: Self =
             toml::from_str(&numbers).map_err(|error| Document::new(&numbers, path).not_understood(&error))?;
+        config.is_advertise_overridden = advertise.is_some();
+        config.advertise = advertise.or(config.advertise);
         config.check(&document)?;
         let folder = path.parent().unwrap_or(Path::new(""));
         config.check_homes(&document, folder)?;
         for path in [&mut config.data_dir, &mut config.tls.ca, &mut config.tls.cert, &mut config.tls.key] {
             *path = folder.join(&path);
         }
-        config.pid_file = config.pid_file.map(|path| folder.join(path));
+        for path in
+            [&mut config.pid_file, &mut config.gateway.cert, &mut config.gateway.key].into_iter().flatten()
+        {
+            *path = folder.join(&path);
+        }
         Ok(config)
     }
 
@@ -181,11 +214,16 @@ impl Config {
         }
         self.check_addresses(document)?;
         self.check_times(document)?;
-        if let Some(listen) = self.http.listen.filter(|listen| !listen.ip().is_loopback()) {
+        if let Some(listen) =
+            self.http.listen.filter(|listen| !listen.ip().is_loopback() && !self.http.allow_remote)
+        {
             let wrong = format!(
                 "http.listen is {listen}, which others can reach, and nobody is asked for a certificate"
             );
-            let instead = format!("write a loopback address: listen = \"127.0.0.1:{}\"", listen.port());
+            let instead = format!(
+                "add allow_remote = true on a trusted network, or write a loopback address: listen = \"127.0.0.1:{}\"",
+                listen.port()
+            );
             return Err(document.wrong(&["http", "listen"], &wrong, &instead));
         }
         for (key, is_on) in [("plain_text", self.gateway.plain_text), ("anonymous", self.gateway.anonymous)] {
@@ -200,10 +238,20 @@ impl Config {
                 ));
             }
         }
+        if self.gateway.cert.is_some() != self.gateway.key.is_some() {
+            let (given, missing) =
+                if self.gateway.cert.is_some() { ("cert", "key") } else { ("key", "cert") };
+            let wrong = format!("gateway.{given} is set without gateway.{missing}");
+            return Err(document.wrong(
+                &["gateway", given],
+                &wrong,
+                "set both, or neither to use the node's certificate",
+            ));
+        }
         if self.drain_ms > 20_000 {
             return Err(document.wrong(
                 &["drain_ms"],
-                "drain_ms leaves too little of the 30 seconds that a stop may take",
+                "drain_ms leaves too little of the 35 seconds that a stop may take",
                 "write \"20s\" at most",
             ));
         }
@@ -217,12 +265,14 @@ impl Config {
 
     /// Only shells know what `~` is; taken for a name, it would be a folder beside the file. One that is there is meant.
     fn check_homes(&self, document: &Document<'_>, folder: &Path) -> Result<(), ConfigError> {
-        let paths: [(&[&str], Option<&PathBuf>); 5] = [
+        let paths: [(&[&str], Option<&PathBuf>); 7] = [
             (&["data_dir"], Some(&self.data_dir)),
             (&["pid_file"], self.pid_file.as_ref()),
             (&["tls", "ca"], Some(&self.tls.ca)),
             (&["tls", "cert"], Some(&self.tls.cert)),
             (&["tls", "key"], Some(&self.tls.key)),
+            (&["gateway", "cert"], self.gateway.cert.as_ref()),
+            (&["gateway", "key"], self.gateway.key.as_ref()),
         ];
         for (key, path) in paths {
             let Some(below) = path.and_then(|path| path.strip_prefix("~").ok()) else { continue };
@@ -250,12 +300,6 @@ impl Config {
                 ),
                 &format!("say at which address others reach it: advertise = \"{example}\""),
             )),
-            Some(advertise) if advertise.ip().is_unspecified() || advertise.port() == 0 => Err(document
-                .wrong(
-                    &["advertise"],
-                    &format!("nobody can reach {advertise}"),
-                    &format!("write one address and port of this machine: advertise = \"{example}\""),
-                )),
             _ => Ok(()),
         }
     }

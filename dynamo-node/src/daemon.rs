@@ -23,12 +23,12 @@ use tokio::task::JoinHandle;
 use crate::audit::Audit;
 use crate::certificate;
 use crate::clocks::Clocks;
-use crate::config::{Config, Tls};
-use crate::gateway::Gateway;
+use crate::config::{Advertise, Config, Tls};
+use crate::gateway::{Gateway, GatewayConfig, GatewayTls};
 use crate::http::Http;
 use crate::inbox::{self, Doors, Happened};
+use crate::lifecycle::Lifecycle;
 use crate::peers::Peers;
-use crate::rehearsal;
 use crate::runtime::{Ended, Runtime, Worker};
 use crate::server::{self, Reception};
 use crate::store::{OpenError, Opened, Store, files};
@@ -49,6 +49,17 @@ pub enum StartError {
     /// Certificate, key or authority cannot be used.
     #[error(transparent)]
     Credentials(#[from] CredentialsError),
+    /// The gateway's certificate or key cannot be used.
+    #[error(transparent)]
+    GatewayCertificate(CredentialsError),
+    /// The advertised host name has no usable address.
+    #[error("cannot advertise {name}: {source}")]
+    Advertise {
+        /// As configured.
+        name: Advertise,
+        /// Why not.
+        source: std::io::Error,
+    },
     /// The certificate is good, but not a node's.
     #[error("the certificate {path} is for {identity}, which is no node", path = .path.display())]
     NotANode {
@@ -134,6 +145,13 @@ impl From<StartError> for Trouble {
                 Exit::Configuration,
                 "look at [tls] in the configuration; `dynamo-ctl cert` makes certificates",
             ),
+            StartError::GatewayCertificate(_) => (
+                Exit::Configuration,
+                "check `cert` and `key` in [gateway], or remove both to use the node's certificate",
+            ),
+            StartError::Advertise { .. } => {
+                (Exit::Address, "check DNS and /etc/hosts, or advertise an IP address")
+            }
             StartError::Address(LinkError::AddressInUse { .. }) => {
                 (Exit::Address, "stop the other process, or give this node another `listen`")
             }
@@ -167,6 +185,7 @@ impl From<StartError> for Trouble {
 #[derive(Debug)]
 pub struct Daemon {
     tls: Tls,
+    gateway_config: GatewayConfig,
     identity: Identity,
     /// The certificate that it shows, for whoever watches its end.
     shown: watch::Sender<Identity>,
@@ -182,8 +201,6 @@ pub struct Daemon {
     http: Option<Http>,
     gateway: Gateway,
     drain: Duration,
-    /// Tells how it is.
-    pub(crate) asker: Asker,
 }
 
 impl Drop for Daemon {
@@ -198,6 +215,8 @@ impl Daemon {
     /// Reads certificates, binds the address, opens the store, and takes callers. Must be called within a tokio runtime.
     pub async fn start(config: Config) -> Result<Self, StartError> {
         let (credentials, node) = credentials(&config.tls)?;
+        let gateway_tls =
+            GatewayTls::read(&config.gateway, &credentials).map_err(StartError::GatewayCertificate)?;
         let identity = credentials.identity().clone();
         let endpoint = Endpoint::bind(config.listen, &credentials, Settings::default()).map_err(|error| {
             match (&error, crate::store::holder(&config.data_dir)) {
@@ -207,9 +226,10 @@ impl Daemon {
                 _ => error.into(),
             }
         })?;
+        let (advertise, listen) = (config.advertise.clone(), endpoint.local_addr());
+        let address = blocking(move || advertised(advertise.as_ref(), listen)).await??;
         let (doors, inboxes) = inbox::doors(ShardCount::up_to(config.threads()));
         let opened = open(&config, &identity, node, doors.clone()).await?;
-        let address = config.advertise.unwrap_or(endpoint.local_addr());
         let me = Me {
             cluster: identity.cluster,
             node,
@@ -234,16 +254,21 @@ impl Daemon {
         let audit = open_audit(&config, &opened).await?;
         let reception = Arc::new(Reception::new(node, identity.name.clone(), doors, audit.auditor()));
         let runtime = assemble(&config, me, opened, &endpoint, &reception)?;
+        runtime.update_readiness();
         let http = match config.http.listen {
-            Some(listen) => Some(start_http(listen, runtime.archiver.asker()).await?),
+            Some(listen) => {
+                Some(start_http(listen, runtime.archiver.asker(), Arc::clone(&reception.lifecycle)).await?)
+            }
             None => None,
         };
         reception.declared.send_replace(runtime.node.declared().cloned());
-        let gateway = Gateway::start(&config.gateway, &credentials, &reception, getrandom::u64()?).await;
+        let gateway = Gateway::start(&config.gateway, gateway_tls, &reception, getrandom::u64()?).await;
+        let gateway = gateway.map_err(|(address, source)| StartError::Gateway { address, source })?;
+        tokio::spawn(certificate::watch(gateway.watch_tls(), Clock::system()));
         Ok(Self {
-            gateway: gateway.map_err(|(address, source)| StartError::Gateway { address, source })?,
+            gateway,
             drain: Duration::from_millis(config.drain_ms),
-            asker: runtime.archiver.asker(),
+            gateway_config: config.gateway,
             tls: config.tls,
             identity,
             shown,
@@ -257,11 +282,6 @@ impl Daemon {
         })
     }
 
-    /// Whom a node of this configuration would be, and whom it would believe; or what would keep it from starting. Changes nothing.
-    pub fn check(config: &Config) -> Result<Credentials, Trouble> {
-        rehearsal::check(config)
-    }
-
     /// The address it listens on.
     pub fn address(&self) -> SocketAddr {
         self.endpoint.local_addr()
@@ -272,9 +292,8 @@ impl Daemon {
         self.http.as_ref().map(Http::address)
     }
 
-    /// Whether it belongs to a cluster.
-    pub(crate) fn is_member(&self) -> bool {
-        self.reception.state_version.load(Relaxed) > 0
+    pub(crate) fn lifecycle(&self) -> Arc<Lifecycle> {
+        Arc::clone(&self.reception.lifecycle)
     }
 
     /// Who it is, by its certificate.
@@ -282,12 +301,16 @@ impl Daemon {
         &self.identity
     }
 
-    /// Reads certificate, key and authority again; an error changes nothing.
+    /// Reloads the CA, and the certificates and keys of the node and the gateway; an error changes nothing.
     pub async fn reload(&self) -> Result<(), StartError> {
         let tls = self.tls.clone();
         let (credentials, _) = blocking(move || credentials(&tls)).await??;
+        let (config, own) = (self.gateway_config.clone(), credentials.clone());
+        let gateway_tls = blocking(move || GatewayTls::read(&config, &own))
+            .await?
+            .map_err(StartError::GatewayCertificate)?;
         self.endpoint.reload(&credentials)?;
-        self.gateway.reload(&credentials);
+        self.gateway.reload(gateway_tls);
         // A runtime that is gone tells nobody.
         let _ = self.reception.doors.done.send(Happened::Renewed(summary(credentials.identity())));
         self.shown.send_replace(credentials.identity().clone());
@@ -308,12 +331,13 @@ impl Daemon {
         }
     }
 
-    /// Stops in order: takes on no more, finishes what is under way within five seconds, closes connections, closes the
-    /// store.
+    /// Stops in order: fails readiness, drains, closes the gateway, finishes the other requests within five seconds, and closes the store.
     pub async fn stop(mut self) -> Result<(), Fault> {
+        self.reception.lifecycle.begin_stop();
         if !self.drain.is_zero() && self.reception.doors.done.send(Happened::Drain).is_ok() {
             tokio::time::sleep(self.drain).await;
         }
+        self.gateway.stop().await;
         self.reception.is_stopping.store(true, Relaxed);
         self.accepting.abort();
         // A runtime that is gone already has nothing under way.
@@ -325,7 +349,6 @@ impl Daemon {
         }
         tokio::time::sleep(LINGER).await;
         self.endpoint.shutdown("the node is stopping", FAREWELL).await;
-        self.gateway.stop().await;
         if let Some(http) = self.http.take() {
             http.stop().await;
         }
@@ -346,9 +369,19 @@ pub(crate) fn credentials(tls: &Tls) -> Result<(Credentials, NodeId), StartError
     }
 }
 
-async fn start_http(listen: SocketAddr, asker: Asker) -> Result<Http, StartError> {
-    let http =
-        Http::start(listen, asker).await.map_err(|source| StartError::Http { address: listen, source })?;
+/// The address to give to others. May block on DNS.
+pub(crate) fn advertised(
+    advertise: Option<&Advertise>,
+    listen: SocketAddr,
+) -> Result<SocketAddr, StartError> {
+    let Some(name) = advertise else { return Ok(listen) };
+    name.resolve(listen).map_err(|source| StartError::Advertise { name: name.clone(), source })
+}
+
+async fn start_http(listen: SocketAddr, asker: Asker, lifecycle: Arc<Lifecycle>) -> Result<Http, StartError> {
+    let http = Http::start(listen, asker, lifecycle)
+        .await
+        .map_err(|source| StartError::Http { address: listen, source })?;
     tracing::info!(address = %http.address(), "/metrics, /health/live and /health/ready are answered over HTTP");
     Ok(http)
 }
@@ -495,10 +528,11 @@ mod tests {
     }
 
     #[test]
-    fn only_a_loopback_address_may_be_listened_on_without_certificates() {
+    fn remote_metrics_are_opt_in() {
         let text = "data_dir = \"data\"\n[tls]\nca = \"a\"\ncert = \"b\"\nkey = \"c\"\n[http]\nlisten = \"0.0.0.0:9107\"\n";
         let error = Config::parse(text, std::path::Path::new("node.toml")).unwrap_err().to_string();
         assert!(error.contains("others can reach"), "{error}");
+        Config::parse(&format!("{text}allow_remote = true"), std::path::Path::new("node.toml")).unwrap();
     }
 
     #[tokio::test]

@@ -1,4 +1,4 @@
-//! HTTP: numbers for Prometheus and checks of health, on a loopback port, for whoever runs on the same machine. Off by default.
+//! Metrics for Prometheus and health checks, over plain HTTP. Off by default. The gateway serves the same health checks.
 //!
 //! ```text
 //! GET /metrics        everything measured, in the text format of Prometheus
@@ -6,13 +6,13 @@
 //! GET /health/ready   200 if it should be given work, else 503 with the reason in words
 //! ```
 //!
-//! Deliberately absent: anything that changes something, any data, and any address that others can reach: there are no
-//! certificates here.
+//! There is no authentication, so nothing here changes anything or reveals data.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::Full;
@@ -25,6 +25,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinHandle};
 
+use crate::lifecycle::Lifecycle;
 use crate::telemetry::{ArchiveInput, Asker};
 
 /// Callers at the same time. One more takes the place of the oldest, which has had more time than an answer takes: those
@@ -58,10 +59,14 @@ impl Drop for Http {
 
 impl Http {
     /// Listens, and answers from what telemetry knows.
-    pub(crate) async fn start(address: SocketAddr, asker: Asker) -> io::Result<Self> {
+    pub(crate) async fn start(
+        address: SocketAddr,
+        asker: Asker,
+        lifecycle: Arc<Lifecycle>,
+    ) -> io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
-        Ok(Self { address, accepting: tokio::spawn(accept(listener, asker)) })
+        Ok(Self { address, accepting: tokio::spawn(accept(listener, asker, lifecycle)) })
     }
 
     /// Where it listens.
@@ -77,7 +82,7 @@ impl Http {
     }
 }
 
-async fn accept(listener: TcpListener, asker: Asker) {
+async fn accept(listener: TcpListener, asker: Asker, lifecycle: Arc<Lifecycle>) {
     // The oldest first.
     let mut callers: VecDeque<AbortHandle> = VecDeque::new();
     loop {
@@ -89,7 +94,9 @@ async fn accept(listener: TcpListener, asker: Asker) {
                 {
                     oldest.abort();
                 }
-                callers.push_back(tokio::spawn(serve(stream, asker.clone())).abort_handle());
+                callers.push_back(
+                    tokio::spawn(serve(stream, asker.clone(), Arc::clone(&lifecycle))).abort_handle(),
+                );
             }
             Err(error) => {
                 tracing::debug!(%error, "a caller of the HTTP port was lost");
@@ -99,10 +106,10 @@ async fn accept(listener: TcpListener, asker: Asker) {
     }
 }
 
-async fn serve(stream: TcpStream, asker: Asker) {
+async fn serve(stream: TcpStream, asker: Asker, lifecycle: Arc<Lifecycle>) {
     let answer = |request: Request<Incoming>| {
-        let asker = asker.clone();
-        async move { Ok::<Page, Infallible>(page(request.method(), request.uri().path(), &asker).await) }
+        let (asker, lifecycle) = (&asker, &lifecycle);
+        async move { Ok::<Page, Infallible>(page(request.method(), request.uri().path(), asker, lifecycle).await) }
     };
     let mut server = http1::Builder::new();
     server.timer(TokioTimer::new()).header_read_timeout(HEAD_MAX);
@@ -112,32 +119,40 @@ async fn serve(stream: TcpStream, asker: Asker) {
     }
 }
 
-async fn page(method: &Method, path: &str, asker: &Asker) -> Page {
-    if !matches!(path, "/metrics" | "/health/live" | "/health/ready") {
-        return plain(StatusCode::NOT_FOUND, "there is /metrics, /health/live and /health/ready".to_owned());
+async fn page(method: &Method, path: &str, asker: &Asker, lifecycle: &Lifecycle) -> Page {
+    if path != "/metrics" {
+        return health(lifecycle, method, path).unwrap_or_else(|| {
+            plain(StatusCode::NOT_FOUND, "there is /metrics, /health/live and /health/ready".to_owned())
+        });
     }
-    if !matches!(*method, Method::GET | Method::HEAD) {
-        let mut refused = plain(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are answered".to_owned());
-        refused.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
-        return refused;
+    if let Some(refusal) = refuse_method(method) {
+        return refusal;
     }
-    if path == "/metrics" {
-        return match asker.ask(ArchiveInput::Exposed).await {
-            Some(text) => of(StatusCode::OK, METRICS, text),
-            None => judged(Some("its telemetry is gone".to_owned())),
-        };
-    }
-    match asker.ask(ArchiveInput::Healthy).await {
-        None => judged(Some("its telemetry is gone".to_owned())),
-        Some(health) => judged(if path == "/health/live" { health.dead } else { health.unready }),
+    match asker.ask(ArchiveInput::Exposed).await {
+        Some(text) => of(StatusCode::OK, METRICS, text),
+        None => plain(StatusCode::SERVICE_UNAVAILABLE, "its telemetry is gone".to_owned()),
     }
 }
 
-fn judged(against: Option<String>) -> Page {
-    match against {
+/// The response to a health check, or `None` for any other path.
+pub(crate) fn health(lifecycle: &Lifecycle, method: &Method, path: &str) -> Option<Page> {
+    let failure = match path {
+        "/health/live" => lifecycle.stalled(),
+        "/health/ready" => lifecycle.unready(),
+        _ => return None,
+    };
+    Some(refuse_method(method).unwrap_or_else(|| match failure {
         None => plain(StatusCode::OK, "ok".to_owned()),
-        Some(reason) => plain(StatusCode::SERVICE_UNAVAILABLE, reason),
-    }
+        Some(reason) => plain(StatusCode::SERVICE_UNAVAILABLE, reason.to_string()),
+    }))
+}
+
+fn refuse_method(method: &Method) -> Option<Page> {
+    (!matches!(*method, Method::GET | Method::HEAD)).then(|| {
+        let mut refused = plain(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are answered".to_owned());
+        refused.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
+        refused
+    })
 }
 
 fn plain(status: StatusCode, text: String) -> Page {

@@ -12,7 +12,8 @@
 //! | `peers` | a connection to every other node, kept up |
 //! | `seeds` | who answers at the addresses that stand in the configuration, while no node is known |
 //! | `audit` | who changed what, and who was refused, on disk before anybody is told |
-//! | `http` | numbers and checks of health for whoever runs on the same machine |
+//! | `http` | metrics and health checks |
+//! | `lifecycle` | liveness, readiness and the shutdown signal |
 //! | `server` | what callers ask, made into inputs |
 //! | [`gateway`] | HTTP and the Redis protocol, for applications |
 //! | `service` | what systemd is told: ready, status, watchdog |
@@ -38,6 +39,7 @@ pub mod dev;
 pub mod gateway;
 mod http;
 mod inbox;
+mod lifecycle;
 pub mod lines;
 mod peers;
 pub mod pid_file;

@@ -9,14 +9,24 @@ use dynamo_transport::{Credentials, LinkError};
 use rustix::fs::{Access, access};
 
 use crate::config::Config;
-use crate::daemon::{StartError, credentials};
+use crate::daemon::{StartError, advertised, credentials};
+use crate::gateway::GatewayTls;
 use crate::pid_file::{ClaimError, Unclaimed};
 use crate::store::{self, OpenError};
 use crate::trouble::Trouble;
 
+/// What a node would start with.
+pub(crate) struct Checked {
+    pub(crate) credentials: Credentials,
+    pub(crate) gateway: GatewayTls,
+    pub(crate) advertised: SocketAddr,
+}
+
 /// Says with which credentials it would start, or why it would not, in the words of a start.
-pub(crate) fn check(config: &Config) -> Result<Credentials, Trouble> {
+pub(crate) fn check(config: &Config) -> Result<Checked, Trouble> {
     let (credentials, node) = credentials(&config.tls)?;
+    let gateway = GatewayTls::read(&config.gateway, &credentials).map_err(StartError::GatewayCertificate)?;
+    let advertised = advertised(config.advertise.as_ref(), config.listen)?;
     // Its own addresses are taken by the node that runs with them.
     let runs = store::holder(&config.data_dir).is_some();
     let is_free = |bound: io::Result<()>| match bound {
@@ -46,7 +56,7 @@ pub(crate) fn check(config: &Config) -> Result<Credentials, Trouble> {
         access(folder, Access::WRITE_OK | Access::EXEC_OK)
             .map_err(|error| ClaimError { path: file.clone(), why: Unclaimed::File(error.into()) })?;
     }
-    Ok(credentials)
+    Ok(Checked { credentials, gateway, advertised })
 }
 
 /// Whether a folder can be written to, or made where it is not there yet.

@@ -1,12 +1,18 @@
 //! Tells systemd how the node is. Without `NOTIFY_SOCKET` nothing is sent.
 
 use std::convert::Infallible;
+use std::ffi::OsStr;
+use std::io;
+#[cfg(target_os = "linux")]
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::sync::Arc;
 use std::time::Duration;
 
 use sd_notify::NotifyState;
 use tokio::time::{Instant, sleep};
 
-use crate::telemetry::{ArchiveInput, Asker};
+use crate::lifecycle::Lifecycle;
 
 const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
 
@@ -14,34 +20,62 @@ const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
 const READY_WITHIN: Duration = Duration::from_secs(20);
 
 pub(crate) fn tell(states: &[NotifyState<'_>]) {
-    if let Err(error) = sd_notify::notify(states) {
+    let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
+    if let Err(error) = send(&socket, states) {
         tracing::debug!(%error, "the service manager was not told");
     }
 }
 
+/// Replaces `sd_notify::notify`, which takes the name of an abstract socket (`@name`) for a path.
+fn send(socket: &OsStr, states: &[NotifyState<'_>]) -> io::Result<()> {
+    let address = match socket.as_encoded_bytes() {
+        #[cfg(target_os = "linux")]
+        [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,
+        _ => SocketAddr::from_pathname(socket)?,
+    };
+    let message: String = states.iter().map(|state| state.to_string() + "\n").collect();
+    UnixDatagram::unbound()?.send_to_addr(message.as_bytes(), &address).map(drop)
+}
+
 /// Reports readiness and the status line, and feeds the watchdog for as long as the core runs.
-pub(crate) async fn report(asker: Asker, is_member: bool) -> Infallible {
+pub(crate) async fn report(lifecycle: Arc<Lifecycle>) -> Infallible {
     if std::env::var_os("NOTIFY_SOCKET").is_none() {
         return std::future::pending().await;
     }
+    let is_member = lifecycle.is_member();
     let feed_every = sd_notify::watchdog_enabled().map(|limit| limit / 4);
     let (began, mut fed, mut is_ready, mut said) = (Instant::now(), Instant::now(), false, String::new());
     loop {
         sleep(BETWEEN_LOOKS).await;
-        let Some(health) = asker.ask(ArchiveInput::Healthy).await else { continue };
-        let status =
-            health.unready.as_ref().map_or_else(|| "serving".to_owned(), |why| format!("not ready: {why}"));
+        let unready = lifecycle.unready();
+        let status = unready.as_ref().map_or_else(|| "serving".to_owned(), |why| format!("not ready: {why}"));
         if status != said {
             tell(&[NotifyState::Status(&status)]);
             said = status;
         }
-        if !is_ready && (health.unready.is_none() || !is_member || began.elapsed() >= READY_WITHIN) {
+        if !is_ready && (unready.is_none() || !is_member || began.elapsed() >= READY_WITHIN) {
             is_ready = true;
             tell(&[NotifyState::Ready]);
         }
-        if health.dead.is_none() && feed_every.is_some_and(|every| fed.elapsed() >= every) {
+        if lifecycle.stalled().is_none() && feed_every.is_some_and(|every| fed.elapsed() >= every) {
             fed = Instant::now();
             tell(&[NotifyState::Watchdog]);
         }
+    }
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_abstract_socket_is_notified() {
+        let name = format!("dynamo-test-{}", getrandom::u64().unwrap());
+        let systemd = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
+        send(format!("@{name}").as_ref(), &[NotifyState::Ready, NotifyState::Status("serving")]).unwrap();
+        let mut message = [0; 64];
+        let length = systemd.recv(&mut message).unwrap();
+        assert_eq!(&message[..length], b"READY=1\nSTATUS=serving\n");
     }
 }

@@ -18,7 +18,7 @@ const START_MAX: Duration = Duration::from_secs(5);
 
 /// How long stopping may take in all. Shorter than any service manager's patience, and longer than it ever takes with a
 /// disk that answers.
-const STOP_MAX: Duration = Duration::from_secs(30);
+const STOP_MAX: Duration = Duration::from_secs(35);
 
 /// The signals that a node knows.
 ///
@@ -64,7 +64,7 @@ impl Signals {
     /// SIGTERM and SIGINT stop it. SIGHUP makes it read its certificates again; it keeps the old ones if the new ones
     /// cannot be used.
     pub async fn run(mut self, mut daemon: Daemon) -> Result<(), Trouble> {
-        let mut reporting = pin!(service::report(daemon.asker.clone(), daemon.is_member()));
+        let mut reporting = pin!(service::report(daemon.lifecycle()));
         while !self.is_told_to_stop {
             tokio::select! {
                 never = &mut reporting => match never {},

@@ -4,16 +4,20 @@ use std::io::Write;
 
 use tokio::runtime::Builder;
 
-use crate::cli::{CheckArgs, RunArgs};
+use crate::cli::{ConfigArgs, RunArgs};
 use crate::pid_file::PidFile;
+use crate::rehearsal::{self, Checked};
 use crate::shutdown::Signals;
 use crate::trouble::{Exit, Trouble};
 use crate::{Config, Daemon, telemetry};
 
 /// Runs a node until it is told to stop.
 pub fn run(args: &RunArgs) -> Result<(), Trouble> {
-    let config = Config::read(&args.config)?;
+    let config = Config::read_with(&args.source.config, args.source.advertise.clone())?;
     telemetry::start(args.log_level.as_deref(), &config.log)?;
+    if let Some(warning) = config.memory_warning() {
+        tracing::warn!("{warning}");
+    }
     // The allocator leaves much of each huge page unused. PERFORMANCE.md has what they cost.
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
@@ -47,17 +51,23 @@ pub fn run(args: &RunArgs) -> Result<(), Trouble> {
 }
 
 /// Says whether a node could start, and starts none.
-pub fn check(args: &CheckArgs) -> Result<(), Trouble> {
-    let config = Config::read(&args.config)?;
-    let credentials = Daemon::check(&config)?;
+pub fn check(args: &ConfigArgs) -> Result<(), Trouble> {
+    let config = Config::read_with(&args.config, args.advertise.clone())?;
+    let Checked { credentials, gateway, advertised } = rehearsal::check(&config)?;
     let identity = credentials.identity();
     let believed = credentials.authorities().iter().map(|authority| ["  believes ", authority, "\n"]);
     let ended = credentials.ended_authorities().iter().map(|ended| ["  believes no more ", ended, "\n"]);
     let believed: String = believed.chain(ended).flatten().collect();
+    let details = [
+        config.advertise.as_ref().map(|_| format!("  advertised address: {advertised}\n")),
+        gateway.certificate.map(|certificate| format!("  gateway certificate: {certificate}\n")),
+        config.memory_warning().map(|warning| format!("  warning: {warning}\n")),
+    ];
+    let details: String = details.into_iter().flatten().collect();
     // A closed pipe is a quiet end.
     let _ = write!(
         std::io::stdout(),
-        "{} is fine: {identity} of cluster {} would listen on {} and keep its data in {}\n{believed}",
+        "{} is fine: {identity} of cluster {} would listen on {} and keep its data in {}\n{believed}{details}",
         args.config.display(),
         identity.cluster,
         config.listen,

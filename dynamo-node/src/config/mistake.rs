@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use toml::de::{DeTable, DeValue};
 
+use super::{Http, Log};
+use crate::gateway::GatewayConfig;
 use crate::store::StoreConfig;
 
 /// A configuration that no node can run with.
@@ -61,7 +63,7 @@ impl fmt::Display for Place<'_> {
 }
 
 /// What to write for keys that have no default, or whose value is not a number.
-const EXAMPLES: [(&str, &str); 11] = [
+const EXAMPLES: [(&str, &str); 14] = [
     ("listen", "\"127.0.0.1:7000\""),
     ("advertise", "\"10.0.0.1:7000\""),
     ("seeds", "[\"10.0.0.2:7000\", \"10.0.0.3:7000\"]"),
@@ -72,7 +74,10 @@ const EXAMPLES: [(&str, &str); 11] = [
     ("ca", "\"ca.crt\""),
     ("cert", "\"node.crt\""),
     ("key", "\"node.key\""),
-    ("level", "\"info\""),
+    ("drain_ms", "\"2s\""),
+    ("http_listen", "\"0.0.0.0:7443\""),
+    ("redis_listen", "\"0.0.0.0:6380\""),
+    ("databases", "[\"sessions\", \"cache\"]"),
 ];
 
 /// The text of a configuration, to find lines in.
@@ -144,7 +149,7 @@ impl<'a> Document<'a> {
         before.bytes().filter(|&byte| byte == b'\n').count() + 1
     }
 
-    fn line_of(&self, key: &[&str]) -> Option<usize> {
+    pub(super) fn line_of(&self, key: &[&str]) -> Option<usize> {
         let document = DeTable::parse(self.text).ok()?;
         let mut table = document.get_ref();
         let (last, tables) = key.split_last()?;
@@ -174,13 +179,17 @@ fn key_in(table: &DeTable<'_>, span: &Range<usize>) -> Option<String> {
 
 /// A line that sets the key: to its default if it has one.
 fn example(key: &str) -> String {
-    let numbers =
-        numbers_of(&dynamo_core::config::Config::default()).chain(numbers_of(&StoreConfig::default()));
-    let words = EXAMPLES.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-    let lines = numbers.map(|(key, number)| (key, number.to_string())).chain(words);
-    let value =
-        lines.into_iter().find(|(known, _)| known == key).map_or("...".to_owned(), |(_, value)| value);
-    format!("`{key} = {value}`")
+    let defaults = [
+        toml::Table::try_from(dynamo_core::config::Config::default()),
+        toml::Table::try_from(StoreConfig::default()),
+        toml::Table::try_from(GatewayConfig::default()),
+        toml::Table::try_from(Log::default()),
+        toml::Table::try_from(Http::default()),
+    ];
+    let default = defaults.iter().flatten().find_map(|table| table.get(key)).map(ToString::to_string);
+    let listed = EXAMPLES.iter().find(|(known, _)| *known == key).map(|(_, value)| (*value).to_owned());
+    // Only tables have neither.
+    default.or(listed).map_or_else(|| format!("`[{key}]`"), |value| format!("`{key} = {value}`"))
 }
 
 /// Every whole number of a table, by its key.
@@ -270,6 +279,24 @@ mod tests {
         let (line, _, instead) = mistake(&format!("{GOOD}[core]\n\ngossip_interval_ms = \"soon\"\n"));
         assert_eq!(line, Some(8));
         assert_eq!(instead, "write for example `gossip_interval_ms = 1000`");
+    }
+
+    #[test]
+    fn every_setting_has_an_example() {
+        for table in ["", "core.", "store.", "log.", "http.", "gateway."] {
+            let (_, _, known) = mistake(&format!("{table}zzzzzzzz = 1\n{GOOD}"));
+            for key in known.strip_prefix("known here: ").unwrap().split(", ") {
+                let is_table = ["tls", "core", "store", "log", "http", "gateway"].contains(&key);
+                let line: toml::Table = example(key).trim_matches('`').parse().unwrap();
+                assert_eq!(line[key].is_table(), is_table, "{key}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_quoted_number_has_the_unit_of_its_key() {
+        let config = Config::parse(&format!("drain_ms = \"2000\"\n{GOOD}"), Path::new("node.toml"));
+        assert_eq!(config.unwrap().drain_ms, 2000);
     }
 
     /// One umlaut in a comment is enough for an older editor to make something else than UTF-8 of it.

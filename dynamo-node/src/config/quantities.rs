@@ -37,7 +37,8 @@ fn collect(
         };
         let key = key.get_ref();
         let read = if key.ends_with("_ms") {
-            quantity::milliseconds(text).map_err(|error| error.to_string())
+            // The key names the unit, and templates often quote numbers.
+            text.trim().parse().or_else(|_| quantity::milliseconds(text)).map_err(|error| error.to_string())
         } else if key.contains("bytes") {
             quantity::size(text).map_err(|error| error.to_string())
         } else {

@@ -64,7 +64,7 @@ impl Seed {
 }
 
 /// Letters, digits, dots, hyphens, underscores; not only digits and dots: those would be a mistyped address.
-fn is_host_name(host: &str) -> bool {
+pub(super) fn is_host_name(host: &str) -> bool {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_');
     let is_name = host.bytes().any(|byte| byte.is_ascii_alphabetic());
     is_name && host.len() <= 253 && host.bytes().all(allowed) && !host.starts_with(['.', '-'])

@@ -145,6 +145,7 @@ fn spawn(program: &Path, node: &NodeFolder) -> Result<Child, DevError> {
         .arg("run")
         .arg("--config")
         .arg(node.config())
+        .env_remove("DYNAMO_NODE_ADVERTISE")
         .stdin(Stdio::null())
         .stdout(log)
         .stderr(errors)

@@ -1,6 +1,7 @@
 //! The table `[gateway]` of a node's configuration.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use shared::id::Name;
@@ -8,6 +9,7 @@ use shared::id::Name;
 /// Ports for applications: HTTP and the Redis protocol. See `dynamo-applications`(7).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct GatewayConfig {
     /// The TCP address and port for HTTP, with TLS.
     ///
@@ -19,6 +21,16 @@ pub struct GatewayConfig {
     /// Default: none, nothing listens.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redis_listen: Option<SocketAddr>,
+    /// The server certificate for both ports, followed by its intermediates, in PEM: RSA, ECDSA (P-256, P-384) or Ed25519, from any CA.
+    ///
+    /// Default: the node's own Ed25519 certificate, which browsers do not accept. Reloaded on SIGHUP.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cert: Option<PathBuf>,
+    /// The private key for `cert`, in PEM, with mode 0640 or stricter.
+    ///
+    /// Default: none. Required with `cert`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<PathBuf>,
     /// Whether the same ports also take connections without TLS. Only for loopback addresses.
     ///
     /// Default `false`.
@@ -27,6 +39,10 @@ pub struct GatewayConfig {
     ///
     /// Default `false`: otherwise every user of the machine can read and change all data.
     pub anonymous: bool,
+    /// Whether PING needs no token, for load balancers that check the Redis port, such as HAProxy with `option redis-check`.
+    ///
+    /// Default `false`: it fails with NOAUTH, as in Redis.
+    pub anonymous_ping: bool,
     /// Whether the node starts without a port that it cannot open.
     ///
     /// Default `false`: it refuses to start.
@@ -36,10 +52,15 @@ pub struct GatewayConfig {
     /// Default: 16 databases, in the last-writer-wins buckets `redis-0` to `redis-15`. Each is created by its first write.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<Name>,
-    /// The most connections on each port.
+    /// The most connections on each port. Further clients get 503 or a Redis error.
     ///
     /// Default 4,096: but never more than a quarter of the files that the process may open, since the store needs the rest.
     pub connections_max: usize,
+    /// Memory for the requests, replies and remembered contexts of all connections together. At the limit, requests wait and are then
+    /// refused, and clients that do not read their replies are disconnected. Values below 16 MiB count as 16 MiB.
+    ///
+    /// Default 256 MiB: enough for a command of 64 MiB. It is reduced under a cgroup memory limit.
+    pub memory_bytes_max: u64,
     /// A connection that does nothing for so long is closed.
     ///
     /// Default 600,000: longer than pools keep an idle one.
@@ -51,11 +72,15 @@ impl Default for GatewayConfig {
         Self {
             http_listen: None,
             redis_listen: None,
+            cert: None,
+            key: None,
             plain_text: false,
             anonymous: false,
+            anonymous_ping: false,
             optional: false,
             databases: Vec::new(),
             connections_max: 4_096,
+            memory_bytes_max: 256 << 20,
             idle_ms: 600_000,
         }
     }

@@ -1,30 +1,46 @@
-//! Accepts connections and does TLS. A caller that has not proved who it is has ten seconds, and gives way to newer ones.
+//! Accepts, limits and closes connections. A caller that has not proved who it is has ten seconds, and gives way to newer ones.
 
 use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use dynamo_transport::{Credentials, Identity};
+use dynamo_transport::Identity;
+use futures_util::FutureExt;
 use rustix::process::{Resource, getrlimit};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::sleep;
-use tokio_rustls::TlsAcceptor;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::access::{Caller, Proof};
 use super::backend::Backend;
-use super::{http, redis};
+use super::{GatewayTls, http, linger, redis};
 
 const STRANGER_MAX: Duration = Duration::from_secs(10);
 
 /// The kernel ends a connection whose other end takes nothing for so long.
+#[cfg(target_os = "linux")]
 const UNREAD_MAX: Duration = Duration::from_mins(1);
+
+/// How long a connection that is about to close waits for bytes in flight.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// Connections over the limit that are sent their error at the same time.
+const REJECTIONS_MAX: usize = 64;
+
+/// How long one more waits for its turn before it replaces the oldest.
+const REJECTION_WAIT: Duration = Duration::from_millis(100);
+
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+
+/// The shortest interval between two warnings of one port.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The first byte of every TLS handshake.
 const TLS_RECORD: u8 = 0x16;
@@ -34,6 +50,40 @@ const TLS_RECORD: u8 = 0x16;
 pub(super) enum Protocol {
     Http,
     Redis,
+}
+
+impl Protocol {
+    fn tls_required(self) -> &'static str {
+        match self {
+            Self::Http => {
+                "HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\nthis port wants TLS: use https\n"
+            }
+            Self::Redis => "-ERR this port wants TLS\r\n",
+        }
+    }
+
+    fn too_many_connections(self) -> String {
+        match self {
+            Self::Http => {
+                let body = serde_json::json!({
+                    "type": "urn:dynamo:problem:busy",
+                    "title": "busy",
+                    "status": 503,
+                    "detail": "too many connections; try another node, or raise gateway.connections_max",
+                    "code": "busy",
+                    "outcome": "unchanged",
+                })
+                .to_string();
+                format!(
+                    "HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\nretry-after: 1\r\n\
+                     content-type: application/problem+json\r\ncontent-length: {}\r\n\r\n{body}",
+                    body.len()
+                )
+            }
+            // Client libraries recognise this exact text, and retry.
+            Self::Redis => "-ERR max number of clients reached\r\n".to_owned(),
+        }
+    }
 }
 
 /// A connection, with TLS or without.
@@ -46,46 +96,129 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 pub(super) struct Listener {
     pub(super) protocol: Protocol,
     pub(super) backend: Arc<Backend>,
-    pub(super) credentials: watch::Receiver<Credentials>,
+    pub(super) tls: watch::Receiver<GatewayTls>,
+}
+
+/// The tasks of one port.
+#[derive(Default)]
+struct Connections {
+    limit: usize,
+    served: JoinSet<()>,
+    /// Served connections that have not authenticated, oldest first.
+    strangers: VecDeque<(Weak<AtomicBool>, AbortHandle)>,
+    rejected: JoinSet<()>,
+    /// The same tasks, oldest first.
+    rejection_order: VecDeque<AbortHandle>,
+    warned: Option<Instant>,
+}
+
+impl Connections {
+    /// Whether one more can be served. At the limit, the oldest unauthenticated connection is closed for it.
+    async fn free_a_slot(&mut self) -> bool {
+        while self.served.try_join_next().is_some() {}
+        self.strangers
+            .retain(|(is_known, _)| is_known.upgrade().is_some_and(|is_known| !is_known.load(Relaxed)));
+        if self.served.len() >= self.limit {
+            let Some((_, oldest)) = self.strangers.pop_front() else { return false };
+            oldest.abort();
+            self.served.join_next().await;
+        }
+        true
+    }
+
+    /// Rejections take a file descriptor and a TLS handshake each, so they are bounded too.
+    async fn spawn_rejection(&mut self, rejection: impl Future<Output = ()> + Send + 'static) {
+        while self.rejected.try_join_next().is_some() {}
+        self.rejection_order.retain(|task| !task.is_finished());
+        if self.rejected.len() >= REJECTIONS_MAX
+            && timeout(REJECTION_WAIT, self.rejected.join_next()).await.is_err()
+        {
+            if let Some(oldest) = self.rejection_order.pop_front() {
+                oldest.abort();
+            }
+            self.rejected.join_next().await;
+        }
+        self.rejection_order.push_back(self.rejected.spawn(rejection));
+    }
+
+    fn should_warn(&mut self) -> bool {
+        let is_due = self.warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL);
+        if is_due {
+            self.warned = Some(Instant::now());
+        }
+        is_due
+    }
 }
 
 impl Listener {
+    /// Returns when the node is stopping and all connections have closed.
     pub(super) async fn accept(self, socket: TcpListener) {
         let files = getrlimit(Resource::Nofile).current.and_then(|files| usize::try_from(files).ok());
-        let most = self.backend.config.connections_max.min(files.unwrap_or(usize::MAX) / 4);
-        let mut connections = JoinSet::new();
-        let mut strangers: VecDeque<(Weak<AtomicBool>, AbortHandle)> = VecDeque::new();
+        let limit = self.backend.config.connections_max.min(files.unwrap_or(usize::MAX) / 4);
+        let mut connections = Connections { limit, ..Connections::default() };
+        let mut closing = pin!(self.backend.lifecycle().closing());
         loop {
-            let Ok((stream, from)) = socket.accept().await else {
-                sleep(Duration::from_millis(100)).await;
-                continue;
+            let accepted = tokio::select! {
+                biased;
+                () = &mut closing => break,
+                accepted = socket.accept() => accepted,
             };
-            while connections.try_join_next().is_some() {}
-            strangers
-                .retain(|(is_known, _)| is_known.upgrade().is_some_and(|is_known| !is_known.load(Relaxed)));
-            if connections.len() >= most {
-                let Some((_, oldest)) = strangers.pop_front() else {
-                    self.backend.note_refusal(
-                        from,
-                        "busy",
-                        "the gateway has as many connections as `connections_max` allows",
-                    );
-                    continue;
-                };
-                oldest.abort();
-                connections.join_next().await;
+            match accepted {
+                Ok((stream, from)) => self.dispatch(&mut connections, stream, from).await,
+                Err(error) => {
+                    if connections.should_warn() {
+                        tracing::warn!(protocol = ?self.protocol, %error, "the gateway cannot accept connections");
+                    }
+                    sleep(ACCEPT_BACKOFF).await;
+                }
             }
-            let is_known = Arc::new(AtomicBool::new(false));
-            strangers.push_back((
-                Arc::downgrade(&is_known),
-                connections.spawn(self.clone().attend(stream, from, is_known)),
-            ));
         }
+        // Closing the socket resets connections in its backlog, which their clients consider established.
+        let backlog: Vec<_> =
+            std::iter::from_fn(|| socket.accept().now_or_never()?.ok()).take(limit).collect();
+        drop(socket);
+        for (stream, from) in backlog {
+            self.dispatch(&mut connections, stream, from).await;
+        }
+        while connections.served.join_next().await.is_some() {}
+    }
+
+    async fn dispatch(&self, connections: &mut Connections, stream: TcpStream, from: SocketAddr) {
+        if connections.free_a_slot().await {
+            let is_known = Arc::new(AtomicBool::new(false));
+            connections.strangers.push_back((
+                Arc::downgrade(&is_known),
+                connections.served.spawn(self.clone().attend(stream, from, is_known)),
+            ));
+            return;
+        }
+        self.backend.note_refusal(
+            from,
+            "busy",
+            "the gateway has as many connections as `connections_max` allows",
+        );
+        if connections.should_warn() {
+            tracing::warn!(
+                protocol = ?self.protocol, limit = connections.limit, %from,
+                "the gateway is at its connection limit and rejects clients; look for a connection leak, or raise \
+                 gateway.connections_max and the limit on open files"
+            );
+        }
+        connections.spawn_rejection(timeout(STRANGER_MAX, self.clone().reject(stream, from)).map(drop)).await;
+    }
+
+    async fn reject(self, stream: TcpStream, from: SocketAddr) -> io::Result<()> {
+        let is_tls = match timeout(GRACE, starts_with_tls(&stream)).await {
+            Ok(is_tls) => is_tls?,
+            Err(_) => !self.backend.config.plain_text,
+        };
+        let stream = if is_tls { self.handshake(stream, from).await?.0 } else { Box::new(stream) };
+        reply_and_close(stream, &self.protocol.too_many_connections()).await
     }
 
     async fn attend(self, stream: TcpStream, from: SocketAddr, is_known: Arc<AtomicBool>) {
         let mut serving = Box::pin(self.serve(stream, from, Arc::clone(&is_known)));
-        let ended = match tokio::time::timeout(STRANGER_MAX, &mut serving).await {
+        let ended = match timeout(STRANGER_MAX, &mut serving).await {
             Ok(ended) => ended,
             Err(_) if is_known.load(Relaxed) => serving.await,
             Err(_) => Err(io::ErrorKind::TimedOut.into()),
@@ -95,48 +228,54 @@ impl Listener {
         }
     }
 
-    async fn serve(
-        &self,
-        mut stream: TcpStream,
-        from: SocketAddr,
-        is_known: Arc<AtomicBool>,
-    ) -> io::Result<()> {
+    async fn serve(&self, stream: TcpStream, from: SocketAddr, is_known: Arc<AtomicBool>) -> io::Result<()> {
         stream.set_nodelay(true)?;
+        #[cfg(target_os = "linux")]
         socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_MAX))?;
         let config = &self.backend.config;
         // Pools open Redis connections long before they use them.
         is_known.store(config.anonymous && matches!(self.protocol, Protocol::Redis), Relaxed);
-        let mut first = [0];
-        tokio::time::timeout(Duration::from_millis(config.idle_ms), stream.peek(&mut first)).await??;
-        let (stream, proof): (Box<dyn Stream>, _) = if first == [TLS_RECORD] {
-            let tls = self.credentials.borrow().tcp_server().map_err(io::Error::other)?;
-            let stream = TlsAcceptor::from(Arc::new(tls)).accept(stream).await.inspect_err(|error| {
-                self.backend.note_refusal(from, "not-admitted", &error.to_string());
-            })?;
-            let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-            let identity = shown.map(|der| Identity::from_der(der)).transpose().map_err(io::Error::other)?;
-            (
-                Box::new(stream),
-                identity.map_or(Proof::Nothing, |identity| Proof::Certificate(Arc::new(identity))),
-            )
+        let is_tls = tokio::select! {
+            biased;
+            is_tls = timeout(Duration::from_millis(config.idle_ms), starts_with_tls(&stream)) => is_tls??,
+            () = self.backend.lifecycle().closing().then(|()| sleep(GRACE)) => return Ok(()),
+        };
+        let (mut stream, proof): (Box<dyn Stream>, _) = if is_tls {
+            self.handshake(stream, from).await?
         } else if config.plain_text {
             (Box::new(stream), Proof::Nothing)
         } else {
-            let refusal = match self.protocol {
-                Protocol::Http => {
-                    "HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\nthis port wants TLS: use https\n"
-                }
-                Protocol::Redis => "-ERR this port wants TLS\r\n",
-            };
-            stream.write_all(refusal.as_bytes()).await?;
-            stream.shutdown().await?;
-            // Closing with unread bytes would reset the connection, and take the answer with it.
-            return tokio::io::copy(&mut stream, &mut tokio::io::sink()).await.map(drop);
+            return reply_and_close(Box::new(stream), self.protocol.tls_required()).await;
         };
         let (backend, caller) = (Arc::clone(&self.backend), Caller { from, proof, is_known });
-        match self.protocol {
-            Protocol::Http => http::serve(stream, backend, caller).await,
-            Protocol::Redis => redis::serve(stream, backend, caller).await,
-        }
+        let served = match self.protocol {
+            Protocol::Http => http::serve(&mut stream, backend, caller).await,
+            Protocol::Redis => redis::serve(&mut stream, backend, caller).await,
+        };
+        served.and(linger::close(&mut stream).await)
     }
+
+    async fn handshake(&self, stream: TcpStream, from: SocketAddr) -> io::Result<(Box<dyn Stream>, Proof)> {
+        let acceptor = self.tls.borrow().acceptor().map_err(io::Error::other)?;
+        let stream = acceptor.accept(stream).await.inspect_err(|error| {
+            self.backend.note_refusal(from, "not-admitted", &error.to_string());
+        })?;
+        let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let identity = shown.map(|der| Identity::from_der(der)).transpose().map_err(io::Error::other)?;
+        Ok((
+            Box::new(stream),
+            identity.map_or(Proof::Nothing, |identity| Proof::Certificate(Arc::new(identity))),
+        ))
+    }
+}
+
+async fn starts_with_tls(stream: &TcpStream) -> io::Result<bool> {
+    let mut first = [0];
+    stream.peek(&mut first).await?;
+    Ok(first == [TLS_RECORD])
+}
+
+async fn reply_and_close(mut stream: Box<dyn Stream>, reply: &str) -> io::Result<()> {
+    stream.write_all(reply.as_bytes()).await?;
+    linger::close(&mut stream).await
 }

@@ -3,7 +3,9 @@
 //! | module | purpose |
 //! |---|---|
 //! | `config` | the table `[gateway]` |
-//! | `listener` | accepts connections, does TLS, and bounds what strangers cost |
+//! | `listener`, `tls` | accept, limit and close connections |
+//! | `linger` | closes a connection without losing the last reply |
+//! | `memory`, `stats` | the budget that all connections share, and counters for INFO |
 //! | `access` | who a caller is, and what it may do |
 //! | `backend`, `listing`, `queue` | gets, puts and keys, handed to this node's own core |
 //! | `http`, `redis` | the two protocols |
@@ -12,15 +14,19 @@ mod access;
 mod backend;
 mod config;
 mod http;
+mod linger;
 mod listener;
 mod listing;
+mod memory;
 mod queue;
 mod redis;
+mod stats;
+mod tls;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
-use dynamo_transport::Credentials;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -28,12 +34,18 @@ use tokio::task::JoinSet;
 use self::backend::Backend;
 pub use self::config::GatewayConfig;
 use self::listener::{Listener, Protocol};
+pub(crate) use self::tls::GatewayTls;
+use crate::lifecycle::Lifecycle;
 use crate::server::Reception;
+
+/// How long connections get to finish when the node stops: a little more than the request timeout.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// The open ports. Dropping it closes them and their connections.
 #[derive(Debug)]
 pub(crate) struct Gateway {
-    credentials: watch::Sender<Credentials>,
+    tls: watch::Sender<GatewayTls>,
+    lifecycle: Arc<Lifecycle>,
     listeners: JoinSet<()>,
 }
 
@@ -41,13 +53,16 @@ impl Gateway {
     /// Opens the ports that are configured. An error names the address.
     pub(crate) async fn start(
         config: &GatewayConfig,
-        credentials: &Credentials,
+        tls: GatewayTls,
         reception: &Arc<Reception>,
         seed: u64,
     ) -> Result<Self, (SocketAddr, std::io::Error)> {
         let backend = Arc::new(Backend::new(config.clone(), Arc::clone(reception), seed));
-        let mut gateway =
-            Self { credentials: watch::Sender::new(credentials.clone()), listeners: JoinSet::new() };
+        let mut gateway = Self {
+            tls: watch::Sender::new(tls),
+            lifecycle: Arc::clone(&reception.lifecycle),
+            listeners: JoinSet::new(),
+        };
         for (address, protocol) in
             [(config.http_listen, Protocol::Http), (config.redis_listen, Protocol::Redis)]
         {
@@ -55,11 +70,8 @@ impl Gateway {
             match TcpListener::bind(address).await {
                 Ok(socket) => {
                     tracing::info!(address = %socket.local_addr().unwrap_or(address), ?protocol, "applications are served");
-                    let listener = Listener {
-                        protocol,
-                        backend: Arc::clone(&backend),
-                        credentials: gateway.credentials.subscribe(),
-                    };
+                    let listener =
+                        Listener { protocol, backend: Arc::clone(&backend), tls: gateway.tls.subscribe() };
                     gateway.listeners.spawn(listener.accept(socket));
                 }
                 Err(error) if config.optional => {
@@ -72,12 +84,23 @@ impl Gateway {
     }
 
     /// New connections get this certificate.
-    pub(crate) fn reload(&self, credentials: &Credentials) {
-        self.credentials.send_replace(credentials.clone());
+    pub(crate) fn reload(&self, tls: GatewayTls) {
+        self.tls.send_replace(tls);
     }
 
-    /// Returns when the ports are given back.
+    /// Follows the TLS configuration across reloads.
+    pub(crate) fn watch_tls(&self) -> watch::Receiver<GatewayTls> {
+        self.tls.subscribe()
+    }
+
+    /// Closes the ports, then each connection between two requests. The core must keep serving meanwhile: client libraries reconnect
+    /// after a closed connection, but pass an error reply on to the application.
     pub(crate) async fn stop(&mut self) {
+        self.lifecycle.close_connections();
+        let closed = async { while self.listeners.join_next().await.is_some() {} };
+        if tokio::time::timeout(CLOSE_TIMEOUT, closed).await.is_err() {
+            tracing::warn!("closing gateway connections that are still busy");
+        }
         self.listeners.shutdown().await;
     }
 }

@@ -186,6 +186,7 @@ impl Runtime {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
             }
             self.archiver.add(second);
+            self.reception.lifecycle.heartbeat();
             // The status comes last: it completes the second's sample.
             self.node.handle(now, Input::Look(OWN_TRANSFERS, Look::Transfers), &mut self.effects);
             self.node.handle(now, Input::Look(OWN_STATUS, Look::Status), &mut self.effects);
@@ -256,6 +257,8 @@ impl Runtime {
             };
             self.node.handle(now, input, &mut self.effects);
         }
+        let correction_ms = self.node.cluster_time(now).0.checked_signed_diff(now.wall.0);
+        self.reception.clock_correction_ms.store(correction_ms.unwrap_or(0), Relaxed);
         None
     }
 

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::effect::Notice;
 use dynamo_transport::Responder;
-use shared::wire::look::{LookResult, NodeStatus, Seen};
+use shared::wire::look::{Liveness, LookResult, NodeStatus, Seen};
 use shared::wire::telemetry::StoredRange;
 
 use super::Runtime;
@@ -58,6 +58,7 @@ impl Runtime {
     pub(super) fn observe(&mut self, status: Option<NodeStatus>) {
         let observed = status.map(|mut status| {
             self.fill_in(&mut status);
+            self.reception.lifecycle.set_replica(&status);
             self.monitor.observe(self.clocks.now(), &status, self.store.syncs());
             self.describe();
             Observed {
@@ -77,7 +78,23 @@ impl Runtime {
         if matches!(notice, Notice::Adopted { .. }) {
             self.adopt();
         }
+        match *notice {
+            Notice::Adopted { .. } | Notice::Left | Notice::Dismissed => self.update_readiness(),
+            Notice::Liveness { node, liveness } => {
+                let has_changed = self.reception.lifecycle.set_peer_down(node, liveness == Liveness::Down);
+                if has_changed {
+                    self.update_readiness();
+                }
+            }
+            Notice::Draining { is_draining } => self.reception.lifecycle.set_draining(is_draining),
+            _ => {}
+        }
         self.log(notice);
+    }
+
+    pub(crate) fn update_readiness(&self) {
+        let cluster = self.node.declared().map(|declared| &declared.state);
+        self.reception.lifecycle.set_cluster(cluster, self.node.has_left());
     }
 
     pub(super) fn log(&self, notice: &Notice) {

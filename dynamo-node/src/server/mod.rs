@@ -12,7 +12,7 @@ pub(crate) mod peer;
 pub(crate) mod strangers;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
 
 use dynamo_core::state::Declared;
 use dynamo_transport::{Accepted, Connection, Counters, Endpoint, Incoming};
@@ -29,6 +29,7 @@ use tokio::sync::watch;
 
 use crate::audit::{Auditor, Caller, Refusal};
 use crate::inbox::{Ask, ClientAsk, Doors, Intake, ReplyTo, answer};
+use crate::lifecycle::Lifecycle;
 
 /// What every conversation needs to know of its node.
 #[derive(Debug)]
@@ -40,9 +41,12 @@ pub(crate) struct Reception {
     pub(crate) state_version: AtomicU64,
     /// That state itself, for the gateway.
     pub(crate) declared: watch::Sender<Option<Arc<Declared>>>,
+    /// Cluster time minus this machine's wall clock, in milliseconds.
+    pub(crate) clock_correction_ms: AtomicI64,
     /// Requests that were refused before the core saw them.
     pub(crate) refused_requests: AtomicU64,
     pub(crate) is_stopping: AtomicBool,
+    pub(crate) lifecycle: Arc<Lifecycle>,
     pub(crate) auditor: Auditor,
 }
 
@@ -54,8 +58,10 @@ impl Reception {
             doors,
             state_version: AtomicU64::new(0),
             declared: watch::Sender::new(None),
+            clock_correction_ms: AtomicI64::new(0),
             refused_requests: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),
+            lifecycle: Arc::new(Lifecycle::new()),
             auditor,
         }
     }

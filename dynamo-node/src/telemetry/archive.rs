@@ -92,20 +92,6 @@ impl Archive {
         exposition::text(self.node, self.boot, &self.totals)
     }
 
-    /// Why the node should not be given work, in words; `None`: it is ready.
-    pub fn unready(&self) -> Option<String> {
-        let Some(state) = &self.totals.state else { return Some("it waits for a cluster".to_owned()) };
-        let (owned, compared) = (state.partitions_owned, state.partitions_compared);
-        if state.is_draining {
-            return Some("it leaves its work to others".to_owned());
-        }
-        if let Some(reason) = &state.store.refuses_writes {
-            return Some(format!("it refuses writes: {reason}"));
-        }
-        (compared < owned)
-            .then(|| format!("it has compared {compared} of {owned} partitions since it started"))
-    }
-
     /// What both histories take, in bytes.
     pub fn bytes(&self) -> usize {
         self.seconds.bytes() + self.tens.bytes()

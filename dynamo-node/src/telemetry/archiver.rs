@@ -2,7 +2,6 @@
 //! page: neither may keep the runtime from its work.
 
 use std::sync::mpsc::{self, Receiver, Sender};
-use std::time::Duration;
 
 use dynamo_core::time::Instant;
 use dynamo_transport::Responder;
@@ -30,15 +29,6 @@ pub(crate) enum ArchiveInput {
     Asked(Since, Responder),
     /// Somebody wants all sums, as text.
     Exposed(oneshot::Sender<String>),
-    /// Somebody wants to know why the node is not alive, and why it is not ready.
-    Healthy(oneshot::Sender<Health>),
-}
-
-/// What there is against a node; `None`: nothing.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Health {
-    pub(crate) dead: Option<String>,
-    pub(crate) unready: Option<String>,
 }
 
 /// Somebody who asks the archive's thread, and keeps it from nothing.
@@ -56,9 +46,6 @@ impl Asker {
         answered.await.ok()
     }
 }
-
-/// A node of which no second has ended for so long does not run.
-const SILENT_MAX: Duration = Duration::from_secs(15);
 
 impl Archiver {
     /// Gives an archive its thread.
@@ -95,21 +82,11 @@ impl Archiver {
 }
 
 fn keep(mut archive: Archive, told: &Receiver<ArchiveInput>) {
-    let mut over_at = std::time::Instant::now();
     for told in told {
         match told {
-            ArchiveInput::Over(second) => {
-                over_at = std::time::Instant::now();
-                archive.add(*second);
-            }
+            ArchiveInput::Over(second) => archive.add(*second),
             // Whoever asked may have gone meanwhile.
             ArchiveInput::Exposed(answer) => drop(answer.send(archive.exposition())),
-            ArchiveInput::Healthy(answer) => {
-                let silent = over_at.elapsed();
-                let dead =
-                    (silent > SILENT_MAX).then(|| format!("it has not run for {} s", silent.as_secs()));
-                drop(answer.send(Health { unready: dead.clone().or_else(|| archive.unready()), dead }));
-            }
             ArchiveInput::Stands(now, observed) => {
                 let observed =
                     observed.map(|observed| Observed { resident_bytes: resident_bytes(), ..*observed });

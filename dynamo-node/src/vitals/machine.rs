@@ -12,8 +12,13 @@ use crate::config::Config;
 /// This process and its files.
 pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
     let program = env::current_exe().map_or_else(|_| "dynamo-node".to_owned(), |path| absolute(&path));
-    let start =
+    let mut start =
         config.file.as_deref().map(|file| vec![program, "run".into(), "--config".into(), absolute(file)]);
+    if let (Some(start), Some(advertise), true) =
+        (&mut start, &config.advertise, config.is_advertise_overridden)
+    {
+        start.extend(["--advertise".into(), advertise.to_string()]);
+    }
     // Children of other services have their cgroup too, such as a node that was started over SSH.
     let is_service = env::var("SYSTEMD_EXEC_PID").is_ok_and(|pid| pid == std::process::id().to_string());
     let cgroups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();

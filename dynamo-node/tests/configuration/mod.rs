@@ -32,7 +32,7 @@ const BEGIN: &str = "\
 
 Who the node is does not stand here: its cluster, id and name come from its certificate. Who the members are, quorums, and the settings of buckets do not stand here either: they are declared with `dynamo-ctl`, and kept by the cluster.
 
-A key that is not known is refused. Relative paths start at the folder of the file. The file is read when the node starts; certificate, key and authority are read again at SIGHUP.
+A key that is not known is refused. Relative paths start at the folder of the file. The file is read when the node starts; the CA, certificates and keys are reloaded on SIGHUP. Under a cgroup memory limit below 1,280 MiB, the defaults of `cache_bytes`, `memtable_bytes` and `memory_bytes_max` shrink in proportion.
 
 No key of the tables `store`, `core`, `log` and `http` has to be given. None of them changes what is promised, only how soon and at what cost; nodes of one cluster may differ in them.
 

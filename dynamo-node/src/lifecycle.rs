@@ -1,0 +1,182 @@
+//! Liveness, readiness and the shutdown signal. The runtime and the daemon write them; health checks, systemd and the gateway read them.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use dynamo_core::state::ClusterState;
+use shared::id::NodeId;
+use shared::wire::look::NodeStatus;
+use tokio::sync::watch;
+
+/// A node whose runtime has not taken a turn for this long is considered hung.
+const STALL_MAX: Duration = Duration::from_secs(15);
+
+/// Why a node should not get traffic.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Unready {
+    #[error("it has not run for {0} s")]
+    Stalled(u64),
+    #[error("it is stopping")]
+    Stopping,
+    #[error("it waits for a cluster")]
+    Waiting,
+    #[error("it has left the cluster")]
+    Left,
+    #[error("it is draining")]
+    Draining,
+    #[error("it cannot reach a quorum for {without} of {total} partitions")]
+    NoQuorum { without: usize, total: usize },
+    #[error("it is starting")]
+    Starting,
+    #[error("it refuses writes: {0}")]
+    RefusesWrites(String),
+    #[error("it has compared {compared} of {owned} partitions since it started")]
+    CatchingUp { compared: u32, owned: u32 },
+}
+
+/// Where a node is between its start and its stop.
+#[derive(Debug)]
+pub(crate) struct Lifecycle {
+    state: Mutex<State>,
+    closing: watch::Sender<bool>,
+}
+
+#[derive(Debug)]
+struct State {
+    heartbeat: Instant,
+    is_stopping: bool,
+    is_draining: bool,
+    /// Peers that the failure detector reports as down. A mere suspicion would make readiness flap.
+    down: BTreeSet<NodeId>,
+    /// What is wrong with membership or quorums.
+    cluster: Option<Unready>,
+    /// What is wrong with the local replica.
+    replica: Option<Unready>,
+}
+
+impl Lifecycle {
+    pub(crate) fn new() -> Self {
+        let state = State {
+            heartbeat: Instant::now(),
+            is_stopping: false,
+            is_draining: false,
+            down: BTreeSet::new(),
+            cluster: Some(Unready::Waiting),
+            replica: Some(Unready::Starting),
+        };
+        Self { state: Mutex::new(state), closing: watch::Sender::new(false) }
+    }
+
+    /// Why the liveness check fails.
+    pub(crate) fn stalled(&self) -> Option<Unready> {
+        let silence = self.state().heartbeat.elapsed();
+        (silence > STALL_MAX).then_some(Unready::Stalled(silence.as_secs()))
+    }
+
+    /// Why the readiness check fails.
+    pub(crate) fn unready(&self) -> Option<Unready> {
+        self.out_of_service().or_else(|| self.state().replica.clone())
+    }
+
+    /// Like [`Self::unready`], but ignores the local replica: while that is behind or full, requests are served from the others.
+    pub(crate) fn out_of_service(&self) -> Option<Unready> {
+        self.stalled().or_else(|| {
+            let state = self.state();
+            let stopping = state.is_stopping.then_some(Unready::Stopping);
+            stopping.or_else(|| state.cluster.clone()).or(state.is_draining.then_some(Unready::Draining))
+        })
+    }
+
+    pub(crate) fn is_member(&self) -> bool {
+        !matches!(self.state().cluster, Some(Unready::Waiting | Unready::Left))
+    }
+
+    /// Resolves when gateway connections should finish their requests and close.
+    pub(crate) fn closing(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut closing = self.closing.subscribe();
+        // An error means that the node is gone, which closes connections too.
+        async move { drop(closing.wait_for(|is_closing| *is_closing).await) }
+    }
+
+    /// Fails readiness from now on. Requests are still served.
+    pub(crate) fn begin_stop(&self) {
+        self.state().is_stopping = true;
+    }
+
+    pub(crate) fn close_connections(&self) {
+        self.closing.send_replace(true);
+    }
+
+    pub(crate) fn heartbeat(&self) {
+        self.state().heartbeat = Instant::now();
+    }
+
+    pub(crate) fn set_draining(&self, is_draining: bool) {
+        self.state().is_draining = is_draining;
+    }
+
+    /// Returns whether this is a change, in which case [`Self::set_cluster`] has to follow.
+    pub(crate) fn set_peer_down(&self, peer: NodeId, is_down: bool) -> bool {
+        let down = &mut self.state().down;
+        if is_down { down.insert(peer) } else { down.remove(&peer) }
+    }
+
+    pub(crate) fn set_cluster(&self, cluster: Option<&ClusterState>, has_left: bool) {
+        let mut state = self.state();
+        state.down.retain(|peer| cluster.is_some_and(|cluster| cluster.members.contains_key(peer)));
+        state.cluster = match cluster {
+            _ if has_left => Some(Unready::Left),
+            None => Some(Unready::Waiting),
+            Some(_) if state.down.is_empty() => None,
+            Some(cluster) => {
+                let (r, w) = (usize::from(cluster.quorum.r()), usize::from(cluster.quorum.w()));
+                // Any member can take a sloppy write, so W limits the owners only if too few members are left.
+                let has_fallbacks = !cluster.strict && cluster.members.len() - state.down.len() >= w;
+                let lists = cluster.partitions.iter().map(|partition| cluster.placed(partition).readers());
+                missing_quorum(lists, &state.down, if has_fallbacks { r } else { r.max(w) })
+            }
+        };
+    }
+
+    pub(crate) fn set_replica(&self, status: &NodeStatus) {
+        let (compared, owned) = (status.partitions_compared, status.partitions_owned);
+        let catching_up = (compared < owned).then_some(Unready::CatchingUp { compared, owned });
+        self.state().replica =
+            status.store.refuses_writes.clone().map(Unready::RefusesWrites).or(catching_up);
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Fails only if most partitions lack a quorum. A few unavailable partitions are unavailable through every node, and taking all nodes out
+/// of the load balancer would turn a partial outage into a total one.
+fn missing_quorum<'a>(
+    lists: impl Iterator<Item = &'a [NodeId]>,
+    down: &BTreeSet<NodeId>,
+    needed: usize,
+) -> Option<Unready> {
+    let (mut without, mut total) = (0, 0);
+    for owners in lists {
+        total += 1;
+        without += usize::from(owners.iter().filter(|owner| !down.contains(owner)).count() < needed);
+    }
+    (without * 2 > total).then_some(Unready::NoQuorum { without, total })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_minority_side_of_a_network_partition_is_unready() {
+        let lists = [0, 1, 2, 3, 4].map(|first| [0, 1, 2].map(|step| NodeId((first + step) % 5)));
+        let without = |down: &[u64]| {
+            missing_quorum(lists.iter().map(|list| &list[..]), &down.iter().copied().map(NodeId).collect(), 2)
+        };
+        assert_eq!(without(&[0, 1]), None);
+        assert_eq!(without(&[2, 3, 4]), Some(Unready::NoQuorum { without: 3, total: 5 }));
+    }
+}
