@@ -1,6 +1,7 @@
 //! `health`: which partitions have a quorum, and which would have one if nodes were lost.
 
 mod report;
+pub(super) mod stop;
 
 use std::collections::BTreeSet;
 

@@ -4,16 +4,23 @@ use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::{NodeView, Status};
 use shared::wire::look::NodeStatus;
 
+use crate::command::health::stop::{QuorumLoss, if_stopped};
 use crate::members::{not_done_by, strange};
 use crate::poll::Poller;
 use crate::prelude::*;
+use crate::survey::Survey;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Move a node's work to others, so that it can be stopped without disruption.
 ///
 /// The node keeps its data, answers, and counts towards every quorum. But clients and nodes ask others first. It forwards
-/// requests, serves as a fallback only if no other node can, and delivers its hints.
+/// requests, serves as a fallback only if no other node can, and delivers its hints. Its readiness check fails, so load
+/// balancers stop sending it connections.
+///
+/// Exits 9 if stopping the node would leave a partition without a read or write quorum in any bucket. Other draining nodes
+/// count as stopped. A node that is still catching up after a restart is awaited for up to --timeout.
 ///
 /// This waits until the node is idle, and exits 8 if it is still busy after --timeout. A restart of the node ends the drain,
 /// and so does --undo.
@@ -25,7 +32,10 @@ pub(super) struct NodeDrain {
     /// End the drain.
     #[arg(long)]
     undo: bool,
-    /// Only say what it would leave to others.
+    /// Drain even if stopping the node would lose a quorum.
+    #[arg(long, conflicts_with = "undo")]
+    force: bool,
+    /// Only check the quorums, and say what it would leave to others.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -46,20 +56,33 @@ impl Verb for NodeDrain {
                 Problem::new(Exit::Refused, "not-a-member", format!("{} is no member", node.name)).into()
             );
         }
-        warn_of_others(app, &members, &node, self.undo);
         let status = members.observer().status(node.address).await;
         let mut status = status.map_err(|error| not_done_by(&node.name, error))?;
+        let mut loss = self.check(app, &node, "nothing was changed").await?;
+        if loss.is_none() {
+            warn_of_others(app, &members, &node, self.undo);
+        }
         if !self.dry_run {
             let change = Admin::Drain { drain: !self.undo };
             let answer = members.change_each(app, std::slice::from_ref(&node), &change).await?.pop();
             let Done::Begun = answer.unwrap_or_else(|| Err(strange()))? else { return Err(strange().into()) };
             status = if self.undo { status } else { self.wait(app, &members, &node, status).await };
+            // Another node may have failed, or been drained by someone else, since the first check.
+            loss = self.check(app, &node, "it stays drained until --undo").await?;
+        }
+        if let Some(loss) = &loss {
+            app.output.note(&format!("if {} stops, {}", node.name, loss.effect));
         }
         let drained = Drained::new(self, &status);
         let is_finished = self.undo || self.dry_run || drained.is_over;
         let left =
             format!("{} under way, {} on their way", drained.coordinating, count(drained.hints, "hint"));
-        app.output.fact("drain", drained, self.lines(&node.name, &status), node.name.as_str())?;
+        app.output.fact(
+            "drain",
+            drained,
+            self.lines(&node.name, &status, loss.is_none()),
+            node.name.as_str(),
+        )?;
         if is_finished {
             return Ok(Exit::Ok);
         }
@@ -71,6 +94,36 @@ impl Verb for NodeDrain {
 }
 
 impl NodeDrain {
+    /// Fails if stopping the node would lose a quorum. With --force, returns the loss instead.
+    async fn check(&self, app: &mut App, node: &NodeView, outcome: &str) -> Result<Option<QuorumLoss>, Stop> {
+        if self.undo {
+            return Ok(None);
+        }
+        let poller = Poller::new(CHECK_INTERVAL, Some(app.timeout()));
+        let QuorumLoss { effect, causes, .. } = loop {
+            let members = Members::find(app).await?;
+            let survey = Survey::take(app, &members).await?;
+            match if_stopped(&survey, node) {
+                Some(loss) if !self.force => {
+                    if !loss.is_transient || !poller.again().await {
+                        break loss;
+                    }
+                }
+                accepted => return Ok(accepted),
+            }
+        };
+        let (cause, advice) = if causes.is_empty() {
+            (effect, "--force accepts the outage")
+        } else {
+            (
+                format!("{effect}: {}", causes.join(", ")),
+                "return those nodes to service first (see `dynamo-ctl doctor`); --force accepts the outage",
+            )
+        };
+        let error = format!("{} cannot be stopped without losing a quorum; {outcome}", node.name);
+        Err(Problem::new(Exit::Refused, "refused", error).because(cause).try_this(advice).into())
+    }
+
     async fn wait(&self, app: &mut App, members: &Members, node: &NodeView, first: NodeStatus) -> NodeStatus {
         let come_back =
             format!("{} goes on draining; `node drain {} --undo` takes it back", node.name, node.name);
@@ -89,7 +142,7 @@ impl NodeDrain {
         last
     }
 
-    fn lines(&self, name: &Name, status: &NodeStatus) -> Vec<String> {
+    fn lines(&self, name: &Name, status: &NodeStatus, is_safe: bool) -> Vec<String> {
         let kept = status.store.hints;
         let stay = if kept == 0 {
             String::new()
@@ -103,7 +156,8 @@ impl NodeDrain {
             }
             (false, true, _) => format!("{name} does its share again"),
             (false, false, Some(drain)) if drain.is_drained() => {
-                format!("{name} is drained: it can be stopped{stay}")
+                let verdict = if is_safe { "it can be stopped" } else { "stopping it will cause an outage" };
+                format!("{name} is drained: {verdict}{stay}")
             }
             (false, false, _) => format!("{name} is draining"),
         }]

@@ -167,7 +167,7 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
     if let Some(drain) = &told.drain {
         let what = format!(
             "{name} {}, for {} now",
-            if drain.is_drained() { "is drained and can be stopped" } else { "is draining" },
+            if drain.is_drained() { "is drained" } else { "is draining" },
             time(drain.since_ms)
         );
         let left = format!(
@@ -179,7 +179,7 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
             Finding::new(Severity::Note, Code::Drained, what, format!("node drain {name} --undo"))
                 .of(name)
                 .shown_by(left)
-                .advise("if it was to be stopped: stop it; it does its share again once it is started"),
+                .advise("before you stop it, check the quorums with `node drain --dry-run`"),
         );
     }
     let uncompared = told.partitions_owned.saturating_sub(told.partitions_compared);

@@ -1,0 +1,119 @@
+//! Whether a node can be stopped without losing a quorum.
+
+use dynamo_client::health::{Demand, PartitionHealth, Presence, Service, partitions};
+use shared::wire::cluster::NodeView;
+
+use super::facts;
+use crate::prelude::*;
+use crate::survey::Survey;
+
+/// Why a node cannot be stopped now.
+pub(in crate::command) struct QuorumLoss {
+    /// Which requests would fail.
+    pub(in crate::command) effect: String,
+    /// The other members that cannot be relied on, such as "node-3 is down".
+    pub(in crate::command) causes: Vec<String>,
+    /// Whether it ends when restarted members have caught up.
+    pub(in crate::command) is_transient: bool,
+}
+
+/// Checks the quorums of the cluster and of every bucket. Draining members count as stopped, because they may stop at any moment.
+pub(in crate::command) fn if_stopped(survey: &Survey, node: &NodeView) -> Option<QuorumLoss> {
+    let ring = &survey.facts.ring;
+    if ring.is_empty() {
+        let effect = "its quorums are unknown, because no member returned the ring".to_owned();
+        return Some(QuorumLoss { effect, causes: Vec::new(), is_transient: true });
+    }
+    let draining =
+        survey.facts.nodes.iter().filter(|other| other.told.as_ref().is_ok_and(|told| told.drain.is_some()));
+    let draining: Vec<NodeId> =
+        draining.map(|other| other.node).filter(|other| *other != node.node).collect();
+    let nodes = facts(survey, &draining);
+    let members: Vec<NodeId> = nodes.iter().map(|member| member.view.node).collect();
+    let member = |id| nodes.iter().find(|member| member.view.node == id);
+
+    let effect = |assume_caught_up: bool| {
+        // A restarted member's "not found" does not count yet, and its status does not say in which partitions.
+        let lacks = |id, partition| {
+            member(id).is_some_and(|member| {
+                member.lacking.contains(&partition) || (member.uncompared > 0 && !assume_caught_up)
+            })
+        };
+        demands(&survey.map).into_iter().find_map(|(bucket, demand)| {
+            let [before, after] = [None, Some(node.node)].map(|stopped| {
+                let presence = |id| {
+                    member(id)
+                        .filter(|_| Some(id) != stopped)
+                        .map_or(Presence::Down, |member| member.presence)
+                };
+                partitions(ring, &members, presence, lacks, demand)
+            });
+            let (requests, failing) = failures(node.node, &before, &after)?;
+            let scope = bucket.map(|name| format!(" of the bucket {name}")).unwrap_or_default();
+            Some(format!(
+                "{requests} would fail in {failing} of {} partitions{scope} (N={} R={} W={})",
+                ring.len(),
+                survey.map.quorum.n(),
+                demand.r,
+                demand.w
+            ))
+        })
+    };
+    let causes = nodes.iter().filter(|other| other.view.node != node.node).filter_map(|other| {
+        let state = match other.presence {
+            _ if other.is_lost => "is draining",
+            Presence::Down => "is down",
+            Presence::Full => "refuses writes",
+            Presence::Up if other.uncompared > 0 || !other.lacking.is_empty() => "is catching up",
+            Presence::Up => return None,
+        };
+        Some(format!("{} {state}", other.view.name))
+    });
+    Some(QuorumLoss {
+        effect: effect(false)?,
+        causes: causes.collect(),
+        is_transient: effect(true).is_none(),
+    })
+}
+
+/// The cluster's quorums, then each different one of a bucket.
+fn demands(map: &ClusterMap) -> Vec<(Option<&Name>, Demand)> {
+    let cluster = Demand { r: map.quorum.r(), w: map.quorum.w(), strict: map.strict };
+    let mut demands = vec![(None, cluster)];
+    for bucket in map.buckets.values() {
+        let demand = Demand {
+            r: bucket.r.unwrap_or(cluster.r),
+            w: bucket.w.unwrap_or(cluster.w),
+            strict: bucket.strict.unwrap_or(cluster.strict),
+        };
+        if demands.iter().all(|(_, known)| *known != demand) {
+            demands.push((Some(&bucket.name), demand));
+        }
+    }
+    demands
+}
+
+/// What fails without `node`, and in how many partitions. An outage that it has no part in is left out.
+fn failures(
+    node: NodeId,
+    before: &[PartitionHealth],
+    after: &[PartitionHealth],
+) -> Option<(&'static str, usize)> {
+    let (mut reads, mut writes, mut failing) = (false, false, 0);
+    for (before, after) in before.iter().zip(after) {
+        let is_owner = after.owners.contains(&node);
+        let loses_reads = after.reads == Service::Refused && is_owner;
+        let loses_writes =
+            after.writes == Service::Refused && (is_owner || before.writes != Service::Refused);
+        reads |= loses_reads;
+        writes |= loses_writes;
+        failing += usize::from(loses_reads || loses_writes);
+    }
+    let requests = match (reads, writes) {
+        (true, true) => "reads and writes",
+        (true, false) => "reads",
+        (false, true) => "writes",
+        (false, false) => return None,
+    };
+    Some((requests, failing))
+}
