@@ -2,6 +2,7 @@
 
 import json
 import os
+import socket
 import subprocess
 import time
 import tomllib
@@ -31,6 +32,16 @@ def http(method, path, body=None, headers={}, node=1):
     except urllib.error.HTTPError as error:
         answer = error
     return answer.status, answer.headers, answer.read()
+
+
+def exchange(address, sent):
+    """Sends bytes to a port or a Unix socket, closes the sending side, and returns the whole answer."""
+    with socket.socket(socket.AF_UNIX if isinstance(address, str) else socket.AF_INET) as link:
+        link.settimeout(50)
+        link.connect(address if isinstance(address, str) else ("127.0.0.1", address))
+        link.sendall(sent)
+        link.shutdown(socket.SHUT_WR)
+        return link.makefile("rb").read()
 
 
 def lines(answer):

@@ -28,6 +28,7 @@ same(status(f"--oauth2-bearer {reader}", "redis-0/keys/k"), "403")
 same([status(f"--cert {certificates}/{role}.pem --key {certificates}/{role}.key") for role in ["client", "operator"]], ["200", "401"])
 assert "NOAUTH" in shell(f"redis-cli --tls --cacert {certificates}/ca.pem -p {port('redis', 4)} get guarded")
 assert "may only read" in error_of(lambda: connect(reader).delete("guarded"))
+assert "may only read" in error_of(connect(reader).pipeline().delete("guarded").execute)
 
 # Jedis and go-redis open a connection in one of these ways. Jedis gives up at any error.
 for opening in [f"AUTH {writer}", f"AUTH default {writer}\nHELLO 3", f"HELLO 3 AUTH default {writer} SETNAME till", f"hello 2 auth default {writer}"]:

@@ -17,6 +17,9 @@ SET k v; SET k v PXAT 1; GET k; SET k v EX 0; SET k v EX x; SET k v EX 1 PX 1; S
 MSET a 1 b 2 a 3; MSET a; MGET a no b; DEL a a no; UNLINK b; SET k abcdef; GETRANGE k 1 -2; GETRANGE k -3 99; GETRANGE k 4 1
 GETRANGE k -1 -5; GETRANGE no 0 -1; MSET hello 1 hallo 1 'h*llo' 1 hllo 1; KEYS h?llo; KEYS h*l*o; KEYS h[^e]llo; KEYS h[a-b]llo
 KEYS 'h\\*llo'; KEYS *x; DBSIZE; SCAN x; SCAN 0 COUNT 0; SCAN 0 MATCH k COUNT 99; SELECT 16; SELECT 1; GET k; SELECT 0
+EXPIRE k +5; EXPIRE k 007; GETRANGE k -0 1; SELECT 00; SET k v EX ' 5'; ROLE; EXEC; DISCARD; UNWATCH; MULTI; EXEC
+MULTI; SET t 1; GET t; PING; MULTI; MGET t no; SELECT 1; GET t; SELECT 0; EXEC; MULTI; DEL t; DISCARD; GET t
+MULTI; DEL t; NOSUCH; DEL t; EXEC; GET t; MULTI; DEL t; GET; EXEC; EXEC; MULTI; DEL t; EXEC now; GET t
 CLIENT GETNAME; CLIENT SETNAME till; CLIENT GETNAME; CLIENT SETNAME 'a b'; HELLO 4; NOSUCH; FLUSHALL; DBSIZE
 """
 
@@ -47,8 +50,30 @@ for protocol in [2, 3]:
     for found, wanted in zip(replies(ours, commands), replies(real, commands)):
         same(found, wanted)
 
+# Inline commands, as a text file through `redis-cli --pipe` sends them.
+INLINE = r"""
+"a\nb\t\a\b\q\"\\"
+"caf\xc3\xA9 \xZZ \x+1"
+C:\dir\f
+#ff0000
+'it\'s \n'
+half" quoted"
+""
+{"a":"b"}
+'a'b
+"open
+"""
+for word in [*INLINE.strip().splitlines(), "x" * 5000]:
+    sent = f"\r\n ECHO\t{word}\r\nQUIT\n".encode()
+    same(exchange(port("redis", 1), sent), exchange(socket, sent))
+
 nodes = [redis.Redis(port=port("redis", node), client_name="test", socket_timeout=50) for node in [1, 2, 3, 4]]
 assert nodes[0].info()["role"] == "master" and nodes[0].command()["get"]["arity"] == 2
+# What `redis-cli --stat` prints, and what redis-py 5 requires of CLIENT INFO.
+info = nodes[0].info()
+assert all(info[name] > 0 for name in ["used_memory", "connected_clients", "total_commands_processed", "total_connections_received"]), info
+same(info["blocked_clients"], 0)
+assert {"id", "age", "idle", "db", "sub", "psub", "multi", "qbuf", "qbuf-free", "obl", "argv-mem", "oll", "omem", "tot-mem"} <= set(nodes[0].client_info())
 for number in range(100):
     nodes[number % 4].set("turn", number)
     same(int(nodes[number % 3].get("turn")), number)
@@ -62,7 +87,7 @@ same((len(found), len(set(found))), (300, 300))
 
 assert "network split" in error_of(lambda: nodes[0].set("lock", 1, nx=True))
 assert "no counters" in error_of(lambda: nodes[0].incr("count"))
-assert "transaction=False" in error_of(nodes[0].pipeline().set("half", 1).execute)
+assert "no counters" in error_of(nodes[0].pipeline().set("half", 1).incr("count").execute)
 same(nodes[0].exists("lock", "count", "half"), 0)
 shell(f"redis-benchmark -p {port('redis', 1)} -t ping,set,get,mset -n 64 -c 2 -P 8 -r 100 -q")
 shell("dynamo-ctl bucket set redis-0 --w 2 --sloppy")

@@ -29,20 +29,44 @@ _, parts, body = http("GET", key, headers={"Accept": "multipart/mixed"})
 message = email.message_from_bytes(f"Content-Type: {parts['Content-Type']}\r\n\r\n".encode() + body)
 same({part.get_payload(decode=True) for part in message.get_payload()}, {binary, b"text"})
 seen = {"Dynamo-Context": headers["Dynamo-Context"]}
-http("PUT", f"{key}?ttl=1h", binary, seen)
+written = http("PUT", f"{key}?ttl=1h", binary, seen)[1]
 status, headers, body = http("GET", key, node=4)
 same((status, body, "Dynamo-Expires-Ms" in headers), (200, binary, True))
+
+tag = headers["ETag"]
+same(written["ETag"], tag)
+for name, value, status in [
+    ("If-None-Match", "*", 304),
+    ("If-None-Match", f'"other", W/{tag}', 304),
+    ("If-None-Match", '"other"', 200),
+    ("If-Match", "*", 200),
+    ("If-Match", f'"other", {tag}', 200),
+    ("If-Match", f"W/{tag}", 412),
+    ("If-Match", '"other"', 412),
+]:
+    same((name, value, http("GET", key, headers={name: value})[0]), (name, value, status))
+    same(http("GET", f"{bucket}/keys/absent", headers={name: value})[0], 404)
+same(http("GET", key, headers={"Accept": "multipart/mixed;q=0, */*"})[2], binary)
+
+# A client that closes its sending side is answered, and its long poll ends. A request behind a long poll is not lost.
+for queries, statuses in [([""], [b"200"])] * 10 + [(["?wait=10m"], [b"304"]), (["?wait=300ms", ""], [b"304", b"200"])]:
+    sent = "".join(f"GET {key}{query} HTTP/1.1\r\nHost: localhost\r\n\r\n" for query in queries)
+    same([answer[:3] for answer in exchange(port("http", 1), sent.encode()).split(b"HTTP/1.1 ")[1:]], statuses)
 
 # A read that waits ends with the change, or with 304.
 known = {"If-None-Match": headers["ETag"]}
 same(http("GET", f"{key}?wait=300ms", headers=known)[0], 304)
-waiting = ThreadPoolExecutor().submit(http, "GET", f"{key}?wait=50s", headers=known, node=2)
+waiting = [ThreadPoolExecutor().submit(http, "GET", f"{key}?wait=10m", headers=known, node=2) for _ in range(5)]
+same(http("GET", f"{key}?wait=300ms", node=2)[0], 304)
 http("DELETE", key)
-same(waiting.result()[0], 404)
+same([watcher.result(50)[0] for watcher in waiting], [404] * 5)
 
 for status, code, *request in [
     (400, "malformed", "PUT", f"{key}?tll=1h", b"x"),
     (400, "malformed", "PUT", key, b"x", {"If-None-Match": "*"}),
+    (400, "malformed", "PUT", key, b"6789", {"Content-Range": "bytes 6-9/10"}),
+    (415, "malformed", "PUT", key, b"x", {"Content-Encoding": "gzip"}),
+    (415, "malformed", "POST", f"{bucket}/write", b"x", {"Content-Encoding": "gzip"}),
     (400, "bad-quorum", "GET", f"{key}?r=4"),
     (400, "context-foreign", "PUT", f"{bucket}/keys/other", b"x", seen),
     (401, "not-authorised", "GET", key, None, {"Host": "shop.example"}),

@@ -8,7 +8,7 @@ use dynamo_testkit::{Cluster, Lab};
 const CLIENTS: &str = "type curl jq redis-cli redis-server && python3 -c 'import redis, openapi_spec_validator' \
     && node -e 'require(\"redis\"), require(\"ioredis\")'";
 
-fn script(lab: &Lab, cluster: &Cluster, name: &str) {
+pub(crate) fn script(lab: &Lab, cluster: &Cluster, name: &str) {
     let line = format!("python3 -B '{}/tests/applications/{name}.py'", env!("CARGO_MANIFEST_DIR"));
     let ran = lab.shell_in(lab.path(), &line, &[("CLUSTER", cluster.directory().to_str().unwrap())]);
     assert_eq!(ran.code, 0, "{name}: {}", ran.stderr);

@@ -1,6 +1,7 @@
 //! Hands requests to this node's own core, as a client would over QUIC: with an id that stays the same at every retry.
 
-use std::collections::VecDeque;
+mod metadata;
+
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -8,48 +9,49 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use dynamo_core::effect::Reply;
-use dynamo_core::state::Declared;
-use shared::error::{Failure, Outcome};
-use shared::id::{BucketId, Name, RequestId};
+use dynamo_core::gateway::{Next, Retries};
+use shared::error::Failure;
+use shared::id::{BucketId, RequestId};
 use shared::key::Key;
 use shared::map::ConflictPolicy;
 use shared::sent_once::SentOnce;
 use shared::token::Token;
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
 use shared::wire::client::{Get, Got, Put, Sibling, Written};
-use shared::wire::plan::Author;
-use shared::wire::rpc::{Answer, Request, Verb};
+use shared::wire::rpc::{Answer, Request, Response, Stamping, Verb};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
+use self::metadata::Metadata;
 use super::config::GatewayConfig;
+use super::http::Watches;
+use super::memory::Memory;
 use super::queue::Queue;
+use super::stats::Stats;
 use crate::audit::{Caller, Refusal};
 use crate::inbox::{ClientAsk, Closed, Intake, ReplyTo};
+use crate::lifecycle::Lifecycle;
 use crate::server::Reception;
 
 /// How long a request may take, with its retries.
-const TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A request that has less time left does not wait for its turn any longer.
 const ATTEMPT_MIN: Duration = Duration::from_secs(1);
-
-/// The pauses before the retries: together, about as long as members take to notice that one is gone.
-const PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
 
 /// What all connections share.
 #[derive(Debug)]
 pub(super) struct Backend {
     pub(super) config: GatewayConfig,
-    /// The last keys of recent pages of `SCAN`, by their cursors.
-    pub(super) cursors: Mutex<VecDeque<(u64, BucketId, Key)>>,
+    pub(super) memory: Memory,
+    pub(super) stats: Stats,
+    pub(super) watches: Watches,
     reception: Arc<Reception>,
     seed: u64,
     requests: AtomicU64,
     sent_once: Mutex<SentOnce>,
     reads: Queue,
     writes: Queue,
-    creating: tokio::sync::Mutex<()>,
+    metadata: Metadata,
 }
 
 /// A bucket as requests need it.
@@ -99,7 +101,7 @@ impl<'a> Found<'a> {
     }
 }
 
-/// Milliseconds since 1970.
+/// This machine's wall clock, in milliseconds since 1970.
 pub(super) fn now_ms() -> u64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
@@ -114,71 +116,22 @@ pub(super) fn strange() -> Failure {
 impl Backend {
     pub(super) fn new(config: GatewayConfig, reception: Arc<Reception>, seed: u64) -> Self {
         Self {
+            memory: Memory::new(config.memory_bytes_max),
+            stats: Stats::new(),
+            watches: Watches::default(),
             config,
-            cursors: Mutex::default(),
             reception,
             seed,
             requests: AtomicU64::new(0),
             sent_once: Mutex::default(),
             reads: Queue::new(),
             writes: Queue::new(),
-            creating: tokio::sync::Mutex::default(),
+            metadata: Metadata::new(),
         }
     }
 
-    pub(super) fn node(&self) -> shared::id::NodeId {
-        self.reception.node
-    }
-
-    /// The declared state that is in force here.
-    pub(super) fn declared(&self) -> Result<Arc<Declared>, Failure> {
-        self.reception
-            .declared
-            .borrow()
-            .clone()
-            .ok_or_else(|| Failure::Waiting { node: self.reception.name.to_string() })
-    }
-
-    pub(super) fn bucket(&self, name: &Name) -> Result<Bucket, Failure> {
-        let state = &self.declared()?.state;
-        let found = state.buckets.iter().find(|(_, bucket)| bucket.name == *name);
-        let (&id, bucket) = found.ok_or_else(|| Failure::NoSuchBucket { name: name.to_string() })?;
-        Ok(Bucket {
-            id,
-            policy: bucket.conflict_policy,
-            value_bytes_max: bucket.value_bytes_max.unwrap_or(state.value_bytes_max),
-        })
-    }
-
-    /// Creates a last-writer-wins bucket, unless somebody else was faster. It stands in the audit like any other change.
-    pub(super) async fn create(&self, name: &Name, from: SocketAddr) -> Result<Bucket, Failure> {
-        let _alone = self.creating.lock().await;
-        let mut failure = strange();
-        for pause_ms in PAUSES_MS {
-            if self.bucket(name).is_ok() {
-                break;
-            }
-            let patch = Box::new(BucketPatch {
-                conflict_policy: Some(ConflictPolicy::Lww),
-                ..BucketPatch::default()
-            });
-            let admin = Admin::SetBucket { name: name.clone(), expects: BucketExpects::Absent, patch };
-            let author =
-                Author { name: format!("the gateway of {}", self.reception.name), serial: String::new() };
-            let caller = Caller { known: Some((author.name.clone(), String::new())), from };
-            let ask = self.reception.write_down(&caller, author, admin).await?;
-            match self.ask(|to| self.reception.doors.ask(ask, to)).await? {
-                Reply::Admin(Err(lost @ Failure::NoMajority { .. })) => {
-                    return Err(Failure::Refused {
-                        reason: format!("the bucket {name} cannot be created now: {lost}"),
-                    });
-                }
-                Reply::Admin(Err(refused)) => failure = refused,
-                _ => {}
-            }
-            sleep(Duration::from_millis(pause_ms)).await;
-        }
-        self.bucket(name).map_err(|_| failure)
+    pub(super) fn lifecycle(&self) -> &Lifecycle {
+        &self.reception.lifecycle
     }
 
     pub(super) fn note_refusal(&self, from: SocketAddr, code: &str, reason: &str) {
@@ -197,97 +150,107 @@ impl Backend {
         self.requests.fetch_add(1, Relaxed)
     }
 
-    pub(super) fn next_id(&self) -> RequestId {
-        RequestId(RequestId::short(u128::from(self.seed) << 64).0 + u128::from(self.next_number()))
+    /// The cluster time, in milliseconds since 1970. Expiry and last-writer-wins go by it.
+    pub(super) fn now_ms(&self) -> u64 {
+        now_ms().saturating_add_signed(self.reception.clock_correction_ms.load(Relaxed))
+    }
+
+    fn new_request(&self, verb: Verb) -> Request {
+        let id = RequestId(RequestId::short(u128::from(self.seed) << 64).0 + u128::from(self.next_number()));
+        Request::new(id, self.now_ms(), u32::MAX, verb)
     }
 
     pub(super) async fn get(&self, get: Get) -> Result<Got, Failure> {
-        match self.request(self.next_id(), now_ms(), Verb::Get(get)).await? {
-            Answer::Got(got) => Ok(got),
-            _ => Err(strange()),
-        }
+        self.read(get, false).await
     }
 
     /// A get that only watches for a change, and does not count as foreground load.
     pub(super) async fn poll(&self, get: Get) -> Result<Got, Failure> {
-        self.get(get).await
+        self.read(get, true).await
     }
 
-    /// Writes as of `sent_ms`, which last-writer-wins and the time to live go by.
-    pub(super) async fn put(
+    async fn read(&self, get: Get, is_poll: bool) -> Result<Got, Failure> {
+        let _reserved = self.memory.reserve_read().await.ok_or_else(|| self.busy())?;
+        let mut request = self.new_request(Verb::Get(get));
+        request.options.is_poll = is_poll;
+        let Answer::Got(got) = self.run(request).await? else { return Err(strange()) };
+        self.memory.record_read(&got);
+        Ok(got)
+    }
+
+    pub(super) async fn put(&self, bucket: Bucket, put: Put) -> Result<Written, Failure> {
+        let now_ms = self.now_ms();
+        Ok(self.put_at(bucket, put, now_ms, Stamping::At(now_ms)).await?.1)
+    }
+
+    /// Writes with a TTL that counts from `sent_ms`.
+    pub(super) async fn put_at(
         &self,
         bucket: Bucket,
-        id: RequestId,
-        sent_ms: u64,
         put: Put,
-    ) -> Result<Written, Failure> {
-        let Answer::Written(written) = self.request(id, sent_ms, Verb::Put(put)).await? else {
-            return Err(strange());
-        };
-        // Two writes of one millisecond would tie. So the caller's next one, at whichever node, is of a later one.
-        if bucket.policy == ConflictPolicy::Lww && now_ms() == sent_ms {
+        sent_ms: u64,
+        stamping: Stamping,
+    ) -> Result<(RequestId, Written), Failure> {
+        let mut request = self.new_request(Verb::Put(put));
+        (request.sent_ms, request.options.stamping) = (sent_ms, stamping);
+        let id = request.id;
+        let Answer::Written(written) = self.run(request).await? else { return Err(strange()) };
+        // Nodes before protocol 3 order writes by time alone, so the client's next write must not fall into the same millisecond.
+        let is_upgrading = || self.declared().is_ok_and(|declared| declared.state.protocol.number() < 3);
+        if bucket.policy == ConflictPolicy::Lww && self.now_ms() == sent_ms && is_upgrading() {
             sleep(Duration::from_millis(1)).await;
         }
-        Ok(written)
+        Ok((id, written))
     }
 
-    pub(super) async fn request(&self, id: RequestId, sent_ms: u64, verb: Verb) -> Result<Answer, Failure> {
-        let (deadline, mut pauses, mut unknown) = (Instant::now() + TIMEOUT, PAUSES_MS.into_iter(), None);
-        let token = if let Verb::Put(put) = &verb { Some(Token::of(put.bucket, &put.key)) } else { None };
-        let (is_put, mut is_first, mut is_relayed) = (token.is_some(), true, false);
-        let queue = if is_put { &self.writes } else { &self.reads };
+    pub(super) async fn request(&self, verb: Verb) -> Result<Answer, Failure> {
+        self.run(self.new_request(verb)).await
+    }
+
+    async fn run(&self, request: Request) -> Result<Answer, Failure> {
+        let deadline = Instant::now() + TIMEOUT;
+        let left_ms =
+            || u64::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX);
+        let token =
+            if let Verb::Put(put) = &request.verb { Some(Token::of(put.bucket, &put.key)) } else { None };
+        let queue = if token.is_some() { &self.writes } else { &self.reads };
+        let (id, mut retries, mut is_first) = (request.id, Retries::new(request), true);
         loop {
             let Ok(turn) = queue.turn(deadline - ATTEMPT_MIN).await else {
-                return Err(
-                    unknown.unwrap_or_else(|| Failure::Busy { node: self.reception.name.to_string() })
-                );
+                return Err(retries.give_up(self.busy()));
             };
-            let timeout_ms =
-                u32::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u32::MAX);
-            let sent_once = token.map(|token| self.sent_once().take(token)).unwrap_or_default();
-            let mut request = Request::new(id, sent_ms, timeout_ms, verb.clone());
-            request.sent_once = sent_once;
+            let mut request = retries.request(left_ms());
+            request.sent_once = token.map(|token| self.sent_once().take(token)).unwrap_or_default();
             let intake = match turn {
-                _ if is_relayed => Intake::Relayed,
+                _ if retries.is_relayed() => Intake::Relayed,
                 Some(_) => Intake::Unlimited,
                 None => Intake::Limited,
             };
-            let hand_in = |to| self.reception.doors.request(vec![ClientAsk { request, intake, to }]);
-            let result = match self.ask(hand_in).await {
-                Ok(Reply::Client(response)) => response.result,
-                Ok(_) => Err(strange()),
-                Err(failure) => Err(failure),
-            };
-            let Err(failure) = result else {
-                if let Some(token) = token.filter(|_| is_first) {
-                    self.sent_once().add(token, id);
-                }
-                return result;
-            };
-            is_first = false;
+            let result = self.attempt(request, intake).await.and_then(|response| response.result);
             drop(turn);
-            if matches!(failure, Failure::Busy { .. }) {
-                queue.refused();
+            match (&result, token) {
+                (Err(Failure::Busy { .. }), _) => queue.refused(),
+                (Ok(Answer::Written(_)), Some(token)) if is_first => self.sent_once().add(token, id),
+                _ => {}
             }
-            let is_passing = match failure {
-                // Another node has not heard yet of a bucket that is known here.
-                Failure::UnknownBucket => true,
-                Failure::Stopping { .. } | Failure::Left { .. } | Failure::Full { .. } => false,
-                _ => failure.is_worth_retrying(),
-            };
-            // A later refusal does not undo an attempt that may have been written.
-            unknown = unknown.or_else(|| (failure.outcome() == Outcome::Unknown).then(|| failure.clone()));
-            // The caller knows no other node, so this one asks the others for it.
-            if is_put && !is_relayed && matches!(failure, Failure::Full { .. } | Failure::StoreFailed { .. })
-            {
-                is_relayed = true;
-                continue;
-            }
-            match pauses.next().map(Duration::from_millis) {
-                Some(pause) if is_passing && Instant::now() + pause < deadline => sleep(pause).await,
-                _ => return Err(unknown.unwrap_or(failure)),
+            is_first = false;
+            match retries.next(result, left_ms()) {
+                Next::Done(result) => return result,
+                Next::Again(0) => {}
+                Next::Again(pause_ms) => sleep(Duration::from_millis(pause_ms)).await,
             }
         }
+    }
+
+    async fn attempt(&self, request: Request, intake: Intake) -> Result<Response, Failure> {
+        match self.ask(|to| self.reception.doors.request(vec![ClientAsk { request, intake, to }])).await? {
+            Reply::Client(response) => Ok(response),
+            _ => Err(strange()),
+        }
+    }
+
+    pub(super) fn busy(&self) -> Failure {
+        Failure::Busy { node: self.reception.name.to_string() }
     }
 
     fn sent_once(&self) -> MutexGuard<'_, SentOnce> {

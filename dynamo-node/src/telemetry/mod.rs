@@ -37,3 +37,4 @@ pub(crate) use log::filter;
 pub use log::{NotALevel, VARIABLE, start};
 pub use recorder::Recorder;
 pub use state::Observed;
+pub(crate) use state::resident_bytes;

@@ -1,5 +1,8 @@
 //! The shapes of answers: pages, problem documents (RFC 9457), and keys and values in JSON.
 
+use std::fmt;
+use std::sync::Arc;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -7,17 +10,48 @@ use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full};
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
 use hyper::{Response, StatusCode};
+use serde::de::value::MapAccessDeserializer;
+use serde::{Deserialize, Deserializer, de};
 use serde_json::{Value, json};
 use shared::error::{Failure, Outcome};
 use shared::key::Key;
 use shared::wire::client::{Got, Written};
 
-pub(super) type Page = Response<UnsyncBoxBody<Bytes, std::convert::Infallible>>;
+use crate::gateway::memory::{Charge, Exhausted, Pool};
+
+pub(super) type Page = Response<UnsyncBoxBody<Bytes, Exhausted>>;
 
 pub(super) const CONTEXT: HeaderName = HeaderName::from_static("dynamo-context");
 
 pub(super) fn page(kind: &str, body: impl Into<Bytes>) -> Page {
-    with_header(Response::new(Full::new(body.into()).boxed_unsync()), CONTENT_TYPE, kind)
+    with_header(Response::new(boxed(Full::new(body.into()))), CONTENT_TYPE, kind)
+}
+
+pub(super) fn boxed(body: Full<Bytes>) -> UnsyncBoxBody<Bytes, Exhausted> {
+    body.map_err(|never| match never {}).boxed_unsync()
+}
+
+/// The same bytes, which count against the budget until hyper has written them.
+pub(super) fn charged(pool: &Arc<Pool>, bytes: Bytes) -> Bytes {
+    struct Charged {
+        bytes: Bytes,
+        _charge: Charge,
+    }
+    impl AsRef<[u8]> for Charged {
+        fn as_ref(&self) -> &[u8] {
+            &self.bytes
+        }
+    }
+    let charge = pool.charge();
+    charge.set(bytes.len());
+    Bytes::from_owner(Charged { bytes, _charge: charge })
+}
+
+/// The same for a page that is not streamed.
+pub(super) async fn charged_page(pool: &Arc<Pool>, page: Page) -> Result<Page, Problem> {
+    let (head, body) = page.into_parts();
+    let bytes = body.collect().await?.to_bytes();
+    Ok(Page::from_parts(head, boxed(Full::new(charged(pool, bytes)))))
 }
 
 pub(super) fn json_page(value: &Value) -> Page {
@@ -100,6 +134,17 @@ impl From<Failure> for Problem {
     }
 }
 
+impl From<Exhausted> for Problem {
+    fn from(exhausted: Exhausted) -> Self {
+        match exhausted {
+            Exhausted::Busy => Self::new(StatusCode::SERVICE_UNAVAILABLE, "busy", exhausted.to_string()),
+            Exhausted::TooLarge => {
+                Self::new(StatusCode::PAYLOAD_TOO_LARGE, "value-too-long", exhausted.to_string())
+            }
+        }
+    }
+}
+
 /// The members of two objects.
 pub(super) fn merged(mut one: Value, other: Value) -> Value {
     if let (Value::Object(one), Value::Object(other)) = (&mut one, other) {
@@ -117,14 +162,38 @@ pub(super) fn of_bytes(bytes: &[u8]) -> Value {
     str::from_utf8(bytes).map_or_else(|_| json!({ "base64": STANDARD.encode(bytes) }), Value::from)
 }
 
-/// The other way.
-pub(super) fn to_bytes(name: &str, value: Value) -> Result<Vec<u8>, Problem> {
-    let bytes = match value {
-        Value::String(text) => Some(text.into_bytes()),
-        other => other.get("base64").and_then(Value::as_str).and_then(|text| STANDARD.decode(text).ok()),
-    };
-    bytes
-        .ok_or_else(|| Problem::malformed(format!("`{name}` has to be a string, or {{\"base64\": \"...\"}}")))
+/// The other way. Any other JSON is refused at its first byte, since a tree of it can take many times its size.
+pub(super) struct JsonBytes(pub(super) Vec<u8>);
+
+impl<'de> Deserialize<'de> for JsonBytes {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(BytesVisitor).map(Self)
+    }
+}
+
+struct BytesVisitor;
+
+impl<'de> de::Visitor<'de> for BytesVisitor {
+    type Value = Vec<u8>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(r#"a key or value as a string, or as {"base64": "..."}"#)
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Vec<u8>, E> {
+        Ok(text.into())
+    }
+
+    fn visit_map<A: de::MapAccess<'de>>(self, map: A) -> Result<Vec<u8>, A::Error> {
+        #[derive(Deserialize)]
+        struct Encoded {
+            base64: Option<String>,
+        }
+        let Encoded { base64 } = Encoded::deserialize(MapAccessDeserializer::new(map))?;
+        base64
+            .and_then(|text| STANDARD.decode(text).ok())
+            .ok_or_else(|| de::Error::invalid_value(de::Unexpected::Map, &self))
+    }
 }
 
 /// All siblings with their context. Deletions show only beside a value.
@@ -139,4 +208,28 @@ pub(super) fn of_got(got: &Got) -> Value {
 
 pub(super) fn of_written(written: &Written) -> Value {
     json!({ "context": written.context.as_ref().map(ToString::to_string), "siblings": written.siblings, "replicas": written.replicas })
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    #[test]
+    fn an_array_is_refused_before_its_elements_are_read() {
+        let error = serde_json::from_str::<JsonBytes>("[[0], [0], not even JSON").err().unwrap();
+        assert!(error.is_data(), "{error}");
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn bytes_survive_json(bytes in prop_oneof![vec(any::<u8>(), 0..20), ".*".prop_map(String::into_bytes)]) {
+            prop_assert_eq!(serde_json::from_str::<JsonBytes>(&of_bytes(&bytes).to_string()).unwrap().0, bytes);
+        }
+    }
 }

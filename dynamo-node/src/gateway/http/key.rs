@@ -1,28 +1,25 @@
 //! GET, PUT and DELETE of one key.
 
-use std::time::Duration;
+use std::pin::pin;
 
-use http_body_util::{BodyExt, LengthLimitError, Limited};
-use hyper::body::{Body, Incoming};
-use hyper::header::{ACCEPT, ETAG, HeaderName, IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
+use dynamo_core::version::context::open;
+use hyper::header::{ETAG, HeaderName, IF_NONE_MATCH};
 use hyper::{HeaderMap, StatusCode};
 use shared::context::Context;
 use shared::error::Failure;
 use shared::key::{Key, Value};
+use shared::token::Token;
 use shared::wire::client::{Get, Got, Put, Written};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::sleep;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::Call;
-use super::form::{self, CONTEXT, Page, Problem, json_page, page, with_header, with_status};
+use super::etag::ETag;
+use super::form::{self, CONTEXT, Page, Problem, charged_page, json_page, page, with_header, with_status};
+use super::headers::{prefers_multipart, refuse_conditions};
+use super::upload::Upload;
+use super::{Call, watch};
 use crate::gateway::access::Access;
-use crate::gateway::backend::{Found, now_ms};
-
-/// How long a value, or one line of a stream, may take to arrive.
-pub(super) const BODY_MAX: Duration = Duration::from_secs(30);
-
-/// A read that waits is repeated this often. A write may happen at any owner, so only a quorum can tell.
-const LOOK_AGAIN: Duration = Duration::from_millis(200);
+use crate::gateway::backend::Found;
 
 /// HTTP clients refuse longer headers. Such a context is only in the JSON.
 const HEADER_BYTES_MAX: usize = 12 * 1024;
@@ -40,36 +37,88 @@ impl Call {
             put.context = Some(self.read(put.key.clone()).await?.context);
         }
         let time_to_live_ms = put.time_to_live_ms.or(self.query.ttl_ms).filter(|_| put.value.is_some());
-        self.backend
-            .put(
-                self.bucket,
-                self.backend.next_id(),
-                now_ms(),
-                Put { w: self.query.w, time_to_live_ms, ..put },
-            )
-            .await
+        self.backend.put(self.bucket, Put { w: self.query.w, time_to_live_ms, ..put }).await
     }
 }
 
-pub(super) async fn get(call: &Call, key: Key, headers: &HeaderMap) -> Result<Page, Problem> {
-    let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
-    let until = Instant::now() + call.query.wait.unwrap_or_default();
-    let mut got = call.read(key.clone()).await?;
-    let known = header(IF_NONE_MATCH).map(str::to_owned).or_else(|| call.query.wait.map(|_| version(&got)));
-    let is_known = |got: &Got| known.as_ref().is_some_and(|known| known.contains(&version(got)));
-    while is_known(&got) && Instant::now() < until {
-        sleep_until(until.min(Instant::now() + LOOK_AGAIN)).await;
-        call.may(Access::Read)?;
-        got = call.read(key.clone()).await?;
-    }
-    let page = match Found::of(&got) {
-        _ if is_known(&got) => with_status(Page::default(), StatusCode::NOT_MODIFIED),
-        Found::One(_) | Found::Several
-            if header(ACCEPT).is_some_and(|accept| accept.contains("multipart/mixed")) =>
-        {
-            multipart(&got)
+/// `hung_up` ends a long poll early.
+pub(super) async fn get(
+    call: &Call,
+    key: Key,
+    headers: &HeaderMap,
+    hung_up: impl Future<Output = ()>,
+) -> Result<Page, Problem> {
+    let (got, is_known) = if let Some(wait) = call.query.wait {
+        let (timeout, closing) = (sleep(wait), call.backend.lifecycle().closing());
+        let end = async {
+            tokio::select! { () = timeout => {}, () = closing => {}, () = hung_up => {} }
+        };
+        Box::pin(await_change(call, key, headers, end)).await?
+    } else {
+        let got = call.read(key).await?;
+        let is_known = ETag::of(&got).is_known(headers);
+        (got, is_known)
+    };
+    let tag = ETag::of(&got);
+    // An error takes precedence over a failed precondition.
+    let page = match (!is_known).then(|| represent(call, &got, headers)) {
+        Some(error) if !error.status().is_success() => error,
+        _ if !tag.is_expected(headers) => {
+            let detail = "the key's version is not the one in If-Match; read it without that header";
+            Problem::new(StatusCode::PRECONDITION_FAILED, "precondition-failed", detail).into_page()
         }
-        _ if call.query.all => json_page(&form::of_got(&got)),
+        Some(page) => page,
+        None => with_status(Page::default(), StatusCode::NOT_MODIFIED),
+    };
+    charged_page(&call.backend.memory.buffers, with_context(with_etag(page, tag), Some(&got.context))).await
+}
+
+/// Waits for a version that the client does not know, or for `end`. Returns the last read, and whether the client knows it.
+async fn await_change(
+    call: &Call,
+    key: Key,
+    headers: &HeaderMap,
+    end: impl Future<Output = ()>,
+) -> Result<(Got, bool), Failure> {
+    let get = Get { r: call.query.r, ..call.bucket.get(key) };
+    let (mut end, mut has_ended, mut first) = (pin!(end), false, None);
+    loop {
+        // A shared poll may be older than this request, so the answer always comes from a read of its own.
+        let got = call.backend.poll(get.clone()).await?;
+        let tag = ETag::of(&got);
+        let is_known = if headers.contains_key(IF_NONE_MATCH) {
+            tag.is_known(headers)
+        } else {
+            *first.get_or_insert(tag) == tag
+        };
+        if has_ended || !is_known || !tag.is_expected(headers) {
+            return Ok((got, is_known));
+        }
+        drop(got);
+        let mut polls = watch::subscribe(&call.backend, &get);
+        loop {
+            has_ended = tokio::select! {
+                polled = polls.changed() => polled.is_err(),
+                () = &mut end => true,
+            };
+            call.may(Access::Read)?;
+            if has_ended || *polls.borrow() != Some(tag) {
+                break;
+            }
+        }
+    }
+}
+
+fn represent(call: &Call, got: &Got, headers: &HeaderMap) -> Page {
+    let found = Found::of(got);
+    let alternative = match found {
+        _ if call.query.all => "application/json",
+        Found::One(_) => "application/octet-stream",
+        _ => "application/problem+json",
+    };
+    match found {
+        Found::One(_) | Found::Several if prefers_multipart(headers, alternative) => multipart(got),
+        _ if call.query.all => json_page(&form::of_got(got)),
         Found::Nothing => {
             Problem::new(StatusCode::NOT_FOUND, "not-found", "the key has no value").into_page()
         }
@@ -86,20 +135,9 @@ pub(super) async fn get(call: &Call, key: Key, headers: &HeaderMap) -> Result<Pa
                 "the key has {} siblings; merge them, and PUT the result with this context",
                 got.siblings.len()
             );
-            Problem::new(StatusCode::CONFLICT, "siblings", detail).with_members(form::of_got(&got))
+            Problem::new(StatusCode::CONFLICT, "siblings", detail).with_members(form::of_got(got))
         }
-    };
-    Ok(with_context(with_header(page, ETAG, &format!("\"{}\"", version(&got))), Some(&got.context)))
-}
-
-/// Names the versions that a read has found. It is the same at every node, and stays when a deleted key is purged.
-fn version(got: &Got) -> String {
-    let live = got.siblings.iter().filter(|_| !matches!(Found::of(got), Found::Nothing));
-    let dots: Vec<u8> = live
-        .flat_map(|sibling| [sibling.dot.actor, sibling.dot.counter])
-        .flat_map(u64::to_be_bytes)
-        .collect();
-    format!("{:032x}", xxh3_128(&dots))
+    }
 }
 
 fn multipart(got: &Got) -> Page {
@@ -108,7 +146,7 @@ fn multipart(got: &Got) -> Page {
         values
             .any(|value| value.as_bytes().windows(boundary.len()).any(|window| window == boundary.as_bytes()))
     };
-    let mut boundary = version(got);
+    let mut boundary = ETag::of(got).to_string();
     while occurs(&boundary) {
         boundary = format!("{:032x}", xxh3_128(boundary.as_bytes()));
     }
@@ -134,21 +172,26 @@ pub(super) async fn put(
     call: &Call,
     key: Key,
     headers: &HeaderMap,
-    body: Option<Incoming>,
+    body: Option<Upload>,
 ) -> Result<Page, Problem> {
-    if [IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE].iter().any(|name| headers.contains_key(name)) {
-        return Err(Problem::malformed(
-            "an always-writable store has no conditional writes; send Dynamo-Context, and concurrent writes are both kept",
-        ));
-    }
+    refuse_conditions(headers)?;
     let context =
         headers.get(CONTEXT).map(|value| context(&String::from_utf8_lossy(value.as_bytes()))).transpose()?;
-    let value = match body {
-        Some(body) => Some(receive(body, call.bucket.value_bytes_max).await?),
-        None => None,
+    let (value, _charge) = match body {
+        Some(body) => Some(body.value(call.bucket.value_bytes_max).await?).unzip(),
+        None => (None, None),
     };
+    let token = value.is_some().then(|| Token::of(call.bucket.id, &key));
     let written = call.write(Put { value, context, ..call.bucket.put(key) }).await?;
-    Ok(with_context(json_page(&form::of_written(&written)), written.context.as_ref()))
+    let tag = token.and_then(|token| {
+        ETag::of_written(&open(&call.backend.declared().ok()?.secret, token, written.context.as_ref()?).ok()?)
+    });
+    let page = tag.into_iter().fold(json_page(&form::of_written(&written)), with_etag);
+    Ok(with_context(page, written.context.as_ref()))
+}
+
+fn with_etag(page: Page, tag: ETag) -> Page {
+    with_header(page, ETAG, &format!("\"{tag}\""))
 }
 
 pub(super) fn context(text: &str) -> Result<Context, Problem> {
@@ -160,35 +203,4 @@ pub(super) fn context(text: &str) -> Result<Context, Problem> {
 fn with_context(page: Page, context: Option<&Context>) -> Page {
     let text = context.map(Context::to_string).filter(|text| text.len() <= HEADER_BYTES_MAX);
     text.iter().fold(page, |page, text| with_header(page, CONTEXT, text))
-}
-
-async fn receive(body: Incoming, max: u64) -> Result<Value, Problem> {
-    let bytes = body.size_hint().lower();
-    if bytes > max {
-        // Many clients read no answer before they have sent everything.
-        tokio::spawn(timeout(BODY_MAX, async move {
-            let mut body = body;
-            while let Some(Ok(_)) = body.frame().await {}
-        }));
-        return Err(Failure::ValueTooLong { bytes, max }.into());
-    }
-    match timeout(BODY_MAX, Limited::new(body, usize::try_from(max).unwrap_or(usize::MAX)).collect()).await {
-        // A copy, or the store's cache would keep the connection's whole buffer.
-        Ok(Ok(whole)) => Ok(Value::from(whole.to_bytes().to_vec())),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(Problem::new(
-            StatusCode::PAYLOAD_TOO_LARGE,
-            "value-too-long",
-            format!("the value is longer than the {max} bytes that are allowed"),
-        )),
-        Ok(Err(error)) => Err(Problem::malformed(format!("the body broke off: {error}"))),
-        Err(_) => Err(too_slow()),
-    }
-}
-
-pub(super) fn too_slow() -> Problem {
-    Problem::new(
-        StatusCode::REQUEST_TIMEOUT,
-        "malformed",
-        format!("the body did not arrive within {} seconds", BODY_MAX.as_secs()),
-    )
 }

@@ -1,16 +1,33 @@
 //! HTTP for applications. `openapi.json` describes it.
 //!
-//! This file lets callers in and routes. `key` serves one key, `bulk` streams many, `form` has the shapes, `query` the parameters.
+//! This file runs a connection, authenticates callers and routes.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `key`, `etag`, `watch` | one key, its preconditions, and long polls |
+//! | `bulk`, `lines` | many keys, and the streamed answer |
+//! | `query`, `headers`, `upload` | the parts of a request |
+//! | `form` | the shapes of answers |
+//! | `socket` | notices clients that lag or hang up |
 
 mod bulk;
+mod etag;
 mod form;
+mod headers;
 mod key;
+mod lines;
 mod query;
+mod socket;
+mod upload;
+mod watch;
 
 use std::convert::Infallible;
 use std::io;
 use std::net::IpAddr;
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use hyper::body::Incoming;
@@ -28,16 +45,24 @@ use shared::error::Failure;
 use shared::id::Name;
 use shared::order::Order;
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::{interval, sleep};
 
 use self::form::{Page, Problem, page, with_header};
 use self::query::Query;
+use self::socket::Socket;
+use self::upload::Upload;
+pub(super) use self::watch::Watches;
 use super::access::{Access, Caller, Proof};
 use super::backend::{Backend, Bucket};
+use super::memory::{CHECK_INTERVAL, EVICTED};
 
 const OPENAPI: &str = include_str!("openapi.json");
 
 /// The longest head of a request: the longest context and the longest key fit.
 const HEAD_BYTES_MAX: usize = 128 * 1024;
+
+/// When the node stops, a new connection has this long to send its request. Clients retry only on a connection that they reused.
+const FIRST_REQUEST_GRACE: Duration = Duration::from_secs(1);
 
 /// A request for one bucket, from a caller that was let in.
 struct Call {
@@ -49,6 +74,21 @@ struct Call {
 }
 
 impl Call {
+    async fn new(
+        backend: &Arc<Backend>,
+        caller: &Caller,
+        bucket: &str,
+        access: Access,
+        query: &str,
+        parameters: &[&str],
+    ) -> Result<Self, Problem> {
+        let name: Name = bucket.parse().map_err(|_| Failure::NoSuchBucket { name: bucket.to_owned() })?;
+        caller.may(backend, access, &name)?;
+        let query = Query::parse(query, parameters)?;
+        let bucket = backend.find_bucket(&name).await?;
+        Ok(Self { backend: Arc::clone(backend), caller: caller.clone(), name, bucket, query })
+    }
+
     /// What lasts asks again: the token may have been revoked meanwhile.
     fn may(&self, access: Access) -> Result<(), Failure> {
         self.caller.may(&self.backend, access, &self.name)
@@ -61,31 +101,73 @@ pub(super) async fn serve(
     caller: Caller,
 ) -> io::Result<()> {
     let idle = Duration::from_millis(backend.config.idle_ms);
-    let service = service_fn(move |request: Request<Incoming>| {
-        let (backend, caller) = (Arc::clone(&backend), caller.clone());
-        async move {
-            let page = match admit(&backend, caller, request.headers()) {
-                Ok(caller) => {
-                    Box::pin(route(backend, caller, request)).await.unwrap_or_else(Problem::into_page)
-                }
-                Err(failure) => {
-                    let page = Problem { status: StatusCode::UNAUTHORIZED, ..failure.into() }.into_page();
-                    with_header(with_header(page, WWW_AUTHENTICATE, "Bearer"), CONNECTION, "close")
-                }
-            };
-            Ok::<_, Infallible>(with_header(
-                with_header(page, X_CONTENT_TYPE_OPTIONS, "nosniff"),
-                CACHE_CONTROL,
-                "no-store",
-            ))
-        }
+    let (socket, is_used) = (Socket::new(stream), AtomicBool::new(false));
+    let service = service_fn(|request: Request<Incoming>| {
+        is_used.store(true, Relaxed);
+        respond(Arc::clone(&backend), caller.clone(), request, socket.hung_up())
     });
     let mut server = http1::Builder::new();
-    server.timer(TokioTimer::new()).header_read_timeout(idle).max_buf_size(HEAD_BYTES_MAX);
-    server.serve_connection(TokioIo::new(stream), service).await.map_err(io::Error::other)
+    server.timer(TokioTimer::new()).header_read_timeout(idle).max_buf_size(HEAD_BYTES_MAX).half_close(true);
+    let mut connection = pin!(server.serve_connection(TokioIo::new(&socket), service));
+    let mut closing = pin!(async {
+        backend.lifecycle().closing().await;
+        if !is_used.load(Relaxed) {
+            sleep(FIRST_REQUEST_GRACE).await;
+        }
+    });
+    let (mut checks, mut is_closing) = (interval(CHECK_INTERVAL), false);
+    loop {
+        tokio::select! {
+            biased;
+            ended = &mut connection => return ended.map_err(io::Error::other),
+            () = &mut closing, if !is_closing => {
+                is_closing = true;
+                connection.as_mut().graceful_shutdown();
+            }
+            _ = checks.tick() => {
+                if socket.unread().is_some_and(|(bytes, since)| backend.memory.buffers.evicts(bytes, since)) {
+                    backend.note_refusal(caller.from, "busy", EVICTED);
+                    return Err(io::Error::other(EVICTED));
+                }
+            }
+        }
+    }
 }
 
-fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result<Caller, Failure> {
+async fn respond(
+    backend: Arc<Backend>,
+    caller: Caller,
+    request: Request<Incoming>,
+    hung_up: impl Future<Output = ()>,
+) -> Result<Page, Infallible> {
+    let page = if let Some(page) =
+        crate::http::health(backend.lifecycle(), request.method(), request.uri().path())
+    {
+        page.map(form::boxed)
+    } else {
+        match admit(&backend, caller, request.headers()).await {
+            Ok(caller) => {
+                Box::pin(route(backend, caller, request, hung_up)).await.unwrap_or_else(Problem::into_page)
+            }
+            Err(failure) => with_header(refusal(failure), CONNECTION, "close"),
+        }
+    };
+    Ok(with_header(with_header(page, X_CONTENT_TYPE_OPTIONS, "nosniff"), CACHE_CONTROL, "no-store"))
+}
+
+/// Only a verdict on the credentials is a 401. A node that cannot check them sends the caller to another.
+fn refusal(failure: Failure) -> Page {
+    if !matches!(failure, Failure::NotAuthorised { .. }) {
+        return Problem::from(failure).into_page();
+    }
+    with_header(
+        Problem { status: StatusCode::UNAUTHORIZED, ..failure.into() }.into_page(),
+        WWW_AUTHENTICATE,
+        "Bearer",
+    )
+}
+
+async fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result<Caller, Failure> {
     let caller =
         match headers.get(AUTHORIZATION).map(|value| value.as_bytes().split_at_checked("Bearer ".len())) {
             Some(Some((scheme, secret))) if scheme.eq_ignore_ascii_case(b"Bearer ") => {
@@ -94,6 +176,7 @@ fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result<Calle
             Some(_) => caller.with_token(b""),
             None => caller,
         };
+    caller.verify(backend).await?;
     caller.admit(backend)?;
     // A page in a browser can reach loopback too, and under a host name of its own.
     let host = headers.get(HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
@@ -110,20 +193,21 @@ fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result<Calle
     Ok(caller)
 }
 
-async fn route(backend: Arc<Backend>, caller: Caller, request: Request<Incoming>) -> Result<Page, Problem> {
+async fn route(
+    backend: Arc<Backend>,
+    caller: Caller,
+    request: Request<Incoming>,
+    hung_up: impl Future<Output = ()>,
+) -> Result<Page, Problem> {
     let (head, body) = request.into_parts();
+    let body = Upload::new(body, &backend.memory.buffers);
+    if matches!(head.method, Method::PUT | Method::POST) {
+        headers::require_plain_body(&head.headers)?;
+    }
     let path: Vec<&str> = head.uri.path().trim_start_matches('/').splitn(5, '/').collect();
-    let call = |bucket: &str, access, parameters: &[&str]| -> Result<Call, Problem> {
-        let name: Name = bucket.parse().map_err(|_| Failure::NoSuchBucket { name: bucket.to_owned() })?;
-        caller.may(&backend, access, &name)?;
-        let query = Query::parse(head.uri.query().unwrap_or_default(), parameters)?;
-        Ok(Call {
-            bucket: backend.bucket(&name)?,
-            backend: Arc::clone(&backend),
-            caller: caller.clone(),
-            name,
-            query,
-        })
+    let query = head.uri.query().unwrap_or_default();
+    let call = |bucket, access, parameters: &'static [&'static str]| {
+        Call::new(&backend, &caller, bucket, access, query, parameters)
     };
     let named = |key: &str| form::key(percent_decode_str(key).collect());
     let method = if head.method == Method::HEAD { "GET" } else { head.method.as_str() };
@@ -131,21 +215,30 @@ async fn route(backend: Arc<Backend>, caller: Caller, request: Request<Incoming>
         ("GET", ["openapi.json"] | ["v1", "openapi.json"]) => return Ok(page("application/json", OPENAPI)),
         ("GET", ["v1", "buckets"]) => return buckets(&backend, &caller),
         ("GET", ["v1", "buckets", bucket, "keys"]) => {
-            return bulk::list(call(bucket, Access::Read, &["prefix", "after", "limit", "values", "r"])?);
+            return bulk::list(
+                call(bucket, Access::Read, &["prefix", "after", "limit", "values", "r"]).await?,
+            );
         }
         ("POST", ["v1", "buckets", bucket, "read"]) => {
-            return bulk::each_line(call(bucket, Access::Read, &["r"])?, Access::Read, body).await;
+            return bulk::each_line(call(bucket, Access::Read, &["r"]).await?, Access::Read, body).await;
         }
         ("POST", ["v1", "buckets", bucket, "write"]) => {
-            return bulk::each_line(call(bucket, Access::Write, &["w", "ttl"])?, Access::Write, body).await;
+            headers::refuse_conditions(&head.headers)?;
+            return bulk::each_line(call(bucket, Access::Write, &["w", "ttl"]).await?, Access::Write, body)
+                .await;
         }
         ("GET", ["v1", "buckets", bucket, "keys", key]) => {
-            return key::get(&call(bucket, Access::Read, &["r", "all", "wait"])?, named(key)?, &head.headers)
-                .await;
+            return key::get(
+                &call(bucket, Access::Read, &["r", "all", "wait"]).await?,
+                named(key)?,
+                &head.headers,
+                hung_up,
+            )
+            .await;
         }
         ("PUT", ["v1", "buckets", bucket, "keys", key]) => {
             return key::put(
-                &call(bucket, Access::Write, &["w", "ttl"])?,
+                &call(bucket, Access::Write, &["w", "ttl"]).await?,
                 named(key)?,
                 &head.headers,
                 Some(body),
@@ -153,8 +246,13 @@ async fn route(backend: Arc<Backend>, caller: Caller, request: Request<Incoming>
             .await;
         }
         ("DELETE", ["v1", "buckets", bucket, "keys", key]) => {
-            return key::put(&call(bucket, Access::Write, &["w", "r"])?, named(key)?, &head.headers, None)
-                .await;
+            return key::put(
+                &call(bucket, Access::Write, &["w", "r"]).await?,
+                named(key)?,
+                &head.headers,
+                None,
+            )
+            .await;
         }
         (_, ["v1", "buckets", _, "keys", _]) => "GET, HEAD, PUT, DELETE",
         (_, ["v1", "buckets", _, "read" | "write"]) => "POST",

@@ -1,9 +1,9 @@
 //! A Redis database is a bucket. Where that keeps siblings, the connection remembers the context of each key for its client.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use dynamo_core::gateway::{Command, Conflict, Entry, Expiry};
 use dynamo_core::version::context::{open, seal};
 use shared::context::Context;
 use shared::error::Failure;
@@ -11,21 +11,18 @@ use shared::id::{Name, RequestId};
 use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
 use shared::token::Token;
-use shared::wire::client::{Got, Put};
+use shared::wire::client::Got;
+use tokio::time::Instant;
 
 use super::codec::{Error, Reply};
+use super::contexts::Contexts;
 use crate::gateway::GatewayConfig;
 use crate::gateway::access::{Access, Caller};
-use crate::gateway::backend::{Backend, Bucket, Found, now_ms};
+use crate::gateway::backend::{Backend, Bucket, Found, TIMEOUT};
+use crate::gateway::memory::value_bytes;
 
 /// As many as Redis has.
 const DATABASES: usize = 16;
-
-/// A connection remembers at least so many bytes of contexts, and at most twice that. To forget one makes a sibling, and loses nothing.
-const CONTEXT_BYTES: usize = 4 << 20;
-
-/// A write that only changes what was read is dated back by so much. Under last-writer-wins it then beats what it read and nothing newer.
-const BACKDATED_MS: u64 = 4_000;
 
 /// A database as one connection sees it.
 #[derive(Clone)]
@@ -34,23 +31,7 @@ pub(super) struct Database {
     pub(super) caller: Caller,
     pub(super) number: usize,
     pub(super) name: Name,
-    contexts: Arc<Mutex<Contexts>>,
-}
-
-/// The only value of a key.
-pub(super) struct Entry {
-    pub(super) value: Bytes,
-    pub(super) expires_ms: Option<u64>,
-    pub(super) context: Context,
-}
-
-/// How long a value lives.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Life {
-    AsTheBucketSays,
-    Endless,
-    /// Milliseconds since 1970.
-    Until(u64),
+    contexts: Arc<Contexts>,
 }
 
 pub(super) fn count_of(config: &GatewayConfig) -> usize {
@@ -71,12 +52,13 @@ pub(super) fn key_of(words: &[Bytes]) -> Result<Key, Error> {
 }
 
 pub(super) fn value_of(entry: Option<Entry>) -> Reply {
-    entry.map_or(Reply::Null, |entry| Reply::Bulk(entry.value))
+    entry.map_or(Reply::Null, |entry| Reply::Bulk(entry.value.0))
 }
 
 impl Database {
     pub(super) fn first(backend: Arc<Backend>, caller: Caller) -> Self {
-        Self { name: name_of(&backend.config, 0), number: 0, backend, caller, contexts: Arc::default() }
+        let contexts = Arc::new(Contexts::new(&backend.memory));
+        Self { name: name_of(&backend.config, 0), number: 0, backend, caller, contexts }
     }
 
     /// Another database for the same connection, if there is one of that number.
@@ -97,7 +79,7 @@ impl Database {
         self.name.as_str() == format!("redis-{}", self.number)
     }
 
-    /// `None`: nobody has written to it yet.
+    /// `None`: this node has not heard of a write to it.
     pub(super) fn bucket(&self) -> Result<Option<Bucket>, Failure> {
         match self.backend.bucket(&self.name) {
             Err(Failure::NoSuchBucket { .. }) if self.is_own() => Ok(None),
@@ -105,16 +87,31 @@ impl Database {
         }
     }
 
-    pub(super) async fn bucket_to_write(&self) -> Result<Bucket, Failure> {
-        match self.bucket()? {
-            Some(bucket) => Ok(bucket),
-            None => Box::pin(self.backend.create(&self.name, self.caller.from)).await,
+    /// `None`: nobody has written to it yet, through any node.
+    pub(super) async fn existing_bucket(&self) -> Result<Option<Bucket>, Failure> {
+        match self.backend.find_bucket(&self.name).await {
+            Err(Failure::NoSuchBucket { .. }) if self.is_own() => Ok(None),
+            found => found.map(Some),
         }
+    }
+
+    pub(super) async fn bucket_to_write(&self) -> Result<Bucket, Error> {
+        if let Some(bucket) = self.existing_bucket().await? {
+            return Ok(bucket);
+        }
+        Box::pin(self.backend.create(&self.name, self.caller.from)).await.map_err(|failure| match failure {
+            Failure::NoMajority { .. } | Failure::Conflict { .. } => Error(format!(
+                "TRYAGAIN no key was written, because the bucket {} cannot be created now: {failure} [{}]",
+                self.name,
+                failure.code()
+            )),
+            failure => failure.into(),
+        })
     }
 
     /// All siblings. The client is not taken to have seen them.
     pub(super) async fn look(&self, key: &Key) -> Result<Option<Got>, Failure> {
-        let Some(bucket) = self.bucket()? else { return Ok(None) };
+        let Some(bucket) = self.existing_bucket().await? else { return Ok(None) };
         self.backend.get(bucket.get(key.clone())).await.map(Some)
     }
 
@@ -133,63 +130,87 @@ impl Database {
 
     pub(super) fn has_seen(&self, key: &Key, context: Context) {
         if let Some(token) = self.token(key) {
-            self.contexts().insert(token, context);
+            self.contexts.insert(token, context);
         }
     }
 
     /// What the client last read or wrote of a key, in a bucket that keeps siblings.
     pub(super) fn seen(&self, key: &Key) -> Option<Context> {
-        let (token, contexts) = (self.token(key)?, self.contexts());
-        contexts.newer.get(&token).or_else(|| contexts.older.get(&token)).cloned()
+        self.contexts.get(self.token(key)?)
     }
 
-    /// Writes in the place of what the context has seen, or deletes that.
-    pub(super) async fn write(
-        &self,
-        key: &Key,
-        value: Option<Bytes>,
-        life: Life,
-        context: Option<Context>,
-    ) -> Result<(), Error> {
-        let (id, written) = self.put(key, value, life, context.clone(), now_ms()).await?;
-        // Beside the siblings of others there is no context for it. Its request names this write alone.
-        if let Some(context) = written.or_else(|| self.with_request(key, context.as_ref(), id)) {
+    /// Writes in the place of what the client has seen.
+    pub(super) async fn set(&self, key: &Key, value: Bytes, expiry: Expiry) -> Result<(), Error> {
+        let command = Command::Set { value: Value(value), expiry: Some(expiry), context: self.seen(key) };
+        self.run(key, command).await.map(drop)
+    }
+
+    /// Deletes all siblings. Says whether there was a value.
+    pub(super) async fn delete(&self, key: &Key) -> Result<bool, Error> {
+        let got = self.look(key).await?;
+        self.apply(key, Command::Delete, got.as_ref()).await?;
+        Ok(got.is_some_and(|got| !matches!(Found::of(&got), Found::Nothing)))
+    }
+
+    /// Runs a command. Says whether it has written.
+    pub(super) async fn run(&self, key: &Key, command: Command) -> Result<bool, Error> {
+        let got = if command.reads_first() { self.look_before_write(key).await? } else { None };
+        self.apply(key, command, got.as_ref()).await
+    }
+
+    /// Reads the only value for the client to see, and then runs a command on it.
+    pub(super) async fn read_and_run(&self, key: &Key, mut command: Command) -> Result<Option<Entry>, Error> {
+        let got = self.look_before_write(key).await?;
+        let entry = got.as_ref().map_or(Ok(None), |got| only(key, got))?;
+        if let (Command::Set { context, .. }, Some(got)) = (&mut command, &got) {
+            *context = Some(got.context.clone());
+        }
+        let written = self.write(key, command, got.as_ref()).await?;
+        // Only now: after an error the client has not seen the value.
+        if let Some(context) = written.unwrap_or(got.map(|got| got.context)) {
             self.has_seen(key, context);
         }
-        Ok(())
+        Ok(entry)
     }
 
-    /// Gives a value that was read another life. Whatever was written or deleted since stays so.
-    pub(super) async fn rewrite(&self, key: &Key, entry: &Entry, life: Life) -> Result<(), Error> {
-        let was_seen = self.seen(key).as_ref() == Some(&entry.context);
-        let sent_ms = now_ms().saturating_sub(BACKDATED_MS);
+    /// If the process was suspended during the read, its result may be older than a deletion that is purged by now.
+    async fn look_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
+        let (began, got) = (Instant::now(), self.look(key).await?);
+        if began.elapsed() > 4 * TIMEOUT { Err(self.backend.busy()) } else { Ok(got) }
+    }
+
+    async fn apply(&self, key: &Key, command: Command, got: Option<&Got>) -> Result<bool, Error> {
+        // A change of TTL does not show the value to the client.
+        let is_seen =
+            !matches!(command, Command::Expire(..)) || self.seen(key).as_ref() == got.map(|got| &got.context);
+        let Some(written) = self.write(key, command, got).await? else { return Ok(false) };
+        if let Some(context) = written.filter(|_| is_seen) {
+            self.has_seen(key, context);
+        }
+        Ok(true)
+    }
+
+    /// `None`: the command has nothing to write. Otherwise the context that replaces the write, if one is needed.
+    async fn write(
+        &self,
+        key: &Key,
+        command: Command,
+        got: Option<&Got>,
+    ) -> Result<Option<Option<Context>>, Error> {
+        if got.is_none() && !matches!(command, Command::Set { .. }) {
+            return Ok(None);
+        }
+        let held = self.backend.memory.buffers.charge();
+        held.set(got.map_or(0, value_bytes));
+        let (bucket, now_ms) = (self.bucket_to_write().await?, self.backend.now_ms());
+        let decided =
+            command.decide(got, bucket.policy, now_ms).map_err(|conflict| siblings(key, conflict))?;
+        let Some(mutation) = decided else { return Ok(None) };
+        let (before, stamping) = (mutation.context.clone(), mutation.stamping);
         let (id, written) =
-            self.put(key, Some(entry.value.clone()), life, Some(entry.context.clone()), sent_ms).await?;
-        if was_seen
-            && let Some(context) = written.or_else(|| self.with_request(key, Some(&entry.context), id))
-        {
-            self.has_seen(key, context);
-        }
-        Ok(())
-    }
-
-    async fn put(
-        &self,
-        key: &Key,
-        value: Option<Bytes>,
-        life: Life,
-        context: Option<Context>,
-        sent_ms: u64,
-    ) -> Result<(RequestId, Option<Context>), Failure> {
-        let (value, time_to_live_ms) = match life {
-            Life::AsTheBucketSays => (value, None),
-            Life::Endless => (value, Some(0)),
-            Life::Until(at_ms) if at_ms <= now_ms().max(sent_ms) => (None, None),
-            Life::Until(at_ms) => (value, Some(at_ms - sent_ms)),
-        };
-        let (bucket, id) = (self.bucket_to_write().await?, self.backend.next_id());
-        let put = Put { value: value.map(Value), context, time_to_live_ms, ..bucket.put(key.clone()) };
-        Ok((id, self.backend.put(bucket, id, sent_ms, put).await?.context))
+            self.backend.put_at(bucket, mutation.into_put(bucket.id, key.clone()), now_ms, stamping).await?;
+        // Beside the siblings of others there is no context for it. Its request names this write alone.
+        Ok(Some(written.context.or_else(|| self.with_request(key, before.as_ref(), id))))
     }
 
     fn with_request(&self, key: &Key, before: Option<&Context>, id: RequestId) -> Option<Context> {
@@ -211,41 +232,14 @@ impl Database {
             .filter(|bucket| bucket.policy == ConflictPolicy::Siblings)
             .map(|bucket| Token::of(bucket.id, key))
     }
-
-    fn contexts(&self) -> MutexGuard<'_, Contexts> {
-        self.contexts.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 fn only(key: &Key, got: &Got) -> Result<Option<Entry>, Error> {
-    match Found::of(got) {
-        Found::Nothing => Ok(None),
-        Found::One(sibling) => Ok(sibling.value.clone().map(|Value(value)| Entry {
-            value,
-            expires_ms: sibling.expires_ms,
-            context: got.context.clone(),
-        })),
-        Found::Several => Err(Error(format!(
-            "SIBLINGS {key} has {} concurrent values: DYNAMO.GET key returns them with their context, and DYNAMO.SET key context value replaces them",
-            got.siblings.len()
-        ))),
-    }
+    Entry::of(got).map_err(|conflict| siblings(key, conflict))
 }
 
-/// Two generations: when the newer is full, the older is forgotten.
-#[derive(Default)]
-struct Contexts {
-    newer: HashMap<Token, Context>,
-    older: HashMap<Token, Context>,
-    newer_bytes: usize,
-}
-
-impl Contexts {
-    fn insert(&mut self, token: Token, context: Context) {
-        if self.newer_bytes > CONTEXT_BYTES {
-            (self.older, self.newer_bytes) = (std::mem::take(&mut self.newer), 0);
-        }
-        self.newer_bytes += context.as_bytes().len();
-        self.newer_bytes -= self.newer.insert(token, context).map_or(0, |old| old.as_bytes().len());
-    }
+fn siblings(key: &Key, Conflict(count): Conflict) -> Error {
+    Error(format!(
+        "SIBLINGS {key} has {count} concurrent values: DYNAMO.GET key returns them with their context, and DYNAMO.SET key context value replaces them"
+    ))
 }

@@ -26,25 +26,9 @@ pub(super) fn time() -> Reply {
     Reply::Array([now_ms / 1000, now_ms % 1000 * 1000].map(|number| Reply::text(number.to_string())).into())
 }
 
-pub(super) fn info(words: &[Bytes]) -> Reply {
-    let server = format!(
-        "redis_version:{REDIS_VERSION}\r\nredis_mode:standalone\r\nserver_name:dynamo\r\ndynamo_version:{}",
-        env!("CARGO_PKG_VERSION")
-    );
-    let sections = [
-        ("Server", server.as_str()),
-        ("Memory", "maxmemory_policy:noeviction"),
-        ("Persistence", "loading:0"),
-        ("Replication", "role:master"),
-        ("Cluster", "cluster_enabled:0"),
-    ];
-    let is_asked = |name: &str| words.iter().any(|word| word.eq_ignore_ascii_case(name.as_bytes()));
-    let wanted = sections.into_iter().filter(|(name, _)| {
-        words.is_empty() || [name, "all", "default", "everything"].into_iter().any(is_asked)
-    });
-    Reply::text(
-        wanted.map(|(name, lines)| format!("# {name}\r\n{lines}\r\n")).collect::<Vec<_>>().join("\r\n"),
-    )
+/// Every node accepts writes, and none has Redis replicas.
+pub(super) fn role() -> Reply {
+    Reply::Array(vec![Reply::text("master"), Reply::Integer(0), Reply::Array(Vec::new())])
 }
 
 pub(super) fn config(config: &GatewayConfig, words: &[Bytes]) -> Outcome {
@@ -72,6 +56,8 @@ pub(super) fn command(all: &[Command], words: &[Bytes]) -> Outcome {
         ("COUNT", []) => Ok(Reply::number(all.len())),
         ("LIST", []) => Ok(Reply::Array(all.iter().map(|command| Reply::text(command.name)).collect())),
         ("INFO", []) => Ok(Reply::Array(all.iter().map(describe).collect())),
+        // A description is far larger than the name that asks for it.
+        ("INFO", names) if names.len() > 1024 => Err(Error::new("COMMAND INFO takes at most 1024 names")),
         ("INFO", names) => {
             Ok(Reply::Array(names.iter().map(|name| named(name).map_or(Reply::Null, describe)).collect()))
         }

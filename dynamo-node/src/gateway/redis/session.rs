@@ -1,22 +1,42 @@
 //! The state of one connection, and the commands that change it.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, ready};
+use shared::error::Failure;
 
 use super::codec::{Error, OK, Outcome, Reply, integer, keyword};
 use super::database::Database;
+use super::decoder::Request;
 use super::server::REDIS_VERSION;
+use super::table::{Command, Run};
+use super::transaction::{Transaction, discarded};
 use crate::gateway::access::Caller;
 use crate::gateway::backend::Backend;
 
+const NAME_BYTES_MAX: usize = 4096;
+
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Session {
     pub(super) database: Arc<Database>,
     pub(super) is_resp3: bool,
     pub(super) is_closing: bool,
-    /// Whether it is between a refused `MULTI` and its `EXEC`.
-    is_in_transaction: bool,
+    /// Commands that wait for their turn: the one that was read last, or those of an `EXEC`.
+    pub(super) accepted: VecDeque<Request>,
+    pub(super) transaction: Option<Transaction>,
+    /// The refusal of a `WATCH`. The client may have sent its transaction before reading it.
+    refused_watch: Option<Error>,
+    /// Why the node cannot judge the credentials of the current command.
+    doubt: Option<Failure>,
+    /// Whether the connection's certificate, if any, was checked against current metadata.
+    is_verified: bool,
+    has_sent_command: bool,
+    opened: Instant,
     /// The caller before any `AUTH`.
     connected: Caller,
     id: u64,
@@ -33,7 +53,13 @@ impl Session {
             database,
             is_resp3: false,
             is_closing: false,
-            is_in_transaction: false,
+            accepted: VecDeque::new(),
+            transaction: None,
+            refused_watch: None,
+            doubt: None,
+            is_verified: false,
+            has_sent_command: false,
+            opened: Instant::now(),
             connected: caller,
             id,
             name: None,
@@ -44,60 +70,134 @@ impl Session {
         self.connected.is_known.load(Relaxed)
     }
 
-    /// Whether a command may run now. `is_pipelined`: more has arrived behind it.
-    pub(super) fn allows(&mut self, name: &[u8], is_pipelined: bool) -> Result<(), Error> {
+    /// Whether closing the connection now would interrupt nothing. A client that has just connected is about to send.
+    pub(super) fn is_between_requests(&self) -> bool {
+        self.transaction.is_none() && (self.has_sent_command || self.opened.elapsed().as_secs() >= 1)
+    }
+
+    /// Comes before `dispatch`. It waits only for new credentials, and no data command is running then.
+    pub(super) async fn verify(&mut self, name: &[u8], arguments: &[Bytes]) {
+        let secret = if name.eq_ignore_ascii_case(b"hello") {
+            Hello::parse(arguments).ok().and_then(|hello| hello.secret)
+        } else {
+            arguments.last().filter(|_| name.eq_ignore_ascii_case(b"auth"))
+        };
+        self.doubt = None;
+        if let Some(secret) = secret {
+            self.doubt = self.connected.with_token(secret).verify(&self.database.backend).await.err();
+        } else if !self.is_verified {
+            self.doubt = self.connected.verify(&self.database.backend).await.err();
+            self.is_verified = self.doubt.is_none();
+        }
+    }
+
+    /// Starts, queues or refuses a command.
+    pub(super) fn dispatch(
+        &mut self,
+        name: &[u8],
+        command: Result<&'static Command, Error>,
+        arguments: Vec<Bytes>,
+    ) -> BoxFuture<'static, Outcome> {
+        let started = self.allows(name).and(command).and_then(|command| self.start(command, arguments));
+        self.has_sent_command = true;
+        started.unwrap_or_else(|error| ready(Err(self.refuse(name, error))).boxed())
+    }
+
+    fn start(
+        &mut self,
+        command: &'static Command,
+        arguments: Vec<Bytes>,
+    ) -> Result<BoxFuture<'static, Outcome>, Error> {
+        if let Some(transaction) = &mut self.transaction
+            && !matches!(command.name, "multi" | "exec" | "discard" | "reset" | "quit")
+        {
+            transaction.queue(command, arguments)?;
+            return Ok(ready(Ok(Reply::Status("QUEUED"))).boxed());
+        }
+        match command.run {
+            Run::Session(run) => Ok(ready(run(self, &arguments)).boxed()),
+            Run::Database(run) => {
+                self.database.may(command.access)?;
+                Ok(run(Arc::clone(&self.database), arguments))
+            }
+        }
+    }
+
+    /// Keeps the transaction that a refused command belongs to from writing, and returns the reply.
+    fn refuse(&mut self, name: &[u8], error: Error) -> Error {
+        if name.eq_ignore_ascii_case(b"exec") && self.transaction.take().is_some() {
+            return discarded(Some(&error));
+        }
+        match &mut self.transaction {
+            Some(transaction) => transaction.abort(None),
+            None if name.eq_ignore_ascii_case(b"watch") => self.refused_watch = Some(error.clone()),
+            None => {}
+        }
+        error
+    }
+
+    fn allows(&mut self, name: &[u8]) -> Result<(), Error> {
         let is = |names: &[&str]| names.iter().any(|known| known.as_bytes().eq_ignore_ascii_case(name));
         // A web page can send a form to a loopback port, with commands for its body.
         if is(&["post", "host:"]) {
             self.is_closing = true;
             return Err(Error::new("this port speaks the Redis protocol, not HTTP"));
         }
-        if !is(&["auth", "hello", "quit", "reset"]) {
-            self.admit()?;
+        if is(&["ping"]) {
+            return self.allows_ping();
         }
-        // A client that sends a whole transaction at once is told that it failed. So none of it may be done.
-        if is(&["multi", "exec", "discard", "reset", "quit"]) {
-            self.is_in_transaction = is(&["multi"]) && is_pipelined;
-        } else if self.is_in_transaction {
-            return Err(Error::new("not done: it follows a MULTI, which was refused; DISCARD ends that"));
+        // A protocol error has no name.
+        if is(&["", "auth", "hello", "quit", "reset"]) {
+            return Ok(());
         }
-        Ok(())
+        match self.admit() {
+            // The refusal may end in mid-pipeline. The commands that follow would then run unqueued, or in another database.
+            Err(Error(why)) if is(&["multi", "discard", "select"]) && !why.starts_with("NOAUTH") => Ok(()),
+            result => result,
+        }
+    }
+
+    /// A `PING` that opens a connection is a load balancer's probe. Later ones come from pools, which a draining node still serves.
+    fn allows_ping(&self) -> Result<(), Error> {
+        let backend = &self.database.backend;
+        let lifecycle = backend.lifecycle();
+        if (!self.has_sent_command || !lifecycle.is_member())
+            && let Some(why) = lifecycle.out_of_service()
+        {
+            return Err(Error(format!("LOADING {why}")));
+        }
+        if backend.config.anonymous_ping && self.transaction.is_none() { Ok(()) } else { self.admit() }
     }
 
     fn admit(&self) -> Result<(), Error> {
-        self.database
-            .caller
-            .admit(&self.database.backend)
-            .map_err(|_| Error("NOAUTH Authentication required.".to_owned()))
+        self.judge(&self.database.caller, "NOAUTH Authentication required.")
+    }
+
+    /// Only a verdict on the credentials gets the `refusal`. A node that cannot check them gives a retryable error.
+    fn judge(&self, caller: &Caller, refusal: &str) -> Result<(), Error> {
+        self.doubt.clone().map_or_else(|| caller.admit(&self.database.backend), Err).map_err(|failure| {
+            match failure {
+                Failure::NotAuthorised { .. } => Error(refusal.to_owned()),
+                _ => Error(format!("TRYAGAIN {failure} [{}]", failure.code())),
+            }
+        })
     }
 
     /// The token is the password. Any user name will do.
     pub(super) fn auth(&mut self, words: &[Bytes]) -> Outcome {
         let ([secret] | [_, secret]) = words else { return Err(Error::syntax()) };
         let caller = self.connected.with_token(secret);
-        caller
-            .admit(&self.database.backend)
-            .map_err(|_| Error("WRONGPASS the password is no valid token".to_owned()))?;
+        self.judge(&caller, "WRONGPASS the password is no valid token")?;
         Arc::make_mut(&mut self.database).caller = caller;
         Ok(OK)
     }
 
     pub(super) fn hello(&mut self, words: &[Bytes]) -> Outcome {
-        let is_resp3 = match words.first().map(AsRef::as_ref) {
-            None => self.is_resp3,
-            Some(b"2") => false,
-            Some(b"3") => true,
-            Some(_) => return Err(Error("NOPROTO unsupported protocol version".to_owned())),
-        };
-        let mut options = words.get(1..).unwrap_or_default();
-        while let [option, rest @ ..] = options {
-            options = match (keyword(option).as_str(), rest) {
-                ("AUTH", [_, secret, rest @ ..]) => self.auth(std::slice::from_ref(secret)).map(|_| rest)?,
-                ("SETNAME", [name, rest @ ..]) => self.rename(name).map(|_| rest)?,
-                _ => return Err(Error::syntax()),
-            };
-        }
+        let hello = Hello::parse(words)?;
+        hello.secret.map(|secret| self.auth(std::slice::from_ref(secret))).transpose()?;
         self.admit()?;
+        hello.name.map(|name| self.rename(name)).transpose()?;
+        let is_resp3 = hello.is_resp3.unwrap_or(self.is_resp3);
         self.is_resp3 = is_resp3;
         Ok(Reply::Map(vec![
             ("server", Reply::text("redis")),
@@ -111,13 +211,37 @@ impl Session {
     }
 
     pub(super) fn select(&mut self, words: &[Bytes]) -> Outcome {
-        let number = usize::try_from(integer(words.first().ok_or_else(Error::syntax)?)?).ok();
-        self.database = Arc::new(
-            number
-                .and_then(|number| self.database.other(number))
-                .ok_or_else(|| Error::new("DB index is out of range"))?,
-        );
+        self.database = selected(&self.database, words)?;
         Ok(OK)
+    }
+
+    pub(super) fn multi(&mut self) -> Outcome {
+        if self.transaction.is_some() {
+            return Err(Error::new("MULTI calls can not be nested"));
+        }
+        let transaction = self.transaction.insert(Transaction::new(Arc::clone(&self.database)));
+        if let Some(error) = self.refused_watch.take() {
+            transaction.abort(Some(&error));
+        }
+        Ok(OK)
+    }
+
+    pub(super) fn exec(&mut self) -> Outcome {
+        let mut commands =
+            self.transaction.take().ok_or_else(|| Error::new("EXEC without MULTI"))?.commit()?;
+        let count = commands.len();
+        commands.append(&mut self.accepted);
+        self.accepted = commands;
+        Ok(Reply::ArrayOfNext(count))
+    }
+
+    pub(super) fn discard(&mut self) -> Outcome {
+        self.transaction.take().map(|_| OK).ok_or_else(|| Error::new("DISCARD without MULTI"))
+    }
+
+    pub(super) fn unwatch(&mut self) -> Reply {
+        self.refused_watch = None;
+        OK
     }
 
     pub(super) fn client(&mut self, words: &[Bytes]) -> Outcome {
@@ -126,13 +250,8 @@ impl Session {
             ("SETNAME", [name]) => self.rename(name),
             ("GETNAME", []) => Ok(self.name.clone().map_or(Reply::Null, Reply::Bulk)),
             ("ID", []) => Ok(Reply::number(self.id)),
-            ("INFO", []) => {
-                let name = String::from_utf8_lossy(self.name.as_deref().unwrap_or_default());
-                let (id, from, number, resp) =
-                    (self.id, self.connected.from, self.database.number, 2 + u8::from(self.is_resp3));
-                Ok(Reply::text(format!("id={id} addr={from} name={name} db={number} resp={resp}\n")))
-            }
-            // Nothing is evicted here, and nobody asks for the library's name.
+            ("INFO", []) => Ok(self.describe()),
+            // Accepted for the handshakes of libraries, and ignored.
             ("SETINFO", [_, _]) | ("NO-EVICT" | "NO-TOUCH", [_]) => Ok(OK),
             (verb, _) => {
                 Err(Error::new(format_args!("unknown subcommand or wrong number of arguments for '{verb}'")))
@@ -140,7 +259,21 @@ impl Session {
         }
     }
 
+    /// Libraries fail if a numeric field is missing. Those about the internal buffers of Redis are zero.
+    fn describe(&self) -> Reply {
+        let name = String::from_utf8_lossy(self.name.as_deref().unwrap_or_default());
+        let (id, from, age) = (self.id, self.connected.from, self.opened.elapsed().as_secs());
+        let (number, resp) = (self.database.number, 2 + u8::from(self.is_resp3));
+        Reply::text(format!(
+            "id={id} addr={from} name={name} age={age} idle=0 flags=N db={number} sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free=0 \
+             argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=client|info user=default redir=-1 resp={resp}\n"
+        ))
+    }
+
     fn rename(&mut self, name: &Bytes) -> Outcome {
+        if name.len() > NAME_BYTES_MAX {
+            return Err(Error::new(format_args!("a client's name has at most {NAME_BYTES_MAX} bytes")));
+        }
         if !name.iter().all(u8::is_ascii_graphic) {
             return Err(Error::new("a client's name has no spaces, line ends or special characters"));
         }
@@ -149,12 +282,55 @@ impl Session {
     }
 
     pub(super) fn reset(&mut self) -> Reply {
-        *self = Self { id: self.id, ..Self::new(Arc::clone(&self.database.backend), self.connected.clone()) };
+        *self = Self {
+            id: self.id,
+            opened: self.opened,
+            is_closing: self.is_closing,
+            accepted: std::mem::take(&mut self.accepted),
+            ..Self::new(Arc::clone(&self.database.backend), self.connected.clone())
+        };
         Reply::Status("RESET")
     }
 
     pub(super) fn quit(&mut self) -> Reply {
         self.is_closing = true;
         OK
+    }
+}
+
+/// The database that the arguments of a `SELECT` name.
+pub(super) fn selected(current: &Database, words: &[Bytes]) -> Result<Arc<Database>, Error> {
+    let number = usize::try_from(integer(words.first().ok_or_else(Error::syntax)?)?).ok();
+    number
+        .and_then(|number| current.other(number))
+        .map(Arc::new)
+        .ok_or_else(|| Error::new("DB index is out of range"))
+}
+
+/// The arguments of `HELLO`.
+struct Hello<'a> {
+    is_resp3: Option<bool>,
+    secret: Option<&'a Bytes>,
+    name: Option<&'a Bytes>,
+}
+
+impl<'a> Hello<'a> {
+    fn parse(words: &'a [Bytes]) -> Result<Self, Error> {
+        let is_resp3 = match words.first().map(AsRef::as_ref) {
+            None => None,
+            Some(b"2") => Some(false),
+            Some(b"3") => Some(true),
+            Some(_) => return Err(Error("NOPROTO unsupported protocol version".to_owned())),
+        };
+        let mut hello = Self { is_resp3, secret: None, name: None };
+        let mut options = words.get(1..).unwrap_or_default();
+        while let [option, rest @ ..] = options {
+            match (keyword(option).as_str(), rest) {
+                ("AUTH", [_, secret, rest @ ..]) => (hello.secret, options) = (Some(secret), rest),
+                ("SETNAME", [name, rest @ ..]) => (hello.name, options) = (Some(name), rest),
+                _ => return Err(Error::syntax()),
+            }
+        }
+        Ok(hello)
     }
 }

@@ -10,8 +10,9 @@ use super::codec::{Error, Outcome, keyword};
 use super::database::Database;
 use super::expiry::{self, Unit};
 use super::session::Session;
-use super::{keyspace, server, strings};
+use super::{info, keyspace, server, strings};
 use crate::gateway::access::Access::{self, Read, Write};
+use crate::gateway::memory::Claim;
 
 /// One command, with the numbers that `COMMAND` reports.
 pub(super) struct Command {
@@ -23,6 +24,24 @@ pub(super) struct Command {
     pub(super) last_key: i8,
     pub(super) step: usize,
     pub(super) run: Run,
+}
+
+impl Command {
+    pub(super) fn keys<'a>(&self, arguments: &'a [Bytes]) -> impl ExactSizeIterator<Item = &'a Bytes> {
+        arguments.iter().step_by(self.step.max(1)).take(usize::try_from(self.last_key).unwrap_or(usize::MAX))
+    }
+
+    pub(super) fn claim(&self, arguments: &[Bytes]) -> Claim {
+        let returns_value = match self.name {
+            "set" => arguments.iter().skip(2).any(|option| option.eq_ignore_ascii_case(b"get")),
+            name => matches!(
+                name,
+                "get" | "getset" | "getdel" | "getex" | "getrange" | "substr" | "mget" | "dynamo.get"
+            ),
+        };
+        let key = arguments.first().filter(|_| self.keys(arguments).len() == 1).cloned();
+        Claim { key, access: self.access, returns_value }
+    }
 }
 
 /// How a command is answered. Both get the arguments without the name.
@@ -53,6 +72,7 @@ macro_rules! data {
     };
 }
 
+/// A command with options or values also needs a line in `check`.
 pub(super) static COMMANDS: &[Command] = &[
     data!("get", 2, Read, ONE_KEY, strings::get),
     data!("set", -3, Write, ONE_KEY, strings::set),
@@ -87,6 +107,10 @@ pub(super) static COMMANDS: &[Command] = &[
     data!("pttl", 2, Read, ONE_KEY, expiry::tell, Unit::Milliseconds),
     data!("expiretime", 2, Read, ONE_KEY, expiry::tell, Unit::UnixSeconds),
     data!("pexpiretime", 2, Read, ONE_KEY, expiry::tell, Unit::UnixMilliseconds),
+    session("multi", 1, |session, _| session.multi()),
+    session("exec", 1, |session, _| session.exec()),
+    session("discard", 1, |session, _| session.discard()),
+    session("unwatch", 1, |session, _| Ok(session.unwatch())),
     session("hello", -1, Session::hello),
     session("auth", -2, Session::auth),
     session("select", 2, Session::select),
@@ -96,7 +120,8 @@ pub(super) static COMMANDS: &[Command] = &[
     session("ping", -1, |_, words| server::ping(words)),
     session("echo", 2, |_, words| server::ping(words)),
     session("time", 1, |_, _| Ok(server::time())),
-    session("info", -1, |_, words| Ok(server::info(words))),
+    session("info", -1, |session, words| Ok(info::info(&session.database.backend, words))),
+    session("role", 1, |_, _| Ok(server::role())),
     session("config", -2, |session, words| server::config(&session.database.backend.config, words)),
     session("command", -1, |_, words| server::command(COMMANDS, words)),
 ];
@@ -108,8 +133,8 @@ pub(super) const NO_CONDITIONS: &str = "both sides of a network split take write
 const REFUSED: &[(&str, &str)] = &[
     ("SETNX MSETNX RENAMENX", NO_CONDITIONS),
     (
-        "MULTI EXEC DISCARD WATCH UNWATCH",
-        "an always-writable store has no transactions; use a plain pipeline (redis-py: transaction=False), or keep what belongs together in one value",
+        "WATCH",
+        "an always-writable store cannot make EXEC conditional, so the next EXEC fails unless UNWATCH comes first; read with DYNAMO.GET, and write with DYNAMO.SET",
     ),
     (
         "EVAL EVALSHA EVAL_RO EVALSHA_RO SCRIPT FCALL FCALL_RO FUNCTION",

@@ -1,0 +1,158 @@
+//! A streamed answer of JSON lines, produced within the memory budget. The last line says whether the stream is complete.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{FutureExt, stream};
+use http_body_util::{BodyExt, StreamBody};
+use hyper::body::Frame;
+use hyper::header::CONTENT_TYPE;
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, Interval, interval};
+
+use super::form::{Page, Problem, charged, merged, with_header};
+use crate::gateway::memory::{Buffer, CHECK_INTERVAL, Charge, Claim, Exhausted, Pipeline, Pool, Priority};
+
+/// A client that has more to send, and reads nothing for this long, is taken to be blocked in sending.
+const STALL_MAX: Duration = Duration::from_secs(30);
+
+struct Line {
+    text: String,
+    has_failed: bool,
+}
+
+pub(super) struct Lines {
+    pool: Arc<Pool>,
+    running: Pipeline<Line>,
+    unread: Buffer,
+    /// `None`: the client was evicted. An empty chunk ends the body; without one it is aborted.
+    client: Option<mpsc::Sender<Bytes>>,
+    checks: Interval,
+    /// When the client last took a chunk.
+    active: Instant,
+    /// Since when `unread` has not been empty.
+    unread_since: Instant,
+    count: usize,
+    failed: usize,
+}
+
+impl Lines {
+    pub(super) fn open(pool: &Arc<Pool>) -> (Self, Page) {
+        let (client, mut chunks) = mpsc::channel::<Bytes>(1);
+        let frames = stream::poll_fn(move |cx| {
+            chunks.poll_recv(cx).map(|next| match next {
+                Some(chunk) => (!chunk.is_empty()).then(|| Ok(Frame::data(chunk))),
+                None => Some(Err(Exhausted::Busy)),
+            })
+        });
+        let lines = Self {
+            pool: Arc::clone(pool),
+            running: Pipeline::new(|line: &Line| line.text.len()),
+            unread: Buffer::new(pool),
+            client: Some(client),
+            checks: interval(CHECK_INTERVAL),
+            active: Instant::now(),
+            unread_since: Instant::now(),
+            count: 0,
+            failed: 0,
+        };
+        (
+            lines,
+            with_header(
+                Page::new(StreamBody::new(frames).boxed_unsync()),
+                CONTENT_TYPE,
+                "application/x-ndjson",
+            ),
+        )
+    }
+
+    /// Starts the work for one more line, as soon as the pipeline allows. `is_sending`: the client has not sent its whole request.
+    pub(super) async fn add(
+        &mut self,
+        claim: Claim,
+        charge: Charge,
+        is_sending: bool,
+        work: impl Future<Output = Value> + Send + 'static,
+    ) -> Result<(), Problem> {
+        loop {
+            // A client that sends everything before it reads cannot do without the buffer.
+            let stalled =
+                if is_sending && !self.unread.is_empty() { self.active.elapsed() } else { Duration::ZERO };
+            let priority = (stalled >= CHECK_INTERVAL).then_some(Priority::Normal);
+            if self.running.admit(&claim, &charge, self.unread.len(), priority) {
+                break;
+            }
+            if stalled > STALL_MAX && self.running.is_empty() {
+                return Err(Problem::malformed(
+                    "too much of the answer is unread, so the remaining lines were not processed; read while sending, or send fewer lines",
+                ));
+            }
+            self.step().await?;
+        }
+        let line =
+            work.map(|value| Line { text: format!("{value}\n"), has_failed: value.get("error").is_some() });
+        self.running.start(claim, charge, line);
+        Ok(())
+    }
+
+    /// Awaits something else, while the lines that were added make progress.
+    pub(super) async fn during<T>(&mut self, other: impl Future<Output = T>) -> Result<T, Problem> {
+        let mut other = pin!(other);
+        loop {
+            tokio::select! {
+                biased;
+                done = &mut other => return Ok(done),
+                step = self.step() => step?,
+            }
+        }
+    }
+
+    /// Sends the remaining lines, and then the last one.
+    pub(super) async fn end(mut self, result: Result<Value, Problem>) {
+        while !self.running.is_empty() && self.step().await.is_ok() {}
+        let more = result.unwrap_or_else(|problem| json!({ "end": false, "error": problem.to_json() }));
+        let last = merged(json!({ "end": true, "count": self.count, "failed": self.failed }), more);
+        self.append(&format!("{last}\n"));
+        while !self.unread.is_empty() && self.step().await.is_ok() {}
+        if let Some(client) = self.client {
+            // If the client has gone, there is nobody to tell.
+            let _ = client.send(Bytes::new()).await;
+        }
+    }
+
+    /// Finishes a line, sends a chunk, or checks the budget. It is safe to cancel.
+    async fn step(&mut self) -> Result<(), Problem> {
+        let gone = || Problem::malformed("the client has gone");
+        let client = self.client.clone().filter(|client| !client.is_closed()).ok_or_else(gone)?;
+        tokio::select! {
+            biased;
+            Some(line) = self.running.next() => {
+                self.count += 1;
+                self.failed += usize::from(line.has_failed);
+                self.append(&line.text);
+            }
+            slot = client.reserve(), if !self.unread.is_empty() => {
+                slot.map_err(|_| gone())?.send(charged(&self.pool, self.unread.pop()));
+                self.active = Instant::now();
+            }
+            _ = self.checks.tick() => {
+                if self.pool.evicts(self.unread.len(), self.unread_since) {
+                    self.client = None;
+                    return Err(gone());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn append(&mut self, text: &str) {
+        if self.unread.is_empty() {
+            self.unread_since = Instant::now();
+            self.active = self.unread_since;
+        }
+        self.unread.extend(text.as_bytes());
+    }
+}

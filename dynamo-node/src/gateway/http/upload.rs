@@ -1,0 +1,132 @@
+//! The body of a request, read within the memory budget as one value or as lines.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::BodyExt;
+use hyper::StatusCode;
+use hyper::body::{Body, Incoming};
+use shared::error::Failure;
+use shared::key::Value;
+use tokio::time::{Instant, timeout};
+
+use super::form::Problem;
+use crate::gateway::memory::{CHECK_INTERVAL, Charge, Exhausted, Pool};
+
+/// How long a value, or one line of a stream, may take to arrive.
+const BODY_MAX: Duration = Duration::from_secs(30);
+
+/// Dropping it discards the rest of the body: many clients read no answer before they have sent everything.
+pub(super) struct Upload {
+    body: Option<Incoming>,
+    /// Received, and not consumed yet.
+    rest: Bytes,
+    lines: usize,
+    pool: Arc<Pool>,
+}
+
+pub(super) struct Line {
+    pub(super) number: usize,
+    pub(super) text: Vec<u8>,
+    pub(super) charge: Charge,
+}
+
+impl Upload {
+    pub(super) fn new(body: Incoming, pool: &Arc<Pool>) -> Self {
+        Self { body: Some(body), rest: Bytes::new(), lines: 0, pool: Arc::clone(pool) }
+    }
+
+    /// Whether the client may have more to send.
+    pub(super) fn is_unfinished(&self) -> bool {
+        self.body.as_ref().is_some_and(|body| !body.is_end_stream())
+    }
+
+    pub(super) async fn value(mut self, max: u64) -> Result<(Value, Charge), Problem> {
+        let announced = self.body.as_ref().map_or(0, |body| body.size_hint().lower());
+        if announced > max {
+            return Err(Failure::ValueTooLong { bytes: announced, max }.into());
+        }
+        // All at once, so that uploads do not each hold a part while they wait for the rest.
+        let charge = self.pool.charge();
+        charge.reserve(usize::try_from(announced).unwrap_or(usize::MAX)).await?;
+        let (mut value, mut begun) = (Vec::with_capacity(charge.bytes()), Instant::now());
+        while self.fill(&charge, begun).await? {
+            if (value.len() + self.rest.len()) as u64 > max {
+                let detail = format!("the value is longer than the {max} bytes that are allowed");
+                return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "value-too-long", detail));
+            }
+            begun += self.consume(self.rest.len(), &mut value, &charge).await?;
+        }
+        value.shrink_to_fit();
+        Ok((value.into(), charge))
+    }
+
+    /// `None` at the end.
+    pub(super) async fn line(&mut self, max: usize) -> Result<Option<Line>, Problem> {
+        let (mut text, charge, mut begun) = (Vec::new(), self.pool.charge(), Instant::now());
+        self.lines += 1;
+        while !text.ends_with(b"\n") && self.fill(&charge, begun).await? {
+            let bytes =
+                self.rest.iter().position(|byte| *byte == b'\n').map_or(self.rest.len(), |end| end + 1);
+            if text.len() + bytes > max {
+                return Err(Problem::malformed(format!(
+                    "line {} is longer than any value of this bucket needs; it and the lines after it were not processed",
+                    self.lines
+                )));
+            }
+            begun += self.consume(bytes, &mut text, &charge).await?;
+        }
+        Ok((!text.is_empty()).then_some(Line { number: self.lines, text, charge }))
+    }
+
+    /// Returns the time spent waiting for memory, which is not the client's delay.
+    async fn consume(
+        &mut self,
+        bytes: usize,
+        into: &mut Vec<u8>,
+        charge: &Charge,
+    ) -> Result<Duration, Exhausted> {
+        let before = Instant::now();
+        if into.len() + bytes > charge.bytes() {
+            charge.reserve(into.len() + bytes - charge.bytes()).await?;
+        }
+        into.extend_from_slice(&self.rest.split_to(bytes));
+        Ok(before.elapsed())
+    }
+
+    /// Waits until `rest` has bytes. Returns false at the end.
+    async fn fill(&mut self, held: &Charge, begun: Instant) -> Result<bool, Problem> {
+        while self.rest.is_empty() {
+            let Some(body) = &mut self.body else { return Ok(false) };
+            if self.pool.evicts(held.bytes(), begun) {
+                return Err(Exhausted::Busy.into());
+            }
+            if begun.elapsed() > BODY_MAX {
+                let detail = format!("the body did not arrive within {} seconds", BODY_MAX.as_secs());
+                return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "malformed", detail));
+            }
+            match timeout(CHECK_INTERVAL, body.frame()).await {
+                Ok(Some(Ok(frame))) => self.rest = frame.into_data().unwrap_or_default(),
+                Ok(Some(Err(error))) => {
+                    return Err(Problem::malformed(format!("the body broke off: {error}")));
+                }
+                Ok(None) => self.body = None,
+                Err(_) => {}
+            }
+        }
+        Ok(true)
+    }
+}
+
+impl Drop for Upload {
+    fn drop(&mut self) {
+        if let Some(mut body) = self.body.take().filter(|body| !body.is_end_stream())
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
+            runtime.spawn(async move {
+                timeout(BODY_MAX, async { while let Some(Ok(_)) = body.frame().await {} }).await
+            });
+        }
+    }
+}

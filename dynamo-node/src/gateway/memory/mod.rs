@@ -1,0 +1,319 @@
+//! One memory budget for all connections of both ports. It has three shares, so that no use can crowd out another:
+//!
+//! | share | holds | when it is full |
+//! |---|---|---|
+//! | 5/8, `buffers` | input, queued and running requests, unread replies | see [`Priority`] |
+//! | 1/4, `reads` | the expected results of running gets | gets wait in order |
+//! | 1/8, `contexts` | the contexts that Redis connections remember | connections forget their oldest |
+//!
+//! There is no deadlock: every wait has a timeout, a running get waits for no memory, and a reply is always accepted. If replies
+//! overdraw `buffers`, new gets wait. A lasting wait declares a shortage, and connections whose clients lag then free what they hold.
+
+mod buffer;
+mod pipeline;
+
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use shared::key::VALUE_BYTES_MAX_DEFAULT;
+use shared::wire::client::Got;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, sleep, timeout};
+
+pub(super) use self::buffer::Buffer;
+pub(super) use self::pipeline::{AT_ONCE, Claim, Pipeline};
+
+/// A request of this size is never refused, and no connection is evicted for holding this much.
+pub(super) const SMALL_BYTES: usize = 16 << 10;
+
+/// A connection that holds more has [`Priority::Low`] for what it can do without.
+const FAIR_BYTES: usize = 256 << 10;
+
+/// The least that a get reserves, since its result may be larger than any recent one.
+const READ_BYTES_MIN: usize = 128 << 10;
+
+const BUDGET_BYTES_MIN: usize = 16 << 20;
+
+/// How often a connection checks its timeouts and [`Pool::evicts`].
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How often a waiting request tries again. Waking all waiters at every release would cost more.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(25);
+
+/// A shorter wait is ordinary backpressure, and evicts nobody.
+const SHORTAGE_AFTER: Duration = Duration::from_millis(500);
+
+/// During a shortage, a client has this long to finish a request or to read its replies.
+const LAG_MAX: Duration = Duration::from_secs(2);
+
+/// Longer than an eviction takes.
+const WAIT_MAX: Duration = Duration::from_secs(4);
+
+/// The reason that the audit log gives for an eviction.
+pub(super) const EVICTED: &str = "the client left replies unread while the gateway was at `memory_bytes_max`";
+
+#[derive(Debug)]
+pub(super) struct Memory {
+    pub(super) buffers: Arc<Pool>,
+    pub(super) contexts: Arc<Pool>,
+    /// One permit is one byte.
+    reads: Semaphore,
+    /// A decaying maximum of the sizes of recent results.
+    read_bytes: AtomicUsize,
+    pub(super) limit: usize,
+}
+
+impl Memory {
+    pub(super) fn new(bytes: u64) -> Self {
+        let limit =
+            usize::try_from(bytes).unwrap_or(usize::MAX).clamp(BUDGET_BYTES_MIN, Semaphore::MAX_PERMITS);
+        Self {
+            buffers: Pool::new(limit / 8 * 5),
+            contexts: Pool::new(limit / 8),
+            reads: Semaphore::new(limit / 4),
+            read_bytes: AtomicUsize::new(VALUE_BYTES_MAX_DEFAULT),
+            limit,
+        }
+    }
+
+    pub(super) fn used(&self) -> usize {
+        self.buffers.used() + self.contexts.used() + self.limit / 4 - self.reads.available_permits()
+    }
+
+    /// Waits for memory for the result of a get; `None` after a timeout. A caller that keeps the result charges it to `buffers`.
+    pub(super) async fn reserve_read(&self) -> Option<SemaphorePermit<'_>> {
+        timeout(WAIT_MAX, self.await_read()).await.ok()?
+    }
+
+    /// Adapts what the next gets reserve.
+    pub(super) fn record_read(&self, got: &Got) {
+        let bytes = value_bytes(got);
+        self.read_bytes.update(Relaxed, Relaxed, |before| (before - before / 64).max(bytes));
+    }
+
+    async fn await_read(&self) -> Option<SemaphorePermit<'_>> {
+        let expected = || self.read_bytes.load(Relaxed).clamp(READ_BYTES_MIN, self.limit / 4);
+        loop {
+            let reserved = self.reads.acquire_many(u32::try_from(expected()).ok()?).await.ok()?;
+            let mut since = None;
+            while self.buffers.used() > self.buffers.limit {
+                self.buffers.keep_waiting(*since.get_or_insert_with(Instant::now)).ok()?;
+                sleep(RETRY_INTERVAL).await;
+            }
+            // Results may have become much larger during the wait.
+            if expected() <= 2 * reserved.num_permits() {
+                return Some(reserved);
+            }
+        }
+    }
+}
+
+pub(super) fn value_bytes(got: &Got) -> usize {
+    got.siblings.iter().flat_map(|sibling| &sibling.value).map(|value| value.0.len()).sum()
+}
+
+/// How far a pool may be filled for a purpose.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Priority {
+    /// To one half: what only makes a connection faster, such as running ahead of a client that has replies to read.
+    Low,
+    /// To seven eighths. The rest is for small requests and for replies.
+    Normal,
+}
+
+impl Priority {
+    /// The priority of optional memory, for a connection that would then hold this much.
+    pub(super) fn of_holder(bytes: usize) -> Self {
+        if bytes > FAIR_BYTES { Self::Low } else { Self::Normal }
+    }
+}
+
+/// Why a request got no memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Exhausted {
+    #[error(
+        "the node's memory for requests is in use, so this one was not executed; retry, or raise gateway.memory_bytes_max"
+    )]
+    Busy,
+    #[error(
+        "the request is too large for the node's memory budget and was not executed; split it, or raise gateway.memory_bytes_max"
+    )]
+    TooLarge,
+}
+
+/// A share of the budget.
+#[derive(Debug)]
+pub(super) struct Pool {
+    limit: usize,
+    used: AtomicUsize,
+    shortage_until: Mutex<Instant>,
+}
+
+impl Pool {
+    pub(super) fn new(limit: usize) -> Arc<Self> {
+        Arc::new(Self { limit, used: AtomicUsize::new(0), shortage_until: Mutex::new(Instant::now()) })
+    }
+
+    /// A charge of no bytes yet.
+    pub(super) fn charge(self: &Arc<Self>) -> Charge {
+        Charge { pool: Arc::clone(self), bytes: AtomicUsize::new(0) }
+    }
+
+    pub(super) fn used(&self) -> usize {
+        self.used.load(Relaxed)
+    }
+
+    pub(super) fn has_space(&self, priority: Priority) -> bool {
+        self.used() < self.limit_for(priority)
+    }
+
+    /// Whether a connection has to free `held` bytes, with which it has been waiting for its client `since` then.
+    pub(super) fn evicts(&self, held: usize, since: Instant) -> bool {
+        held > SMALL_BYTES
+            && since.elapsed() > LAG_MAX
+            && Instant::now() < *self.shortage_until.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reports a request that has been waiting for memory `since` then. Fails when it has to give up.
+    pub(super) fn keep_waiting(&self, since: Instant) -> Result<(), Exhausted> {
+        if since.elapsed() > SHORTAGE_AFTER {
+            self.declare_shortage();
+        }
+        if since.elapsed() > WAIT_MAX { Err(Exhausted::Busy) } else { Ok(()) }
+    }
+
+    fn declare_shortage(&self) {
+        let now = Instant::now();
+        let mut until = self.shortage_until.lock().unwrap_or_else(PoisonError::into_inner);
+        if std::mem::replace(&mut *until, now + CHECK_INTERVAL) < now {
+            tracing::warn!(
+                used_bytes = self.used(),
+                "the gateway has reached memory_bytes_max; slow clients are being evicted"
+            );
+        }
+    }
+
+    fn limit_for(&self, priority: Priority) -> usize {
+        match priority {
+            Priority::Low => self.limit / 2,
+            Priority::Normal => self.limit / 8 * 7,
+        }
+    }
+}
+
+/// Bytes that count against a pool until this is dropped.
+#[derive(Debug)]
+pub(super) struct Charge {
+    pool: Arc<Pool>,
+    bytes: AtomicUsize,
+}
+
+impl Charge {
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes.load(Relaxed)
+    }
+
+    /// Accounts for memory that is already allocated, even beyond the limit.
+    pub(super) fn set(&self, bytes: usize) {
+        let before = self.bytes.swap(bytes, Relaxed);
+        if bytes != before {
+            self.pool.used.fetch_add(bytes.wrapping_sub(before), Relaxed);
+        }
+    }
+
+    /// Adds optional bytes, if the pool has them.
+    pub(super) fn try_add(&self, bytes: usize, priority: Priority) -> bool {
+        self.add_within(bytes, self.pool.limit_for(priority))
+    }
+
+    /// Adds bytes that a request needs. The caller may wait and try again.
+    pub(super) fn try_grow(&self, bytes: usize) -> Result<(), Exhausted> {
+        let total = self.bytes().saturating_add(bytes);
+        let limit = if total <= SMALL_BYTES { usize::MAX } else { self.pool.limit_for(Priority::Normal) };
+        if total > limit {
+            return Err(Exhausted::TooLarge);
+        }
+        self.add_within(bytes, limit).then_some(()).ok_or(Exhausted::Busy)
+    }
+
+    /// The same for a caller that cannot wait. A failure evicts slow clients, so that a retry can succeed.
+    pub(super) fn grow(&self, bytes: usize) -> Result<(), Exhausted> {
+        let result = self.try_grow(bytes);
+        if result == Err(Exhausted::Busy) {
+            self.pool.declare_shortage();
+        }
+        result
+    }
+
+    /// The same, with waiting.
+    pub(super) async fn reserve(&self, bytes: usize) -> Result<(), Exhausted> {
+        let since = Instant::now();
+        loop {
+            match self.try_grow(bytes) {
+                Err(Exhausted::Busy) => self.pool.keep_waiting(since)?,
+                result => return result,
+            }
+            sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    fn add_within(&self, bytes: usize, limit: usize) -> bool {
+        let add = |used: usize| used.checked_add(bytes).filter(|sum| *sum <= limit);
+        let fits = self.pool.used.try_update(Relaxed, Relaxed, add).is_ok();
+        if fits {
+            self.bytes.fetch_add(bytes, Relaxed);
+        }
+        fits
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        self.set(0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    const MIB: usize = 1 << 20;
+
+    #[test]
+    fn optional_use_leaves_space_for_requests_and_small_ones_always_fit() {
+        let pool = Pool::new(8 * MIB);
+        let (ahead, request) = (pool.charge(), pool.charge());
+        assert!(ahead.try_add(4 * MIB, Priority::Low) && !ahead.try_add(1, Priority::Low));
+        assert_eq!(request.try_grow(3 * MIB), Ok(()));
+        assert_eq!(request.try_grow(1), Err(Exhausted::Busy));
+        assert_eq!(request.try_grow(5 * MIB), Err(Exhausted::TooLarge));
+        ahead.set(20 * MIB);
+        assert_eq!(pool.charge().try_grow(SMALL_BYTES), Ok(()));
+        drop((ahead, request));
+        assert_eq!(pool.used(), 0);
+    }
+
+    #[test]
+    fn nobody_is_evicted_without_a_shortage_and_a_wait_ends() {
+        let (pool, long_ago) = (Pool::new(MIB), Instant::now() - 2 * WAIT_MAX);
+        assert!(!pool.evicts(MIB, long_ago));
+        assert_eq!(pool.keep_waiting(long_ago), Err(Exhausted::Busy));
+        assert!(!pool.evicts(SMALL_BYTES, long_ago));
+    }
+
+    #[tokio::test]
+    async fn gets_wait_for_their_share_and_while_replies_overdraw_the_buffers() {
+        let memory = Memory::new(32 << 20);
+        let admitted = || std::iter::from_fn(|| memory.reserve_read().now_or_never()).collect::<Vec<_>>();
+        let unread = memory.buffers.charge();
+        unread.set(21 * MIB);
+        assert_eq!(admitted().len(), 0);
+        drop(unread);
+        assert_eq!(admitted().len(), 8);
+        assert_eq!(memory.used(), 0);
+    }
+}

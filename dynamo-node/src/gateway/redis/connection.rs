@@ -1,0 +1,245 @@
+//! Runs one connection: reads commands, starts them as the pipeline allows, writes the replies, and enforces timeouts and limits.
+
+use std::io;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::time::{Instant, interval, sleep};
+
+use super::codec::{self, BYTES_MAX, Error, Outcome};
+use super::decoder::{Decoded, Decoder, Request};
+use super::session::Session;
+use crate::gateway::access::Caller;
+use crate::gateway::backend::Backend;
+use crate::gateway::memory::{
+    Buffer, CHECK_INTERVAL, Claim, EVICTED, Exhausted, Pipeline, Pool, Priority, RETRY_INTERVAL, SMALL_BYTES,
+};
+
+/// A command that was begun has to be complete within this time.
+const COMMAND_MAX: Duration = Duration::from_secs(30);
+
+/// A client that reads nothing for this long, while no more of its input fits, is taken to be blocked in sending.
+const STALL_MAX: Duration = Duration::from_secs(10);
+
+struct Connection<'a> {
+    backend: &'a Backend,
+    pool: &'a Arc<Pool>,
+    session: Session,
+    input: Buffer,
+    decoder: Decoder,
+    running: Pipeline<Outcome>,
+    output: Buffer,
+    /// When the client last began a command or took a reply.
+    active: Instant,
+    /// Since when `output` has not been empty.
+    unread_since: Instant,
+    /// Since when the decoder has been waiting for memory.
+    starved_since: Option<Instant>,
+}
+
+pub(in crate::gateway) async fn serve(
+    stream: impl AsyncRead + AsyncWrite,
+    backend: Arc<Backend>,
+    caller: Caller,
+) -> io::Result<()> {
+    let (_connected, pool) = (backend.stats.connect(), &backend.memory.buffers);
+    let mut connection = Connection {
+        backend: &backend,
+        pool,
+        session: Session::new(Arc::clone(&backend), caller),
+        input: Buffer::new(pool),
+        decoder: Decoder::new(pool),
+        running: Pipeline::new(codec::size),
+        output: Buffer::new(pool),
+        active: Instant::now(),
+        unread_since: Instant::now(),
+        starved_since: None,
+    };
+    let ended = connection.run(stream).await;
+    connection.finish().await;
+    ended
+}
+
+impl Connection<'_> {
+    async fn run(&mut self, stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
+        let (mut reader, mut writer) = tokio::io::split(stream);
+        let (mut is_flushed, mut is_at_end) = (true, false);
+        let mut checks = interval(CHECK_INTERVAL);
+        let mut closing = pin!(self.backend.lifecycle().closing());
+        loop {
+            self.start_commands().await;
+            let is_quiet = self.running.is_empty();
+            let is_answered = is_quiet && self.output.is_empty() && is_flushed;
+            if is_answered && (self.session.is_closing || (is_at_end && self.starved_since.is_none())) {
+                return Ok(());
+            }
+            let wants_write = self.output.len() >= SMALL_BYTES || (is_quiet && !is_answered);
+            let (wants_input, is_half_read) = (!is_at_end && self.wants_input(), self.is_half_read());
+            let expects_much = self.decoder.held() + self.input.len() > SMALL_BYTES;
+            tokio::select! {
+                biased;
+                Some(outcome) = self.running.next(), if !is_quiet => {
+                    if self.output.is_empty() {
+                        self.unread_since = Instant::now();
+                        self.active = self.unread_since;
+                    }
+                    codec::encode(&mut self.output, outcome, self.session.is_resp3);
+                }
+                written = write_some(&mut writer, self.output.front()), if wants_write => {
+                    let written = written?;
+                    self.output.advance(written);
+                    (is_flushed, self.active) = (written == 0, Instant::now());
+                }
+                read = self.input.read_from(&mut reader, expects_much), if wants_input => {
+                    is_at_end = read? == 0;
+                    if is_answered && !is_half_read {
+                        self.active = Instant::now();
+                    }
+                }
+                () = async { sleep(RETRY_INTERVAL).await }, if self.starved_since.is_some() => {}
+                _ = checks.tick() => {
+                    self.check_memory()?;
+                    self.check_timeouts()?;
+                }
+                // Clients reconnect after a closed connection, but pass an error reply on to the application.
+                () = &mut closing, if is_answered && !is_half_read && self.session.is_between_requests() => return Ok(()),
+            }
+        }
+    }
+
+    /// Completes the accepted commands without the client, so that a lost connection does not cut an `EXEC` short.
+    async fn finish(&mut self) {
+        self.session.is_closing = true;
+        self.output.clear();
+        self.start_commands().await;
+        while self.running.next().await.is_some() {
+            self.start_commands().await;
+        }
+    }
+
+    fn is_half_read(&self) -> bool {
+        !self.input.is_empty() || self.decoder.is_begun()
+    }
+
+    /// Whether commands have been waiting for this long because the client takes no replies.
+    fn is_stalled(&self, duration: Duration) -> bool {
+        !self.session.accepted.is_empty() && self.running.is_empty() && self.active.elapsed() >= duration
+    }
+
+    fn can_read_ahead(&self) -> bool {
+        self.session.is_known() && self.input.len() < BYTES_MAX && self.pool.has_space(Priority::Normal)
+    }
+
+    /// Many clients read no reply until they have sent their whole pipeline. Backpressure would deadlock them.
+    fn wants_input(&self) -> bool {
+        self.session.is_closing
+            || (self.session.accepted.is_empty() && self.starved_since.is_none())
+            || (self.is_stalled(CHECK_INTERVAL) && self.can_read_ahead())
+    }
+
+    async fn start_commands(&mut self) {
+        if self.session.is_closing {
+            self.input.clear();
+        }
+        while let Some(request) = self.session.accepted.pop_front().or_else(|| self.decode()) {
+            let Request { command, arguments, charge, .. } = &request;
+            let claim =
+                command.as_ref().map_or_else(|_| Claim::exclusive(), |command| command.claim(arguments));
+            let unread = self.output.len();
+            let may_buffer = unread < SMALL_BYTES || self.session.is_known();
+            if !(may_buffer && self.running.admit(&claim, charge, unread, None)) {
+                return self.session.accepted.push_front(request);
+            }
+            let Request { name, command, arguments, charge } = request;
+            self.session.verify(&name, &arguments).await;
+            self.running.start(claim, charge, self.session.dispatch(&name, command, arguments));
+        }
+    }
+
+    fn decode(&mut self) -> Option<Request> {
+        let starved_since = self.starved_since.take();
+        while !self.session.is_closing {
+            let before = self.input.len();
+            match self.decoder.next(&mut self.input, self.session.is_known()) {
+                Ok(Decoded::Request(request)) => {
+                    self.backend.stats.commands.fetch_add(1, Relaxed);
+                    return Some(request);
+                }
+                Ok(Decoded::NeedsInput) => return None,
+                Ok(Decoded::NeedsMemory) => {
+                    // The wait for memory is not the client's delay.
+                    self.active = Instant::now();
+                    let is_same_wait = self.input.len() == before && self.running.is_empty();
+                    let since = starved_since.filter(|_| is_same_wait).unwrap_or(self.active);
+                    let Err(exhausted) = self.pool.keep_waiting(since) else {
+                        self.starved_since = Some(since);
+                        return None;
+                    };
+                    self.decoder.refuse(exhausted.into());
+                }
+                Err(error) => self.close_with(error),
+            }
+        }
+        self.session.accepted.pop_front()
+    }
+
+    /// Answers the accepted commands, then sends the error. Further input is discarded.
+    fn close_with(&mut self, error: Error) {
+        self.session.is_closing = true;
+        self.decoder = Decoder::new(self.pool);
+        self.session.accepted.push_back(Request::new(Vec::new(), Some(error), self.pool.charge()));
+    }
+
+    fn check_memory(&mut self) -> io::Result<()> {
+        if self.session.accepted.is_empty() {
+            // A large transaction leaves its capacity behind.
+            self.session.accepted.shrink_to(1);
+        }
+        let accepted: usize = self.session.accepted.iter().map(|request| request.charge.bytes()).sum();
+        let held = self.output.len() + self.input.len() + accepted;
+        if self.output.len() >= SMALL_BYTES && self.pool.evicts(held, self.unread_since) {
+            // An error in place of the dropped replies would deny commands that were executed.
+            self.backend.stats.evicted.fetch_add(1, Relaxed);
+            self.backend.note_refusal(self.session.database.caller.from, "busy", EVICTED);
+            return Err(io::Error::other(EVICTED));
+        }
+        if self.running.is_empty() && self.pool.evicts(self.decoder.held(), self.active) {
+            self.decoder.refuse(Exhausted::Busy.into());
+        }
+        if let Some(transaction) = &mut self.session.transaction {
+            transaction.check_memory(self.pool);
+        }
+        Ok(())
+    }
+
+    fn check_timeouts(&mut self) -> io::Result<()> {
+        if !self.running.is_empty() {
+            return Ok(());
+        }
+        let (idle, waited) = (Duration::from_millis(self.backend.config.idle_ms), self.active.elapsed());
+        let is_open = !self.session.is_closing;
+        if is_open && self.is_stalled(STALL_MAX) && !self.input.is_empty() && !self.can_read_ahead() {
+            self.close_with(Error::new(
+                "too many replies are unread, so this command and those after it were not executed; send shorter pipelines",
+            ));
+        } else if is_open && self.decoder.is_begun() && waited > COMMAND_MAX.min(idle) {
+            self.close_with(Error::new("timed out waiting for the rest of the command; it was not executed"));
+        } else if waited > idle {
+            return Err(io::ErrorKind::TimedOut.into());
+        }
+        Ok(())
+    }
+}
+
+/// Writes some bytes, or flushes what TLS has kept back if there are none.
+async fn write_some(writer: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<usize> {
+    if bytes.is_empty() {
+        return writer.flush().await.map(|()| 0);
+    }
+    Some(writer.write(bytes).await?)
+        .filter(|written| *written > 0)
+        .ok_or_else(|| io::ErrorKind::WriteZero.into())
+}

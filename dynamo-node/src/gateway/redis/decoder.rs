@@ -1,0 +1,283 @@
+//! Reads commands incrementally. Memory is reserved before an argument is read, and a command that exceeds a limit is skipped and
+//! answered with an error, so the connection stays usable. RESP libraries need a whole frame in memory, and can do neither.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::codec::{BYTES_MAX, Error, integer};
+use super::inline;
+use super::table::{self, Command};
+use crate::gateway::memory::{Buffer, Charge, Exhausted, Pool};
+
+/// The largest command before the caller has authenticated.
+const STRANGER_BYTES_MAX: usize = 4096;
+
+/// The longest inline command, as in Redis.
+const LINE_BYTES_MAX: usize = 64 << 10;
+
+/// A command as the client sent it.
+pub(super) struct Request {
+    pub(super) name: Bytes,
+    pub(super) command: Result<&'static Command, Error>,
+    pub(super) arguments: Vec<Bytes>,
+    pub(super) charge: Charge,
+}
+
+impl Request {
+    pub(super) fn new(mut words: Vec<Bytes>, refusal: Option<Error>, charge: Charge) -> Self {
+        let name = if words.is_empty() { Bytes::new() } else { words.remove(0) };
+        let command = refusal.map_or_else(|| table::find(&name, words.len()), Err);
+        Self { name, command, arguments: words, charge }
+    }
+}
+
+/// The memory that these words take.
+pub(super) fn size(words: &[Bytes]) -> usize {
+    words.iter().map(|word| word.len() + size_of::<Bytes>()).sum()
+}
+
+pub(super) enum Decoded {
+    Request(Request),
+    NeedsInput,
+    /// Try again later, or [`Decoder::refuse`] the command.
+    NeedsMemory,
+}
+
+/// What comes next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Expects {
+    Command,
+    Length,
+    /// Memory for an argument of this length.
+    Memory(usize),
+    /// This many more bytes of an argument.
+    Argument(usize),
+    LineEnd,
+}
+
+pub(super) struct Decoder {
+    pool: Arc<Pool>,
+    expects: Expects,
+    /// How many arguments are not complete yet.
+    missing: usize,
+    line: Vec<u8>,
+    word: Vec<u8>,
+    words: Vec<Bytes>,
+    charge: Charge,
+    /// Why the rest of the command is skipped.
+    refusal: Option<Error>,
+}
+
+fn broken(why: &str) -> Error {
+    Error::new(format_args!("Protocol error: {why}"))
+}
+
+impl Decoder {
+    pub(super) fn new(pool: &Arc<Pool>) -> Self {
+        Self {
+            pool: Arc::clone(pool),
+            expects: Expects::Command,
+            missing: 0,
+            line: Vec::new(),
+            word: Vec::new(),
+            words: Vec::new(),
+            charge: pool.charge(),
+            refusal: None,
+        }
+    }
+
+    pub(super) fn is_begun(&self) -> bool {
+        self.expects != Expects::Command || !self.line.is_empty()
+    }
+
+    /// The bytes that are reserved for the incomplete command.
+    pub(super) fn held(&self) -> usize {
+        self.charge.bytes()
+    }
+
+    /// Frees the incomplete command. It is answered with this error once the client has sent all of it.
+    pub(super) fn refuse(&mut self, error: Error) {
+        // The name stays, since a refused WATCH affects the next transaction.
+        self.words = self.words.first().filter(|name| name.len() <= 64).cloned().into_iter().collect();
+        self.word = Vec::new();
+        self.charge.set(0);
+        self.refusal = Some(error);
+    }
+
+    /// After an error nothing more can be read.
+    pub(super) fn next(&mut self, input: &mut Buffer, is_known: bool) -> Result<Decoded, Error> {
+        loop {
+            match self.expects {
+                Expects::Memory(length) => {
+                    if !self.reserve(length, is_known)? {
+                        return Ok(Decoded::NeedsMemory);
+                    }
+                    self.expects = Expects::Argument(length);
+                }
+                Expects::Argument(0) => self.expects = Expects::LineEnd,
+                _ if input.is_empty() => return Ok(Decoded::NeedsInput),
+                Expects::Argument(left) => {
+                    let piece = input.front().get(..left).unwrap_or(input.front());
+                    if self.refusal.is_none() {
+                        self.word.extend_from_slice(piece);
+                    }
+                    self.expects = Expects::Argument(left - piece.len());
+                    input.advance(piece.len());
+                }
+                Expects::Command | Expects::Length | Expects::LineEnd => {
+                    if self.read_line(input, is_known)? && self.parse_line()? {
+                        let charge = std::mem::replace(&mut self.charge, self.pool.charge());
+                        let words = std::mem::take(&mut self.words);
+                        return Ok(Decoded::Request(Request::new(words, self.refusal.take(), charge)));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns whether the argument can be read or skipped now.
+    fn reserve(&mut self, length: usize, is_known: bool) -> Result<bool, Error> {
+        if self.refusal.is_some() {
+            return Ok(true);
+        }
+        let bytes = length.saturating_add(size_of::<Bytes>());
+        let total = self.held().saturating_add(bytes);
+        if !is_known && total > STRANGER_BYTES_MAX {
+            return Err(broken(&format!("a command has at most {STRANGER_BYTES_MAX} bytes before AUTH")));
+        }
+        if total > BYTES_MAX {
+            self.refuse(Error::new("the command is larger than 64 MiB and was not executed; split it"));
+            return Ok(true);
+        }
+        match self.charge.try_grow(bytes) {
+            Ok(()) => self.word = Vec::with_capacity(length),
+            Err(Exhausted::Busy) => return Ok(false),
+            Err(too_large) => self.refuse(too_large.into()),
+        }
+        Ok(true)
+    }
+
+    /// Returns whether the line is complete.
+    fn read_line(&mut self, input: &mut Buffer, is_known: bool) -> Result<bool, Error> {
+        let piece = input.front().split_inclusive(|byte| *byte == b'\n').next().unwrap_or_default();
+        if self.line.len() + piece.len() > if is_known { LINE_BYTES_MAX } else { STRANGER_BYTES_MAX } {
+            return Err(broken("too big inline request"));
+        }
+        self.line.extend_from_slice(piece);
+        input.advance(piece.len());
+        Ok(self.line.ends_with(b"\n"))
+    }
+
+    /// Returns whether the command is complete.
+    fn parse_line(&mut self) -> Result<bool, Error> {
+        let length = |digits: &[u8]| usize::try_from(integer(digits.strip_suffix(b"\r\n")?).ok()?).ok();
+        let mut announced = None;
+        match (self.expects, self.line.as_slice()) {
+            (Expects::Command, [b'*', digits @ ..]) => {
+                self.missing = length(digits).ok_or_else(|| broken("invalid multibulk length"))?;
+            }
+            (Expects::Command, line) => {
+                self.words = inline::split(line).ok_or_else(|| broken("unbalanced quotes in request"))?;
+                self.line = Vec::new();
+                if let Err(exhausted) = self.charge.grow(size(&self.words)) {
+                    self.refuse(exhausted.into());
+                }
+            }
+            (Expects::Length, [b'$', digits @ ..]) => {
+                announced = Some(length(digits).ok_or_else(|| broken("invalid bulk length"))?);
+            }
+            (Expects::Length, _) => return Err(broken("expected '$'")),
+            (_, b"\r\n") => {
+                self.missing -= 1;
+                if self.refusal.is_none() {
+                    self.words.push(std::mem::take(&mut self.word).into());
+                }
+            }
+            _ => return Err(broken("an argument is longer than was announced")),
+        }
+        self.line.clear();
+        self.expects = match announced {
+            Some(length) => Expects::Memory(length),
+            None if self.missing > 0 => Expects::Length,
+            None => Expects::Command,
+        };
+        Ok(self.missing == 0 && (self.refusal.is_some() || !self.words.is_empty()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::sample::select;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    /// The words of each command, when the bytes arrive in pieces of `size`.
+    fn decode(sent: &[u8], size: usize, is_known: bool) -> Result<Vec<Vec<Bytes>>, Error> {
+        let pool = Pool::new(64 << 10);
+        let (mut decoder, mut input, mut read) = (Decoder::new(&pool), Buffer::new(&pool), Vec::new());
+        for piece in sent.chunks(size) {
+            input.extend(piece);
+            while let Decoded::Request(request) = decoder.next(&mut input, is_known)? {
+                read.push([vec![request.name], request.arguments].concat());
+            }
+        }
+        Ok(read)
+    }
+
+    fn pack(words: &[Vec<u8>]) -> Vec<u8> {
+        let bulk = |word: &Vec<u8>| [format!("${}\r\n", word.len()).as_bytes(), word, b"\r\n"].concat();
+        format!("*{}\r\n", words.len()).bytes().chain(words.iter().flat_map(bulk)).collect()
+    }
+
+    #[test]
+    fn commands_are_the_same_wherever_the_bytes_are_cut() {
+        let sent = b"*3\r\n$3\r\nSET\r\n$0\r\n\r\n$4\r\na\r\nb\r\n\r\n*0\r\nECHO 'a b'\r\n";
+        for size in 1..sent.len() {
+            assert_eq!(decode(sent, size, false).unwrap(), [vec!["SET", "", "a\r\nb"], vec!["ECHO", "a b"]]);
+        }
+    }
+
+    #[test]
+    fn what_is_nested_too_long_or_miscounted_is_refused_before_it_is_kept() {
+        let many = format!("*999999\r\n{}", "$0\r\n\r\n".repeat(200));
+        for sent in [
+            "*1\r\n*1\r\n",
+            "*1\r\n$5000\r\n",
+            "*1\r\n$-1\r\n",
+            "*1\r\n$1\r\nabc\r\n",
+            "*x\r\n",
+            &"a".repeat(5000),
+            &many,
+        ] {
+            assert!(decode(sent.as_bytes(), 100, false).is_err(), "{sent:.20}");
+        }
+    }
+
+    #[test]
+    fn nothing_inside_a_skipped_command_is_taken_for_a_command() {
+        let large = pack(&[b"MSET".into(), b"DEL k\r\n".repeat(20_000), b"DEL k".into()]);
+        assert_eq!(decode(&[large, b"PING\r\n".into()].concat(), 999, true).unwrap(), [["MSET"], ["PING"]]);
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn packed_commands_are_read_back(commands in vec(vec(vec(any::<u8>(), 0..20), 1..5), 0..5), size in 1..50_usize) {
+            let sent: Vec<u8> = commands.iter().flat_map(|words| pack(words)).collect();
+            prop_assert_eq!(decode(&sent, size, true).unwrap(), commands);
+        }
+
+        #[test]
+        fn garbage_has_one_result_however_it_is_cut(
+            parts in vec(select(&["*1\r\n", "*", "$", "$1\r\n", "9223372036854775807", "0", "a", "\r\n", "\n", "\"", "\\"][..]), 0..12),
+        ) {
+            let sent = parts.concat();
+            prop_assert_eq!(decode(sent.as_bytes(), 1, true), decode(sent.as_bytes(), 1000, true));
+        }
+    }
+}
