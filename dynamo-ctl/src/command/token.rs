@@ -2,11 +2,13 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use shared::map::ConflictPolicy;
 use shared::wire::access::{AccessToken, Grant, SECRET_PREFIX, SecretHash};
-use shared::wire::admin::{Admin, Done};
+use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
 use shared::wire::look::{Look, Seen};
 
 use crate::command::cert::authority::random;
+use crate::command::place::unknown_bucket;
 use crate::consent::agreed;
 use crate::members::{strange, until_known};
 use crate::prelude::*;
@@ -18,6 +20,9 @@ pub(super) const GROUP: Entry = group(
     &[verb::<TokenIssue>("issue"), verb::<TokenList>("list"), verb::<TokenRevoke>("revoke")],
 );
 
+/// The Redis port serves this many databases by default, from the buckets redis-0 and up.
+const REDIS_DATABASES: usize = 16;
+
 /// Issue an access token, and print its secret.
 ///
 /// The secret is made here and shown once; the cluster keeps only its hash. An application sends it as a bearer token over
@@ -27,7 +32,7 @@ struct TokenIssue {
     /// What to call it in the list and in the audit.
     #[arg(value_name = "NAME")]
     token: Name,
-    /// Only for these buckets [default: all].
+    /// Only for these buckets; redis-0 to redis-15 are created if they are missing [default: all].
     #[arg(short, long, value_name = "NAME,...", value_delimiter = ',')]
     bucket: Vec<Name>,
     /// Only for reading.
@@ -55,6 +60,7 @@ impl Verb for TokenIssue {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
+        self.prepare_buckets(app, &members).await?;
         let secret = format!("{SECRET_PREFIX}{}", URL_SAFE_NO_PAD.encode(random::<32>()?));
         let line = if dry_run {
             format!("would issue the token {name}")
@@ -72,6 +78,45 @@ impl Verb for TokenIssue {
             &line,
         )?;
         Ok(Exit::Ok)
+    }
+}
+
+impl TokenIssue {
+    /// Checks that the buckets exist. That of a Redis database appears with its first write, which needs the token, so it is
+    /// created here as the gateway would.
+    async fn prepare_buckets(&self, app: &mut App, members: &Members) -> Result<(), Stop> {
+        let map = members.map().await?;
+        let missing: Vec<_> = self.bucket.iter().filter(|name| map.bucket_named(name).is_none()).collect();
+        let is_database =
+            |name: &Name| (0..REDIS_DATABASES).any(|number| name.as_str() == format!("redis-{number}"));
+        if let Some(name) = missing.iter().find(|name| !is_database(name)) {
+            return Err(unknown_bucket(&map, name).into());
+        }
+        // The cluster will refuse a name that is taken, and then nothing may have changed.
+        if missing.is_empty() || tokens(members).await?.iter().any(|token| token.grant.name == self.token) {
+            return Ok(());
+        }
+        for name in missing {
+            if !self.dry_run {
+                let patch = Box::new(BucketPatch {
+                    conflict_policy: Some(ConflictPolicy::Lww),
+                    ..BucketPatch::default()
+                });
+                match members
+                    .change(
+                        app,
+                        &Admin::SetBucket { name: name.clone(), expects: BucketExpects::Absent, patch },
+                    )
+                    .await
+                {
+                    Err(Stop::Problem(problem)) if problem.exit == Exit::Conflict => continue,
+                    created => _ = created?,
+                }
+            }
+            let verb = if self.dry_run { "would create" } else { "created" };
+            app.output.note(&format!("{verb} the last-writer-wins bucket {name} for its Redis database"));
+        }
+        Ok(())
     }
 }
 
