@@ -143,7 +143,7 @@ struct RecordIn {
 
 /// Reads a line, without the newline at its end.
 pub fn read(line: &[u8]) -> Result<Line, String> {
-    if line.iter().all(u8::is_ascii_whitespace) {
+    if is_blank_or_comment(line) {
         return Ok(Line::Blank);
     }
     let Kind { schema, kind } = serde_json::from_slice(line).map_err(told)?;
@@ -153,11 +153,36 @@ pub fn read(line: &[u8]) -> Result<Line, String> {
     match kind.as_deref() {
         Some(HEADER) => serde_json::from_slice(line).map(Line::Header).map_err(told),
         Some(END) => serde_json::from_slice(line).map(Line::End).map_err(told),
-        Some(RECORD) | None => {
-            serde_json::from_slice::<RecordIn>(line).map_err(told)?.into_record().map(Line::Record)
-        }
+        Some(RECORD) | None => serde_json::from_slice::<RecordIn>(line)
+            .map_err(|error| wrong_type(line).unwrap_or_else(|| told(error)))?
+            .into_record()
+            .map(Line::Record),
         Some(other) => Err(format!("`{other}` is no kind of line that is imported")),
     }
+}
+
+/// Whether a line between JSON records is empty, a comment or a Markdown code fence.
+pub fn is_blank_or_comment(line: &[u8]) -> bool {
+    match line.trim_ascii() {
+        [] | [b'#', ..] | [b'/', b'/', ..] => true,
+        [b'`', b'`', b'`', language @ ..] => !language.contains(&b'{'),
+        _ => false,
+    }
+}
+
+/// Names the field that holds something other than bytes, which the parser's own error does not.
+fn wrong_type(line: &[u8]) -> Option<String> {
+    use serde_json::Value as Json;
+    let record: Json = serde_json::from_slice(line).ok()?;
+    ["key", "value"].into_iter().find_map(|field| match record.get(field)? {
+        Json::Null if field == "key" => {
+            Some("the key is null: check the name and type of the field that it is taken from".to_owned())
+        }
+        Json::Number(_) | Json::Bool(_) | Json::Array(_) => {
+            Some(format!("the {field} is not a string: convert it, for example with jq's `tostring`"))
+        }
+        _ => None,
+    })
 }
 
 /// A key with a value, as somebody has written them into a table; the expiry is in milliseconds since 1970.
@@ -281,7 +306,10 @@ mod tests {
             panic!("no record")
         };
         assert_eq!((record.bucket, record.key), (None, Key::new("cart:42").unwrap()));
-        assert_eq!(record.siblings, [Wanted { value: Some("milk".into()), expires_ms: None }]);
+        assert_eq!(
+            record.siblings,
+            [Wanted { value: Some("milk".into()), expires_ms: None, written_ms: None }]
+        );
         assert_eq!(read(b" \t\r"), Ok(Line::Blank));
     }
 
@@ -308,6 +336,9 @@ mod tests {
             ("{\"key\":\"a\"", "this is no JSON: EOF while parsing"),
             ("7", "invalid type: integer `7`, expected an object with a key and its value at column 1"),
             (r#"{"key":"a"}"#, "without value and siblings"),
+            (r#"{"key":null,"value":"a"}"#, "the key is null"),
+            (r#"{"key":7,"value":"a"}"#, "the key is not a string"),
+            (r#"{"key":"a","value":[1]}"#, "the value is not a string"),
             (r#"{"value":"a"}"#, "missing field `key`"),
             (r#"{"key":"","value":"a"}"#, "a key has 1 to 4096 bytes"),
             (r#"{"key":"a","vlaue":"a"}"#, "unknown field `vlaue`"),

@@ -1,5 +1,5 @@
 //! One version of a key, as it stands in a record: the bytes, or that somebody deleted them; until when; and when and
-//! by whom it was written, which is told and not restored.
+//! by whom it was written. The time is restored; the node is not.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -76,8 +76,7 @@ pub struct SiblingIn {
     #[serde(default)]
     deleted: bool,
     expires_ms: Option<u64>,
-    #[serde(rename = "written_ms")]
-    _written_ms: Option<u64>,
+    written_ms: Option<u64>,
     #[serde(rename = "written_by")]
     _written_by: Option<String>,
 }
@@ -89,6 +88,8 @@ pub struct Wanted {
     pub value: Option<Value>,
     /// When it hides, in milliseconds since 1970.
     pub expires_ms: Option<u64>,
+    /// When it was first written, if the input says so.
+    pub written_ms: Option<u64>,
 }
 
 impl SiblingIn {
@@ -105,7 +106,7 @@ impl SiblingIn {
             (Some(_), true) => return Err("a sibling is a value or deleted, not both".to_owned()),
             (None, false) => return Err("a sibling without a value".to_owned()),
         };
-        Ok(Wanted { value, expires_ms: self.expires_ms })
+        Ok(Wanted { value, expires_ms: self.expires_ms, written_ms: self.written_ms })
     }
 }
 
@@ -118,6 +119,11 @@ impl Wanted {
             _ => false,
         };
         expires_with && self.value == found.value
+    }
+
+    /// Whether this version is the original write or a restored copy, rather than a later write of the same bytes.
+    pub fn is_original(&self, found: &Sibling) -> bool {
+        self.is(found) && self.written_ms.is_some_and(|written_ms| found.wall_ms <= written_ms)
     }
 
     /// Whether it would hide at once.

@@ -1,28 +1,41 @@
 //! How data of other stores comes in: a line of the shell for each.
+//!
+//! Each sets `pipefail`: `import` cannot tell a source that failed halfway from one that ended.
 
 /// The store, and the line that brings its data here.
 pub const RECIPES: &[(&str, &str)] = &[
-    ("Consul", "consul kv export | jq '.[] | {key, value: {base64: .value}}' | dynamo-ctl import"),
+    (
+        "Consul",
+        "set -o pipefail; consul kv export | jq '.[] | {key, value: {base64: .value}}' | dynamo-ctl import",
+    ),
     (
         "etcd",
-        "etcdctl get '' --prefix -w json | jq '.kvs[] | {key: {base64: .key}, value: {base64: (.value // \"\")}}' | dynamo-ctl import",
+        concat!(
+            "set -o pipefail; etcdctl get '' --prefix -w json | jq '.kvs[]? | ",
+            r#"if .lease then "left out, has a lease: " + (.key | @base64d) | debug | empty "#,
+            r#"else {key: {base64: .key}, value: {base64: (.value // "")}} end' | dynamo-ctl import"#,
+        ),
     ),
     (
         "DynamoDB",
-        "aws dynamodb scan --table-name carts --output json | jq '.Items[] | {key: .id.S, value: tojson}' | dynamo-ctl import",
+        "set -o pipefail; aws dynamodb scan --table-name carts --output json | jq '.Items[] | {key: (.id | .S // .N // .B), value: tojson}' | dynamo-ctl import",
+    ),
+    (
+        "DynamoDB with a sort key",
+        r##"set -o pipefail; aws dynamodb scan --table-name orders --output json | jq '.Items[] | {key: (.PK[] + "#" + .SK[]), value: tojson}' | dynamo-ctl import"##,
     ),
     (
         "DynamoDB export",
-        "zcat AWSDynamoDB/*/data/*.json.gz | jq '.Item | {key: .id.S, value: tojson}' | dynamo-ctl import",
+        "set -o pipefail; zcat AWSDynamoDB/EXPORT_ID/data/*.json.gz | jq '.Item | {key: (.id | .S // .N // .B), value: tojson}' | dynamo-ctl import",
     ),
     (
         "Cassandra",
-        "cqlsh -e \"COPY shop.carts (id, body) TO STDOUT WITH HEADER = TRUE AND ESCAPE = '\\\"'\" | dynamo-ctl import --key-column id --value-column body",
+        "set -o pipefail; cqlsh -e \"COPY shop.carts (id, body) TO STDOUT WITH HEADER = TRUE AND ESCAPE = '\\\"'\" | dynamo-ctl import --key-column id --value-column body --unescape",
     ),
     (
         "Redis",
         concat!(
-            "redis-cli --scan | while IFS= read -r key; do ",
+            "set -o pipefail; redis-cli --scan | while IFS= read -r key; do ",
             r#"[ "$(redis-cli TYPE "$key")" = string ] || { echo "left out: $key" >&2; continue; }; "#,
             r#"printf %s "$key" | base64 -w0; echo " $(redis-cli GET "$key" | head -c -1 | base64 -w0) $(redis-cli PTTL "$key")"; done | "#,
             r#"jq -Rc 'split(" ") as [$key, $value, $ttl] | select($ttl != "-2") | {key: {base64: $key}, siblings: [{value: {base64: $value}, "#,

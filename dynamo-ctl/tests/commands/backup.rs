@@ -1,17 +1,17 @@
 //! Backups of a real cluster: interrupted, damaged, pruned, and restored after the cluster is lost.
 
 use std::fs;
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Lab, Output, await_until, disk};
 use serde_json::Value;
 
-fn ctl(lab: &Lab, code: i32, line: &str) -> Output {
+pub(super) fn ctl(lab: &Lab, code: i32, line: &str) -> Output {
     lab.bash(&format!("set -o pipefail; dynamo-ctl {line}")).expect_code(code)
 }
 
-fn rows(lab: &Lab, code: i32, line: &str) -> Value {
+pub(super) fn rows(lab: &Lab, code: i32, line: &str) -> Value {
     serde_json::from_slice::<Value>(&ctl(lab, code, &format!("{line} -o json")).stdout).unwrap()["items"]
         .take()
 }
@@ -22,8 +22,17 @@ fn contents(lab: &Lab) -> String {
     ctl(lab, 0, &format!("export --all-buckets --r 3 | jq -c '{filter}' | sort")).text().to_owned()
 }
 
-fn fill(lab: &Lab) {
+pub(super) fn fill(lab: &Lab) {
     lab.bash(r#"seq 400 | jq -c '{key: "k\(.)", value: "v\(.)"}' | dynamo-ctl import --w 3"#).expect_code(0);
+}
+
+/// Starts a backup, and waits for its first checkpoint.
+fn start_backup(lab: &Lab, options: &str) -> Child {
+    let mut command = lab.command("dynamo-ctl");
+    command.args(["backup", "create", "backups"]).args(options.split(' ')).stdout(Stdio::null());
+    let child = command.spawn().unwrap();
+    assert!(await_until(PATIENCE, || lab.path().join("backups/unfinished.json").exists()));
+    child
 }
 
 #[test]
@@ -52,10 +61,10 @@ fn a_cluster_that_is_lost_whole_comes_back_with_other_nodes() {
         "{first} {second}"
     );
     cluster.kill9(3);
-    assert_ne!(
-        old.ctl(&["backup", "create", "backups", "--timeout", "2s"]).code,
-        0,
-        "one replica is no quorum"
+    let failed = old.bash("dynamo-ctl backup create backups --timeout 2s --retry-for none");
+    assert!(
+        failed.code != 0 && failed.stderr.contains("from 2 replicas"),
+        "one replica is no quorum: {failed:?}"
     );
     drop(cluster);
 
@@ -77,10 +86,7 @@ fn a_restore_undoes_nothing_unless_asked_and_uses_nothing_damaged() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
     fill(&lab);
-    let mut slow = lab.command("dynamo-ctl");
-    let mut slow =
-        slow.args(["backup", "create", "backups", "--rate", "10/s"]).stdout(Stdio::null()).spawn().unwrap();
-    assert!(await_until(PATIENCE, || lab.path().join("backups/unfinished.json").exists()));
+    let mut slow = start_backup(&lab, "--rate 10/s");
     ctl(&lab, 5, "backup create backups");
     slow.kill().unwrap();
     slow.wait().unwrap();
@@ -114,4 +120,69 @@ fn a_restore_undoes_nothing_unless_asked_and_uses_nothing_damaged() {
     // The next backup builds on none of it.
     ctl(&lab, 0, "backup create backups && dynamo-ctl backup prune backups --keep-last 1 --yes");
     assert_eq!(ctl(&lab, 0, "backup cat backups --bucket default").text().lines().count(), 399);
+}
+
+#[test]
+fn a_backup_outlasts_a_lost_quorum_and_a_deleted_bucket() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--partitions", "16"]);
+    ctl(&lab, 0, "put kept v --w 3 && dynamo-ctl bucket set doomed --create");
+    lab.bash(r#"seq 400 | jq -c '{key: "k\(.)", value: "v"}' | dynamo-ctl import -b doomed"#).expect_code(0);
+    let mut backup = start_backup(&lab, "--rate 5/s --concurrency 1 --timeout 2s --retry-for 2m");
+    cluster.kill9(2);
+    cluster.kill9(3);
+    // This takes longer to give up than one request of the running backup.
+    assert_ne!(lab.bash("dynamo-ctl backup create other --timeout 2s --retry-for 3s").code, 0);
+    cluster.restart(2);
+    cluster.restart(3);
+    assert!(await_until(PATIENCE, || [0, 4]
+        .contains(&lab.bash("dynamo-ctl bucket delete doomed --confirm doomed").code)));
+    assert!(backup.wait().unwrap().success());
+    assert_eq!(ctl(&lab, 0, "backup cat backups | jq -r .key.utf8").text(), "kept\n");
+}
+
+#[test]
+fn a_backup_starts_over_on_request_and_works_on_a_network_mount() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--partitions", "16"]);
+    fill(&lab);
+    let mut slow = start_backup(&lab, "--rate 10/s");
+    slow.kill().unwrap();
+    slow.wait().unwrap();
+    lab.bash(r#"seq 200 | jq -c '{key: "late\(.)", value: "v"}' | dynamo-ctl import --w 3"#).expect_code(0);
+    assert_eq!(rows(&lab, 0, "backup create backups --no-resume")[0]["keys"], 600);
+
+    fs::write(lab.path().join("mount.c"), include_str!("mount.c")).unwrap();
+    lab.bash("cc -shared -fPIC -o mount.so mount.c").expect_code(0);
+    let mounted =
+        |code, line| lab.bash(&format!("LD_PRELOAD=$PWD/mount.so dynamo-ctl {line}")).expect_code(code);
+    let refused = mounted(1, "backup create backups").stderr;
+    assert!(refused.contains("cannot lock") && refused.contains("--no-lock"), "{refused}");
+    mounted(0, "backup create backups --no-lock");
+    mounted(0, "backup prune backups --keep-last 1 --yes --no-lock");
+    mounted(0, "export --to all.jsonl --resume checkpoint");
+    assert_eq!(rows(&lab, 0, "backup verify backups")[0]["keys"], 600);
+}
+
+#[test]
+fn prune_removes_only_what_it_announces() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--partitions", "16"]);
+    ctl(&lab, 0, "put a v && dynamo-ctl backup create b && mv b/backups first && mkdir b/backups");
+    let layers = || fs::read_dir(lab.path().join("b/layers")).unwrap().count();
+    ctl(&lab, 9, "backup prune b --keep-last 3 --yes");
+    assert_eq!(layers(), 1, "the manifests of a copy may still arrive");
+
+    ctl(&lab, 0, "put a other --update && dynamo-ctl backup create b");
+    assert!(ctl(&lab, 2, "backup prune b --keep-last 3").stderr.contains("1 not listed by any backup"));
+    assert_eq!(ctl(&lab, 0, "backup prune b --keep-last 3 --dry-run --jq .unlisted_files").text(), "1\n");
+    let damaged = lab.path().join("b/backups/2000.json");
+    fs::write(&damaged, "rot").unwrap();
+    assert!(ctl(&lab, 1, "backup prune b --keep-last 3 --yes").stderr.contains("or delete it"));
+    assert_eq!(layers(), 2);
+
+    fs::remove_file(damaged).unwrap();
+    assert!(ctl(&lab, 0, "backup prune b --keep-last 3 --yes").stderr.contains("1 layer file"));
+    assert_eq!(layers(), 1);
+    ctl(&lab, 0, "backup prune b --keep-last 3 && dynamo-ctl backup verify b");
 }

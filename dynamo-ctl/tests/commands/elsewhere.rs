@@ -15,7 +15,7 @@ const OTHERS: [(&str, &str); 4] = [
     ),
     (
         "etcdctl",
-        r#"printf '{"header":{"revision":3},"kvs":[{"key":"ZXRjZDox","create_revision":2,"value":"bWlsaw=="},{"key":"ZXRjZDoy","value":"YSwgImIi"}],"count":2}\n'"#,
+        r#"printf '{"header":{"revision":3},"kvs":[{"key":"ZXRjZDox","create_revision":2,"value":"bWlsaw=="},{"key":"ZXRjZDoy","value":"YSwgImIi"},{"key":"bG9jaw==","lease":7587883611715491076}],"count":3}\n'"#,
     ),
     (
         "aws",
@@ -45,10 +45,13 @@ fn data_comes_in_from_wherever_it_is() {
         fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     }
-    shell(&lab, r#"mkdir -p AWSDynamoDB/1/data; for n in 1 2; do echo '{"Item":{"id":{"S":"DynamoDB export:'$n'"},"n":{"N":"1"}}}' | gzip >AWSDynamoDB/1/data/$n.json.gz; done"#).expect_code(0);
-    for (store, line) in RECIPES.iter().filter(|(store, _)| *store != "Redis") {
+    shell(&lab, r#"mkdir -p AWSDynamoDB/EXPORT_ID/data; for n in 1 2; do echo '{"Item":{"id":{"S":"DynamoDB export:'$n'"},"n":{"N":"1"}}}' | gzip >AWSDynamoDB/EXPORT_ID/data/$n.json.gz; done"#).expect_code(0);
+    for (store, line) in
+        RECIPES.iter().filter(|(store, _)| !["Redis", "DynamoDB with a sort key"].contains(store))
+    {
         let done = shell(&lab, line);
         assert!(done.code == 0 && done.text().contains("2 keys: 2 written"), "{store}: {done:?}");
+        assert_eq!(done.stderr.contains("has a lease: lock"), *store == "etcd", "{done:?}");
         if store.starts_with("DynamoDB") {
             let value = expect(&lab, 0, &["get", &format!("{store}:1")]).text().to_owned();
             assert_eq!(value, r#"{"id":{"S":"DynamoDB:1"},"n":{"N":"1"}}"#.replace("DynamoDB", store));
@@ -60,10 +63,15 @@ fn data_comes_in_from_wherever_it_is() {
 
     // Nobody can tell whether a blank behind each comma is meant to be stored.
     let padded = shell(&lab, r"printf 'key, value\np, milk\n' > padded.csv; dynamo-ctl import padded.csv");
-    assert!(padded.code != 0 && padded.stderr.contains("blanks around `value`"), "{padded:?}");
+    assert!(
+        padded.code != 0 && padded.stderr.contains("`value` has leading or trailing whitespace: --trim"),
+        "{padded:?}"
+    );
     assert_ne!(lab.ctl(&["get", "p"]).code, 0);
     shell(&lab, r"printf 'key,value\np, milk\n' > padded.csv; dynamo-ctl import padded.csv").expect_code(0);
     assert_eq!(expect(&lab, 0, &["get", "p"]).text(), " milk");
+    expect(&lab, 0, &["import", "padded.csv", "--trim", "--update"]);
+    assert_eq!(expect(&lab, 0, &["get", "p"]).text(), "milk");
 
     // A spreadsheet's file, compressed, is read in the same way, and goes on where it was left.
     fs::write(lab.path().join("carts.csv"), "Carts;\r\n;\r\nKey;Value;Note\r\nx;7;\r\ny;8;old\r\n").unwrap();
@@ -87,6 +95,44 @@ fn data_comes_in_from_wherever_it_is() {
         "{refused:?}"
     );
     assert_eq!(expect(&lab, 4, &["get", "1"]).text(), "");
+}
+
+#[test]
+fn recipes_neither_change_nor_drop_data_silently() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--partitions", "16"]);
+    let recipe = |name: &str| RECIPES.iter().find(|(store, _)| *store == name).unwrap().1;
+    let run = |code, line: &str, source: &str| {
+        fs::write(lab.path().join("source"), source).unwrap();
+        lab.bash(&format!("aws() {{ cat source; }}; cqlsh() {{ cat source; }}; {line}")).expect_code(code)
+    };
+    run(0, recipe("Cassandra"), concat!("id,body\r\n", r#"C:\\dir,"\\""caf\\u00e9\n\t\xa0""#));
+    assert_eq!(expect(&lab, 0, &["get", r"C:\dir"]).text(), "\\\"caf\\u00e9\n\t\u{a0}");
+
+    let orders = r#"{"Items": [{"PK": {"N": "7"}, "SK": {"S": "a"}}, {"PK": {"N": "7"}, "SK": {"S": "b"}}]}"#;
+    assert!(run(3, recipe("DynamoDB"), orders).stderr.contains("the key is null"));
+    let without_sort_key = recipe("DynamoDB").replace(".id", ".PK");
+    let refused = run(3, &without_sort_key, orders).stderr;
+    assert!(refused.contains("repeats this key") && !refused.contains("--update"), "{refused}");
+    let updated = run(0, &format!("{without_sort_key} --update"), orders);
+    assert!(updated.text().contains("2 lines, 1 with a repeated key"), "{updated:?}");
+    assert!(run(0, recipe("DynamoDB with a sort key"), orders).text().contains("2 keys: 2 written"));
+    expect(&lab, 0, &["get", "7#b"]);
+
+    let cut = "d=AWSDynamoDB/EXPORT_ID/data; mkdir -p $d; gzip <source | head -c -4 >$d/1.json.gz";
+    run(1, &format!("{cut}; {}", recipe("DynamoDB export")), r#"{"Item": {"id": {"S": "cut"}}}"#);
+}
+
+#[test]
+fn a_token_can_precede_the_first_write_to_its_redis_database() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--partitions", "16"]);
+    expect(&lab, 0, &["token", "issue", "shop", "--bucket", "redis-1", "--dry-run"]);
+    let mistyped = expect(&lab, 4, &["token", "issue", "shop", "--bucket", "redis-1,defualt"]);
+    assert!(mistyped.stderr.contains("default"), "{mistyped:?}");
+    expect(&lab, 4, &["bucket", "show", "redis-1"]);
+    expect(&lab, 0, &["token", "issue", "shop", "--bucket", "redis-1"]);
+    assert!(expect(&lab, 0, &["bucket", "show", "redis-1", "-o", "json"]).text().contains("\"lww\""));
 }
 
 #[test]

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, HashMap};
 use std::pin::pin;
 
-use dynamo_client::{Client, GetOptions};
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use shared::token::PartitionId;
 
 use super::folder::{FORMAT, Folder, Manifest, SavedBucket, Scope, Slice};
 use super::inspect::BackupRow;
+use super::lock::Locking;
+use super::source::Source;
 use super::throttle::{Limits, Throttle};
 use crate::command::place::unknown_bucket;
 use crate::dump::line::{self, RecordOut};
@@ -29,8 +30,9 @@ const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 /// It holds every key with all its siblings, and the settings of the buckets. Each key is read with a quorum, at its own
 /// moment between the start and the end. Every backup reads all keys, but after the first only changes are written.
 ///
-/// A backup is listed only once it is whole. If it is interrupted, the same command goes on with it within six hours. It
-/// needs memory for a 64th of the keys of the largest bucket. The files are not encrypted.
+/// A backup is listed only once it is complete. If it is interrupted, the same command resumes it within six hours; keys
+/// that were copied already are not read again. A bucket that is deleted while it is being read is left out, unless
+/// --bucket names it. The command needs memory for a 64th of the keys of the largest bucket. The files are not encrypted.
 #[derive(Debug, Args)]
 pub(super) struct BackupCreate {
     /// The folder of backups; it is made if it is missing.
@@ -42,6 +44,14 @@ pub(super) struct BackupCreate {
     /// Only the partitions that this node owns.
     #[arg(long, value_name = "NODE")]
     node: Option<Name>,
+    /// Start over instead of resuming an interrupted backup, so that it has every write made until now.
+    #[arg(long)]
+    no_resume: bool,
+    /// How long to retry a listing or read while too few replicas answer, or `none`.
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = units::duration_or_none)]
+    retry_for: Duration,
+    #[command(flatten)]
+    locking: Locking,
     #[command(flatten)]
     limits: Limits,
 }
@@ -60,7 +70,10 @@ impl Verb for BackupCreate {
         if let Some(name) = self.bucket.iter().find(|name| map.bucket_named(name).is_none()) {
             return Err(unknown_bucket(&map, name).into());
         }
-        let folder = Folder::open_to_write(&self.folder)?;
+        let folder = Folder::open_to_write(&self.folder, &self.locking)?;
+        if self.no_resume && folder.unfinished().is_some() {
+            folder.remove("unfinished.json")?;
+        }
         let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().insert_all());
         let mut manifest = begin(
             &folder,
@@ -83,7 +96,6 @@ impl Verb for BackupCreate {
         app.if_interrupted = Some("the backup is not finished; the same command goes on with it".to_owned());
         let throttle = Throttle::new("backup", &self.limits, &app.output);
         let mut copier = Copier {
-            client,
             folder: &folder,
             throttle,
             at_once: self.limits.concurrency.into(),
@@ -102,9 +114,24 @@ impl Verb for BackupCreate {
                 .copied()
                 .filter(|&partition| node.is_none_or(|node| map.owners(partition).contains(&node.node)));
             let before = last.get(&bucket.id).and_then(|slices| slices.get(bucket.slices.len()));
-            // A bucket may trade freshness for speed. Its backup does not.
-            let r = bucket.settings.r.unwrap_or(map.quorum.r()).max(map.quorum.n() / 2 + 1);
-            let (slice, added_bytes) = copier.copy(&bucket.settings.name, r, owned, before).await?;
+            let source = Source::new(&client, bucket, self.retry_for);
+            let copied = copier.copy(&source, owned, before).await;
+            if source.is_deleted() {
+                let name = source.name().clone();
+                let deleted = format!("the bucket {name} was deleted during the backup");
+                if self.bucket.contains(&name) {
+                    return Err(Problem::new(
+                        Exit::NotFound,
+                        "unknown-bucket",
+                        format!("{deleted}; no backup was added"),
+                    )
+                    .into());
+                }
+                copier.output.note(&format!("{deleted}, and is left out"));
+                manifest.buckets.retain(|bucket| bucket.settings.name != name);
+                continue;
+            }
+            let (slice, added_bytes) = copied?;
             bucket.slices.push(slice);
             manifest.added_bytes += added_bytes;
             if now_ms().abs_diff(manifest.ended_ms) > 1_000 {
@@ -138,7 +165,10 @@ fn begin(folder: &Folder, map: &ClusterMap, scope: Scope, output: &mut Output) -
             && left.layers().all(|layer| folder.check(layer).is_ok())
     };
     if let Some(left) = folder.unfinished().filter(goes_on) {
-        output.note(&format!("going on with the backup that began at {}", moment(left.began_ms)));
+        output.note(&format!(
+            "going on with the backup that began at {}; --no-resume starts over",
+            moment(left.began_ms)
+        ));
         return Ok(left);
     }
     let began_ms = now_ms();
@@ -157,7 +187,6 @@ fn begin(folder: &Folder, map: &ClusterMap, scope: Scope, output: &mut Output) -
 }
 
 struct Copier<'a> {
-    client: Client,
     folder: &'a Folder,
     throttle: Throttle,
     at_once: usize,
@@ -168,33 +197,29 @@ impl Copier<'_> {
     /// The slice as it is now, and how many bytes that has added to the folder.
     async fn copy(
         &mut self,
-        bucket: &Name,
-        r: u8,
+        source: &Source<'_>,
         partitions: impl Iterator<Item = PartitionId>,
         before: Option<&Slice>,
     ) -> Result<(Slice, u64), Stop> {
-        let unread = |error| {
-            Problem::from(error)
-                .try_this("no backup was added; when `dynamo-ctl health` is well, the same command goes on")
-        };
         let (mut slice, mut known) = self.base(before);
-        let (mut layer, options) =
-            (self.folder.new_layer(), GetOptions { r: Some(r), ..GetOptions::default() });
+        let mut layer = self.folder.new_layer();
         for partition in partitions {
-            let keys = self.client.keys_by_quorum(bucket, partition, r).await.map_err(unread)?;
+            let keys = source.keys(partition).await?;
             // Batch by batch: no read may wait half done while the throttle sleeps.
-            let client = &self.client;
             let batches = stream::iter(keys.chunks(self.at_once))
-                .then(|keys| join_all(keys.iter().map(|key| client.get(bucket, key, &options))));
+                .then(|keys| join_all(keys.iter().map(|key| source.get(key))));
             let mut reads = pin!(stream::iter(&keys).zip(batches.flat_map(stream::iter)));
             while let Some((key, got)) = reads.next().await {
-                let got = got.map_err(unread)?;
+                let got = got?;
                 if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
                     continue;
                 }
                 let siblings = got.siblings.iter().map(SiblingOut::unsigned).collect();
-                let line =
-                    line::record(&RecordOut { bucket: bucket.clone(), key: key.as_bytes().into(), siblings });
+                let line = line::record(&RecordOut {
+                    bucket: source.name().clone(),
+                    key: key.as_bytes().into(),
+                    siblings,
+                });
                 if known.remove(key) != Some(blake3::hash(line.trim_ascii_end())) {
                     layer.write(&line).map_err(|error| self.folder.unwritten(&error))?;
                 }
@@ -217,11 +242,8 @@ impl Copier<'_> {
         };
         let Some(before) = before.filter(is_lean) else { return Default::default() };
         let hashed = |(key, line): (Key, Vec<u8>)| (key, blake3::hash(&line));
-        match self
-            .folder
-            .records(before)
-            .and_then(|records| records.map(|record| record.map(hashed)).collect())
-        {
+        let (records, damage) = self.folder.records(before);
+        match damage.map_or_else(|| records.map(|record| record.map(hashed)).collect(), Err) {
             Ok(known) => (Slice { keys: 0, layers: before.layers.clone() }, known),
             Err(problem) => {
                 self.output.note(&format!("{}; this backup does without it", problem.error));

@@ -14,6 +14,7 @@ use std::fs::{self, DirBuilder, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::os::unix::fs::DirBuilderExt;
 
+use dynamo_transport::files::sync_directory;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -21,10 +22,14 @@ use serde::Deserialize;
 use shared::map::{Bucket, ClusterSettings};
 use tempfile::NamedTempFile;
 
+use super::lock::Locking;
 use crate::dump::sibling::Spelled;
 use crate::prelude::*;
 
 pub(super) const FORMAT: u32 = 1;
+
+/// A key and its line in a layer.
+pub(super) type KeyLine = (Key, Vec<u8>);
 
 /// One backup.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -107,22 +112,12 @@ impl Folder {
     }
 
     /// Makes it if it is missing, for its owner alone.
-    pub(super) fn open_to_write(path: &Path) -> Result<Self, Problem> {
+    pub(super) fn open_to_write(path: &Path, locking: &Locking) -> Result<Self, Problem> {
         let made = ["backups", "layers"]
             .iter()
             .try_for_each(|below| DirBuilder::new().recursive(true).mode(0o700).create(path.join(below)));
-        let lock = made
-            .and_then(|()| File::create(path.join("lock")))
-            .map_err(|error| Problem::file("write", path, &error))?;
-        lock.try_lock().map_err(|error| {
-            Problem::new(
-                Exit::Conflict,
-                "file-taken",
-                format!("another command is writing to {}", path.display()),
-            )
-            .because(error.to_string())
-        })?;
-        Ok(Self { path: path.to_owned(), _lock: Some(lock) })
+        made.map_err(|error| Problem::file("write", path, &error))?;
+        Ok(Self { path: path.to_owned(), _lock: locking.lock(path)? })
     }
 
     /// The names of the files in one of its folders.
@@ -166,7 +161,7 @@ impl Folder {
     /// Notes how far a backup is, after the layers that it names are safe.
     pub(super) fn save(&self, manifest: &Manifest, is_finished: bool) -> Result<(), Problem> {
         let save = || {
-            File::open(self.path.join("layers"))?.sync_all()?;
+            sync_directory(&self.path.join("layers"))?;
             let (text, mut file) =
                 (serde_json::to_string(manifest)?, NamedTempFile::new_in(self.path.join("layers"))?);
             writeln!(file, "{text}\n\"{}\"", blake3::hash(text.as_bytes()))?;
@@ -183,12 +178,18 @@ impl Folder {
     }
 
     pub(super) fn sync(&self) -> io::Result<()> {
-        File::open(self.path.join("backups"))?.sync_all()?;
-        File::open(&self.path)?.sync_all()
+        sync_directory(&self.path.join("backups"))?;
+        sync_directory(&self.path)
     }
 
     pub(super) fn unwritten(&self, error: &io::Error) -> Problem {
-        Problem::file("write", &self.path, error)
+        let problem = Problem::file("write", &self.path, error);
+        if error.kind() == io::ErrorKind::Unsupported {
+            return problem.try_this(
+                "the file system must support renaming; back up to a local directory and copy that",
+            );
+        }
+        problem
     }
 
     pub(super) fn remove(&self, name: &str) -> Result<(), Problem> {
@@ -217,11 +218,13 @@ impl Folder {
         }
     }
 
-    /// The newest line of each key of a slice, without its end. Nothing of a damaged slice is handed out.
+    /// The newest line of each key of a slice, without its end, and what is wrong with the slice's newest damaged layer.
+    ///
+    /// Only layers above that one are read: it may have replaced or deleted any key of those below.
     pub(super) fn records(
         &self,
         slice: &Slice,
-    ) -> Result<impl Iterator<Item = Result<(Key, Vec<u8>), Problem>> + use<>, Problem> {
+    ) -> (impl Iterator<Item = Result<KeyLine, Problem>> + use<>, Option<Problem>) {
         #[derive(Deserialize)]
         struct Named {
             key: Option<Spelled>,
@@ -235,14 +238,17 @@ impl Folder {
         };
         let layers =
             slice.layers.iter().rev().map(|layer| self.check(layer).and_then(|()| self.unpacked(layer)));
-        let layers = layers.collect::<Result<Vec<_>, _>>()?.into_iter();
-        let lines = layers.flat_map(move |(path, text)| {
+        let mut damage = None;
+        let intact: Vec<_> =
+            layers.map_while(|layer| layer.map_err(|problem| damage = Some(problem)).ok()).collect();
+        let lines = intact.into_iter().flat_map(move |(path, text)| {
             text.split(b'\n').map(move |line| named(line).map_err(|error| damaged(&path, error)))
         });
         let mut seen = HashSet::new();
-        Ok(lines.filter_map(move |line| {
+        let records = lines.filter_map(move |line| {
             line.map(|(key, line)| seen.insert(key.clone()).then_some(key).zip(line)).transpose()
-        }))
+        });
+        (records, damage)
     }
 }
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Write};
-use std::os::unix::ffi::OsStrExt;
 
 use super::folder::{Folder, Layer, Manifest};
+use super::salvage::Reader;
+use super::selection::Selection;
 use crate::prelude::*;
 
 #[derive(Debug, Default, Serialize)]
@@ -127,61 +128,9 @@ impl Verb for BackupVerify {
     }
 }
 
-// Which backup, and what of it.
-#[derive(Debug, Args)]
-pub(super) struct Selection {
-    /// The folder of backups.
-    #[arg(value_name = "DIR")]
-    folder: PathBuf,
-    /// The newest backup whose id begins so, such as a date [default: the newest].
-    #[arg(long, value_name = "ID")]
-    backup: Option<String>,
-    /// Only this bucket [default: all].
-    #[arg(short, long, value_name = "NAME")]
-    pub(super) bucket: Option<Name>,
-    /// Only this key. May be given more than once.
-    #[arg(long, value_name = "KEY")]
-    key: Vec<OsString>,
-    /// Only keys with this prefix.
-    #[arg(long, value_name = "PREFIX")]
-    prefix: Option<OsString>,
-}
-
-impl Selection {
-    /// The folder, and the manifest with only the buckets that are wanted.
-    pub(super) fn open(&self) -> Result<(Folder, Manifest), Problem> {
-        let folder = Folder::open(&self.folder)?;
-        let mut manifest = folder.manifest(&folder.find(self.backup.as_deref())?)?;
-        if let Some(name) = &self.bucket {
-            manifest.buckets.retain(|bucket| bucket.settings.name == *name);
-            if manifest.buckets.is_empty() {
-                return Err(Problem::new(
-                    Exit::NotFound,
-                    "unknown-bucket",
-                    format!("the backup {} has no bucket {name}", manifest.id),
-                ));
-            }
-        }
-        Ok((folder, manifest))
-    }
-
-    pub(super) fn wants(&self, key: &Key) -> bool {
-        (self.key.is_empty() || self.key.iter().any(|wanted| wanted.as_bytes() == key.as_bytes()))
-            && self.prefix.as_ref().is_none_or(|prefix| key.as_bytes().starts_with(prefix.as_bytes()))
-    }
-
-    /// Fails if keys were named, and none was found.
-    pub(super) fn found(&self, count: u64) -> Result<Exit, Stop> {
-        if count == 0 && !self.key.is_empty() {
-            return Err(Problem::new(Exit::NotFound, "not-found", "the backup has no such key")
-                .try_this("--backup names an older one")
-                .into());
-        }
-        Ok(Exit::Ok)
-    }
-}
-
 /// Print keys of a backup as JSON lines, to look at or for `import`.
+///
+/// Of a damaged backup it prints what is intact, names the rest on standard error and exits 3, or 1 if it printed nothing.
 #[derive(Debug, Args)]
 pub(super) struct BackupCat {
     #[command(flatten)]
@@ -196,29 +145,27 @@ impl Verb for BackupCat {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let ((folder, manifest), mut count) = (self.selection.open()?, 0);
+        let (folder, manifest) = self.selection.open(&mut app.output)?;
+        let mut reader = Reader::new(folder, &self.selection);
         let mut out = BufWriter::new(io::stdout());
-        for slice in manifest.slices() {
-            for record in folder.records(slice)? {
-                let (key, line) = record?;
-                if self.selection.wants(&key) {
+        for bucket in &manifest.buckets {
+            for slice in &bucket.slices {
+                for record in reader.records(slice) {
+                    let (_, line) = record?;
                     let line = String::from_utf8_lossy(&line);
-                    writeln!(
-                        out,
-                        "{}",
-                        if app.output.is_terminal {
-                            crate::text::json_for_a_terminal(&line)
-                        } else {
-                            line.as_ref().into()
-                        }
-                    )?;
-                    count += 1;
+                    if app.output.is_terminal {
+                        writeln!(out, "{}", crate::text::json_for_a_terminal(&line))?;
+                    } else {
+                        writeln!(out, "{line}")?;
+                    }
                 }
+                // Ctrl-C gets its turn.
+                tokio::task::yield_now().await;
             }
-            // Ctrl-C gets its turn.
-            tokio::task::yield_now().await;
+            out.flush()?;
+            reader.end_bucket(&bucket.settings.name, &mut app.output);
         }
-        out.flush()?;
-        self.selection.found(count)
+        reader.finish()?;
+        Ok(Exit::Ok)
     }
 }

@@ -3,8 +3,13 @@
 mod create;
 mod folder;
 mod inspect;
+mod lock;
 mod prune;
 pub(super) mod restore;
+mod salvage;
+mod selection;
+mod settings;
+mod source;
 mod throttle;
 
 use crate::verb::{Entry, group, verb};

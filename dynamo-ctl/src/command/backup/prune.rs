@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder::{Folder, Manifest};
 use super::inspect::BackupRow;
+use super::lock::Locking;
 use crate::consent::agreed;
 use crate::prelude::*;
 
@@ -11,6 +12,9 @@ use crate::prelude::*;
 ///
 /// A backup stays if any rule keeps it, and the newest always does. The rules count for each cluster, node and choice of
 /// buckets apart; days are those of UTC. Nothing is removed unless every backup that stays is whole.
+///
+/// Files that no backup lists, such as those of an abandoned run, are counted and removed too. Do not prune a copy of the
+/// folder that is still being transferred: its manifests may arrive last.
 #[derive(Debug, Args)]
 pub(super) struct BackupPrune {
     /// The folder of backups.
@@ -18,6 +22,8 @@ pub(super) struct BackupPrune {
     folder: PathBuf,
     #[command(flatten)]
     rules: Rules,
+    #[command(flatten)]
+    locking: Locking,
     /// Do not ask.
     #[arg(short, long)]
     yes: bool,
@@ -70,48 +76,106 @@ impl Verb for BackupPrune {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         Folder::open(&self.folder)?;
-        let folder = Folder::open_to_write(&self.folder)?;
-        let all = folder.ids()?.iter().map(|id| folder.manifest(id)).collect::<Result<Vec<_>, _>>()?;
+        let folder = Folder::open_to_write(&self.folder, &self.locking)?;
+        let ids = folder.ids()?;
+        let all = ids.iter().map(|id| manifest(&folder, id)).collect::<Result<Vec<_>, _>>()?;
         let mut kept: BTreeMap<_, BTreeSet<u64>> = BTreeMap::new();
         all.iter().for_each(|backup| _ = kept.entry(&backup.scope).or_default().insert(backup.began_ms));
         kept.values_mut().for_each(|series| *series = self.rules.kept(series));
         let stays =
             |backup: &&Manifest| kept.get(&backup.scope).is_some_and(|kept| kept.contains(&backup.began_ms));
         let (staying, going): (Vec<_>, Vec<_>) = all.iter().partition(stays);
+        // The files are chosen before the question, so that whatever arrives later stays.
+        let unfinished = folder.unfinished();
+        let files = unused(folder.names("layers")?, staying.iter().copied().chain(&unfinished));
+        let unlisted = unused(files.clone(), going.iter().copied());
+        let head = PruneHead {
+            dry_run: self.dry_run,
+            files: files.len() as u64,
+            unlisted_files: unlisted.len() as u64,
+        };
+        if all.is_empty() && !files.is_empty() {
+            let error = format!(
+                "{} has {} but no backup; nothing was removed",
+                self.folder.display(),
+                count(head.files, "layer file")
+            );
+            let problem = Problem::new(Exit::Refused, "refused", error);
+            return Err(problem
+                .try_this("if this is a copy, wait until the manifests in backups/ have arrived")
+                .into());
+        }
+        let is_idle = going.is_empty() && files.is_empty();
+        let what = format!("{} and {}", count(going.len() as u64, "backup"), head.in_words());
+        if !is_idle {
+            app.output.note(&format!("to remove: {what}"));
+            unlisted.iter().for_each(|name| app.output.detail(&format!("no backup lists layers/{name}")));
+        }
         if !self.dry_run {
             let needed: BTreeSet<_> = staying.iter().flat_map(|backup| backup.layers()).insert_all();
             needed.iter().try_for_each(|layer| folder.check(layer))?;
-            let question =
-                format!("remove {}, and keep {}?", count(going.len() as u64, "backup"), staying.len());
-            agreed(&mut app.output, self.yes || going.is_empty(), &question).await?;
+            let question = format!("remove {what}, and keep {}?", count(staying.len() as u64, "backup"));
+            agreed(&mut app.output, self.yes || is_idle, &question).await?;
+            // A program that copies into the folder does not take the lock.
+            if folder.ids()? != ids {
+                let problem = Problem::new(
+                    Exit::Conflict,
+                    "file-taken",
+                    "the list of backups has changed; nothing was removed",
+                );
+                return Err(problem.try_this("try again when nothing else writes to the folder").into());
+            }
             // Manifests first: whatever is listed stays whole.
             going.iter().try_for_each(|backup| folder.remove(&format!("backups/{}.json", backup.id)))?;
             folder.sync().map_err(|error| folder.unwritten(&error))?;
-            let unfinished = folder.unfinished();
-            let needed: BTreeSet<&str> = unfinished
-                .iter()
-                .flat_map(Manifest::layers)
-                .chain(needed)
-                .map(|layer| layer.hash.as_str())
-                .insert_all();
-            let is_unused = |name: &&String| {
-                name.starts_with(".tmp")
-                    || name.strip_suffix(".jsonl.gz").is_some_and(|hash| !needed.contains(hash))
-            };
-            folder
-                .names("layers")?
-                .iter()
-                .filter(is_unused)
-                .try_for_each(|name| folder.remove(&format!("layers/{name}")))?;
+            files.iter().try_for_each(|name| folder.remove(&format!("layers/{name}")))?;
         }
         let gone = if self.dry_run { "would go" } else { "removed" };
         let items = all
             .iter()
             .map(|backup| BackupRow::new(backup, if stays(&backup) { "kept" } else { gone }))
             .collect();
-        app.output.list("backups", (), items)?;
+        app.output.list("backups", head, items)?;
         Ok(Exit::Ok)
     }
+}
+
+#[derive(Debug, Serialize)]
+struct PruneHead {
+    dry_run: bool,
+    /// Layer files that are removed, or would be.
+    files: u64,
+    /// Those of them that no backup lists.
+    unlisted_files: u64,
+}
+
+impl PruneHead {
+    fn in_words(&self) -> String {
+        match (count(self.files, "layer file"), self.unlisted_files) {
+            (files, 0) => files,
+            (files, unlisted) => format!("{files} ({unlisted} not listed by any backup)"),
+        }
+    }
+}
+
+/// An unreadable manifest stops the prune, because any layer might belong to it.
+fn manifest(folder: &Folder, id: &str) -> Result<Manifest, Problem> {
+    folder.manifest(id).map_err(|problem| match problem.code {
+        "backup-damaged" => problem.try_this(
+            "nothing was removed; fetch that file from another copy, or delete it to give up that backup (no other depends on it)",
+        ),
+        _ => problem,
+    })
+}
+
+/// The layers and temporary files among `names` that none of these backups needs.
+fn unused<'a>(mut names: BTreeSet<String>, backups: impl Iterator<Item = &'a Manifest>) -> BTreeSet<String> {
+    let needed: BTreeSet<&str> =
+        backups.flat_map(Manifest::layers).map(|layer| layer.hash.as_str()).insert_all();
+    names.retain(|name| {
+        name.starts_with(".tmp") || name.strip_suffix(".jsonl.gz").is_some_and(|hash| !needed.contains(hash))
+    });
+    names
 }
 
 #[cfg(test)]

@@ -4,17 +4,19 @@ use std::sync::Arc;
 
 use dynamo_client::{Client, GetOptions, PutOptions};
 use futures_util::future::join_all;
-use shared::map::Bucket;
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
+use shared::map::ConflictPolicy;
 
-use super::folder::{Folder, SavedBucket};
-use super::inspect::Selection;
+use super::folder::SavedBucket;
+use super::salvage::Reader;
+use super::selection::Selection;
+use super::settings::Destination;
+use super::source::read_quorum;
 use super::throttle::{Limits, Throttle};
 use crate::command::import::apply::{ImportOptions, LineResult, Work, carry_out};
 use crate::command::import::policy::{Absent, Fate, Policy};
+use crate::command::import::writes::Purpose;
 use crate::consent::agreed;
 use crate::dump::line::{self, Line};
-use crate::members::{strange, until_known};
 use crate::prelude::*;
 
 /// After so many keys have failed, the cause is not theirs.
@@ -27,8 +29,13 @@ const FAILURES_MAX: u64 = 100;
 /// That includes keys that were lost with all their replicas. A key that has other values by now keeps them unless you give
 /// --overwrite.
 ///
-/// The backup is verified before anything is written. To go on after an interruption, run the same command again. Exits 3 if
-/// keys could not be written.
+/// Applications can keep writing. Restored values keep their timestamps, so under last-writer-wins a concurrent write wins;
+/// in other buckets it becomes a sibling. If keys exceed the --value-max or --siblings-max saved with their bucket, those
+/// limits are lifted while the bucket is restored.
+///
+/// Each file is verified before it is used. Of a damaged backup, the intact parts are restored and the others are named.
+/// Exits 3 if keys could not be read or written, and 1 if none could be read. After an interruption, run the same command
+/// again.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub(crate) struct Restore {
@@ -69,6 +76,8 @@ struct RestoreRow {
     changed_since: u64,
     expired: u64,
     failed: u64,
+    /// Keys in damaged files.
+    unreadable: u64,
 }
 
 impl Item for RestoreRow {
@@ -81,6 +90,7 @@ impl Item for RestoreRow {
         Column::new("CHANGED SINCE", |row| cell(row.changed_since)),
         Column::new("EXPIRED", |row| cell(row.expired)),
         Column::new("FAILED", |row| cell(row.failed).bad_if(row.failed > 0)),
+        Column::new("UNREADABLE", |row| cell(row.unreadable).bad_if(row.unreadable > 0)),
     ];
 }
 
@@ -107,8 +117,7 @@ impl Verb for Restore {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let (folder, manifest) = self.selection.open()?;
-        manifest.layers().try_for_each(|layer| folder.check(layer))?;
+        let (folder, manifest) = self.selection.open(&mut app.output)?;
         let members = Members::find(app).await?;
         let client = app.client_to_change(self.dry_run).await?;
         let map = client.map();
@@ -126,38 +135,40 @@ impl Verb for Restore {
                 serde_json::json!(manifest.settings)
             ));
         }
+        if manifest.settings.value_bytes_max > map.value_bytes_max {
+            app.output.note(&format!(
+                "values over {} will fail unless you run `dynamo-ctl cluster set --value-max {}`",
+                bytes_for_people(map.value_bytes_max),
+                manifest.settings.value_bytes_max
+            ));
+        }
         let has_bucket = |saved: &SavedBucket| map.buckets.keys().any(|id| id.to_string() == saved.id);
         let is_origin =
             members.view.lineage == manifest.scope.lineage || manifest.buckets.iter().any(has_bucket);
         app.if_interrupted = Some("what was restored stays; the same command goes on".to_owned());
         let mut run = Run {
             restore: self,
-            folder,
-            client,
+            reader: Reader::new(folder, &self.selection),
+            client: &client,
             throttle: Throttle::new("restore", &self.limits, &app.output),
         };
         run.throttle.level.parts = Some((0, manifest.slices().count() as u64));
         let mut items = Vec::new();
         for saved in &manifest.buckets {
             let name = self.into.as_ref().unwrap_or(&saved.settings.name);
-            let how = self.options(is_origin && *name == saved.settings.name);
-            let wanted = Bucket { name: name.clone(), ..saved.settings.clone() };
-            match map.bucket_named(name) {
-                None if !self.dry_run && how.absent != Absent::Left => {
-                    create(app, &members, &run.client, &wanted).await?;
-                }
-                Some((_, bucket)) if *bucket != wanted => {
-                    app.output.note(&format!(
-                        "the bucket {name} keeps its own settings; the backup had {}",
-                        serde_json::json!(wanted)
-                    ));
-                }
-                _ => {}
+            let mut how = self.options(saved, is_origin && *name == saved.settings.name);
+            let mut destination = Destination::new(&members, &client, name, &saved.settings);
+            destination.prepare(app, !self.dry_run && how.absent != Absent::Left).await?;
+            how.get.r = destination.current().map(|bucket| read_quorum(&map, &bucket));
+            let row = run.bucket(app, saved, &mut destination, &how).await;
+            if may_write(&how) {
+                destination.reset_limits(app).await?;
             }
-            items.push(run.bucket(app, saved, name, &how).await?);
+            items.push(row?);
         }
-        let level = run.throttle.level;
+        let (failed, read) = (run.throttle.level.failed, run.reader.finish());
         drop(run);
+        let has_written = !self.dry_run && items.iter().any(|row| row.restored > 0);
         if items.iter().any(|row| row.deleted_since + row.changed_since > 0) {
             app.output
                 .note("what happened since the backup was left as it is; --deleted and --overwrite undo it");
@@ -179,12 +190,13 @@ impl Verb for Restore {
             lines,
             items,
         })?;
-        if level.failed > 0 { Ok(Exit::Partly) } else { self.selection.found(level.records) }
+        read.map_err(|problem| if has_written { problem.after_a_change() } else { problem })?;
+        Ok(if failed > 0 { Exit::Partly } else { Exit::Ok })
     }
 }
 
 impl Restore {
-    fn options(&self, is_origin: bool) -> ImportOptions {
+    fn options(&self, saved: &SavedBucket, is_origin: bool) -> ImportOptions {
         // A deletion is purged after a while. On the cluster that had the key, its absence is the only trace.
         let absent = match (self.deleted, is_origin) {
             (true, _) => Absent::Written,
@@ -194,8 +206,9 @@ impl Restore {
         ImportOptions {
             policy: if self.overwrite { Policy::Update } else { Policy::IfAbsent },
             absent,
-            // There, a sibling that is missing was resolved. Elsewhere, an earlier restore was interrupted.
-            completes: !is_origin || self.overwrite || self.deleted,
+            purpose: Purpose::Restore {
+                keeps_siblings: is_origin || saved.settings.conflict_policy == ConflictPolicy::Lww,
+            },
             get: GetOptions::default(),
             put: PutOptions::default(),
             dry_run: self.dry_run,
@@ -204,35 +217,15 @@ impl Restore {
     }
 }
 
-async fn create(app: &mut App, members: &Members, client: &Client, bucket: &Bucket) -> Result<(), Stop> {
-    let ClusterMap { quorum, value_bytes_max, .. } = *client.map();
-    let patch = BucketPatch {
-        r: Some(bucket.r.min(Some(quorum.n()))),
-        w: Some(bucket.w.min(Some(quorum.n()))),
-        strict: Some(bucket.strict),
-        durability: Some(bucket.durability),
-        conflict_policy: Some(bucket.conflict_policy),
-        value_bytes_max: Some(bucket.value_bytes_max.min(Some(value_bytes_max))),
-        time_to_live_ms: Some(bucket.time_to_live_ms),
-        siblings_max: Some(bucket.siblings_max),
-    };
-    let change = Admin::SetBucket {
-        name: bucket.name.clone(),
-        expects: BucketExpects::Absent,
-        patch: Box::new(patch),
-    };
-    let Done::BucketSet { version, .. } = members.change(app, &change).await? else {
-        return Err(strange().into());
-    };
-    until_known(app, members, version).await;
-    client.refresh().await?;
-    Ok(())
+/// Without --deleted or --overwrite, a restore into the bucket that the backup is of only compares.
+fn may_write(how: &ImportOptions) -> bool {
+    !how.dry_run && (how.absent != Absent::Left || how.policy == Policy::Update)
 }
 
 struct Run<'a> {
     restore: &'a Restore,
-    folder: Folder,
-    client: Client,
+    reader: Reader<'a>,
+    client: &'a Client,
     throttle: Throttle,
 }
 
@@ -241,19 +234,14 @@ impl Run<'_> {
         &mut self,
         app: &mut App,
         saved: &SavedBucket,
-        name: &Name,
+        destination: &mut Destination<'_>,
         how: &ImportOptions,
     ) -> Result<RestoreRow, Stop> {
-        let Restore { selection, limits, .. } = self.restore;
+        let (limits, name) = (&self.restore.limits, destination.name().clone());
         let mut row = RestoreRow { bucket: name.to_string(), ..RestoreRow::default() };
-        let is_not_made =
-            self.client.map().bucket_named(name).is_none() && (how.dry_run || how.absent == Absent::Left);
+        let is_not_made = destination.current().is_none() && (how.dry_run || how.absent == Absent::Left);
         for slice in &saved.slices {
-            let mut records = self
-                .folder
-                .records(slice)?
-                .filter(|record| record.as_ref().map_or(true, |(key, _)| selection.wants(key)))
-                .peekable();
+            let mut records = self.reader.records(slice).peekable();
             while records.peek().is_some() {
                 let mut batch = Vec::new();
                 for record in records.by_ref().take(limits.concurrency.into()) {
@@ -268,6 +256,9 @@ impl Run<'_> {
                         .into());
                     };
                     self.throttle.count(text.len() as u64, &mut app.output).await?;
+                    if may_write(how) {
+                        destination.admit(app, &record.siblings).await;
+                    }
                     let work = Work {
                         line: self.throttle.level.records,
                         bucket: name.clone(),
@@ -296,12 +287,13 @@ impl Run<'_> {
                     )
                     .after_a_change();
                     return Err(problem
-                        .try_this("what was restored stays; mend the cause, and the same command goes on")
+                        .try_this("what was restored stays; fix the cause, and the same command goes on")
                         .into());
                 }
             }
             self.throttle.level.parts.iter_mut().for_each(|(done, _)| *done += 1);
         }
+        row.unreadable = self.reader.end_bucket(&saved.settings.name, &mut app.output);
         Ok(row)
     }
 }

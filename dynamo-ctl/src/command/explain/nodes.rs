@@ -177,4 +177,10 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Tool and nodes are of versions that do not understand each other; use the same one.",
     ),
     entry("no-randomness", "This machine has no random numbers.", UNCHANGED, "Is /dev/urandom there?"),
+    entry(
+        "precondition-failed",
+        "The version of the key is not the one in If-Match (HTTP 412).",
+        UNCHANGED,
+        "Read the key without If-Match to get its current value and ETag.",
+    ),
 ];

@@ -32,9 +32,15 @@ pub(super) const ENTRIES: &[Entry] = &[
         "`dynamo-ctl backup list DIR` shows all.",
     ),
     entry(
+        "ambiguous-backup",
+        "The folder has backups of several clusters, nodes or sets of buckets, so the newest may not be the one you need.",
+        UNCHANGED,
+        "Choose one from `dynamo-ctl backup list DIR` with --backup ID.",
+    ),
+    entry(
         "backup-damaged",
         "A file of a backup is missing, or does not match its hash.",
-        "Nothing of that file was restored, and nothing was pruned.",
+        "`restore` and `backup cat` used the intact files and named the others. Nothing was pruned.",
         "Bring it back from another copy of the folder, or take a new backup. Remove a damaged backup's file in `backups/` to prune again.",
     ),
     entry(

@@ -9,6 +9,7 @@ use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
 
 use super::policy::{Absent, Decision, Fate, Policy};
+use super::writes::{Purpose, Target, Write};
 use crate::command::place::unknown_bucket;
 use crate::command::put::time_to_live;
 use crate::dump::sibling::Wanted;
@@ -34,13 +35,21 @@ pub(crate) struct Work {
 pub(crate) struct ImportOptions {
     pub(crate) policy: Policy,
     pub(crate) absent: Absent,
-    /// Whether a key that has only some of the siblings gets the others.
-    pub(crate) completes: bool,
+    pub(crate) purpose: Purpose,
     pub(crate) get: GetOptions,
     pub(crate) put: PutOptions,
     pub(crate) dry_run: bool,
     /// Whether nothing more is to be begun: a line may have thousands of siblings.
     pub(crate) is_interrupted: Arc<AtomicBool>,
+}
+
+impl ImportOptions {
+    /// Whether a key that has only some of the siblings gets the others.
+    fn completes(&self, got: &Got, wanted: &[Wanted]) -> bool {
+        self.purpose == Purpose::Import
+            || self.policy == Policy::Update
+            || self.absent.is_half_restored(got, wanted)
+    }
 }
 
 /// What became of a line.
@@ -111,6 +120,18 @@ impl LineResult {
         }
     }
 
+    /// The same result for a key that an earlier line had too. The usual advice, --update, would discard that line.
+    pub(super) fn repeated(self) -> Self {
+        if self.code != Some("occupied") {
+            return self;
+        }
+        Self {
+            cause: Some("the input repeats this key".to_owned()),
+            hint: Some(super::repeats::HINT.to_owned()),
+            ..self
+        }
+    }
+
     /// For people, one line.
     pub(crate) fn in_words(&self) -> String {
         let key = match self.key.as_ref().map(JsonBytes::bytes) {
@@ -152,7 +173,7 @@ pub(crate) async fn carry_out(client: Client, mut work: Work, how: ImportOptions
     let now = now_ms();
     work.siblings.retain(|wanted| !wanted.has_expired(now));
     told.siblings_expired = (before - work.siblings.len()) as u64;
-    if work.siblings.is_empty() {
+    if told.siblings_expired > 0 && work.siblings.iter().all(|wanted| wanted.value.is_none()) {
         return LineResult { result: Fate::Expired, ..told };
     }
     let Some(policy) = policy_of(&client, &work.bucket) else {
@@ -162,12 +183,14 @@ pub(crate) async fn carry_out(client: Client, mut work: Work, how: ImportOptions
         Ok(got) => got,
         Err(error) => return told.failed(error.into()),
     };
-    match how.policy.decide(&got.siblings, &work.siblings, policy) {
+    let keeps_siblings = how.purpose == Purpose::Restore { keeps_siblings: true };
+    let decided_as = if keeps_siblings { ConflictPolicy::Siblings } else { policy };
+    match how.policy.decide(&got.siblings, &work.siblings, decided_as) {
         Decision::Leave(fate) => LineResult { result: fate, ..told },
-        Decision::Write { fate: Fate::Written, .. } if how.absent.leaves(&got.siblings) => {
+        Decision::Write { fate: Fate::Written, .. } if how.absent.leaves(&got) => {
             LineResult { result: Fate::Kept, code: Some("deleted"), ..told }
         }
-        Decision::Write { fate: Fate::Completed, .. } if !how.completes => {
+        Decision::Write { fate: Fate::Completed, .. } if !how.completes(&got, &work.siblings) => {
             LineResult { result: Fate::Kept, ..told }
         }
         Decision::Occupied => told.failed(occupied()),
@@ -176,16 +199,31 @@ pub(crate) async fn carry_out(client: Client, mut work: Work, how: ImportOptions
             LineResult { result: fate, siblings_written: which.len() as u64, ..told }
         }
         Decision::Write { which, in_place, fate } => {
-            let wanted = which.iter().filter_map(|index| work.siblings.get(*index));
-            for wanted in wanted {
+            let has_history = !got.clock.is_empty();
+            let target = Target {
+                purpose: how.purpose,
+                fate,
+                overwrites: how.policy == Policy::Update,
+                policy,
+                in_place,
+                has_history,
+                read_ms: now,
+            };
+            for next in target.writes(&work.siblings, &which) {
                 if how.is_interrupted.load(Relaxed) {
                     let error = "it was interrupted between its siblings";
                     return told.failed(Problem::new(Exit::Interrupted, "interrupted", error));
                 }
-                match write(&client, &work, wanted, in_place.then_some(&got), &how).await {
+                match write(&client, &work, &next, &got, &how).await {
                     Ok(()) => told.siblings_written += 1,
                     Err(problem) => return told.failed(problem),
                 }
+            }
+            if policy == ConflictPolicy::Lww
+                && work.siblings.len() > 1
+                && let Err(problem) = check_siblings(&client, &work, &how).await
+            {
+                return told.failed(problem);
             }
             LineResult { result: fate, ..told }
         }
@@ -196,24 +234,42 @@ fn policy_of(client: &Client, bucket: &Name) -> Option<ConflictPolicy> {
     client.map().bucket_named(bucket).map(|(_, bucket)| bucket.conflict_policy)
 }
 
-/// Writes one version. All versions of a line are written with the same context, so that each replaces what was read and none
-/// of them another.
+/// Writes one version. The only context used is that of the read, so no version of a line replaces another.
 async fn write(
     client: &Client,
     work: &Work,
-    wanted: &Wanted,
-    in_place_of: Option<&Got>,
+    write: &Write<'_>,
+    got: &Got,
     how: &ImportOptions,
 ) -> Result<(), Problem> {
-    let context = in_place_of.map(|got| got.context.clone());
-    let Some(value) = wanted.value.clone() else {
-        let PutOptions { w, strict, durability, timeout, .. } = how.put.clone();
-        let options = DeleteOptions { context, w, strict, durability, timeout };
-        return client.delete(&work.bucket, &work.key, &options).await.map(|_| ()).map_err(Problem::from);
+    let (Work { bucket, key, .. }, value) = (work, write.version.value.clone());
+    let options = PutOptions {
+        context: write.replaces.then(|| got.context.clone()),
+        time_to_live: value.is_some().then(|| time_to_live(write.version.expires_ms, now_ms())),
+        ..how.put.clone()
     };
-    let time_to_live = Some(time_to_live(wanted.expires_ms, now_ms()));
-    let options = PutOptions { context, time_to_live, ..how.put.clone() };
-    client.put(&work.bucket, &work.key, value, &options).await.map(|_| ()).map_err(Problem::from)
+    match (write.origin, value) {
+        (Some(origin), value) => _ = client.put_backdated(bucket, key, value, origin, &options).await?,
+        (None, Some(value)) => _ = client.put(bucket, key, value, &options).await?,
+        (None, None) => {
+            let PutOptions { context, w, strict, durability, timeout, .. } = options;
+            client.delete(bucket, key, &DeleteOptions { context, w, strict, durability, timeout }).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Fails if siblings were written under last-writer-wins, as nodes before 0.3 do: only one of them is left then.
+async fn check_siblings(client: &Client, work: &Work, how: &ImportOptions) -> Result<(), Problem> {
+    let found = client.get(&work.bucket, &work.key, &how.get).await?.siblings;
+    let mut under_lww = found.iter().filter(|found| found.policy == ConflictPolicy::Lww);
+    if found.len() < work.siblings.len()
+        && under_lww.any(|found| work.siblings.iter().any(|wanted| wanted.is(found)))
+    {
+        return Err(keeps_one(&work.bucket)
+            .because("nodes before 0.3 cannot restore siblings under last-writer-wins"));
+    }
+    Ok(())
 }
 
 fn occupied() -> Problem {

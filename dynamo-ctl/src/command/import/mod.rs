@@ -3,8 +3,10 @@
 pub(super) mod apply;
 mod input;
 pub(super) mod policy;
+mod repeats;
 mod resume;
 mod tally;
+pub(super) mod writes;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -18,6 +20,7 @@ use tokio::time::{interval, sleep_until};
 use self::apply::{ImportOptions, LineResult, Work, carry_out};
 use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, Numbered};
 use self::policy::PolicyArgs;
+use self::repeats::Repeats;
 use self::resume::ImportCheckpoint;
 use self::tally::Tally;
 use crate::command::place::{WriteArgs, unknown_bucket};
@@ -42,11 +45,14 @@ const TICK: Duration = Duration::from_millis(100);
 /// The file may come from `export`. It may also hold JSON objects such as {"key": "cart:42", "value": "milk"}, one a line or
 /// in a list, with binary data as {"base64": ...}. Or it may be CSV or TSV with the columns key and value, and optionally
 /// bucket and expires_ms. The format is detected and reported; if it is uncertain, nothing is written. gzip and zstd are
-/// unpacked.
+/// unpacked. Between JSON records, code fences and lines that begin with # or // are skipped.
 ///
 /// Every key is read first, and versions that it already has are skipped, so importing a line twice is safe. If a key has
 /// other values, its line fails and the key is left alone, unless you give --if-absent, --update or --siblings. All siblings
 /// of a line are written side by side, deletions included. Values keep their expiry time, and expired values are skipped.
+///
+/// A key that has no value gets the timestamps in the file. Under last-writer-wins, an application that writes the key at the
+/// same time wins, unless you give --update.
 ///
 /// A failed line is reported with its number on standard error, and the import continues. The exit status is then 3, as it
 /// is for an incomplete export or one with a line missing. A summary follows at the end; -o jsonl also prints an object for
@@ -130,7 +136,7 @@ impl Verb for Import {
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
         let how = ImportOptions {
             absent: policy::Absent::Written,
-            completes: true,
+            purpose: writes::Purpose::Import,
             policy: self.policy.policy(),
             get: GetOptions { r: None, strict, timeout },
             put: PutOptions {
@@ -157,6 +163,7 @@ impl Verb for Import {
             under_way: JoinSet::new(),
             keys: HashSet::new(),
             bytes: 0,
+            repeats: Repeats::default(),
             waiting: None,
             is_reading: true,
             end: None,
@@ -166,6 +173,10 @@ impl Verb for Import {
         let (mut tally, mut display, end) = (running.tally, running.display, running.end);
         display.clear();
         tally.print(&mut app.output)?;
+        if tally.summary.repeated > 0 && tally.summary.failed == 0 {
+            let lines = count(tally.summary.repeated, "line");
+            app.output.note(&format!("the input repeats keys in {lines}; {}", repeats::HINT));
+        }
         if was_finished && end.is_none() && tally.summary.lines == 0 {
             app.output.note("that import is finished; nothing was written");
         }
@@ -249,6 +260,7 @@ struct Running<'a> {
     keys: HashSet<(Name, Key)>,
     /// The bytes of those.
     bytes: u64,
+    repeats: Repeats,
     /// The line that is next, once it may go.
     waiting: Option<Work>,
     is_reading: bool,
@@ -391,9 +403,13 @@ impl Running<'_> {
         ended: Result<(LineResult, Name, Key), tokio::task::JoinError>,
         app: &mut App,
     ) -> Result<(), Problem> {
-        let (told, bucket, key) = ended.map_err(|error| {
+        let (mut told, bucket, key) = ended.map_err(|error| {
             Problem::new(Exit::Other, "internal", "a line broke off").because(error.to_string())
         })?;
+        if self.repeats.record(&bucket, &key) {
+            self.tally.summary.repeated += 1;
+            told = told.repeated();
+        }
         self.keys.remove(&(bucket, key));
         self.bytes -= told.bytes;
         self.tell(told, app);

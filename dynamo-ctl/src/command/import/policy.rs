@@ -6,7 +6,7 @@
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use shared::map::ConflictPolicy;
-use shared::wire::client::Sibling;
+use shared::wire::client::{Got, Sibling};
 
 use crate::dump::sibling::Wanted;
 
@@ -54,15 +54,31 @@ impl PolicyArgs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Absent {
     Written,
-    /// It is left alone while its deletion is not purged.
+    /// It is left alone while its deletion or expired value is not purged.
     WrittenUnlessDeleted,
     Left,
 }
 
 impl Absent {
-    /// Whether a key of which these deletions were found is left alone.
-    pub(crate) fn leaves(self, found: &[Sibling]) -> bool {
-        self == Self::Left || (self == Self::WrittenUnlessDeleted && !found.is_empty())
+    /// Whether a key that was read without a value is left alone.
+    pub(crate) fn leaves(self, got: &Got) -> bool {
+        // A read omits expired values, but their writes remain in the clock.
+        self == Self::Left || (self == Self::WrittenUnlessDeleted && !got.clock.is_empty())
+    }
+
+    /// Whether a key that has only some of the wanted siblings was left so by an interrupted restore. Otherwise somebody resolved
+    /// the conflict, and adding the others would reopen it.
+    pub(crate) fn is_half_restored(self, got: &Got, wanted: &[Wanted]) -> bool {
+        let is_original = |found: &Sibling| wanted.iter().any(|wanted| wanted.is_original(found));
+        match self {
+            Self::Left => false,
+            Self::Written => got.siblings.iter().all(|found| found.value.is_none() || is_original(found)),
+            // Nodes before 0.3 do not keep the original times, but the clock shows if no write was ever replaced.
+            Self::WrittenUnlessDeleted => {
+                let writes: u64 = got.clock.iter().map(|entry| entry.counter).sum();
+                got.siblings.iter().all(is_original) || writes == got.siblings.len() as u64
+            }
+        }
     }
 }
 
@@ -170,6 +186,7 @@ mod tests {
         let wanted = |value: &&'static str| Wanted {
             value: (*value != "-").then(|| Value::from(*value)),
             expires_ms: None,
+            written_ms: None,
         };
         values.iter().map(wanted).collect()
     }
@@ -220,7 +237,7 @@ mod tests {
         let mut there = found(&["a"]);
         there[0].expires_ms = Some(1_000_000);
         let decide = |expires_ms| {
-            let wanted = [Wanted { value: Some("a".into()), expires_ms }];
+            let wanted = [Wanted { value: Some("a".into()), expires_ms, written_ms: None }];
             Policy::Refuse.decide(&there, &wanted, ConflictPolicy::Siblings)
         };
         assert_eq!(decide(None), Decision::Occupied);

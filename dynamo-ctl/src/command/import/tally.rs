@@ -35,6 +35,8 @@ pub(super) struct Summary {
     pub(super) kept: u64,
     pub(super) expired: u64,
     pub(super) failed: u64,
+    /// Lines whose key an earlier line had too; a lower bound beyond three million keys.
+    pub(super) repeated: u64,
     /// Lines that were done before.
     pub(super) done_before: u64,
     pub(super) siblings_written: u64,
@@ -95,7 +97,10 @@ impl Summary {
         let rate = self.lines.saturating_mul(1000) / ms;
         let bytes = bytes_for_people(self.bytes.saturating_mul(1000) / ms);
         let seconds = format!("{}.{}s", self.took_ms / 1000, self.took_ms / 100 % 10);
-        let keys = count(self.lines, "key");
+        let keys = match self.repeated {
+            0 => count(self.lines, "key"),
+            repeated => format!("{} lines, {repeated} with a repeated key", self.lines),
+        };
         format!("{keys}: {would}{} ({seconds}, {rate}/s, {bytes}/s)", parts.join(", "))
     }
 }

@@ -10,6 +10,7 @@ use super::table::{Columns, Layout, Table};
 use super::unpack::unpack;
 use super::values::Values;
 use super::{BUFFER_BYTES, LINE_BYTES_MAX, Records};
+use crate::dump::line::is_blank_or_comment;
 
 /// So much of a table is looked at before its first row is read.
 const START_BYTES: u64 = 64 * 1024;
@@ -82,14 +83,25 @@ pub(super) fn find_out(source: impl Read + Send + 'static, wanted: &FormatArgs) 
             };
             let layout = layout(&start, wanted, separators);
             let layout = layout.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))?;
+            let whole = wanted.columns.prepare(whole, layout.separator);
             let words = layout.in_words();
             seen(Records::Table(Box::new(Table::new(whole, layout))), "line", words)
         }
     }
 }
 
+/// Skips leading comments if JSON records follow. In a table, such a line may be the header or a row.
+fn skip_comments(start: &[u8]) -> &[u8] {
+    let comments = start.split_inclusive(|byte| *byte == b'\n').take_while(|line| is_blank_or_comment(line));
+    let rest = start.get(comments.map(<[u8]>::len).sum()..).unwrap_or_default();
+    let mut tokens = rest.iter().filter(|byte| !byte.is_ascii_whitespace());
+    let is_json =
+        matches!((tokens.next(), tokens.next()), (Some(b'{'), Some(b'"')) | (Some(b'['), Some(b'{')));
+    if is_json { rest } else { start }.trim_ascii_start()
+}
+
 fn looks_like(start: &[u8]) -> Format {
-    let start = start.trim_ascii_start();
+    let start = skip_comments(start);
     let first_line = start.split(|byte| *byte == b'\n').next().unwrap_or_default();
     match first_line.trim_ascii_end() {
         // Laid out for people.
@@ -115,7 +127,7 @@ fn beginning(text: &mut impl Read) -> io::Result<Vec<u8>> {
     while (start.len() as u64) < START_BYTES {
         let read = text.read(&mut chunk)?;
         start.extend(chunk.iter().take(read));
-        let line = start.trim_ascii_start();
+        let line = skip_comments(&start);
         if read == 0 || line.starts_with(b"{") && line.contains(&b'\n') || line.starts_with(b"[") {
             break;
         }
@@ -180,7 +192,10 @@ mod tests {
 
     fn columns(key: Option<&str>, value: Option<&str>, no_header: bool) -> FormatArgs {
         let [key_column, value_column] = [key, value].map(|name| name.map(str::to_owned));
-        FormatArgs { format: None, columns: Columns { key_column, value_column, no_header } }
+        FormatArgs {
+            format: None,
+            columns: Columns { key_column, value_column, no_header, ..Columns::default() },
+        }
     }
 
     fn two([first, second]: [u64; 2]) -> Vec<(u64, String, String)> {
@@ -203,6 +218,24 @@ mod tests {
             |json: &str| json.replace('{', "{\n  ").replace('}', "\n}\n").replace("\",\"", "\",\n  \"");
         assert_eq!(read(laid_out(a) + &laid_out(b)), Ok(two([1, 2])));
         assert_eq!(read(""), Ok(Vec::new()));
+    }
+
+    #[test]
+    fn comments_and_code_fences_around_json_are_skipped() {
+        let (a, b) = (r#"{"key":"a","value":"milk, eggs"}"#, r#"{"key":"b","value":"größe"}"#);
+        assert_eq!(read(format!("# carts, today\n{a}\n// more\n{b}\n")), Ok(two([2, 4])));
+        assert_eq!(read(format!("```jsonl\r\n{a}\r\n{b}\r\n```")), Ok(two([2, 3])));
+        assert_eq!(read(format!("```json\n[\n{a},\n# more\n{b}]\n```\n")), Ok(two([1, 2])));
+        assert!(read(format!("{a}\n```{b}```\n")).is_err(), "a record is never skipped as a fence");
+        let table = "#,key,value\n{1},a,\"milk, eggs\"\n#2,b,größe\n";
+        assert_eq!(read(table), Ok(two([2, 3])));
+    }
+
+    #[test]
+    fn a_padded_table_is_trimmed_on_request() {
+        let table = "key, \"value\"\na , \"milk, eggs\"\nb, größe \n";
+        let format = FormatArgs { format: None, columns: Columns { trim: true, ..Columns::default() } };
+        assert_eq!(read_with(table.as_bytes(), &format), Ok(two([2, 3])));
     }
 
     /// As spreadsheets save the same table in different countries, on different systems, and with a title above it.

@@ -6,7 +6,9 @@
 //! | [`kind`] | what a file holds, told by its beginning |
 //! | [`values`] | JSON that does not stand on lines |
 //! | [`table`] | CSV and TSV |
+//! | [`cells`] | trimming and unescaping of their cells |
 
+mod cells;
 mod kind;
 mod table;
 mod unpack;

@@ -1,13 +1,15 @@
 //! CSV and TSV: which separator, which line names the columns, which of them is the key and which the value. It is found out
 //! from the beginning of the file, before anything is written; where that leaves a doubt, nothing is.
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
-use std::io::{self, BufRead, Read};
+use std::io::{self, BufRead, BufReader, Read};
 
 use clap::Args;
 use csv::{ByteRecord, Reader, ReaderBuilder};
 use serde_json::Value as Json;
 
+use super::cells::{Trimmed, unescape};
 use super::{Content, Numbered};
 use crate::dump::line::{self, Record};
 use crate::text::few;
@@ -34,11 +36,29 @@ pub(in super::super) struct Columns {
     /// --value-column give their numbers.
     #[arg(long)]
     pub(super) no_header: bool,
+    /// In CSV and TSV: remove spaces and tabs around each cell. Those inside quotation marks stay.
+    #[arg(long)]
+    pub(super) trim: bool,
+    /// In CSV and TSV: decode backslash escapes, as Cassandra's cqlsh writes them.
+    #[arg(long)]
+    pub(super) unescape: bool,
+}
+
+impl Columns {
+    /// The text as the CSV parser is to see it.
+    pub(super) fn prepare<'a>(
+        &self,
+        text: Box<dyn BufRead + Send + 'a>,
+        separator: u8,
+    ) -> Box<dyn BufRead + Send + 'a> {
+        if self.trim { Box::new(BufReader::new(Trimmed::new(text, separator))) } else { text }
+    }
 }
 
 /// What was found out of a table.
 pub(super) struct Layout {
-    separator: u8,
+    pub(super) separator: u8,
+    is_escaped: bool,
     /// The names of the columns; none, if no line has them.
     names: Vec<String>,
     /// In which row they are, from 0.
@@ -55,7 +75,9 @@ impl Layout {
     pub(super) fn of(start: &[u8], wanted: &Columns, separators: &[u8]) -> Result<Self, String> {
         let rows = |separator: u8| -> Vec<Vec<String>> {
             let text = |cell: &[u8]| String::from_utf8_lossy(cell).trim().to_owned();
-            let rows = reader(start, separator).into_byte_records().map_while(Result::ok);
+            let rows = reader(wanted.prepare(Box::new(start), separator), separator)
+                .into_byte_records()
+                .map_while(Result::ok);
             rows.take(ROWS_ABOVE_MAX + 1).map(|row| row.iter().map(text).collect()).collect()
         };
         let tables = separators.iter().map(|separator| (*separator, rows(*separator)));
@@ -82,6 +104,7 @@ impl Layout {
             }
         }
         match (fitting.len(), wrong) {
+            (1, _) if wanted.trim => fitting.pop().ok_or_else(String::new),
             (1, _) => fitting.pop().ok_or_else(String::new)?.unless_padded(start),
             (0, Some((_, error))) => Err(error),
             (0, None) => Err("it is neither JSON nor a table with several columns".to_owned()),
@@ -101,7 +124,7 @@ impl Layout {
         };
         match self.names.iter().enumerate().find(|&(place, _)| is_used(place) && is_padded(place)) {
             Some((_, name)) => Err(format!(
-                "there are blanks around `{name}` and around what stands below it: take them out, or only those around the name if the others are to be stored"
+                "column `{name}` has leading or trailing whitespace: --trim removes it; to store it, remove it from the header line only"
             )),
             None => Ok(self),
         }
@@ -129,6 +152,7 @@ impl Layout {
         };
         Ok(Self {
             separator,
+            is_escaped: wanted.unescape,
             names: names.clone(),
             header: Some(header),
             key,
@@ -155,7 +179,16 @@ impl Layout {
             _ => Some(number("--value-column", wanted.value_column.as_ref(), 2)?),
         };
         let key = number("--key-column", wanted.key_column.as_ref(), 1)?;
-        Ok(Self { separator, names: Vec::new(), header: None, key, value, bucket: None, expires_ms: None })
+        Ok(Self {
+            separator,
+            is_escaped: wanted.unescape,
+            names: Vec::new(),
+            header: None,
+            key,
+            value,
+            bucket: None,
+            expires_ms: None,
+        })
     }
 
     /// What is read from where, for whoever started the import.
@@ -256,10 +289,11 @@ impl Layout {
         }
         let cell = |place: usize| {
             let cell = row.get(place).ok_or_else(|| format!("it has only {} columns", row.len()))?;
-            std::str::from_utf8(cell).map_err(|_| "it is not UTF-8: save the file as UTF-8".to_owned())
+            let text = std::str::from_utf8(cell).map_err(|_| "it is not UTF-8: save the file as UTF-8")?;
+            if self.is_escaped { unescape(text).map(Cow::Owned) } else { Ok(Cow::Borrowed(text)) }
         };
         let value = if let Some(place) = self.value {
-            cell(place)?.to_owned()
+            cell(place)?.into_owned()
         } else {
             let names = self.names.iter().enumerate().filter(|(_, name)| !name.is_empty());
             let members = names.map(|(place, name)| Ok((name.clone(), Json::from(cell(place)?))));
@@ -268,7 +302,7 @@ impl Layout {
         let told = |place: Option<usize>| {
             place.map(cell).transpose().map(|cell| cell.filter(|cell| !cell.trim().is_empty()))
         };
-        line::plain(told(self.bucket)?, cell(self.key)?, value, told(self.expires_ms)?)
+        line::plain(told(self.bucket)?.as_deref(), &cell(self.key)?, value, told(self.expires_ms)?.as_deref())
     }
 }
 

@@ -1,7 +1,9 @@
 //! JSON that does not stand on lines: the elements of a list, or objects over several lines one behind the other. Only one of
 //! them is held at a time.
 
-use std::io::{self, BufRead};
+use std::io::{self, BufRead, Read};
+
+use crate::dump::line::is_blank_or_comment;
 
 /// Values one after the other.
 pub(super) struct Values<R> {
@@ -23,6 +25,14 @@ impl<R: BufRead> Values<R> {
                 b'[' if !self.is_in_list => self.is_in_list = true,
                 b']' if self.is_in_list => self.is_in_list = false,
                 b',' if self.is_in_list => {}
+                b'#' | b'/' | b'`' => {
+                    let mut line = Vec::new();
+                    (&mut self.source).take(self.bytes_max as u64).read_until(b'\n', &mut line)?;
+                    if is_blank_or_comment(&line) {
+                        continue;
+                    }
+                    return Ok(Some(line));
+                }
                 _ if byte.is_ascii_whitespace() => {}
                 _ => return self.value().map(Some),
             }

@@ -1,0 +1,35 @@
+//! The lock that keeps a folder of backups to one writer.
+
+use std::fs::{File, TryLockError};
+
+use crate::prelude::*;
+
+// The option of the commands that write to a folder of backups.
+#[derive(Debug, Args)]
+pub(super) struct Locking {
+    /// Do not lock DIR, for file systems without locks. Make sure that no other create or prune runs on it.
+    #[arg(long)]
+    no_lock: bool,
+}
+
+impl Locking {
+    /// Keeps other writers out of the folder until the file is dropped.
+    pub(super) fn lock(&self, folder: &Path) -> Result<Option<File>, Problem> {
+        if self.no_lock {
+            return Ok(None);
+        }
+        let file =
+            File::create(folder.join("lock")).map_err(|error| Problem::file("write", folder, &error))?;
+        match file.try_lock() {
+            Ok(()) => Ok(Some(file)),
+            Err(TryLockError::WouldBlock) => {
+                let error = format!("another command is writing to {}", folder.display());
+                Err(Problem::new(Exit::Conflict, "file-taken", error)
+                    .try_this("try again when it has finished"))
+            }
+            Err(TryLockError::Error(error)) => Err(Problem::file("lock", folder, &error).try_this(
+                "enable locks on that file system, or give --no-lock if no other command writes there",
+            )),
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Reads the selected keys from the intact parts of a backup, and accounts for the rest.
+
+use super::folder::{Folder, KeyLine, Slice};
+use super::selection::Selection;
+use crate::prelude::*;
+
+/// Reads a backup bucket by bucket.
+pub(super) struct Reader<'a> {
+    folder: Folder,
+    selection: &'a Selection,
+    /// The damaged slices of the current bucket, each with the number of its keys that were not read.
+    damage: Vec<(Problem, u64)>,
+    found_in_bucket: u64,
+    found: u64,
+    unreadable: u64,
+    is_damaged: bool,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(folder: Folder, selection: &'a Selection) -> Self {
+        Self {
+            folder,
+            selection,
+            damage: Vec::new(),
+            found_in_bucket: 0,
+            found: 0,
+            unreadable: 0,
+            is_damaged: false,
+        }
+    }
+
+    /// The selected keys of a slice with their lines, as far as they are intact.
+    pub(super) fn records(&mut self, slice: &Slice) -> impl Iterator<Item = Result<KeyLine, Problem>> {
+        let (records, damage) = self.folder.records(slice);
+        let is_damaged = damage.is_some();
+        self.damage.extend(damage.map(|problem| (problem, slice.keys)));
+        records.filter(move |record| {
+            let Ok((key, _)) = record else { return true };
+            if is_damaged && let Some((_, unread)) = self.damage.last_mut() {
+                *unread = unread.saturating_sub(1);
+            }
+            let is_wanted = self.selection.wants(key);
+            self.found_in_bucket += u64::from(is_wanted);
+            is_wanted
+        })
+    }
+
+    /// Reports the damage in the bucket just read. Returns how many keys were unreadable, unless none of them was wanted.
+    pub(super) fn end_bucket(&mut self, bucket: &Name, output: &mut Output) -> u64 {
+        let (found, damage) = (std::mem::take(&mut self.found_in_bucket), std::mem::take(&mut self.damage));
+        self.found += found;
+        for (problem, keys) in &damage {
+            output.note(&format!(
+                "{} of bucket {bucket} cannot be read: {} ({})",
+                count(*keys, "key"),
+                problem.error,
+                problem.why()
+            ));
+        }
+        if found > 0 && found == self.selection.named_keys() {
+            return 0;
+        }
+        let unreadable = damage.iter().map(|(_, keys)| keys).sum();
+        self.unreadable += unreadable;
+        self.is_damaged |= !damage.is_empty();
+        unreadable
+    }
+
+    /// Fails if the damage may concern selected keys, or if keys were named and none was found.
+    pub(super) fn finish(&self) -> Result<(), Problem> {
+        if self.is_damaged {
+            let exit = if self.found > 0 { Exit::Partly } else { Exit::Other };
+            let error = format!(
+                "the backup is damaged: {} read, {} unreadable",
+                count(self.found, "key"),
+                self.unreadable
+            );
+            return Err(Problem::new(exit, "backup-damaged", error).try_this(
+                "fetch the files named above from another copy and run this again; `dynamo-ctl backup verify` shows which backups are intact",
+            ));
+        }
+        if self.found == 0 && self.selection.named_keys() > 0 {
+            return Err(Problem::new(Exit::NotFound, "not-found", "the backup has no such key")
+                .try_this("--backup names an older one"));
+        }
+        Ok(())
+    }
+}

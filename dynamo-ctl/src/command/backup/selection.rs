@@ -1,0 +1,102 @@
+//! Which backup `restore` and `backup cat` read, and which of its keys.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::ffi::OsStrExt;
+
+use super::folder::{Folder, Manifest};
+use crate::prelude::*;
+
+// Which backup, and what of it.
+#[derive(Debug, Args)]
+pub(super) struct Selection {
+    /// The folder of backups.
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+    /// The newest backup whose id begins so, such as a date. Required if DIR has backups of several clusters, nodes or
+    /// sets of buckets [default: the newest].
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+    /// Only this bucket [default: all].
+    #[arg(short, long, value_name = "NAME")]
+    pub(super) bucket: Option<Name>,
+    /// Only this key. May be given more than once.
+    #[arg(long, value_name = "KEY")]
+    key: Vec<OsString>,
+    /// Only keys with this prefix.
+    #[arg(long, value_name = "PREFIX")]
+    prefix: Option<OsString>,
+}
+
+impl Selection {
+    /// The folder, and the manifest with only the buckets that are wanted.
+    pub(super) fn open(&self, output: &mut Output) -> Result<(Folder, Manifest), Problem> {
+        let folder = Folder::open(&self.folder)?;
+        let mut manifest = self.choose(&folder, output)?;
+        if let Some(name) = &self.bucket {
+            manifest.buckets.retain(|bucket| bucket.settings.name == *name);
+            if manifest.buckets.is_empty() {
+                return Err(Problem::new(
+                    Exit::NotFound,
+                    "unknown-bucket",
+                    format!("the backup {} has no bucket {name}", manifest.id),
+                ));
+            }
+        }
+        Ok((folder, manifest))
+    }
+
+    pub(super) fn wants(&self, key: &Key) -> bool {
+        (self.key.is_empty() || self.key.iter().any(|wanted| wanted.as_bytes() == key.as_bytes()))
+            && self.prefix.as_ref().is_none_or(|prefix| key.as_bytes().starts_with(prefix.as_bytes()))
+    }
+
+    /// How many different keys --key names.
+    pub(super) fn named_keys(&self) -> u64 {
+        self.key.iter().collect::<BTreeSet<_>>().len() as u64
+    }
+
+    /// The newest matching backup, if all matches belong to one series. Across series, the newest may be that of an empty
+    /// replacement cluster or of a single bucket.
+    fn choose(&self, folder: &Folder, output: &mut Output) -> Result<Manifest, Problem> {
+        let newest = folder.manifest(&folder.find(self.backup.as_deref())?).map_err(|problem| {
+            problem.try_this("fetch the file from another copy, or choose another backup from `dynamo-ctl backup list` with --backup")
+        })?;
+        let (mut series, start) = (BTreeMap::new(), self.backup.as_deref().unwrap_or_default());
+        for id in folder.ids()?.iter().filter(|id| id.starts_with(start)) {
+            match folder.manifest(id) {
+                Ok(manifest) => {
+                    let mut scope = manifest.scope.clone();
+                    if let Some(bucket) = &self.bucket {
+                        if !scope.buckets.is_empty() && !scope.buckets.contains(bucket) {
+                            continue;
+                        }
+                        // Every backup that covers this bucket has all of it.
+                        scope.buckets.clear();
+                    }
+                    series.insert(scope, manifest);
+                }
+                Err(problem) => output.note(&format!("{}; that backup was not considered", problem.error)),
+            }
+        }
+        if series.len() > 1 {
+            let choices: BTreeSet<String> = series.values().map(describe).collect();
+            let error =
+                format!("{} has {} series of backups to choose from", self.folder.display(), series.len());
+            return Err(Problem::new(Exit::Usage, "ambiguous-backup", error)
+                .because(format!("the newest of each: {}", Vec::from_iter(choices).join("; ")))
+                .try_this("choose one with --backup ID; `dynamo-ctl backup list` shows all"));
+        }
+        Ok(series.into_values().next().unwrap_or(newest))
+    }
+}
+
+fn describe(manifest: &Manifest) -> String {
+    let Manifest { id, cluster, scope, .. } = manifest;
+    let mut parts =
+        vec![count(manifest.slices().map(|slice| slice.keys).sum(), "key"), format!("cluster {cluster}")];
+    parts.extend(scope.node.iter().map(|node| format!("node {node}")));
+    if !scope.buckets.is_empty() {
+        parts.push(format!("only {}", few(&Vec::from_iter(&scope.buckets), 3)));
+    }
+    format!("{id} ({})", parts.join(", "))
+}
