@@ -20,7 +20,7 @@ use crate::pending::{Pending, PendingTable, ReapStep};
 use crate::row::Row;
 use crate::state::Edition;
 use crate::store::{LaneOp, Query, Raise, StoreOp, Ticket};
-use crate::time::{Instant, Now};
+use crate::time::{Instant, Now, Timestamp};
 
 /// Who asked for an operation, and is to be answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,6 +53,8 @@ pub(crate) struct HandedOver {
 /// What a room has at hand.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
+    /// The wall clock that requests go by: this node's, unless most members disagree with it.
+    pub(crate) cluster_time: Timestamp,
     pub(crate) me: &'a Me,
     pub(crate) boot: Boot,
     /// The version that is in force here.
@@ -178,6 +180,7 @@ impl Context<'_> {
         }
         let is_busy = matches!(result, Err(Failure::Busy { .. }));
         let mut response = Response::new(state_version, result);
+        response.wall_ms = Some(self.cluster_time.0);
         response.is_draining = self.is_draining;
         response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
         match caller {

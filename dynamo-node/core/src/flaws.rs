@@ -25,4 +25,6 @@ pub struct Flaws {
     pub reaps_on_a_timer: bool,
     /// What takes longer than the first wait is begun again, each time after the same wait.
     pub never_waits_longer: bool,
+    /// A node ignores the clocks of the other members (rule P5).
+    pub trusts_own_clock: bool,
 }

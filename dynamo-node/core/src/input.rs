@@ -72,6 +72,7 @@ pub fn shard_of_request(request: &Request, shards: ShardCount) -> ShardId {
         _ if shards == ShardCount::ONE => ShardId::default(),
         Verb::Get(get) | Verb::Trace(Traced::Get(get)) => shards.of(Token::of(get.bucket, &get.key)),
         Verb::Put(put) | Verb::Trace(Traced::Put(put)) => shards.of(Token::of(put.bucket, &put.key)),
+        Verb::Scan(scan) => shards.of(scan.first),
         _ => ShardId::default(),
     }
 }
@@ -82,12 +83,15 @@ pub fn shard_of_body(body: &Body, shards: ShardCount) -> Option<ShardId> {
         Body::Replicate(Replicate { row, .. })
         | Body::ReplicateEncoded(ReplicateEncoded { row, .. })
         | Body::Read { row, .. } => Some(shards.of(row.token())),
+        Body::Scan(asked) => Some(shards.of(asked.first)),
         Body::Forward { request, .. } => Some(shard_of_request(request, shards)),
         Body::Stored { op, .. }
         | Body::NotStored { op, .. }
+        | Body::Version((op, _))
         | Body::Misplaced { op }
         | Body::Outdated { op, .. }
         | Body::Holding { op, .. }
+        | Body::Scanned((op, _))
         | Body::Forwarded { op, .. } => op.shard(shards),
         _ => None,
     }

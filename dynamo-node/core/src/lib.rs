@@ -29,6 +29,7 @@ pub mod durable;
 pub mod effect;
 pub mod entropy;
 pub mod flaws;
+pub mod gateway;
 mod hint;
 pub mod ids;
 mod in_flight;

@@ -3,6 +3,8 @@
 //! Messages may be lost, doubled, delayed and reordered, and every room takes them so. A node never says what
 //! it has not stored: an acknowledgement is sent after the sync that it speaks of.
 
+mod scan;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -23,7 +25,10 @@ use crate::row::Row;
 use crate::state::consensus::{Base, Consensus};
 use crate::state::{Declared, Edition};
 use crate::store::{ReapEpoch, Reaped, Span};
-use crate::version::Actor;
+use crate::time::Timestamp;
+use crate::version::{Actor, Stamp};
+
+pub use scan::{ReplicaStatus, ScanBatch, ScanRead, ScanSource};
 
 /// A message with its ends. The link's certificate has to name `from`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -55,6 +60,9 @@ pub enum Body {
         stands_in_for: Option<NodeId>,
         /// What was reached.
         durability: Durability,
+        /// A higher last-writer-wins stamp that is stored here (rule P5).
+        #[serde(with = "InfoSince::<3>")]
+        outranked_by: Option<Stamp>,
     },
     /// The record of that operation was refused; nothing was stored.
     NotStored {
@@ -87,6 +95,9 @@ pub enum Body {
         epoch: u64,
         /// The hash of what the asker holds: a replica that holds the same says so without the value (rule P10).
         known: Option<RecordHash>,
+        /// The read only watches for a change, and is no foreground load.
+        #[serde(with = "InfoSince::<3>")]
+        is_poll: bool,
     },
     /// The answer to [`Body::Read`].
     Holding {
@@ -155,6 +166,27 @@ pub enum Body {
     Machine(#[serde(with = "MessageSince::<2>")] Box<Machine>),
     /// As [`Body::Replicate`], from the coordinator of a put to an owner.
     ReplicateEncoded(#[serde(with = "MessageSince::<2>")] ReplicateEncoded),
+    /// Read rows for a scan. Wants [`Body::Scanned`] or [`Body::Misplaced`].
+    Scan(#[serde(with = "MessageSince::<3>")] Box<ScanRead>),
+    /// The rows for that operation, or why the store could not read them.
+    Scanned(#[serde(with = "MessageSince::<3>")] (OpId, Result<Box<ScanBatch>, String>)),
+    /// Asks for the wall clock. Wants [`Body::Clock`].
+    AskClock(#[serde(with = "MessageSince::<3>")] OpId),
+    /// The sender's own wall clock, uncorrected.
+    Clock(#[serde(with = "MessageSince::<3>")] (OpId, Timestamp)),
+    /// Asks which version of the cluster metadata is known. Wants [`Body::Version`].
+    AskVersion(#[serde(with = "MessageSince::<3>")] OpId),
+    /// The answer to [`Body::AskVersion`].
+    Version(#[serde(with = "MessageSince::<3>")] (OpId, KnownVersion)),
+}
+
+/// How far a member's cluster metadata is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownVersion {
+    /// The newest version that it knows to be decided.
+    pub decided: u64,
+    /// Whether it has accepted a proposal for the next one.
+    pub has_accepted_next: bool,
 }
 
 /// A record on its way to a replica.

@@ -3,6 +3,8 @@
 //! An acknowledgement goes out after the sync, with the level that was reached (rule P11). Nothing is queued for
 //! later: what cannot be stored is refused at once, and the coordinator finds another way.
 
+pub(crate) mod scan;
+
 use shared::id::NodeId;
 use shared::level::Durability;
 
@@ -40,7 +42,13 @@ pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Re
         _ if refills => OpKind::Refill { record, stamped },
         _ => OpKind::Merge { record, stamped },
     };
-    let pending = Pending::Replica(ReplicaStep::Store { to: from, op, row: row.clone(), stands_in_for });
+    let pending = Pending::Replica(ReplicaStep::Store {
+        to: from,
+        op,
+        row: row.clone(),
+        stands_in_for,
+        outranked_by: None,
+    });
     cx.lane(view.lane(row, durability, kind), pending);
 }
 
@@ -50,8 +58,13 @@ pub(crate) fn take_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, a
     if let Some(refusal) = refusal(cx, view, op, &row, epoch, view.is_holder(&row, cx.me.node)) {
         return cx.send(from, refusal);
     }
-    let pending =
-        Pending::Replica(ReplicaStep::Store { to: from, op, row: row.clone(), stands_in_for: None });
+    let pending = Pending::Replica(ReplicaStep::Store {
+        to: from,
+        op,
+        row: row.clone(),
+        stands_in_for: None,
+        outranked_by: None,
+    });
     cx.lane(view.lane(row, durability, OpKind::MergeEncoded { encoded, stamped }), pending);
 }
 
@@ -87,11 +100,12 @@ pub(crate) struct Asked {
     pub(crate) row: Row,
     pub(crate) epoch: u64,
     pub(crate) known: Option<RecordHash>,
+    pub(crate) is_poll: bool,
 }
 
 /// Looks up what is held of a row, for another node's get. An older phase than this node's is refused (rule P14).
 pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Asked) {
-    let Asked { op, row, epoch, known } = asked;
+    let Asked { op, row, epoch, known, is_poll } = asked;
     if view.is_retired(&row) {
         return cx.send(from, Body::Misplaced { op });
     }
@@ -105,7 +119,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: As
     }
     let standing = view.standing(&row);
     let partition = view.partition_of(&row);
-    let step = ReplicaStep::Read { to: from, op, row: row.clone(), known, standing };
+    let step = ReplicaStep::Read { to: from, op, row: row.clone(), known, standing, is_poll };
     let query = match known {
         Some(known) => Query::HeldUnless { row, partition, known },
         None => Query::Held { row, partition },
@@ -116,7 +130,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: As
 /// The store has read or applied.
 pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, outcome: Outcome) {
     match (step, outcome) {
-        (ReplicaStep::Read { to, op, row, known, standing }, Outcome::Query(found)) => {
+        (ReplicaStep::Read { to, op, row, known, standing, .. }, Outcome::Query(found)) => {
             let (held, stamped) = match found {
                 Found::Same { stamped } => (Held::Same, stamped),
                 Found::Held { record: Some(record), stamped, hash }
@@ -142,8 +156,8 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
 
 /// The store has synced: now it may be said.
 pub(crate) fn synced(cx: &mut Context<'_>, step: &ReplicaStep, durability: Durability) {
-    if let &ReplicaStep::Store { to, op, stands_in_for, .. } = step {
-        cx.send(to, Body::Stored { op, stands_in_for, durability });
+    if let &ReplicaStep::Store { to, op, stands_in_for, outranked_by, .. } = step {
+        cx.send(to, Body::Stored { op, stands_in_for, durability, outranked_by });
     }
 }
 

@@ -61,6 +61,10 @@ pub enum Alarm {
     Attempt(usize, CallId),
     /// A client whose attempt failed tries again.
     Again(usize, CallId),
+    /// The client that lists goes on, unless it has set a later alarm.
+    Scanner(u64),
+    /// The client of gateway commands that has set this alarm goes on.
+    Command(u64),
     /// An administrator goes on.
     Administrator(usize),
     /// An administrator has waited long enough for this call.

@@ -24,6 +24,7 @@
 pub mod administrators;
 pub mod check;
 pub mod clock;
+mod commands;
 pub mod digest;
 pub mod disk;
 mod event;
@@ -39,6 +40,7 @@ pub mod platters;
 pub mod register;
 pub mod rng;
 pub mod run;
+mod scanner;
 mod set;
 pub mod setup;
 pub mod sometimes;

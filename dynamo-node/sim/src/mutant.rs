@@ -16,6 +16,7 @@ use dynamo_core::store::op::Minters;
 use dynamo_core::store::{
     Change, Effected, LaneOp, MemoryStore, OpKind, Query, Raised, ReapEpoch, StoreFailure, StoreView, Ticket,
 };
+use dynamo_core::time::Timestamp;
 use dynamo_core::version::actor::Minter;
 use dynamo_core::version::{Actor, Dot};
 use shared::error::Failure;
@@ -108,12 +109,22 @@ pub enum Mutant {
     NeverWaitsLonger,
     /// P5: whoever coordinates decides by its own clock what has expired.
     OwnClockDecides,
+    /// P5: a replica does not report that it holds a higher stamp.
+    HidesHigherStamp,
+    /// P5: a change of TTL is stamped like a new write.
+    TtlChangeIsAWrite,
+    /// P5: a coordinator stamps above what it holds, so that a late duplicate wins.
+    RestampsDuplicates,
     /// An idle node tells its digest without a pause.
     GossipsWithoutPause,
     /// A node goes on saying what it said of the others when it was first asked.
     StatusGrowsOld,
     /// A page of keys lacks its last.
     ListsTooFewKeys,
+    /// P16: a scan lists its coordinator's replica alone.
+    ScansOneReplica,
+    /// P16: replicas leave deletions out of a scan.
+    ScanOmitsTombstones,
     /// A member is dialled where it was declared, whatever it says.
     IgnoresNewAddresses,
     /// A node that has nothing to report yet calls a change of the ring stalled.
@@ -165,9 +176,14 @@ impl Mutant {
         (Self::LackStaysNoted, "lack-stays-noted", &[Check::Belief]),
         (Self::NeverWaitsLonger, "never-waits-longer", &[Check::Convergence]),
         (Self::OwnClockDecides, "own-clock-decides", &[Check::WrongClock]),
+        (Self::HidesHigherStamp, "hides-higher-stamp", &[Check::Sequential]),
+        (Self::TtlChangeIsAWrite, "ttl-change-is-a-write", &[Check::Sequential]),
+        (Self::RestampsDuplicates, "restamps-duplicates", &[Check::Sequential]),
         (Self::GossipsWithoutPause, "gossips-without-pause", &[Check::Quiet]),
         (Self::StatusGrowsOld, "status-grows-old", &[Check::Belief]),
         (Self::ListsTooFewKeys, "lists-too-few-keys", &[Check::Listing]),
+        (Self::ScansOneReplica, "scans-one-replica", &[Check::Scan]),
+        (Self::ScanOmitsTombstones, "scan-omits-tombstones", &[Check::Scan]),
         (Self::IgnoresNewAddresses, "ignores-new-addresses", &[Check::Addresses]),
         (Self::CallsWaitingStalled, "calls-waiting-stalled", &[Check::Belief]),
     ];
@@ -208,6 +224,10 @@ pub(crate) fn run(
             if let Some(Minter { actor, minted: counter @ 1.. }) = minter {
                 write.past.clock.insert(Dot { actor, counter }, write.wall);
             }
+        }
+        (Some(Mutant::RestampsDuplicates), OpKind::Coordinate { write, .. }) if write.circumstances.blind => {
+            let held = contents.objects.get(&op.row).and_then(|record| record.lww_stamp());
+            write.stamp = write.stamp.max(held.map(|stamp| stamp.next_write(write.request)));
         }
         (Some(Mutant::MergeOverwrites), OpKind::Merge { record, .. }) => overwrite(contents, &op.row, record),
         (Some(Mutant::MergeOverwrites), OpKind::MergeEncoded { encoded, .. }) => {
@@ -321,6 +341,13 @@ pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
             keep_newest(&mut record);
             asked.encoded = Encoded::of(&record);
         }
+        (Mutant::ScansOneReplica, Body::Scanned((_, Ok(batch)))) => batch.entries.clear(),
+        (Mutant::ScanOmitsTombstones, Body::Scanned((_, Ok(batch)))) => {
+            batch
+                .entries
+                .retain(|entry| entry.record.as_ref().is_none_or(|record| record.is_visible(Timestamp(0))));
+        }
+        (Mutant::HidesHigherStamp, Body::Stored { outranked_by, .. }) => *outranked_by = None,
         (Mutant::LeftUnsaid, body @ Body::Farewell { .. }) => *body = Body::Ping,
         (Mutant::AbsenceAlwaysCounts, Body::Holding { standing, .. }) => *standing = Standing::Compared,
         (Mutant::DifferencesHidden, Body::Compare(Compare::Differ { partitions, .. })) => partitions.clear(),
@@ -396,6 +423,7 @@ impl Mutant {
             Self::ForgetsHintsOfLeavers => flaws.forgets_hints_of_leavers = true,
             Self::ReapsOnATimer => flaws.reaps_on_a_timer = true,
             Self::ReapsOverLeftovers => flaws.reaps_over_leftovers = true,
+            Self::OwnClockDecides => flaws.trusts_own_clock = true,
             Self::NeverWaitsLonger => flaws.never_waits_longer = true,
             _ => {}
         }
@@ -404,7 +432,8 @@ impl Mutant {
 
     /// Whether it shows only where the ring changes.
     fn needs_administrators(self) -> bool {
-        let is_of_the_ring = self != Self::NeverWaitsLonger && !self.needs_reaping();
+        let is_of_the_ring =
+            !matches!(self, Self::NeverWaitsLonger | Self::OwnClockDecides) && !self.needs_reaping();
         let moves_the_ring = self.flaws() != Flaws::default() && is_of_the_ring;
         moves_the_ring || matches!(self, Self::LeftUnsaid | Self::CallsWaitingStalled)
     }
@@ -460,7 +489,14 @@ impl Mutant {
             | Self::LackStaysNoted
             | Self::OwnClockDecides
             | Self::GossipsWithoutPause
+            | Self::HidesHigherStamp
+            | Self::TtlChangeIsAWrite
+            | Self::RestampsDuplicates
             | Self::StatusGrowsOld => options.is_thorough = true,
+            Self::ScansOneReplica | Self::ScanOmitsTombstones => {
+                (options.is_thorough, options.setup.nodes) = (true, 3);
+                (options.manners.keys, options.manners.clears_per_mille) = (16, 600);
+            }
             Self::IgnoresNewAddresses => options.setup.learns_addresses = true,
             Self::NeverWaitsLonger => {
                 options.setup.record_us = 60_000;
@@ -521,9 +557,15 @@ impl Mutant {
                 &[Class::Split, Class::OneWay, Class::Loss, Class::Kill]
             }
             Self::ForgetsHintsOfLeavers => &[Class::OwnersAway, Class::Split, Class::Kill],
-            Self::RetryRenamed => &[Class::Loss, Class::SlowNetwork],
+            Self::RetryRenamed | Self::HidesHigherStamp | Self::TtlChangeIsAWrite => {
+                &[Class::Loss, Class::SlowNetwork]
+            }
+            Self::RestampsDuplicates => &[Class::Freeze, Class::SlowDisk],
             Self::RetrySaidToBeSentOnce => &[Class::Split, Class::OneWay],
-            Self::LeavesForgotten | Self::RepliesNotMerged => &[Class::Loss, Class::Split],
+            Self::LeavesForgotten
+            | Self::RepliesNotMerged
+            | Self::ScansOneReplica
+            | Self::ScanOmitsTombstones => &[Class::Loss, Class::Split],
             Self::ReapsOnATimer => &[Class::Split, Class::Kill, Class::Freeze],
             Self::ReapsOverLeftovers => &[Class::OwnersAway, Class::Rift],
             Self::StampsIgnored => &[Class::Stragglers],

@@ -36,13 +36,22 @@ pub fn unreaped(world: &World) -> Option<String> {
     let members = world.machines.iter().filter(|machine| state.members.contains_key(&machine.me.node));
     let mut waiting = members.flat_map(|machine| {
         let garbage = machine.disk.live.garbage.iter();
-        garbage.map(move |(row, garbage)| (&machine.me.name, row, *garbage))
+        garbage.map(move |(row, garbage)| (machine, row, *garbage))
     });
-    let is_due = |garbage| match garbage {
-        Garbage::Dead { from } | Garbage::Expired { from } => from <= earliest,
+    let (machine, row, garbage) = waiting.find(|(machine, row, garbage)| match *garbage {
+        Garbage::Dead { from } => {
+            from <= earliest
+                && machine
+                    .disk
+                    .live
+                    .objects
+                    .get(row)
+                    .is_none_or(|record| record.lww_stamp().is_none_or(|stamp| stamp.wall <= earliest))
+        }
+        Garbage::Expired { from } => from <= earliest,
         Garbage::Clock => true,
-    };
-    let (name, row, garbage) = waiting.find(|(_, _, garbage)| is_due(*garbage))?;
+    })?;
+    let name = &machine.me.name;
     Some(format!("{name} still has {garbage:?} of {row:?}"))
 }
 

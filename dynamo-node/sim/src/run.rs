@@ -15,6 +15,7 @@ use shared::token::Token;
 
 use crate::administrators::Administrators;
 use crate::check::{Check, Circumstances, Left, Violation, check};
+use crate::commands::Commands;
 use crate::event::Alarm;
 use crate::fault::{Misfortune, Schedule, Theatre, heal};
 use crate::history::Place;
@@ -22,6 +23,7 @@ use crate::manners::{Deed, Job};
 use crate::network::Side;
 use crate::options::Options;
 use crate::platters::{differences, unreaped, written};
+use crate::scanner::Scanner;
 use crate::sometimes::Sometimes;
 use crate::trace::Trace;
 use crate::workload::Workload;
@@ -82,6 +84,8 @@ pub fn run(options: Options, trace: Trace) -> Report {
     let mut run = Run {
         world,
         workload,
+        commands: Commands::default(),
+        scanner: Scanner::default(),
         administrators,
         schedule,
         counted_from: (0, 0),
@@ -108,6 +112,8 @@ struct Run {
     options: Options,
     world: World,
     workload: Workload,
+    commands: Commands,
+    scanner: Scanner,
     administrators: Option<Administrators>,
     schedule: Schedule,
     /// When events began to be counted, in microseconds of the world, and how many there had been by then.
@@ -144,6 +150,7 @@ impl Run {
             self.repose()?;
             self.wrong_clock()?;
         }
+        self.commands.read_all(&mut self.world);
         self.read_last()?;
         self.world.collect_counters();
         self.judge();
@@ -164,6 +171,13 @@ impl Run {
             self.world.start(position);
         }
         self.workload.wake_all(&mut self.world);
+        // Older releases order writes by their clocks alone.
+        if self.options.is_thorough && !self.options.setup.mixes_releases {
+            self.commands.start(&mut self.world);
+        }
+        if self.options.is_thorough {
+            self.scanner.wake_in(&mut self.world, 1);
+        }
         if let Some(administrators) = &mut self.administrators {
             administrators.wake_all(&mut self.world);
         }
@@ -189,6 +203,8 @@ impl Run {
                 if let Some(administrators) = &mut self.administrators {
                     administrators.replied(world, call, &reply);
                 }
+                self.scanner.replied(world, &mut self.workload.history, call, &reply);
+                self.commands.replied(world, call, &reply);
                 self.workload.replied(world, call, *reply);
             }
             Some(Happening::Alarm(alarm)) => self.alarm(alarm),
@@ -233,12 +249,17 @@ impl Run {
         }
         match alarm {
             Alarm::Client(client) if !self.is_over => self.workload.act(&mut self.world, client),
+            Alarm::Scanner(number) if !self.is_over => {
+                self.scanner.act(&mut self.world, &mut self.workload.history, number);
+            }
+            Alarm::Command(alarm) => self.commands.alarm(&mut self.world, alarm, !self.is_over),
             Alarm::Attempt(client, call) => self.workload.attempt_timed_out(&mut self.world, client, call),
             Alarm::Again(client, call) => self.workload.again_now(&mut self.world, client, call),
             Alarm::Begin(number) if !self.is_over => self.schedule.begin(number, &mut self.world),
             Alarm::End(number) if !self.is_over => self.schedule.end(number, &mut self.world),
             Alarm::Loss if !self.is_over => self.lose_a_member(),
             Alarm::Client(_)
+            | Alarm::Scanner(_)
             | Alarm::Begin(_)
             | Alarm::End(_)
             | Alarm::Administrator(_)
@@ -415,10 +436,18 @@ impl Run {
         if let Some((at_us, what)) = self.workload.forgery.take() {
             self.violations.push(Violation { check: Check::Forgery, at_us, what });
         }
+        let loses_data = |what: &Misfortune| {
+            matches!(what, Misfortune::Wipe(_) | Misfortune::Restore(_) | Misfortune::Damage(_))
+        };
+        let losses = self.schedule.scheduled.iter().filter(|one| loses_data(&one.what));
+        let data_lost_us = losses.map(|loss| loss.at_us).min().unwrap_or(u64::MAX);
+        self.violations.extend(self.commands.check(&mut self.world, data_lost_us));
         self.workload.settle(&self.world);
         let judgement = check(&self.workload.history, self.circumstances(), &self.left_on_disks());
         self.world.sometimes.add("read checked against acknowledged writes", judgement.reads_held);
         self.world.sometimes.add("read held against what its client had seen", judgement.sessions_held);
+        self.world.sometimes.add("listing checked for a live key", judgement.live_keys_checked);
+        self.world.sometimes.add("listing checked for a deleted key", judgement.dead_keys_checked);
         self.violations.extend(judgement.violations);
     }
 

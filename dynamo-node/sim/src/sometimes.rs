@@ -17,6 +17,7 @@ pub const WANTED: &[&str] = &[
     "clock cut short",
     "clock entry retired",
     "clock jumped",
+    "command checked against the sequential model",
     "coordinated by a fallback",
     "coordinated by an owner",
     "crash lost unsynced writes",
@@ -34,6 +35,9 @@ pub const WANTED: &[&str] = &[
     "keys listed",
     "leave done",
     "link lost",
+    "listing checked for a deleted key",
+    "listing checked for a live key",
+    "listing failed",
     "lost machine came back",
     "machine came back under another address",
     "message doubled",
@@ -73,6 +77,7 @@ pub const WANTED: &[&str] = &[
     "twinless write replaced",
     "upgrade finished",
     "weight done",
+    "write outranked",
 ];
 
 /// Counts by name.

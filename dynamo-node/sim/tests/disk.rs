@@ -37,6 +37,7 @@ fn record() -> Arc<Record> {
         request: RequestId(1),
         past: Past::default(),
         twinless: Vec::new(),
+        stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -62,13 +62,25 @@ impl Caller {
         is_admitted
     }
 
-    /// The same, and a refusal goes into the audit.
+    /// Makes sure that the node can judge the caller: its token may have been issued a moment ago, or revoked while the node was down.
+    pub(super) async fn verify(&self, backend: &Backend) -> Result<(), Failure> {
+        let is_in_doubt = match self.proof {
+            Proof::Nothing => false,
+            Proof::Token(_) => backend.is_starting() || !self.is_admitted(backend),
+            Proof::Certificate(_) => backend.is_starting(),
+        };
+        if is_in_doubt { Box::pin(backend.confirm_metadata()).await } else { Ok(()) }
+    }
+
+    /// Lets it in, or records the refusal in the audit. A node without metadata fails with a retryable error instead.
     pub(super) fn admit(&self, backend: &Backend) -> Result<(), Failure> {
         if self.is_admitted(backend) {
-            Ok(())
-        } else {
-            Err(self.refuse(backend, "a valid token or client certificate is wanted".to_owned()))
+            return Ok(());
         }
+        if !matches!(self.proof, Proof::Nothing) {
+            backend.declared()?;
+        }
+        Err(self.refuse(backend, "a valid token or client certificate is wanted".to_owned()))
     }
 
     /// Refuses what its token does not allow.

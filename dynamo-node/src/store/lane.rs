@@ -114,7 +114,9 @@ impl Lane {
                         minters.remove(&partition);
                         return Err(StoreFailure::Full(reason));
                     }
-                    let is_told = !tells_losses_only || effected.losses != Losses::default();
+                    let is_told = !tells_losses_only
+                        || effected.losses != Losses::default()
+                        || effected.outranked_by.is_some();
                     Ok((is_told.then_some(Outcome::Lane(effected)), changes))
                 });
             }

@@ -121,8 +121,12 @@ impl Forward {
         view: View<'_>,
         op: OpId,
         from: NodeId,
-        response: Response,
+        mut response: Response,
     ) -> Step {
+        // That node has not heard of the bucket yet.
+        if response.result == Err(Failure::UnknownBucket) && response.state_version < view.state().version {
+            response.result = Err(Failure::QuorumNotMet { needed: 1, reached: 0, uncompared: 0 });
+        }
         let is_current = self.current == Some(from);
         if is_current && response.result.is_err() {
             self.current = None;
@@ -242,14 +246,6 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
         Verb::Get(asked) if view.members.is_draining(me) => {
             let row = Row::new(asked.bucket, asked.key.clone());
             Ok(relieving(view.placed(&row).readers()))
-        }
-        Verb::Keys(asked) => {
-            let owners = state.placed(asked.partition).readers();
-            if owners.contains(&me) {
-                return Ok(relieving(owners));
-            }
-            let owners = reachable(view, owners);
-            Ok((!owners.is_empty()).then_some(owners))
         }
         Verb::Put(asked) | Verb::Trace(Traced::Put(asked)) => {
             let own = Own { w: asked.w, strict: asked.strict, ..Own::default() };

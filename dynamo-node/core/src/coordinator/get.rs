@@ -42,6 +42,8 @@ pub(super) struct Get {
     caller: Option<Caller>,
     /// Whether nobody waits for it: it is made for the sake of what it repairs.
     is_for_repair: bool,
+    /// Whether it only watches for a change, and is no foreground load.
+    pub(super) is_poll: bool,
     row: Row,
     settings: Settings,
     /// What acknowledged writes have reached: the cluster's W, or the bucket's if that is less.
@@ -97,6 +99,7 @@ impl Get {
         op: OpId,
         charge: Charge,
         asked: client::Get,
+        is_poll: bool,
     ) -> Result<(Box<Self>, Step), Failure> {
         let Charge { caller, deadline, reads_at, log } = charge;
         let own = Own { r: asked.r, strict: asked.strict, ..Own::default() };
@@ -105,6 +108,7 @@ impl Get {
         let mut get = Box::new(Self {
             caller: Some(caller),
             is_for_repair: caller == Caller::Nobody,
+            is_poll,
             list: view.preference_list(&row),
             row,
             settings,
@@ -144,9 +148,9 @@ impl Get {
         self.caller.or(self.log.into_caller())
     }
 
-    /// When it began, if it is not answered yet.
+    /// When it began, if it counts as load and is not answered yet.
     pub(super) fn unanswered_since(&self) -> Option<Instant> {
-        self.caller.map(|_| self.stopwatch.began)
+        self.caller.filter(|_| !self.is_poll).map(|_| self.stopwatch.began)
     }
 
     /// What it reads.
@@ -264,7 +268,7 @@ impl Get {
         for target in self.others.iter().filter(|target| wanted(target.node)) {
             let (row, epoch) = (self.row.clone(), self.list.epoch);
             self.log.asked(cx.now, target.node, target.stands_in_for);
-            cx.send(target.node, Body::Read { op, row, epoch, known: self.known });
+            cx.send(target.node, Body::Read { op, row, epoch, known: self.known, is_poll: self.is_poll });
         }
     }
 

@@ -5,7 +5,9 @@ use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
 use shared::wire::client;
 use shared::wire::conflict::Circumstances;
+use shared::wire::rpc::Stamping;
 
+use super::ranking::stamp_of;
 use super::settings::Settings;
 use crate::context::Context;
 use crate::record::{Bounds, Content, Write};
@@ -22,9 +24,10 @@ const SIBLINGS_BYTES_MAX: u64 = 32 << 20;
 pub(super) struct Named {
     pub(super) id: RequestId,
     pub(super) sent_ms: u64,
+    pub(super) stamping: Stamping,
 }
 
-/// By which time it is judged what has expired: by the earlier of this node's clock and its client's. A clock that is ahead, here or
+/// By which time it is judged what has expired: by the earlier of the cluster time and the client's clock. A clock that is ahead, here or
 /// there, hides nothing that lives by the other.
 pub(super) fn reads_at(own: Timestamp, sent_ms: u64) -> Timestamp {
     if sent_ms == 0 { own } else { own.min(Timestamp(sent_ms)) }
@@ -43,9 +46,9 @@ pub(super) fn bounds(cx: &Context<'_>, view: View<'_>, settings: Settings) -> Bo
         siblings_max: settings.siblings_max,
         bytes_max: SIBLINGS_BYTES_MAX.max(view.state().value_bytes_max),
         entries_max: cx.config.clock_entries_max,
-        entries_until: Timestamp(cx.now.wall.0.saturating_sub(age_ms)),
+        entries_until: Timestamp(cx.cluster_time.0.saturating_sub(age_ms)),
         // Two nodes' clocks, and each of them as far from its clients' as is taken.
-        stamps_until: Timestamp(cx.now.wall.0.saturating_add(cx.config.skew_max_ms.saturating_mul(3))),
+        stamps_until: Timestamp(cx.cluster_time.0.saturating_add(cx.config.skew_max_ms.saturating_mul(3))),
     }
 }
 
@@ -65,7 +68,7 @@ pub(super) fn write_of(
         context::Unsealed::Forged => Failure::ContextForged,
         context::Unsealed::Foreign => Failure::ContextForeign,
     })?;
-    let own = cx.now.wall.0;
+    let own = cx.cluster_time.0;
     let skew_max_ms = cx.config.skew_max_ms;
     let wall = named.sent_ms.clamp(own.saturating_sub(skew_max_ms), own.saturating_add(skew_max_ms));
     let time_to_live_ms = asked.time_to_live_ms.or(settings.time_to_live_ms).filter(|&ttl_ms| ttl_ms > 0);
@@ -82,12 +85,16 @@ pub(super) fn write_of(
         apart: !owners.contains(&cx.me.node) || !owners.iter().all(sees),
         truncated: false,
     };
+    let past = past.unwrap_or_default();
+    let policy =
+        if let Stamping::Backdated(origin) = named.stamping { origin.policy } else { settings.policy };
     Ok(Write {
         request: named.id,
-        past: past.unwrap_or_default(),
+        stamp: stamp_of(cx, named, policy, past.stamp),
+        past,
         twinless: Vec::new(),
         content: asked.value.clone().map_or(Content::Tombstone, Content::Value),
-        policy: settings.policy,
+        policy,
         expires,
         wall: Timestamp(wall),
         circumstances,

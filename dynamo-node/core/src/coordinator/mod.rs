@@ -1,15 +1,16 @@
 //! Coordinator: the operations that this node runs for clients (Dynamo §4.5). Each is a small machine that handles exactly
 //! one request, as in section 5 of the paper; this room keeps them, wakes them, and knows nothing of their insides.
 
+mod confirm;
 mod forward;
 mod get;
 mod intake;
-mod keys;
 mod lean;
-mod listing;
 mod operation;
 mod overload;
 mod put;
+mod ranking;
+mod scan;
 mod settings;
 mod spread;
 mod stopwatch;
@@ -17,21 +18,21 @@ mod trace;
 mod twinless;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::wire::rpc::{Answer, Request, Response, Verb};
+use shared::wire::rpc::{Request, Response, Verb};
 
 use crate::context::{Caller, Context};
 use crate::effect::Notice;
 use crate::ids::OpId;
 use crate::in_flight::InFlight;
 use crate::measure::Kind;
-use crate::message::{Body, Held, Standing};
+use crate::message::{Body, Held, KnownVersion, ScanBatch, Standing};
 use crate::store::{Outcome, StoreFailure};
 use crate::time::{Instant, Timestamp};
+use crate::version::Stamp;
 use crate::view::View;
 
 use forward::Forward;
@@ -73,6 +74,11 @@ enum Event {
         from: NodeId,
         stands_in_for: Option<NodeId>,
         durability: Durability,
+        outranked_by: Option<Stamp>,
+    },
+    Version {
+        from: NodeId,
+        known: KnownVersion,
     },
     NotStored {
         from: NodeId,
@@ -83,6 +89,10 @@ enum Event {
         held: Held,
         standing: Standing,
         stamped: u64,
+    },
+    Scanned {
+        from: NodeId,
+        result: Result<Box<ScanBatch>, String>,
     },
     Forwarded {
         from: NodeId,
@@ -169,9 +179,10 @@ impl Coordinator {
         if !self.has_room(cx, &request.verb) {
             return refuse(cx, view, caller);
         }
-        if let Verb::Map { known_version } = request.verb {
-            let newer = (known_version < version).then(|| Arc::new(view.state().to_map()));
-            return cx.answer(caller, version, Ok(Answer::Map(newer)));
+        if let Verb::Map { known_version } = request.verb
+            && !request.options.confirms_metadata
+        {
+            return cx.answer(caller, version, Ok(confirm::map_after(view, known_version)));
         }
         let op = cx.ids.operation();
         let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
@@ -280,15 +291,17 @@ impl Coordinator {
     /// Another node has said something to one of our operations. What is not addressed to a live one is late, and dropped.
     pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
         let (op, event) = match body {
-            Body::Stored { op, stands_in_for, durability } => {
-                (op, Event::Stored { from, stands_in_for, durability })
+            Body::Stored { op, stands_in_for, durability, outranked_by } => {
+                (op, Event::Stored { from, stands_in_for, durability, outranked_by })
             }
             Body::NotStored { op, reason } => (op, Event::NotStored { from, reason }),
+            Body::Version((op, known)) => (op, Event::Version { from, known }),
             Body::Misplaced { op } => (op, Event::Misplaced { from }),
             Body::Outdated { op, raised } => (op, Event::Outdated { from, raised }),
             Body::Holding { op, held, standing, stamped } => {
                 (op, Event::Holding { from, held, standing, stamped })
             }
+            Body::Scanned((op, result)) => (op, Event::Scanned { from, result }),
             Body::Forwarded { op, response } => (op, Event::Forwarded { from, response }),
             _ => return,
         };
@@ -315,14 +328,14 @@ impl Coordinator {
         let is_retired = |operation: &Operation| match operation {
             Operation::Get(get) => view.is_retired(get.row()),
             Operation::Put(put) => view.is_retired(put.row()),
-            Operation::Keys(_) | Operation::Listing(_) | Operation::Forward(_) => false,
+            Operation::Scan(_) | Operation::Forward(_) | Operation::Confirm(_) => false,
         };
         for op in self.names(is_retired) {
             let Some(operation) = self.remove(cx, op) else { continue };
             let caller = match operation {
                 Operation::Get(get) => get.into_caller(),
                 Operation::Put(put) => put.into_caller().0,
-                Operation::Keys(_) | Operation::Listing(_) | Operation::Forward(_) => None,
+                Operation::Scan(_) | Operation::Forward(_) | Operation::Confirm(_) => None,
             };
             if let Some(caller) = caller {
                 cx.answer(caller, view.state().version, Err(Failure::UnknownBucket));
@@ -345,6 +358,11 @@ impl Coordinator {
     fn names(&self, is_wanted: impl Fn(&Operation) -> bool) -> Vec<OpId> {
         let entries = self.operations.iter().map(|(_, entry)| entry);
         entries.filter(|entry| is_wanted(&entry.operation)).map(|entry| entry.op).collect()
+    }
+
+    /// Whether an operation only watches for a change.
+    pub(crate) fn is_poll(&self, op: OpId) -> bool {
+        matches!(self.operations.get(op.number()), Some(Entry { operation: Operation::Get(get), .. }) if get.is_poll)
     }
 
     /// How many operations are under way.
@@ -401,7 +419,7 @@ impl Coordinator {
         }
         let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
         match step {
-            Step::Wait(next) if keeps_wake && next >= wake => {}
+            Step::Wait(next) if keeps_wake && renamed == op && next >= wake => {}
             Step::Wait(next) if renamed == op => {
                 if std::mem::replace(&mut entry.wake, next) != next {
                     self.wakes.remove(&(wake, op.number()));

@@ -1,13 +1,13 @@
 //! Operation: one machine of whatever kind, from the request that starts it to its end.
 
 use shared::error::Failure;
-use shared::wire::rpc::{Request, Verb};
+use shared::wire::rpc::{Request, Stamping, Verb};
 
+use super::confirm::Confirm;
 use super::forward::Forward;
 use super::get::Get;
-use super::keys::Keys;
-use super::listing::Listing;
 use super::put::Put;
+use super::scan::Scan;
 use super::trace::Log;
 use super::twinless::Twinless;
 use super::{Charge, Event, Step, intake};
@@ -22,9 +22,9 @@ use crate::view::View;
 pub(super) enum Operation {
     Get(Box<Get>),
     Put(Box<Put>),
-    Keys(Box<Keys>),
-    Listing(Box<Listing>),
+    Scan(Box<Scan>),
     Forward(Box<Forward>),
+    Confirm(Box<Confirm>),
 }
 
 impl Operation {
@@ -33,7 +33,7 @@ impl Operation {
         match self {
             Self::Get(get) => Some((Kind::Get, get.unanswered_since()?)),
             Self::Put(put) => Some((Kind::Put, put.unanswered_since()?)),
-            Self::Keys(_) | Self::Listing(_) | Self::Forward(_) => None,
+            Self::Scan(_) | Self::Forward(_) | Self::Confirm(_) => None,
         }
     }
 
@@ -55,9 +55,12 @@ impl Operation {
                 Step::Again => return get.again(cx, view),
                 step => step,
             },
-            Self::Put(put) => put.on(cx, view, op, event),
-            Self::Keys(keys) => keys.on(cx, view, op, event),
-            Self::Listing(listing) => listing.on(cx, view, op, event),
+            Self::Put(put) => match put.on(cx, view, op, event) {
+                Step::Again => return put.again(cx, view),
+                step => step,
+            },
+            Self::Confirm(confirm) => confirm.on(cx, view, op, &event),
+            Self::Scan(scan) => return scan.on(cx, view, event),
             Self::Forward(forward) => forward.on(cx, view, op, event),
         };
         (op, step)
@@ -67,8 +70,8 @@ impl Operation {
     pub(super) fn end(self, cx: &mut Context<'_>, state_version: u64, failure: &Failure) {
         let (caller, failure) = match self {
             Self::Get(get) => (get.into_caller(), failure.clone()),
-            Self::Keys(keys) => (keys.into_caller(), failure.clone()),
-            Self::Listing(listing) => (listing.into_caller(), failure.clone()),
+            Self::Scan(scan) => (Some(scan.caller()), failure.clone()),
+            Self::Confirm(confirm) => (Some(confirm.caller), failure.clone()),
             Self::Put(put) => put.into_caller(),
             Self::Forward(forward) => forward.into_caller(),
         };
@@ -98,27 +101,30 @@ pub(super) fn start(
         let step = forward.start(cx, view, op);
         return Ok((Operation::Forward(forward), step));
     }
-    let Request { id, sent_ms, verb, .. } = request;
+    let Request { id, sent_ms, verb, options, .. } = request;
     let (verb, log) = Log::of(cx, verb);
-    let reads_at = intake::reads_at(cx.now.wall, sent_ms);
+    let reads_at = intake::reads_at(cx.cluster_time, sent_ms);
     let charge = Charge { caller, deadline, reads_at, log };
     match verb {
         Verb::Get(asked) => {
-            let (get, step) = Get::start(cx, view, op, charge, asked)?;
+            let (get, step) = Get::start(cx, view, op, charge, asked, options.is_poll)?;
             Ok((Operation::Get(get), step))
         }
+        Verb::Map { known_version } => {
+            let mut confirm = Box::new(Confirm::new(cx, &charge, known_version));
+            let step = confirm.on(cx, view, op, &Event::Woken);
+            Ok((Operation::Confirm(confirm), step))
+        }
         Verb::Put(asked) => {
-            let named = intake::Named { id, sent_ms };
+            // A trace has no way to ask for a second round.
+            let stamping = if charge.log.is_kept() { Stamping::Coordinator } else { options.stamping };
+            let named = intake::Named { id, sent_ms, stamping };
             let (put, step) = Put::start(cx, view, op, charge, named, &asked, twinless)?;
             Ok((Operation::Put(put), step))
         }
-        Verb::Keys(asked) => {
-            let (keys, step) = Keys::start(cx, view, op, &charge, asked)?;
-            Ok((Operation::Keys(Box::new(keys)), step))
-        }
-        Verb::Listing(asked) => {
-            let (listing, step) = Listing::start(cx, view, op, &charge, asked)?;
-            Ok((Operation::Listing(Box::new(listing)), step))
+        Verb::Scan(_) | Verb::Keys(_) | Verb::Listing(_) => {
+            let (scan, step) = Scan::start(cx, view, op, &charge, verb)?;
+            Ok((Operation::Scan(scan), step))
         }
         _ => Err(Failure::Malformed { reason: "it is dealt with elsewhere".to_owned() }),
     }

@@ -15,6 +15,7 @@ use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
 
 use super::intake::{Named, bounds, check_length, write_of};
+use super::ranking::{FirstRound, SecondRound};
 use super::settings::{Own, Settings};
 use super::spread::{Manner, Spread};
 use super::stopwatch::Stopwatch;
@@ -47,6 +48,11 @@ pub(super) struct Put {
     settings: Settings,
     as_owner: bool,
     spread: Spread,
+    first_round: Option<FirstRound>,
+    /// What [`Self::again`] writes.
+    second_write: Option<Box<Write>>,
+    /// Whether an earlier round was written, so that no failure leaves the key unchanged.
+    is_repeated: bool,
     /// What is held here since the write was applied.
     record: Option<Arc<Record>>,
     /// The write's dot, if this node minted it now.
@@ -71,6 +77,21 @@ pub(super) struct Put {
 fn least_beside_joiners(state: &ClusterState, list: &PreferenceList, me: NodeId) -> u8 {
     let is_concerned = state.is_joining(me) || list.holders.iter().any(|&node| state.is_joining(node));
     if is_concerned { state.write_quorum_least() } else { 0 }
+}
+
+fn spread_over(
+    cx: &Context<'_>,
+    view: View<'_>,
+    list: PreferenceList,
+    settings: Settings,
+) -> Result<Spread, Failure> {
+    let manner = Manner {
+        me: cx.me.node,
+        w: settings.quorum.w().max(least_beside_joiners(view.state(), &list, cx.me.node)),
+        strict: settings.strict,
+        counts_joiners: cx.config.flaws.counts_joiners,
+    };
+    Spread::choose(view, list, manner)
 }
 
 /// How long a node that places the partition otherwise is given to learn better, or to teach us better, in milliseconds.
@@ -101,12 +122,6 @@ impl Put {
             write.twinless = twinless.among(&write.past.requests);
         }
         let as_owner = list.readers.contains(&cx.me.node);
-        let manner = Manner {
-            me: cx.me.node,
-            w: settings.quorum.w().max(least_beside_joiners(state, &list, cx.me.node)),
-            strict: settings.strict,
-            counts_joiners: cx.config.flaws.counts_joiners,
-        };
         let mut put = Box::new(Self {
             caller: Some(caller),
             request: named.id,
@@ -114,7 +129,10 @@ impl Put {
             row,
             settings,
             as_owner,
-            spread: Spread::choose(view, list, manner)?,
+            spread: spread_over(cx, view, list, settings)?,
+            first_round: FirstRound::of(cx, named, &write),
+            second_write: None,
+            is_repeated: false,
             record: None,
             minted: None,
             stamped: 0,
@@ -132,6 +150,23 @@ impl Put {
         cx.counters.puts += 1;
         let step = Step::Wait(put.reroute_at.min(deadline));
         Ok((put, step))
+    }
+
+    /// Runs the second round under a new operation id, so that acknowledgements of the first do not count.
+    pub(super) fn again(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
+        let (op, list) = (cx.ids.operation(), view.preference_list(&self.row));
+        let as_owner = list.readers.contains(&cx.me.node);
+        let (Some(write), Ok(spread)) =
+            (self.second_write.take(), spread_over(cx, view, list, self.settings))
+        else {
+            self.keep_hints(cx, view);
+            self.tell(cx, view, Err(Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 }));
+            return (op, Step::Done);
+        };
+        (self.spread, self.as_owner, self.is_repeated) = (spread, as_owner, true);
+        (self.record, self.again_at, self.is_outdated) = (None, None, false);
+        self.store(cx, view, op, *write);
+        (op, self.conclude(cx, view))
     }
 
     /// Who waits for it, and what they can be told: it may have been written.
@@ -192,7 +227,10 @@ impl Put {
             }
             Event::Synced(durability) => self.confirmed(cx, cx.me.node, None, durability),
             Event::StoreFailed(failure) => return self.store_failed(cx, view, failure),
-            Event::Stored { from, stands_in_for, durability } => {
+            Event::Stored { from, stands_in_for, durability, outranked_by } => {
+                if let Some(round) = &mut self.first_round {
+                    round.note(outranked_by);
+                }
                 self.confirmed(cx, from, stands_in_for, durability);
             }
             Event::NotStored { from, reason } => {
@@ -366,6 +404,7 @@ impl Put {
             cx.damaged.push(self.row.clone());
         }
         let failure = match failure {
+            _ if self.is_repeated => Failure::OutcomeUnknown { needed: self.spread.needed(), reached: 0 },
             StoreFailure::Full(reason) => Failure::Full { node, reason },
             StoreFailure::Damaged(reason) | StoreFailure::Broken(reason) => {
                 Failure::StoreFailed { node, reason }
@@ -399,7 +438,16 @@ impl Put {
         let is_lost = self.spread.verdict() == Verdict::Lost && self.record.is_some();
         let is_over = is_lost || cx.now.monotonic >= self.deadline;
         if self.spread.verdict() == Verdict::Reached {
-            self.answer(cx, view);
+            match self.end_first_round(cx) {
+                None => self.answer(cx, view),
+                Some(SecondRound::BySender(rival)) => {
+                    self.tell(cx, view, Ok(Answer::Outranked(rival.into())));
+                }
+                Some(SecondRound::Here(write)) => {
+                    self.second_write = Some(write);
+                    return Step::Again;
+                }
+            }
         } else if is_over {
             let (needed, reached) = (self.spread.needed(), self.spread.reached());
             self.tell(cx, view, Err(Failure::OutcomeUnknown { needed, reached }));
@@ -413,6 +461,11 @@ impl Put {
             self.account(cx, view);
         }
         Step::Wait(self.next_wake(cx, is_covered))
+    }
+
+    fn end_first_round(&mut self, cx: &Context<'_>) -> Option<SecondRound> {
+        let record = self.record.as_ref().filter(|_| self.caller.is_some())?;
+        self.first_round.take()?.end(cx, record, self.log.is_kept())
     }
 
     fn next_wake(&self, cx: &Context<'_>, is_covered: bool) -> Instant {

@@ -39,7 +39,7 @@ pub(super) fn conflicts(
     let has_filter =
         ConflictsAsked { after: None, limit: CONFLICTS_PAGE_MAX, ..asked.clone() } != ConflictsAsked::all();
     let limit = if has_filter { LOOKED_AT_MAX } else { 2 * asked.limit as usize };
-    let query = Query::Conflicts { after: asked.after.clone().map(row), limit, wall: cx.now.wall };
+    let query = Query::Conflicts { after: asked.after.clone().map(row), limit, wall: cx.cluster_time };
     cx.query(query, Pending::Page(Box::new(Page::Conflicts(call, asked))));
     Ok(())
 }

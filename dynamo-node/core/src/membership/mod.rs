@@ -3,6 +3,7 @@
 //! Who belongs is declared (`state`) and never inferred from what is observed here (Dynamo §4.8.1).
 
 pub(crate) mod caught_up;
+mod clocks;
 pub(crate) mod liveness;
 pub(crate) mod lives;
 pub mod load;
@@ -12,6 +13,7 @@ pub(crate) mod waiting;
 pub(crate) mod whereabouts;
 
 pub(crate) use caught_up::CaughtUp;
+pub(crate) use clocks::Clocks;
 pub(crate) use liveness::LivenessTable;
 pub(crate) use lives::Lives;
 pub(crate) use unheard::Unheard;
@@ -34,6 +36,7 @@ pub(crate) struct Members {
     pub(crate) me: NodeId,
     pub(crate) liveness: LivenessTable,
     pub(crate) caught_up: CaughtUp,
+    pub(crate) clocks: Clocks,
     pub(crate) waiting: WaitingRoom,
     pub(crate) unheard: Unheard,
     pub(crate) lives: Lives,

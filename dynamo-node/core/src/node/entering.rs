@@ -45,10 +45,11 @@ impl Node {
     pub(super) fn lacks_data_under(&self, newer: &Declared) -> bool {
         match self.durable_state.submitted() {
             None => newer.state.answered_by(self.me.node).next().is_some(),
-            Some(_) if self.declared.is_some() => {
+            Some(kept) if self.declared.is_some() => {
                 let (caught_up, is_filled) =
                     (&self.members.caught_up, |partition| self.transfers.is_whole(partition));
-                caught_up.lacks_data() || caught_up.is_wiped_under(&newer.state, self.me.node, is_filled)
+                caught_up.lacks_data()
+                    || caught_up.is_wiped_under(&newer.state, self.me.node, kept.memory, is_filled)
             }
             Some(kept) => kept.lacks_data,
         }
@@ -99,12 +100,14 @@ impl Node {
         let belongs = |node| state.members.contains_key(&node) || state.left.contains_key(&node);
         self.members.waiting.retain(|node| !belongs(node));
         self.members.loads.retain(|node, _| state.members.contains_key(node));
+        self.members.clocks.retain(|node| state.members.contains_key(node));
         self.members.programs.retain(|node, _| state.members.contains_key(node));
         state.members.keys().chain(state.left.keys()).for_each(|&node| self.actors.meet(node));
         self.members.whereabouts.entered(state);
         if before.is_some() {
             let transfers = &self.transfers;
-            self.members.caught_up.moved(state, me, |partition| transfers.is_whole(partition));
+            let memory = self.durable_state.submitted().and_then(|kept| kept.memory);
+            self.members.caught_up.moved(state, me, memory, |partition| transfers.is_whole(partition));
         }
         let edition = state.edition();
         let base = base_of(&declared);

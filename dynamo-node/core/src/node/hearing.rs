@@ -171,6 +171,11 @@ impl Node {
                 let equal = self.anti_entropy.hear(&mut cx, view, from, said, has_whole_copy);
                 self.compared(now, equal, effects);
             }
+            Body::AskClock(op) => cx.send(from, Body::Clock((op, now.wall))),
+            Body::Clock((op, wall)) => self.members.clocks.hear(&cx, from, op, wall),
+            Body::AskVersion(op) => {
+                cx.send(from, Body::Version((op, acceptor::known_version(&self.durable_state, view.base))));
+            }
             Body::Consensus(said) => self.hear_vote(now, from, said, effects),
             Body::Transfer(said) => self.hear_transfer(now, from, said, effects),
             Body::Reap(said) => self.reaper.hear(&mut cx, view, from, said),

@@ -33,7 +33,7 @@ use crate::hint::Hints;
 use crate::ids::{CallId, Ids};
 use crate::input::Input;
 use crate::look;
-use crate::membership::{CaughtUp, LivenessTable, Lives, Members, Unheard, WaitingRoom, Whereabouts};
+use crate::membership::{CaughtUp, Clocks, LivenessTable, Lives, Members, Unheard, WaitingRoom, Whereabouts};
 use crate::message::{Body, Progress};
 use crate::pending::PendingTable;
 use crate::reap::Reaper;
@@ -48,7 +48,7 @@ use crate::state::durable_state::DurableState;
 use crate::state::gossip::{Gossip, Known};
 use crate::state::relocation::Relocating;
 use crate::store::Ticket;
-use crate::time::{Instant, Now};
+use crate::time::{Instant, Now, Timestamp};
 use crate::transfer::Transfers;
 use crate::version::directory::ActorDirectory;
 use crate::view::View;
@@ -102,6 +102,7 @@ macro_rules! cx {
     ($node:expr, $now:expr, $effects:expr) => {
         $crate::context::Context {
             now: $now,
+            cluster_time: $node.members.clocks.read($now),
             me: &$node.me,
             boot: $node.boot,
             edition: $node.base.map(|base| base.edition),
@@ -153,6 +154,7 @@ impl Node {
             me: me.node,
             liveness: LivenessTable::default(),
             caught_up: CaughtUp::default(),
+            clocks: Clocks::default(),
             waiting: WaitingRoom::default(),
             unheard: Unheard::default(),
             lives: Lives::new(durable.kept.as_ref().map(|kept| kept.lives.clone()).unwrap_or_default()),
@@ -219,6 +221,11 @@ impl Node {
     /// The declared state in force here; `None`: the node waits for one.
     pub fn declared(&self) -> Option<&Arc<Declared>> {
         self.declared.as_ref()
+    }
+
+    /// The wall clock that requests go by: this node's, unless most members disagree with it (rule P5).
+    pub fn cluster_time(&self, now: Now) -> Timestamp {
+        self.members.clocks.read(now)
     }
 
     /// Whether this node was told that it is no member any more.
@@ -423,7 +430,9 @@ impl Node {
         for node in self.members.liveness.tick(&mut cx!(self, now, effects)) {
             self.unreachable(now, node, effects);
         }
-        self.members.ask_hints(&mut cx!(self, now, effects));
+        let mut cx = cx!(self, now, effects);
+        self.members.clocks.tick(&mut cx, &self.members.liveness);
+        self.members.ask_hints(&mut cx);
         if let Some(declared) = &self.declared {
             self.members.ask_epochs(&mut cx!(self, now, effects), &declared.state);
         }
@@ -488,7 +497,9 @@ impl Node {
     /// A node is heard that was not up: it may want its hints, and it may keep some for this node.
     fn returned(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
         if view!(self).is_some() {
-            self.members.caught_up.ask_hints_of(&mut cx!(self, now, effects), node);
+            let mut cx = cx!(self, now, effects);
+            self.members.clocks.ask(&mut cx, node);
+            self.members.caught_up.ask_hints_of(&mut cx, node);
         }
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);

@@ -22,6 +22,7 @@ use crate::pending::{Pending, PendingTable, ReplicaStep};
 use crate::replica;
 use crate::row::Row;
 use crate::small::SmallMap;
+use crate::state::consensus::acceptor;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
 use crate::view::View;
@@ -125,6 +126,7 @@ impl Turn<'_> {
         report.is_new = true;
         let mut cx = Context {
             now: self.now,
+            cluster_time: node.cluster_time(self.now),
             me: &node.me,
             boot: node.boot,
             edition: node.base.map(|base| base.edition),
@@ -142,6 +144,12 @@ impl Turn<'_> {
         let view = view!(node);
         act(coordinator, &mut cx, view);
         while let (Some(body), Some(view)) = (cx.own.pop_front(), view) {
+            let body = match body {
+                Body::AskVersion(op) => {
+                    Body::Version((op, acceptor::known_version(&node.durable_state, view.base)))
+                }
+                body => body,
+            };
             hear(coordinator, &mut cx, view, node.me.node, body);
         }
         while let Some(took_us) = self.shard.coordinator.answered_us.pop() {
@@ -174,6 +182,13 @@ impl Turn<'_> {
     }
 
     fn applied(&mut self, ticket: Ticket, outcome: Outcome) {
+        // The acknowledgement reports it after the sync.
+        if let Outcome::Lane(effected) = &outcome
+            && let Some(Pending::Replica(ReplicaStep::Store { outranked_by, .. })) =
+                self.shard.pending.get_mut(ticket)
+        {
+            *outranked_by = effected.outranked_by;
+        }
         let is_read = matches!(outcome, Outcome::Query(_));
         let pending = if is_read { self.ended(ticket) } else { self.shard.pending.get_mut(ticket).cloned() };
         let node = self.node;
@@ -183,6 +198,7 @@ impl Turn<'_> {
             && view!(node).is_some_and(|view| view.state().is_leaving(node.me.node));
         self.run(|coordinator, cx, view| match (pending, view) {
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.applied(cx, view, op, outcome),
+            (Some(Pending::Scan(step)), Some(view)) => replica::scan::applied(cx, view, step, outcome),
             (Some(Pending::Replica(step)), Some(view)) => replica::applied(cx, view, &step, outcome),
             _ => {}
         });
@@ -202,6 +218,7 @@ impl Turn<'_> {
         let Some(pending) = self.ended(ticket) else { return false };
         self.run(|coordinator, cx, view| match (pending, view) {
             (Pending::Coordinator(op), Some(view)) => coordinator.failed(cx, view, op, failure),
+            (Pending::Scan(step), _) => replica::scan::failed(cx, &step, &failure),
             (Pending::Replica(step), view) => {
                 if let (ReplicaStep::Read { row, .. }, StoreFailure::Damaged(_), Some(view)) =
                     (&step, &failure, view)
@@ -218,7 +235,14 @@ impl Turn<'_> {
     /// The store is done with something. Says who has waited for it.
     fn ended(&mut self, ticket: Ticket) -> Option<Pending> {
         let (pending, since) = self.shard.pending.remove(ticket)?;
-        self.took(self.now.monotonic.0.saturating_sub(since.0));
+        let is_poll = match pending {
+            Pending::Coordinator(op) => self.shard.coordinator.is_poll(op),
+            Pending::Replica(ReplicaStep::Read { is_poll, .. }) => is_poll,
+            _ => false,
+        };
+        if !is_poll {
+            self.took(self.now.monotonic.0.saturating_sub(since.0));
+        }
         Some(pending)
     }
 
@@ -232,9 +256,10 @@ fn hear(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, fro
     match body {
         Body::Replicate(asked) => replica::take(cx, view, from, asked),
         Body::ReplicateEncoded(asked) => replica::take_encoded(cx, view, from, asked),
-        Body::Read { op, row, epoch, known } => {
-            replica::read(cx, view, from, replica::Asked { op, row, epoch, known });
+        Body::Read { op, row, epoch, known, is_poll } => {
+            replica::read(cx, view, from, replica::Asked { op, row, epoch, known, is_poll });
         }
+        Body::Scan(asked) => replica::scan::read(cx, view, from, *asked),
         Body::Forward { op, request } => coordinator.begin(cx, view, Caller::Node(from, op), *request),
         body => coordinator.hear(cx, view, from, body),
     }

@@ -8,20 +8,35 @@ use shared::wire::conflict::ConflictsAsked;
 
 use crate::comparison::Equal;
 use crate::ids::{CallId, OpId};
-use crate::message::Standing;
+use crate::message::{ScanBatch, ScanRead, Standing};
 use crate::record::RecordHash;
 use crate::row::Row;
 use crate::state::Declared;
 use crate::state::consensus::Answer;
 use crate::store::{ReapEpoch, Reaped};
+use crate::version::Stamp;
 
 /// What is owed to another node when the store is done.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ReplicaStep {
     /// An acknowledgement.
-    Store { to: NodeId, op: OpId, row: Row, stands_in_for: Option<NodeId> },
+    Store { to: NodeId, op: OpId, row: Row, stands_in_for: Option<NodeId>, outranked_by: Option<Stamp> },
     /// What is held of a row.
-    Read { to: NodeId, op: OpId, row: Row, known: Option<RecordHash>, standing: Standing },
+    Read { to: NodeId, op: OpId, row: Row, known: Option<RecordHash>, standing: Standing, is_poll: bool },
+}
+
+/// A batch that is being read for a scan.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct ScanStep {
+    pub(crate) to: NodeId,
+    /// The request. Its first token advances with each read.
+    pub(crate) asked: ScanRead,
+    pub(crate) batch: ScanBatch,
+    /// How many entries have a live value.
+    pub(crate) live: usize,
+    /// How many rows and bytes were read, of any bucket.
+    pub(crate) rows: usize,
+    pub(crate) bytes: u64,
 }
 
 /// What the hand-off awaits of the store.

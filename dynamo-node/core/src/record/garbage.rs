@@ -11,6 +11,9 @@ use crate::version::{Actor, Dot};
 /// entries is some hundred bytes.
 pub const SPARE_ENTRIES_MAX: usize = 8;
 
+/// A last-writer-wins write that is older than this by its coordinator's clock gets a new stamp (rule P5).
+pub const STAMP_AGE_MAX_MS: u64 = 5_000;
+
 /// What could go.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Garbage {
@@ -47,6 +50,15 @@ impl Record {
             Content::Value(_) => sibling.expires,
         };
         self.siblings.values().map(hides).try_fold(Timestamp(0), |last, from| Some(last.max(from?)))
+    }
+
+    /// Whether the whole record may be purged at this time.
+    ///
+    /// Owners purge one after the other. A stamp from a fast clock has to stay until every new write exceeds it, or the last copy would
+    /// defeat a write that the other owners have acknowledged.
+    pub fn is_purgeable(&self, wall: Timestamp) -> bool {
+        self.dead_from().is_some_and(|from| from <= wall)
+            && self.lww_stamp().is_none_or(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < wall.0)
     }
 
     /// Siblings that have expired by then. A clock that has seen them keeps them from coming back.

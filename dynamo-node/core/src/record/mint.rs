@@ -32,6 +32,8 @@ pub struct Write {
     pub expires: Option<Timestamp>,
     /// When the client first sent the request, so that twins of one request have one stamp.
     pub wall: Timestamp,
+    /// Its stamp, if the request alone decides it. Such a write replaces only what its context saw.
+    pub stamp: Option<Stamp>,
     /// How it comes about, as far as its coordinator knows.
     pub circumstances: Circumstances,
 }
@@ -106,10 +108,11 @@ impl Record {
         fresh: Actor,
         bounds: &Bounds,
     ) -> Result<Minted, Overgrown> {
-        if self.knows(write.request) {
+        if self.knows(write.request) && !self.is_second_round(&write) {
             return Ok(Minted::Duplicate);
         }
-        if write.past.clock.is_empty() && write.policy == ConflictPolicy::Siblings && self.is_deleted() {
+        let is_blind = write.past.clock.is_empty() && write.stamp.is_none();
+        if is_blind && write.policy == ConflictPolicy::Siblings && self.is_deleted() {
             write.past = self.past();
         }
         self.refuse_growth(&write, bounds)?;
@@ -118,8 +121,7 @@ impl Record {
         }
         minter.minted += 1;
         let dot = Dot { actor: minter.actor, counter: minter.minted };
-        let seen = write.past.stamp.max(self.ahead(write.policy, bounds.stamps_until));
-        let stamp = Stamp::mint(write.wall, seen);
+        let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
         self.clock.merge(&write.past.clock);
         // Only its id keeps a write away whose entry is cut off, or which the context names without its dot.
         let is_short = self.clock.len() <= bounds.entries_max / 4;
@@ -192,12 +194,27 @@ impl Record {
         self.superseded.contains(request) || self.siblings.values().any(|sibling| sibling.request == request)
     }
 
-    /// The greatest last-writer-wins stamp here that is later than any clock can be that is right. A write has that for seen: without, it
-    /// would be acknowledged and lost, until all clocks are where that one was.
-    fn ahead(&self, policy: ConflictPolicy, until: Timestamp) -> Option<Stamp> {
-        let under_lww = self.siblings.values().filter(|sibling| sibling.is_under_lww());
-        let stamps = under_lww.map(|sibling| sibling.stamp).chain(self.lww_floor.map(|(stamp, _)| stamp));
-        stamps.filter(|stamp| policy == ConflictPolicy::Lww && stamp.wall > until).max()
+    /// Whether a write raises the stamp of its own first round, which no reader has replaced yet (rule P5).
+    fn is_second_round(&self, write: &Write) -> bool {
+        let is_first_round = |sibling: &Sibling| {
+            sibling.request == write.request && sibling.is_under_lww() && Some(sibling.stamp) < write.stamp
+        };
+        !self.superseded.contains(write.request) && self.siblings.values().any(is_first_round)
+    }
+
+    /// Under last-writer-wins it also exceeds a stored stamp that no correct clock can have made, which would otherwise block old clients.
+    fn stamp_for(&self, write: &Write, bounds: &Bounds) -> Stamp {
+        if write.policy == ConflictPolicy::Siblings {
+            return Stamp::mint(write.wall, write.past.stamp);
+        }
+        let seen = write.past.stamp.max(self.lww_stamp().filter(|stamp| stamp.wall > bounds.stamps_until));
+        Stamp::at(write.wall).max(seen.unwrap_or_default()).next_write(write.request)
+    }
+
+    /// The stamp that a last-writer-wins write has to exceed here.
+    pub fn lww_stamp(&self) -> Option<Stamp> {
+        let winner = self.siblings.values().find(|sibling| sibling.is_under_lww());
+        winner.map(|sibling| sibling.stamp).max(self.lww_floor.map(|(stamp, _)| stamp))
     }
 
     /// Drops what the writer saw, and leaves word of it for replicas that hold what is not held here. Says how many request

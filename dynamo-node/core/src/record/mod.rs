@@ -29,7 +29,7 @@ use crate::version::context::Past;
 use crate::version::{Dot, Stamp, VectorClock};
 
 pub use encoded::Encoded;
-pub use garbage::{Garbage, SPARE_ENTRIES_MAX};
+pub use garbage::{Garbage, SPARE_ENTRIES_MAX, STAMP_AGE_MAX_MS};
 pub use merge::Losses;
 pub use mint::{Bounds, Minted, Overgrown, Write};
 pub use superseded::{SUPERSEDED_MAX, Superseded};

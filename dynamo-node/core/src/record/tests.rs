@@ -13,6 +13,7 @@ fn write(request: u128, past: Past, text: &'static str) -> Write {
         request: RequestId(request),
         past,
         twinless: Vec::new(),
+        stamp: None,
         content: Content::Value(Value::from(text)),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use shared::id::{BucketId, NodeId};
+use shared::id::NodeId;
 use shared::key::VALUE_BYTES_MAX;
 use shared::token::{PartitionId, Partitions};
 
 use super::found::{Found, Hint, Reapable};
 use super::op::Reaped;
 use super::query::{PASSED_OVER_MAX, Query};
+use super::scan;
 use super::span::Span;
 use super::types::{QuarantineEntry, TokenRange};
 use super::verify::read_back;
@@ -43,11 +44,11 @@ pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, 
             let (records, damaged) = held_many(store, rows, *limit);
             Found::HeldMany { records, damaged, stamped }
         }
-        Query::Keys { arc, bucket, after, limit, wall } => {
-            let (mut objects, next) = page_of_bucket(store, *arc, *bucket, after.clone(), *limit)?;
-            let last = objects.last().map(|(row, _)| row.key().clone());
-            objects.retain(|(_, record)| record.is_visible(*wall));
-            Found::Keys { keys: objects.into_iter().map(|(row, _)| row.key().clone()).collect(), next, last }
+        Query::Scan { bucket, ranges, limit } => {
+            Found::Scanned(scan::objects(store, *bucket, ranges, *limit)?)
+        }
+        Query::ScanHints { bucket, range, partitions, limit } => {
+            Found::Scanned(scan::hints(store, *bucket, *range, *partitions, *limit)?)
         }
         Query::Hints { owner, after, limit, partitions } => {
             Found::Hints(hints(store, *owner, after.as_ref(), *limit, *partitions)?)
@@ -134,7 +135,7 @@ fn is_read_as_conflict<S: StoreView + ?Sized>(store: &S, row: &Row, wall: Timest
 /// What can be reaped of a record by now.
 fn reapable(record: &Record, wall: Timestamp) -> Option<Reaped> {
     let garbage = record.garbage()?;
-    if record.dead_from().is_some_and(|from| from <= wall) {
+    if record.is_purgeable(wall) {
         return Some(Reaped::Record);
     }
     match garbage {
@@ -177,41 +178,6 @@ fn garbage<S: StoreView + ?Sized>(
 }
 
 type Objects = Vec<(Row, Arc<Record>)>;
-
-/// A page of objects, and the row to go on after if the arc may hold more.
-fn page<S: StoreView + ?Sized>(
-    store: &S,
-    arc: TokenRange,
-    after: Option<&Row>,
-    limit: usize,
-) -> Result<(Objects, Option<Row>), Damaged> {
-    let objects = store.objects(arc.first, arc.last, after, limit)?;
-    let next = (objects.len() >= limit).then(|| objects.last().map(|(row, _)| row.clone())).flatten();
-    Ok((objects, next))
-}
-
-/// About so many rows of other buckets are passed over at once: writes wait meanwhile.
-const FOREIGN_ROWS_MAX: usize = 128;
-
-/// The same of one bucket.
-fn page_of_bucket<S: StoreView + ?Sized>(
-    store: &S,
-    arc: TokenRange,
-    bucket: BucketId,
-    mut after: Option<Row>,
-    limit: usize,
-) -> Result<(Objects, Option<Row>), Damaged> {
-    let mut looked_at = 0;
-    loop {
-        let (mut objects, next) = page(store, arc, after.as_ref(), limit)?;
-        looked_at += objects.len();
-        objects.retain(|(row, _)| row.bucket() == bucket);
-        if next.is_none() || !objects.is_empty() || looked_at >= FOREIGN_ROWS_MAX {
-            return Ok((objects, next));
-        }
-        after = next;
-    }
-}
 
 /// The first of them, up to what one message should carry, and one in any case: whoever wants the rest asks again. A damaged one
 /// must not hold the others up.

@@ -17,7 +17,7 @@ use super::view::{HintBody, StoreView, joined, with_hints};
 use crate::record::{Bounds, Encoded, Losses, Minted, Overgrown, Record, RecordHash, Write};
 use crate::row::Row;
 use crate::version::actor::Minter;
-use crate::version::{Actor, Dot};
+use crate::version::{Actor, Dot, Stamp};
 
 /// One operation on one row.
 #[derive(Debug, Clone, PartialEq)]
@@ -60,7 +60,7 @@ pub enum OpKind {
     },
     /// The same for a record as its coordinator stored it. Where it becomes the object, these very bytes are stored.
     ///
-    /// Only its losses are of interest, so a store need not tell `Applied` if there are none.
+    /// A store need not report `Applied` unless there are losses or the record was outranked.
     MergeEncoded {
         /// What the coordinator holds.
         encoded: Encoded,
@@ -181,13 +181,24 @@ pub struct Effected {
     pub stamped: u64,
     /// Whether a [`OpKind::Reap`] or [`OpKind::Drop`] removed anything.
     pub removed: bool,
+    /// The last-writer-wins stamp here, if it exceeds that of the record that was merged or kept.
+    pub outranked_by: Option<Stamp>,
 }
 
 impl Effected {
     /// Nothing was done to what is held.
     pub fn holding(record: Option<Arc<Record>>) -> Self {
         let losses = Losses::default();
-        Self { record, minted: None, encoded: None, forgot: false, losses, stamped: 0, removed: false }
+        Self {
+            record,
+            minted: None,
+            encoded: None,
+            forgot: false,
+            losses,
+            stamped: 0,
+            removed: false,
+            outranked_by: None,
+        }
     }
 }
 
@@ -325,7 +336,12 @@ fn merge<S: StoreView + ?Sized>(
     };
     let mut changes = Vec::new();
     put_object(store, row, before, &object, encoded.filter(|_| object == *record), &mut changes)?;
-    Ok((Effected { losses, ..Effected::holding(Some(object)) }, changes))
+    let outranked_by = outranking(&object, record);
+    Ok((Effected { losses, outranked_by, ..Effected::holding(Some(object)) }, changes))
+}
+
+fn outranking(held: &Record, incoming: &Record) -> Option<Stamp> {
+    held.lww_stamp().filter(|&stamp| Some(stamp) > incoming.lww_stamp())
 }
 
 fn refill<S: StoreView + ?Sized>(
@@ -360,8 +376,12 @@ fn refill<S: StoreView + ?Sized>(
 
 fn keep<S: StoreView + ?Sized>(store: &S, row: &Row, owner: NodeId, body: HintBody) -> Done {
     let mut changes = Vec::new();
+    let mut outranked_by = None;
     let body = match (store.hint(owner, row)?, body) {
-        (Some(HintBody::Full(kept)), HintBody::Full(record)) => HintBody::Full(joined(Some(kept), &record)),
+        (Some(HintBody::Full(kept)), HintBody::Full(record)) => {
+            outranked_by = outranking(&kept, &record);
+            HintBody::Full(joined(Some(kept), &record))
+        }
         // A whole record says more than a mark.
         (Some(HintBody::Full(kept)), HintBody::Mark) => HintBody::Full(kept),
         (_, body) => body,
@@ -371,7 +391,7 @@ fn keep<S: StoreView + ?Sized>(store: &S, row: &Row, owner: NodeId, body: HintBo
         HintBody::Mark => store.object(row)?,
     };
     put_hint(store, row, owner, body, &mut changes)?;
-    Ok((Effected::holding(record), changes))
+    Ok((Effected { outranked_by, ..Effected::holding(record) }, changes))
 }
 
 fn forget_if<S: StoreView + ?Sized>(

@@ -1,8 +1,13 @@
 //! Stamp: a hybrid logical clock's reading, for last-writer-wins and for people (rule P5).
 
 use serde::{Deserialize, Serialize};
+use shared::id::RequestId;
+use shared::wire::rpc::Rank;
 
 use crate::time::Timestamp;
+
+/// A last-writer-wins write lies at least so far above what it saw. A change of TTL takes one step, so it stays below such a write.
+const WRITE_GAP: u32 = 1 << 20;
 
 /// Wall time, and a count for what falls into the same millisecond or follows a clock that ran ahead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
@@ -20,16 +25,39 @@ impl Stamp {
     /// whoever wrote that ran ahead.
     pub fn mint(now: Timestamp, seen: Option<Self>) -> Self {
         match seen {
-            Some(seen) if seen.wall >= now => seen.successor(),
+            Some(seen) if seen.wall >= now => seen.plus(1),
             _ => Self { wall: now, logical: 0 },
         }
     }
 
-    fn successor(self) -> Self {
-        match self.logical.checked_add(1) {
-            Some(logical) => Self { wall: self.wall, logical },
-            None => Self { wall: Timestamp(self.wall.0.saturating_add(1)), logical: 0 },
-        }
+    /// The first stamp of a millisecond.
+    pub fn at(wall: Timestamp) -> Self {
+        Self { wall, logical: 0 }
+    }
+
+    /// The stamp of a last-writer-wins write above this one. The distance depends on the request, so that concurrent writes do not tie.
+    #[must_use]
+    pub fn next_write(self, request: RequestId) -> Self {
+        // Fibonacci hashing, since a gateway's ids are consecutive.
+        let hash = request.0.wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) >> (128 - 26);
+        self.plus(WRITE_GAP + u32::try_from(hash).expect("26 bits"))
+    }
+
+    fn plus(self, steps: u32) -> Self {
+        let (logical, carry) = self.logical.overflowing_add(steps);
+        Self { wall: Timestamp(self.wall.0.saturating_add(u64::from(carry))), logical }
+    }
+}
+
+impl From<Rank> for Stamp {
+    fn from(Rank(wall_ms, logical): Rank) -> Self {
+        Self { wall: Timestamp(wall_ms), logical }
+    }
+}
+
+impl From<Stamp> for Rank {
+    fn from(stamp: Stamp) -> Self {
+        Self(stamp.wall.0, stamp.logical)
     }
 }
 

@@ -7,14 +7,16 @@ use dynamo_core::config::Config;
 use dynamo_core::lull;
 use dynamo_core::message::{Body, Compare, Envelope, Reap, Transfer};
 use dynamo_core::time::Timestamp;
-use shared::id::NodeId;
+use shared::id::{NodeId, RequestId};
 use shared::quorum::Quorum;
 use shared::wire::admin::{Admin, BucketExpects, Done};
+use shared::wire::client::Get;
 use shared::wire::conflict::ConflictsAsked;
 use shared::wire::look::Look;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 use shared::wire::repair::Scope;
+use shared::wire::rpc::{Request, Verb};
 
 const KEYS: usize = 600;
 
@@ -398,4 +400,29 @@ fn a_short_page_of_conflicts_costs_a_short_look() {
     fixture.take_looked_at(1);
     fixture.look(1, Look::Conflicts(ConflictsAsked { limit: 10, ..ConflictsAsked::all() })).unwrap();
     assert_eq!(fixture.take_looked_at(1), 20);
+}
+
+#[test]
+fn idle_watchers_do_not_slow_hinted_handoff_down() {
+    let delivered = |is_poll| {
+        let mut fixture = cluster(8);
+        fixture.stop(3);
+        fixture.pass(6_000);
+        fill(&mut fixture);
+        fixture.pass(40_000);
+        let get =
+            Get { bucket: fixture.bucket(), key: fixture.row("other").key().clone(), r: None, strict: None };
+        let mut request = Request::new(RequestId(0), 0, 4_000, Verb::Get(get));
+        request.options.is_poll = is_poll;
+        for tenth in 0..28 {
+            if tenth == 20 {
+                fixture.start(3);
+            }
+            (0..20).for_each(|number| _ = fixture.send(1 + number % 2, request.clone()).unwrap());
+            fixture.pass(100);
+        }
+        fixture.objects(3)
+    };
+    assert_eq!(delivered(true), KEYS);
+    assert!(delivered(false) < KEYS);
 }

@@ -40,7 +40,12 @@ fn an_owner_and_who_stands_in_for_it_count_once() {
         _ => None,
     });
     fixture.heal();
-    let body = Body::Stored { op: asked.unwrap(), stands_in_for: None, durability: Durability::Synced };
+    let body = Body::Stored {
+        op: asked.unwrap(),
+        stands_in_for: None,
+        durability: Durability::Synced,
+        outranked_by: None,
+    };
     let edition = fixture.declared(slow).map(|declared| declared.state.edition());
     let (from, to) = (NodeId(slow), NodeId(coordinator));
     fixture.say(Envelope { from, boot: Boot(1), to, edition, is_draining: false, body });

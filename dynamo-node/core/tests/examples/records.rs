@@ -64,6 +64,7 @@ fn write(record: &mut Record, minter: &mut Minter, number: u64) {
         request: RequestId(id),
         past: if record.is_empty() { Past::default() } else { record.past() },
         twinless: Vec::new(),
+        stamp: None,
         content: Content::Value(vec![7; 1024].into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

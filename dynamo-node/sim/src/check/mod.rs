@@ -5,6 +5,7 @@
 
 mod judge;
 mod past;
+pub(crate) mod sequential;
 mod session;
 
 use std::fmt;
@@ -32,6 +33,8 @@ pub enum Check {
     /// 7: what a client has seen when it asked all owners is seen by it again when it asks all owners again, or a descendant of
     /// it, as long as no process ended meanwhile and no disk lost anything.
     Session,
+    /// Commands on a last-writer-wins key that do not overlap give the results of a sequential model, whatever the clocks say.
+    Sequential,
     /// A value is not read after it has expired, where clocks are right.
     Expiry,
     /// A hint is forgotten only when its owner holds what it held, safely (H1). Judged from the disks.
@@ -58,6 +61,8 @@ pub enum Check {
     WrongClock,
     /// Every owner that answers for a partition lists the keys in it that live, whatever its clock shows.
     Listing,
+    /// A listing that succeeds during faults has every key acknowledged before it began, and none whose deletion was (P16).
+    Scan,
     /// Of each version of the declared state there is one, everywhere; no node goes back; a commit that succeeded is in it
     /// (M1). Judged from the nodes, like all that follow.
     OneRing,
@@ -143,6 +148,10 @@ pub struct Judgement {
     pub reads_held: u64,
     /// How many were held against what their client had seen before.
     pub sessions_held: u64,
+    /// How many keys listings had to include.
+    pub live_keys_checked: u64,
+    /// How many deleted keys they had to leave out.
+    pub dead_keys_checked: u64,
 }
 
 impl Judgement {

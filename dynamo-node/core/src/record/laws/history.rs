@@ -132,6 +132,7 @@ impl World {
                     request: RequestId(self.writes.len() as u128),
                     past,
                     twinless,
+                    stamp: None,
                     content: what.value.map_or(Content::Tombstone, |value| {
                         Content::Value(Value::from("v".repeat(value.into()).into_bytes()))
                     }),

@@ -5,7 +5,7 @@ use shared::id::NodeId;
 use super::super::durable_state::DurableState;
 use super::{Answer, Ballot, Base, Consensus, Vote, memory};
 use crate::context::Context;
-use crate::message::Body;
+use crate::message::{Body, KnownVersion};
 use crate::pending::AfterSync;
 
 /// Takes a proposer's question. `base`: the version that is in force here.
@@ -56,6 +56,14 @@ pub(crate) fn hear(
 pub(crate) fn promised(durable_state: &DurableState, base: Base) -> Option<Ballot> {
     let vote = durable_state.submitted()?.vote.as_ref()?;
     (vote.base == base).then_some(vote.promised)
+}
+
+/// The newest version that this node knows of, including one on its way to the disk.
+pub(crate) fn known_version(durable_state: &DurableState, base: Base) -> KnownVersion {
+    let kept = durable_state.submitted();
+    let decided = kept.map_or(base.edition.version, |kept| kept.declared.state.version);
+    let accepted = kept.and_then(|kept| kept.vote.as_ref()?.accepted.as_ref());
+    KnownVersion { decided, has_accepted_next: accepted.is_some_and(|(_, state)| state.version > decided) }
 }
 
 fn edition(base: Option<Base>) -> Option<super::Edition> {

@@ -9,7 +9,7 @@ use crate::fixture::{Fixture, How};
 /// A year, in milliseconds.
 const YEAR_MS: i64 = 365 * 86_400_000;
 
-fn of_clicks(nodes: u64) -> Fixture {
+pub(super) fn of_clicks(nodes: u64) -> Fixture {
     let mut fixture = Fixture::of(nodes);
     let lww = BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..BucketPatch::default() };
     use_bucket(&mut fixture, "clicks", lww);
@@ -36,27 +36,47 @@ fn a_clients_clock_is_taken_as_far_as_it_is_near_the_coordinators() {
     }
 }
 
-/// A client whose clock runs ahead wins over others for no longer than the bound.
+/// These clients do not know of second rounds, so the coordinator runs them.
 #[test]
-fn a_client_ahead_of_time_wins_no_longer_than_the_bound() {
+fn a_later_write_of_an_old_client_beats_one_from_a_clock_ahead() {
     let mut fixture = of_clicks(3);
     fixture.client_skew_ms = YEAR_MS;
     fixture.put(1, "page", "ahead");
     fixture.client_skew_ms = 0;
-    fixture.put(2, "page", "blind");
-    assert_eq!(fixture.get(3, "page"), ["ahead"], "within the bound it wins over who has not seen it");
-    fixture.pass(fixture.config.skew_max_ms + 1);
     fixture.put(2, "page", "later");
+    assert_eq!(fixture.get(3, "page"), ["later"]);
+    fixture.client_skew_ms = -300;
+    fixture.put(3, "page", "may be a late duplicate");
     assert_eq!(fixture.get(3, "page"), ["later"]);
 }
 
-/// Invariant C3: a write that saw another replaces it, whatever the clocks say.
+#[test]
+fn one_wrong_clock_neither_hides_values_nor_keeps_them_alive() {
+    for skew_ms in [YEAR_MS, -YEAR_MS] {
+        let mut fixture = of_clicks(3);
+        fixture.skews_ms.extend([(1, YEAR_MS), (2, YEAR_MS + skew_ms), (3, YEAR_MS)]);
+        fixture.pass(2_000);
+        fixture.client_skew_ms = YEAR_MS;
+        fixture
+            .put_with(1, "page", Some("x"), &How { time_to_live_ms: Some(5_000), ..How::default() })
+            .unwrap();
+        fixture.client_skew_ms = 2 * YEAR_MS;
+        assert_eq!(fixture.get(2, "page"), ["x"]);
+        fixture.pass(6_000);
+        assert_eq!(fixture.get(2, "page"), [""; 0]);
+    }
+}
+
+/// A write that saw another replaces it, whatever the clocks say.
 #[test]
 fn a_successor_wins_over_what_it_saw_from_a_clock_ahead() {
     let mut fixture = of_clicks(3);
-    // The clock of a node that coordinates is a year ahead, and no client's.
-    fixture.skews_ms.insert(1, YEAR_MS);
+    // One clock alone would be outvoted.
+    fixture.skews_ms.extend([(1, YEAR_MS), (2, YEAR_MS)]);
+    fixture.pass(2_000);
     fixture.put(1, "page", "from the future");
+    fixture.skews_ms.clear();
+    fixture.pass(2_000);
     let future_ms = wall_ms(&mut fixture, "page");
     assert!(future_ms > fixture.now_ms + YEAR_MS.cast_unsigned() / 2);
     for node in [2, 3, 2] {

@@ -4,7 +4,9 @@
 mod clocks;
 mod deleting;
 mod making;
+mod order;
 mod settings;
+mod stale;
 
 use shared::error::Failure;
 use shared::id::{BucketId, Name};

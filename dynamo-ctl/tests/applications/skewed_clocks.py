@@ -1,0 +1,40 @@
+"""Node 1's clock is a second ahead, and node 3's two hours."""
+
+from concurrent.futures import ThreadPoolExecutor
+from itertools import permutations
+
+import redis
+from common import eventually, http, port, same, shell
+
+one, two, three = (redis.Redis(port=port("redis", node), socket_timeout=50) for node in (1, 2, 3))
+
+two.set("session", "v", ex=1800)
+eventually(lambda: three.get("session") == b"v")
+assert 0 < three.ttl("session") <= 1800
+same((three.delete("session"), two.get("session")), (1, None))
+three.set("session", "v", ex=1800)
+assert 0 < two.ttl("session") < 1810
+
+writers = [
+    one.set,
+    two.set,
+    three.set,
+    lambda key, value: same(http("PUT", f"/v1/buckets/redis-0/keys/{key}", value.encode(), node=2)[0], 200),
+    lambda key, value: shell(f"dynamo-ctl put --bucket redis-0 {key} {value}"),
+    lambda key, value: shell(f"LD_PRELOAD=./clock.so CLOCK_AHEAD_S=4 dynamo-ctl put --bucket redis-0 {key} {value}"),
+]
+for number, (first, second) in enumerate(permutations(writers, 2)):
+    first(number, "old")
+    second(number, "new")
+    same((number, two.get(number)), (number, b"new"))
+    one.delete(number)
+    second(number, "again")
+    same((number, two.get(number)), (number, b"again"))
+
+with ThreadPoolExecutor() as pool:
+    for number in range(50):
+        two.set("taken", number)
+        prolonged = pool.submit(one.expire, "taken", 600)
+        same(two.getdel("taken"), str(number).encode())
+        prolonged.result()
+        same(three.get("taken"), None)

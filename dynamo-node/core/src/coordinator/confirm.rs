@@ -1,0 +1,94 @@
+//! Confirms that this node's cluster metadata is current, before a client is told that a bucket or a token does not exist.
+//!
+//! A majority of the voters has accepted every decided version. So no newer one exists if half of them have neither learnt nor accepted one.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use shared::error::Failure;
+use shared::id::NodeId;
+use shared::wire::rpc::Answer;
+
+use super::{Charge, Event, Step};
+use crate::context::{Caller, Context};
+use crate::ids::OpId;
+use crate::message::{Body, KnownVersion};
+use crate::time::Instant;
+use crate::view::View;
+
+/// The first protocol with [`Body::AskVersion`].
+const SINCE_PROTOCOL: u16 = 3;
+
+/// Voters that have not answered are asked again after so long.
+const ASK_AGAIN_MS: u64 = 100;
+
+/// The cluster map, if it is newer than the client's.
+pub(super) fn map_after(view: View<'_>, known_version: u64) -> Answer {
+    Answer::Map((known_version < view.state().version).then(|| Arc::new(view.state().to_map())))
+}
+
+/// One confirmation under way.
+#[derive(Debug)]
+pub(super) struct Confirm {
+    pub(super) caller: Caller,
+    known_version: u64,
+    answers: BTreeMap<NodeId, KnownVersion>,
+    ask_at: Instant,
+    deadline: Instant,
+}
+
+impl Confirm {
+    pub(super) fn new(cx: &Context<'_>, charge: &Charge, known_version: u64) -> Self {
+        let now = cx.now.monotonic;
+        let deadline = charge.deadline.min(now.plus_ms(cx.config.retry_after_ms));
+        Self { caller: charge.caller, known_version, answers: BTreeMap::new(), ask_at: now, deadline }
+    }
+
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: &Event) -> Step {
+        let (state, now) = (view.state(), cx.now.monotonic);
+        if let Event::Version { from, known } = *event {
+            self.answers.insert(from, known);
+        }
+        if now >= self.ask_at {
+            self.ask(cx, view, op);
+        }
+        let voters = state.voters().count();
+        let needed = voters + 1 - state.majority();
+        let answers = || state.voters().filter_map(|voter| self.answers.get(&voter));
+        let reached = answers()
+            .filter(|known| known.decided.saturating_add(known.has_accepted_next.into()) <= state.version)
+            .count();
+        // An abandoned proposal stays accepted until the next change. If no voter has learnt it, nobody has acted on it.
+        let is_unanimous = answers().filter(|known| known.decided <= state.version).count() == voters;
+        let reachable = state.voters().filter(|&voter| view.members.is_not_down(voter)).count();
+        let result = if reached >= needed || is_unanimous {
+            Ok(map_after(view, self.known_version))
+        } else if now >= self.deadline || reachable < needed {
+            let [needed, reached] = [needed, reached].map(|count| u8::try_from(count).unwrap_or(u8::MAX));
+            Err(Failure::QuorumNotMet { needed, reached, uncompared: 0 })
+        } else {
+            // Gossip fetches the newer version that an answer has revealed.
+            return Step::Wait(self.ask_at.min(self.deadline));
+        };
+        cx.answer(self.caller, state.version, result);
+        Step::Done
+    }
+
+    fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+        self.ask_at = cx.now.monotonic.plus_ms(ASK_AGAIN_MS);
+        for voter in view.state().voters() {
+            let program = view.members.programs.get(&voter);
+            // An older release cannot be asked, so its last heartbeat has to do.
+            if program.is_some_and(|program| program.speaks.number() < SINCE_PROTOCOL)
+                && view.members.is_up(voter)
+            {
+                self.answers.insert(
+                    voter,
+                    KnownVersion { decided: view.version_of(voter), has_accepted_next: false },
+                );
+            } else if !self.answers.contains_key(&voter) {
+                cx.send(voter, Body::AskVersion(op));
+            }
+        }
+    }
+}

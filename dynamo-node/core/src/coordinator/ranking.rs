@@ -1,0 +1,91 @@
+//! Makes last-writer-wins respect real order (rule P5).
+//!
+//! Replicas report a higher stamp with their acknowledgement. It may belong to a write that was acknowledged before this one began, so the
+//! write is repeated above the highest stamp of its quorum. Whatever outranks that second round is concurrent, so there is no third.
+
+use shared::map::ConflictPolicy;
+use shared::wire::rpc::Stamping;
+
+use super::intake::Named;
+use crate::context::Context;
+use crate::record::{Record, STAMP_AGE_MAX_MS, Write};
+use crate::time::Timestamp;
+use crate::version::Stamp;
+
+/// Clients of releases 0.1 and 0.2 retry a silent node after 250 ms. An older request of theirs may be a late duplicate.
+const NOT_YET_RETRIED_MS: u64 = 200;
+
+/// The stamp of a write, where its request decides it.
+pub(super) fn stamp_of(
+    cx: &Context<'_>,
+    named: Named,
+    policy: ConflictPolicy,
+    seen: Option<Stamp>,
+) -> Option<Stamp> {
+    let base = match (named.stamping, policy) {
+        (Stamping::At(wall_ms), ConflictPolicy::Lww) => Stamp::at(Timestamp(wall_ms)),
+        (Stamping::Above(rank), ConflictPolicy::Lww) => rank.into(),
+        (Stamping::Backdated(origin), ConflictPolicy::Lww) => {
+            // The original clock may have been ahead. The version must still lose to writes that race with it.
+            let latest_ms = named.sent_ms.min(cx.cluster_time.0).saturating_sub(3 * STAMP_AGE_MAX_MS);
+            return Some(Stamp::mint(Timestamp(origin.wall_ms.min(latest_ms)), seen));
+        }
+        (Stamping::Backdated(origin), ConflictPolicy::Siblings) => {
+            return Some(Stamp::mint(Timestamp(origin.wall_ms), seen));
+        }
+        _ => return None,
+    };
+    Some(base.max(seen.unwrap_or_default()).next_write(named.id))
+}
+
+/// What follows the first round of a write that was outranked.
+pub(super) enum SecondRound {
+    /// The sender repeats its request above this stamp.
+    BySender(Stamp),
+    /// The sender cannot, so the coordinator writes this.
+    Here(Box<Write>),
+}
+
+/// The first round of a last-writer-wins write.
+#[derive(Debug)]
+pub(super) struct FirstRound {
+    named: Named,
+    outranked_by: Option<Stamp>,
+    /// Kept if the sender does not know of second rounds.
+    write: Option<Box<Write>>,
+}
+
+impl FirstRound {
+    /// `None`: this write needs no second round, whatever the replicas hold.
+    pub(super) fn of(cx: &Context<'_>, named: Named, write: &Write) -> Option<Self> {
+        let write_to_keep = match (write.policy, named.stamping) {
+            (ConflictPolicy::Lww, Stamping::At(_)) => None,
+            (ConflictPolicy::Lww, Stamping::Coordinator) => Some(Box::new(write.clone())),
+            _ => return None,
+        };
+        // So old a stamp may lie below a tombstone that some owners have purged already.
+        let is_old = write
+            .stamp
+            .is_some_and(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < cx.cluster_time.0);
+        Some(Self { named, outranked_by: is_old.then(|| Stamp::at(cx.cluster_time)), write: write_to_keep })
+    }
+
+    /// Notes what a replica has reported.
+    pub(super) fn note(&mut self, outranked_by: Option<Stamp>) {
+        self.outranked_by = self.outranked_by.max(outranked_by);
+    }
+
+    /// The quorum has stored `record`. `None`: the write is complete. A traced request is never retried, so it has no duplicates.
+    pub(super) fn end(self, cx: &Context<'_>, record: &Record, is_traced: bool) -> Option<SecondRound> {
+        let Named { id, sent_ms, .. } = self.named;
+        // A reader has seen and replaced it. A second round would bring it back.
+        if record.superseded.contains(id) {
+            return None;
+        }
+        let rival = self.outranked_by.max(record.lww_stamp().filter(|_| !record.knows(id)))?;
+        let Some(mut write) = self.write else { return Some(SecondRound::BySender(rival)) };
+        write.stamp = Some(rival.next_write(id));
+        (is_traced || cx.cluster_time.0.abs_diff(sent_ms) < NOT_YET_RETRIED_MS)
+            .then_some(SecondRound::Here(write))
+    }
+}

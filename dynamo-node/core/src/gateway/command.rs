@@ -1,0 +1,193 @@
+//! Commands on one key, as an optional read followed by an optional write.
+
+use shared::context::Context;
+use shared::id::BucketId;
+use shared::key::{Key, Value};
+use shared::map::ConflictPolicy;
+use shared::wire::client::{Got, Put};
+use shared::wire::rpc::{Origin, Stamping};
+
+/// When a value expires.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Expiry {
+    /// After the bucket's TTL, if it has one.
+    BucketDefault,
+    /// Never.
+    Never,
+    /// After so many milliseconds.
+    After(u64),
+    /// At this time, in milliseconds since 1970.
+    At(u64),
+}
+
+impl Expiry {
+    fn at_ms(self, now_ms: u64) -> Option<u64> {
+        match self {
+            Self::BucketDefault | Self::Never => None,
+            Self::After(ms) => Some(now_ms.saturating_add(ms)),
+            Self::At(at_ms) => Some(at_ms),
+        }
+    }
+}
+
+/// When a TTL is changed: the options of Redis's EXPIRE.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Condition {
+    /// No option.
+    Always,
+    /// NX.
+    HasNoTtl,
+    /// XX.
+    HasTtl,
+    /// GT.
+    Later,
+    /// LT.
+    Earlier,
+    /// LT XX.
+    HasTtlAndEarlier,
+}
+
+impl Condition {
+    fn holds(self, old: Option<u64>, new: Option<u64>) -> bool {
+        let order = new.unwrap_or(u64::MAX).cmp(&old.unwrap_or(u64::MAX));
+        match self {
+            Self::Always => true,
+            Self::HasNoTtl => old.is_none(),
+            Self::HasTtl => old.is_some(),
+            Self::Later => order.is_gt(),
+            Self::Earlier => order.is_lt(),
+            Self::HasTtlAndEarlier => old.is_some() && order.is_lt(),
+        }
+    }
+}
+
+/// The key has so many siblings that differ, so a command that needs one value cannot run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Conflict(pub usize);
+
+/// The only value of a key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Entry {
+    /// The value.
+    pub value: Value,
+    /// When it expires, in milliseconds since 1970.
+    pub expires_ms: Option<u64>,
+    /// The context that replaces it.
+    pub context: Context,
+    written_ms: u64,
+}
+
+impl Entry {
+    /// What a read has found. Siblings with equal values count as one, which lives as long as any of them.
+    pub fn of(got: &Got) -> Result<Option<Self>, Conflict> {
+        let longest = got.siblings.iter().max_by_key(|sibling| sibling.expires_ms.unwrap_or(u64::MAX));
+        let Some(longest) = longest else { return Ok(None) };
+        if got.siblings.len() > 1 && got.siblings.iter().any(|sibling| sibling.value != longest.value) {
+            return Err(Conflict(got.siblings.len()));
+        }
+        let (expires_ms, written_ms) = (longest.expires_ms, longest.wall_ms);
+        Ok(longest.value.clone().map(|value| Self {
+            value,
+            expires_ms,
+            written_ms,
+            context: got.context.clone(),
+        }))
+    }
+}
+
+/// A command that may change a key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Command {
+    /// SET and its variants.
+    Set {
+        /// The new value.
+        value: Value,
+        /// `None` keeps that of the present value.
+        expiry: Option<Expiry>,
+        /// What the client has seen.
+        context: Option<Context>,
+    },
+    /// DEL: deletes every sibling.
+    Delete,
+    /// EXPIRE, PERSIST and GETEX. With a time that has passed it deletes the value that was read, as GETDEL does.
+    Expire(Expiry, Condition),
+}
+
+impl Command {
+    /// GETDEL.
+    pub const TAKE: Self = Self::Expire(Expiry::At(0), Condition::Always);
+
+    /// Whether [`Self::decide`] needs the result of a read.
+    pub fn reads_first(&self) -> bool {
+        !matches!(self, Self::Set { expiry: Some(_), .. })
+    }
+
+    /// What to write at the cluster time `now_ms`, if anything.
+    pub fn decide(
+        self,
+        got: Option<&Got>,
+        policy: ConflictPolicy,
+        now_ms: u64,
+    ) -> Result<Option<Mutation>, Conflict> {
+        let entry = || got.map_or(Ok(None), Entry::of);
+        Ok(match self {
+            Self::Set { value, expiry, context } => {
+                let expiry = match expiry {
+                    Some(expiry) => expiry,
+                    None => entry()?.map_or(Expiry::BucketDefault, |old| {
+                        old.expires_ms.map_or(Expiry::Never, Expiry::At)
+                    }),
+                };
+                Some(Mutation::new(value, expiry, context, now_ms))
+            }
+            Self::Delete => {
+                // A value that looks expired here may be live elsewhere. Under last-writer-wins the tombstone also beats one that the read missed.
+                let is_needed = |got: &&Got| policy == ConflictPolicy::Lww || !got.clock.is_empty();
+                got.filter(is_needed).map(|got| Mutation::deletion(Some(got.context.clone()), now_ms))
+            }
+            Self::Expire(expiry, condition) => {
+                let entry = entry()?.filter(|entry| condition.holds(entry.expires_ms, expiry.at_ms(now_ms)));
+                entry.map(|Entry { value, context, written_ms, .. }| {
+                    let mut mutation = Mutation::new(value, expiry, Some(context), now_ms);
+                    if mutation.value.is_some() {
+                        mutation.stamping = Stamping::Backdated(Origin::new(written_ms, policy));
+                    }
+                    mutation
+                })
+            }
+        })
+    }
+}
+
+/// The write that a command has decided on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Mutation {
+    /// `None` deletes.
+    pub value: Option<Value>,
+    /// What it replaces.
+    pub context: Option<Context>,
+    /// How it ranks under last-writer-wins.
+    pub stamping: Stamping,
+    time_to_live_ms: Option<u64>,
+}
+
+impl Mutation {
+    fn deletion(context: Option<Context>, now_ms: u64) -> Self {
+        Self { value: None, context, stamping: Stamping::At(now_ms), time_to_live_ms: None }
+    }
+
+    fn new(value: Value, expiry: Expiry, context: Option<Context>, now_ms: u64) -> Self {
+        let time_to_live_ms = match expiry.at_ms(now_ms) {
+            Some(at_ms) if at_ms <= now_ms => return Self::deletion(context, now_ms),
+            Some(at_ms) => Some(at_ms - now_ms),
+            None => (expiry == Expiry::Never).then_some(0),
+        };
+        Self { value: Some(value), context, stamping: Stamping::At(now_ms), time_to_live_ms }
+    }
+
+    /// As a put with the bucket's settings. Its TTL counts from the time of the decision, which the request has to carry.
+    pub fn into_put(self, bucket: BucketId, key: Key) -> Put {
+        let Self { value, context, time_to_live_ms, .. } = self;
+        Put { bucket, key, value, context, w: None, strict: None, durability: None, time_to_live_ms }
+    }
+}

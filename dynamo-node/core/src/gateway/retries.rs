@@ -1,0 +1,82 @@
+//! Decides whether a request is sent again, and what its client is finally told.
+
+use shared::error::{Failure, Outcome};
+use shared::wire::rpc::{Answer, Request, Stamping, Verb};
+
+/// The pauses before the retries. Together they are about as long as members take to notice that one is gone.
+const PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
+
+/// What follows an attempt.
+#[derive(Debug)]
+pub enum Next {
+    /// The client is told this.
+    Done(Result<Answer, Failure>),
+    /// The request is sent again after so many milliseconds.
+    Again(u64),
+}
+
+/// One request across its attempts.
+#[derive(Debug)]
+pub struct Retries {
+    request: Request,
+    pauses: usize,
+    is_relayed: bool,
+    /// Set once an attempt may have been written. No later refusal undoes that.
+    unknown: Option<Failure>,
+}
+
+impl Retries {
+    /// Before the first attempt.
+    pub fn new(request: Request) -> Self {
+        Self { request, pauses: 0, is_relayed: false, unknown: None }
+    }
+
+    /// The request of the next attempt, which has so many milliseconds left.
+    pub fn request(&self, left_ms: u64) -> Request {
+        let mut request = self.request.clone();
+        request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
+        request
+    }
+
+    /// Whether another owner is to coordinate, because the local store has refused the write.
+    pub fn is_relayed(&self) -> bool {
+        self.is_relayed
+    }
+
+    /// Takes the result of an attempt.
+    pub fn next(&mut self, result: Result<Answer, Failure>, left_ms: u64) -> Next {
+        let failure = match result {
+            Ok(Answer::Outranked(rank)) => {
+                self.request.options.stamping = Stamping::Above(rank);
+                self.unknown = Some(Failure::OutcomeUnknown { needed: 1, reached: 0 });
+                return Next::Again(0);
+            }
+            Ok(answer) => return Next::Done(Ok(answer)),
+            Err(failure) => failure,
+        };
+        if failure.outcome() == Outcome::Unknown {
+            self.unknown = Some(failure.clone());
+        }
+        let may_relay = matches!(self.request.verb, Verb::Put(_)) && !self.is_relayed;
+        let is_transient = match failure {
+            Failure::Full { .. } | Failure::StoreFailed { .. } if may_relay => {
+                self.is_relayed = true;
+                return Next::Again(0);
+            }
+            Failure::Stopping { .. } | Failure::Left { .. } | Failure::Full { .. } => false,
+            _ => failure.is_worth_retrying(),
+        };
+        match PAUSES_MS.get(self.pauses) {
+            Some(&pause_ms) if is_transient && pause_ms < left_ms => {
+                self.pauses += 1;
+                Next::Again(pause_ms)
+            }
+            _ => Next::Done(Err(self.give_up(failure))),
+        }
+    }
+
+    /// What the client is told if this failure ends the request.
+    pub fn give_up(&mut self, failure: Failure) -> Failure {
+        self.unknown.take().unwrap_or(failure)
+    }
+}

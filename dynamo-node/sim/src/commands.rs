@@ -1,0 +1,278 @@
+//! Clients that run the gateway's commands on last-writer-wins keys, through any node and with skewed clocks.
+//!
+//! The decisions are those of [`dynamo_core::gateway`]. A silent node is retried elsewhere, as the Rust client does, which leaves late
+//! duplicates behind.
+
+use std::collections::BTreeMap;
+
+use dynamo_core::effect::Reply;
+use dynamo_core::gateway::{Command, Condition, Entry, Expiry, Next, Retries};
+use dynamo_core::ids::CallId;
+use dynamo_core::input::Input;
+use shared::error::{Failure, Outcome};
+use shared::id::RequestId;
+use shared::key::{Key, Value};
+use shared::map::ConflictPolicy;
+use shared::wire::client::{Get, Got, Put};
+use shared::wire::rpc::{Answer, Request, Stamping, Verb};
+
+use crate::check::sequential::{Change, Observation, Stored, contradiction};
+use crate::check::{Check, Violation};
+use crate::clock::EPOCH_MS;
+use crate::event::Alarm;
+use crate::mutant::Mutant;
+use crate::setup::LWW;
+use crate::world::World;
+
+const CLIENTS: usize = 2;
+
+/// Clients change keys this often, so that a key rests long enough for its tombstone to be purged.
+const KEY_PERIOD_US: u64 = 7_000_000;
+
+const TIMEOUT_US: u64 = 1_200_000;
+
+/// Operation n sets a TTL of n such units. They are so long that the number can be read back whatever the clocks do.
+const TTL_UNIT_MS: u64 = 1 << 44;
+
+#[derive(Debug)]
+struct Operation {
+    number: u64,
+    key: u64,
+    began_us: u64,
+    machine: usize,
+    /// Decided after the read. `None`: a GET, or the write is under way.
+    command: Option<Command>,
+}
+
+/// A request of an operation.
+#[derive(Debug)]
+struct Running {
+    operation: Operation,
+    retries: Retries,
+    /// `None` during a pause.
+    call: Option<CallId>,
+}
+
+#[derive(Debug, Default)]
+struct KeyHistory {
+    /// By operation.
+    changes: BTreeMap<u64, Change>,
+    reads: Vec<Observation>,
+}
+
+/// The clients, and what they were told.
+#[derive(Debug, Default)]
+pub(crate) struct Commands {
+    /// By the number of the alarm that each waits for. `None`: it is idle.
+    clients: BTreeMap<u64, Option<Running>>,
+    alarms: u64,
+    operations: u64,
+    keys: BTreeMap<u64, KeyHistory>,
+}
+
+impl Commands {
+    pub(crate) fn start(&mut self, world: &mut World) {
+        (0..CLIENTS).for_each(|_| self.think(world));
+    }
+
+    pub(crate) fn alarm(&mut self, world: &mut World, alarm: u64, may_begin: bool) {
+        match self.clients.remove(&alarm) {
+            Some(None) if may_begin => self.begin(world),
+            Some(Some(running @ Running { call: None, .. })) => self.attempt(world, running),
+            Some(Some(mut running)) => {
+                running.operation.machine = any_member(world);
+                self.answered(world, running, Err(Failure::OutcomeUnknown { needed: 1, reached: 0 }));
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn replied(&mut self, world: &mut World, call: CallId, reply: &Reply) {
+        let awaits =
+            |client: &Option<Running>| client.as_ref().is_some_and(|running| running.call == Some(call));
+        let waiting = self.clients.extract_if(.., |_, client| awaits(client)).next();
+        if let (Some((_, Some(running))), Reply::Client(response)) = (waiting, reply) {
+            self.answered(world, running, response.result.clone());
+        }
+    }
+
+    /// Reads every key once more, after healing.
+    pub(crate) fn read_all(&mut self, world: &mut World) {
+        for key in self.keys.keys().copied().collect::<Vec<_>>() {
+            let operation = Operation {
+                number: 0,
+                key,
+                began_us: world.now_us,
+                machine: any_member(world),
+                command: None,
+            };
+            self.read(world, operation);
+        }
+    }
+
+    /// Judges the reads that ended before a disk lost data. After that, the owner that two quorums share may have forgotten a write.
+    pub(crate) fn check(&self, world: &mut World, data_lost_us: u64) -> Option<Violation> {
+        self.keys.iter().find_map(|(key, history)| {
+            let changes: Vec<Change> = history.changes.values().copied().collect();
+            history.reads.iter().filter(|read| read.ended_us < data_lost_us).find_map(|read| {
+                world.sometimes.count("command checked against the sequential model");
+                let what = format!("{}: {}", key_of(*key), contradiction(&changes, read)?);
+                Some(Violation { check: Check::Sequential, at_us: read.ended_us, what })
+            })
+        })
+    }
+
+    fn begin(&mut self, world: &mut World) {
+        self.operations += 1;
+        let number = self.operations;
+        let (value, ttl) = (Value::from(number.to_string()), Expiry::After(number * TTL_UNIT_MS));
+        let command = match world.rng.below(12) {
+            0..2 => Some(Command::Set { value, expiry: Some(Expiry::Never), context: None }),
+            2..4 => Some(Command::Set { value, expiry: Some(ttl), context: None }),
+            4 => Some(Command::Delete),
+            5 => Some(Command::TAKE),
+            6..9 => Some(Command::Expire(ttl, Condition::Always)),
+            9 => Some(Command::Expire(Expiry::Never, Condition::HasTtl)),
+            _ => None,
+        };
+        let key = world.now_us / KEY_PERIOD_US % 2;
+        let operation =
+            Operation { number, key, began_us: world.now_us, machine: any_member(world), command };
+        if operation.command.as_ref().is_none_or(Command::reads_first) {
+            self.read(world, operation);
+        } else {
+            self.write(world, operation, None);
+        }
+    }
+
+    fn read(&mut self, world: &mut World, operation: Operation) {
+        let r = Some(world.setup.quorum.r().max(2));
+        let get = Get { bucket: LWW, key: key_of(operation.key), r, strict: Some(true) };
+        let request = Request::new(RequestId(0), skewed_time(world, operation.machine), 0, Verb::Get(get));
+        self.attempt(world, Running { operation, retries: Retries::new(request), call: None });
+    }
+
+    fn write(&mut self, world: &mut World, mut operation: Operation, got: Option<&Got>) {
+        let Some(command) = operation.command.take() else { return self.think(world) };
+        let now_ms = skewed_time(world, operation.machine);
+        let change = expected(&command, &operation, got.and_then(stored));
+        let mutation =
+            command.decide(got, ConflictPolicy::Lww, now_ms).expect("last-writer-wins leaves one sibling");
+        let changes = &mut self.keys.entry(operation.key).or_default().changes;
+        let Some(mutation) = mutation else {
+            changes.extend(
+                change.map(|change| {
+                    (operation.number, Change { acknowledged_us: Some(world.now_us), ..change })
+                }),
+            );
+            return self.think(world);
+        };
+        changes.extend(change.map(|change| (operation.number, change)));
+        let stamping = if world.mutant == Some(Mutant::TtlChangeIsAWrite) {
+            Stamping::At(now_ms)
+        } else {
+            mutation.stamping
+        };
+        let w = Some(world.setup.quorum.w().max(2));
+        let put = Put { w, strict: Some(true), ..mutation.into_put(LWW, key_of(operation.key)) };
+        let mut request = Request::new(RequestId(world.rng.draw_u128()), now_ms, 0, Verb::Put(put));
+        request.options.stamping = stamping;
+        self.attempt(world, Running { operation, retries: Retries::new(request), call: None });
+    }
+
+    fn attempt(&mut self, world: &mut World, mut running: Running) {
+        let Operation { number, machine, .. } = running.operation;
+        let request = running.retries.request(running.operation.left_ms(world));
+        world.trace.line(world.now_us, Some(machine), || format!("command {number}: {request:?}"));
+        let input = if running.retries.is_relayed() { Input::Relay } else { Input::Client };
+        running.call = Some(world.ask(machine, |call| input(call, request)));
+        let timeout_us = world.rng.between(60_000, 700_000);
+        self.wait(world, timeout_us, Some(running));
+    }
+
+    fn answered(&mut self, world: &mut World, mut running: Running, result: Result<Answer, Failure>) {
+        let Operation { number, key, began_us, .. } = running.operation;
+        world.trace.line(world.now_us, None, || format!("command {number}: {result:?}"));
+        world.sometimes.add("write outranked", matches!(result, Ok(Answer::Outranked(_))).into());
+        let history = self.keys.entry(key).or_default();
+        match running.retries.next(result, running.operation.left_ms(world)) {
+            Next::Again(pause_ms) => {
+                return self.wait(world, pause_ms * 1_000, Some(Running { call: None, ..running }));
+            }
+            Next::Done(Ok(Answer::Got(got))) => {
+                history.reads.push(Observation { began_us, ended_us: world.now_us, found: stored(&got) });
+                return self.write(world, running.operation, Some(&got));
+            }
+            Next::Done(Ok(_)) => {
+                history
+                    .changes
+                    .entry(number)
+                    .and_modify(|change| change.acknowledged_us = Some(world.now_us));
+            }
+            Next::Done(Err(failure)) if failure.outcome() == Outcome::Unchanged => {
+                history.changes.remove(&number);
+            }
+            Next::Done(Err(_)) => {}
+        }
+        self.think(world);
+    }
+
+    fn think(&mut self, world: &mut World) {
+        let longest_us = world.rng.pick(&[2_000, 2_000, 600_000]);
+        let think_us = world.rng.between(1, longest_us);
+        self.wait(world, think_us, None);
+    }
+
+    fn wait(&mut self, world: &mut World, for_us: u64, client: Option<Running>) {
+        self.alarms += 1;
+        self.clients.insert(self.alarms, client);
+        world.alarm(for_us, Alarm::Command(self.alarms));
+    }
+}
+
+impl Operation {
+    fn left_ms(&self, world: &World) -> u64 {
+        (self.began_us + TIMEOUT_US).saturating_sub(world.now_us) / 1_000
+    }
+}
+
+/// What a single Redis server would do with a command, given what the key holds.
+fn expected(command: &Command, operation: &Operation, before: Option<Stored>) -> Option<Change> {
+    let ttl = |expiry| (expiry != Expiry::Never).then_some(operation.number);
+    let (result, changes_ttl_only) = match *command {
+        Command::Set { expiry, .. } => {
+            (Some(Stored { value: operation.number, ttl: expiry.and_then(ttl) }), false)
+        }
+        Command::Delete => (None, false),
+        Command::Expire(Expiry::At(0), _) => before.map(|_| (None, false))?,
+        Command::Expire(_, Condition::HasTtl) if before?.ttl.is_none() => return None,
+        Command::Expire(expiry, _) => (Some(Stored { ttl: ttl(expiry), ..before? }), true),
+    };
+    Some(Change { began_us: operation.began_us, acknowledged_us: None, result, changes_ttl_only })
+}
+
+fn stored(got: &Got) -> Option<Stored> {
+    let entry = Entry::of(got).expect("last-writer-wins leaves one sibling")?;
+    let value = String::from_utf8_lossy(entry.value.as_bytes()).parse().expect("every value is a number");
+    Some(Stored {
+        value,
+        ttl: entry.expires_ms.map(|at_ms| (at_ms + TTL_UNIT_MS / 2 - EPOCH_MS) / TTL_UNIT_MS),
+    })
+}
+
+fn key_of(number: u64) -> Key {
+    Key::new(format!("command-{number}")).expect("a short key")
+}
+
+fn any_member(world: &mut World) -> usize {
+    let members = world.members();
+    world.rng.pick(&members)
+}
+
+/// A node's cluster time, with a skew that is too small to be corrected.
+fn skewed_time(world: &mut World, position: usize) -> u64 {
+    let machine = world.machine(position);
+    let now = machine.now(world.now_us);
+    let time = machine.node.as_ref().map_or(now.wall, |node| node.cluster_time(now));
+    time.0.saturating_add_signed(world.rng.pick(&[0, 0, 0, 0, 2, -2, 20, -20, 300, -4_000]))
+}

@@ -1,0 +1,140 @@
+//! Looks up buckets in the cluster metadata, and confirms that it is current before anything is reported as absent.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use dynamo_core::effect::Reply;
+use dynamo_core::state::Declared;
+use shared::error::Failure;
+use shared::id::Name;
+use shared::map::ConflictPolicy;
+use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
+use shared::wire::plan::Author;
+use shared::wire::rpc::Verb;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{Backend, Bucket, TIMEOUT, strange};
+use crate::audit::Caller;
+use crate::inbox::Intake;
+
+/// The pauses between attempts to create a bucket while other changes win.
+const CREATE_PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
+
+/// A node that cannot confirm its metadata for so long after its start goes by what it has stored, like any node that is cut off.
+const STARTUP: Duration = Duration::from_secs(10);
+
+/// Lets concurrent requests share one confirmation or one creation.
+#[derive(Debug)]
+pub(super) struct Metadata {
+    started: Instant,
+    was_confirmed: AtomicBool,
+    /// When the last confirmation began, and its result.
+    confirmation: Mutex<Option<(Instant, Result<(), Failure>)>>,
+    creating: Mutex<()>,
+}
+
+impl Metadata {
+    pub(super) fn new() -> Self {
+        Self {
+            started: Instant::now(),
+            was_confirmed: AtomicBool::new(false),
+            confirmation: Mutex::default(),
+            creating: Mutex::default(),
+        }
+    }
+}
+
+impl Backend {
+    /// The cluster metadata that is in force here.
+    pub(in crate::gateway) fn declared(&self) -> Result<Arc<Declared>, Failure> {
+        self.reception
+            .declared
+            .borrow()
+            .clone()
+            .ok_or_else(|| Failure::Waiting { node: self.reception.name.to_string() })
+    }
+
+    /// A bucket as far as this node knows. Only [`Self::find_bucket`] can tell that there is none.
+    pub(in crate::gateway) fn bucket(&self, name: &Name) -> Result<Bucket, Failure> {
+        let state = &self.declared()?.state;
+        let found = state.buckets.iter().find(|(_, bucket)| bucket.name == *name);
+        let (&id, bucket) = found.ok_or_else(|| Failure::NoSuchBucket { name: name.to_string() })?;
+        Ok(Bucket {
+            id,
+            policy: bucket.conflict_policy,
+            value_bytes_max: bucket.value_bytes_max.unwrap_or(state.value_bytes_max),
+        })
+    }
+
+    /// Creates a last-writer-wins bucket, unless somebody else was faster. It stands in the audit like any other change.
+    pub(in crate::gateway) async fn create(&self, name: &Name, from: SocketAddr) -> Result<Bucket, Failure> {
+        let _alone = self.metadata.creating.lock().await;
+        let mut failure = strange();
+        for pause_ms in CREATE_PAUSES_MS {
+            if self.bucket(name).is_ok() {
+                break;
+            }
+            let patch = Box::new(BucketPatch {
+                conflict_policy: Some(ConflictPolicy::Lww),
+                ..BucketPatch::default()
+            });
+            let admin = Admin::SetBucket { name: name.clone(), expects: BucketExpects::Absent, patch };
+            let author =
+                Author { name: format!("the gateway of {}", self.reception.name), serial: String::new() };
+            let caller = Caller { known: Some((author.name.clone(), String::new())), from };
+            let ask = self.reception.write_down(&caller, author, admin).await?;
+            match self.ask(|to| self.reception.doors.ask(ask, to)).await? {
+                Reply::Admin(Err(lost @ Failure::NoMajority { .. })) => return Err(lost),
+                Reply::Admin(Err(refused)) => failure = refused,
+                _ => {}
+            }
+            sleep(Duration::from_millis(pause_ms)).await;
+        }
+        self.bucket(name).map_err(|_| failure)
+    }
+
+    /// A bucket, even if it was created a moment ago through another node.
+    pub(in crate::gateway) async fn find_bucket(&self, name: &Name) -> Result<Bucket, Failure> {
+        match self.bucket(name) {
+            Err(Failure::NoSuchBucket { .. }) => {
+                Box::pin(self.confirm_metadata()).await?;
+                self.bucket(name)
+            }
+            found => found,
+        }
+    }
+
+    /// Whether the node has just started, and may have missed a revocation while it was down.
+    pub(in crate::gateway) fn is_starting(&self) -> bool {
+        !self.metadata.was_confirmed.load(Relaxed) && self.metadata.started.elapsed() < STARTUP
+    }
+
+    /// Waits until this node knows every change that was decided before the call. A failure is retryable.
+    pub(in crate::gateway) async fn confirm_metadata(&self) -> Result<(), Failure> {
+        let called = Instant::now();
+        let mut last = self.metadata.confirmation.lock().await;
+        if let Some((_, result)) = last.as_ref().filter(|(began, _)| *began > called) {
+            return result.clone();
+        }
+        let (began, result) = (Instant::now(), self.ask_voters().await);
+        self.metadata.was_confirmed.fetch_or(result.is_ok(), Relaxed);
+        *last = Some((began, result.clone()));
+        result
+    }
+
+    async fn ask_voters(&self) -> Result<(), Failure> {
+        let mut request = self.new_request(Verb::Map { known_version: u64::MAX });
+        request.options.confirms_metadata = true;
+        let response = self.attempt(request, Intake::Unlimited).await?;
+        response.result?;
+        // The runtime may publish the version after it has answered.
+        let mut published = self.reception.declared.subscribe();
+        let version = Some(response.state_version);
+        let current = published.wait_for(|known| known.as_ref().map(|known| known.state.version) >= version);
+        timeout(TIMEOUT, current).await.map(drop).map_err(|_| self.busy())
+    }
+}
