@@ -2,7 +2,7 @@
 //!
 //! Writes come to it from the beginning. What was there before it gets by comparing itself with the old owners, but only
 //! after enough of them refuse requests of the old phase: a comparison that began before could miss a write that only old
-//! owners were asked for.
+//! owners were asked for. For the same reason only comparisons with fenced owners count: any other may still take such a write.
 
 use std::collections::BTreeSet;
 
@@ -25,6 +25,8 @@ pub(super) struct Fill {
     pub(super) epoch: u64,
     /// Old owners that this node was compared with since the fence.
     compared: BTreeSet<NodeId>,
+    /// Old owners that were fenced themselves when their latest comparison began.
+    fenced: BTreeSet<NodeId>,
     tried: SmallMap<NodeId, Instant>,
     /// Old owners that did not send all that they list, and how many records of it, when they were last tried.
     unreadable: SmallMap<NodeId, u64>,
@@ -49,6 +51,7 @@ impl Fill {
         Self {
             epoch,
             compared: BTreeSet::new(),
+            fenced: BTreeSet::new(),
             tried: SmallMap::new(),
             unreadable: SmallMap::new(),
             is_whole: false,
@@ -100,10 +103,14 @@ impl Fill {
         }
         let is_source = |node: &&NodeId| !state.is_lost(**node) && view.members.is_not_down(**node);
         let sources: Vec<NodeId> = placed.current.iter().filter(is_source).copied().collect();
-        let lacking: Vec<NodeId> =
-            sources.iter().copied().filter(|source| !self.compared.contains(source)).collect();
+        let is_fenced = |source: NodeId| rules.skips_fence || view.version_of(source) >= placed.epoch;
+        let is_lacking = |source: &NodeId| {
+            !self.compared.contains(source) || (is_fenced(*source) && !self.fenced.contains(source))
+        };
+        let lacking: Vec<NodeId> = sources.iter().copied().filter(is_lacking).collect();
+        let counted = self.compared.intersection(&self.fenced).count();
         let enough = state.sources_of(placed);
-        if (lacking.is_empty() && self.compared.len() >= enough) || rules.fills_nothing {
+        if (lacking.is_empty() && counted >= enough) || rules.fills_nothing {
             self.is_whole = true;
             self.source = None;
             self.turn(TransferStage::Filled, now);
@@ -111,8 +118,8 @@ impl Fill {
         }
         if lacking.is_empty() {
             let reason = format!(
-                "{} of the {enough} old owners that are needed answer",
-                sources.len().min(self.compared.len())
+                "{} of the {enough} old owners that are needed answer and have stored the new ring",
+                sources.len().min(counted)
             );
             self.turn(TransferStage::Stalled { reason }, now);
             return None;
@@ -128,6 +135,12 @@ impl Fill {
             |source: &NodeId| self.tried.get(source).is_none_or(|tried| now >= tried.plus_ms(TRY_AGAIN_MS));
         let next = lacking.into_iter().find(may_be_tried)?;
         self.tried.insert(next, now);
+        self.compared.remove(&next);
+        if is_fenced(next) {
+            self.fenced.insert(next);
+        } else {
+            self.fenced.remove(&next);
+        }
         self.source = Some(next);
         self.turn(stage, now);
         Some(want(next))
