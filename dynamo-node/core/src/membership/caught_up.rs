@@ -82,14 +82,23 @@ impl CaughtUp {
         self.began_empty = true;
     }
 
-    /// Whether a version shows that this node was wiped: it began empty, and is to answer for a partition that it has not filled.
+    /// Whether a version may rest on transfers into a store that this node no longer has.
+    ///
+    /// A new store draws a `memory` (rule P12) and keeps it on disk. The version that hands a partition over names the memory of the
+    /// store that was filled. So a mismatch shows a wipe even after a restart, when `began_empty` is forgotten.
+    fn may_be_wiped(&self, state: &ClusterState, me: NodeId, memory: Option<u64>) -> bool {
+        self.began_empty || memory.is_some_and(|memory| state.memories.get(&me) != Some(&memory))
+    }
+
+    /// Whether a version shows that this node was wiped: its store is new, and is to answer for a partition that it has not filled.
     pub(crate) fn is_wiped_under(
         &self,
         state: &ClusterState,
         me: NodeId,
+        memory: Option<u64>,
         is_filled: impl Fn(PartitionId) -> bool,
     ) -> bool {
-        self.began_empty
+        self.may_be_wiped(state, me, memory)
             && gained(&self.answered, state.answered_by(me)).any(|partition| !is_filled(partition))
     }
 
@@ -122,8 +131,10 @@ impl CaughtUp {
         &mut self,
         state: &ClusterState,
         me: NodeId,
+        memory: Option<u64>,
         is_filled: impl Fn(PartitionId) -> bool,
     ) {
+        let may_be_wiped = self.may_be_wiped(state, me, memory);
         let answered: Vec<PartitionId> = state.answered_by(me).collect();
         self.waiting.retain(|partition, _| answered.binary_search(partition).is_ok());
         for (&partition, compared) in &mut self.waiting {
@@ -133,7 +144,7 @@ impl CaughtUp {
         for partition in gained(&self.answered, answered.iter().copied()) {
             if !is_filled(partition) {
                 self.waiting.insert(partition, Comparisons::new());
-                self.lost.extend(self.began_empty.then_some(partition));
+                self.lost.extend(may_be_wiped.then_some(partition));
             }
         }
         self.changed = self.waiting.keys().copied().insert_all();

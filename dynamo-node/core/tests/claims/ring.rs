@@ -2,7 +2,7 @@
 
 use crate::fixture::laying::record_of;
 use crate::fixture::{Fixture, How};
-use dynamo_core::message::{Body, Envelope};
+use dynamo_core::message::{Body, Compare, Envelope};
 use shared::error::Failure;
 use shared::id::{Boot, NodeId, OperationId};
 use shared::quorum::Quorum;
@@ -11,6 +11,7 @@ use shared::wire::cluster::{Phase, Status};
 use shared::wire::look::Liveness;
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
+use shared::wire::rpc::Verb;
 
 fn name(node: u64) -> shared::id::Name {
     format!("node-{node}").parse().unwrap()
@@ -553,4 +554,89 @@ fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
     assert_eq!(fixture.wait(without, operation), OperationState::Done);
     let after = fixture.get_with(without, "cart", &How::default()).unwrap();
     assert_eq!(after.siblings.len(), 1, "it came from the one that was down");
+}
+
+/// A wiped node first hears a version from before it had joined, in which it lacks nothing, and is restarted.
+#[test]
+fn a_wiped_node_that_restarts_on_an_old_version_calls_no_key_absent() {
+    let mut fixture = Fixture::of(3);
+    fixture.arrive(4);
+    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    let operation = fixture.change(1, &[join(4)]);
+    fixture.stop(1);
+    fixture.admin(2, Admin::Pause { pause: false }).unwrap();
+    assert_eq!(fixture.wait(2, operation), OperationState::Done);
+    let key = (0..200).map(|key| format!("key-{key}")).find(|key| !fixture.owners(key).contains(&3)).unwrap();
+    [2, 4].into_iter().for_each(|node| fixture.lay(node, &key, &record_of(1)));
+    (2..=4).for_each(|node| fixture.stop(node));
+    fixture.wipe(4);
+    [1, 4].into_iter().for_each(|node| fixture.start(node));
+    fixture.pass(4_000);
+    assert_eq!(fixture.lacks_data(4), Some(false), "it owns nothing in the version that node-1 has");
+
+    fixture.stop(4);
+    [4, 3].into_iter().for_each(|node| fixture.start(node));
+    for _ in 0..2 {
+        fixture.pass(10_000);
+        let read = fixture.get_with(4, &key, &How::default());
+        assert!(read.is_err(), "the only copy is on node-2: {read:?}");
+        fixture.stop(4);
+        fixture.start(4);
+    }
+    fixture.start(2);
+    fixture.pass(10_000);
+    assert_eq!(fixture.get_with(4, &key, &How::default()).unwrap().siblings.len(), 1);
+    assert_eq!(fixture.lacks_data(4), Some(false));
+}
+
+/// Nodes 1, 2 and 3 are the fence; 4 and 5 are slow to store the version. A write of the old phase is on 5 and 3, which the joiner
+/// cannot reach, and arrives at 4 only after the joiner has compared itself with 1, 2 and 4.
+#[test]
+fn a_comparison_with_an_owner_outside_the_fence_does_not_complete_a_new_owner() {
+    let mut fixture = Fixture::with(5, Quorum::new(5, 3, 3).unwrap());
+    fixture.arrive(6);
+    fixture.admin(1, Admin::Pause { pause: true }).unwrap();
+    let operation = fixture.change(1, &[join(6)]);
+    fixture.pass(1_000);
+    [4, 5].into_iter().for_each(|node| fixture.disk_is_stuck(node));
+    [1, 2, 4].into_iter().for_each(|node| fixture.lose(5, node));
+    let keys: Vec<String> = (0..20).map(|key| format!("key-{key}")).collect();
+    let mut calls = Vec::new();
+    for key in &keys {
+        let put = fixture.put_of(key, Some("milk"), &How::default());
+        calls.push(fixture.begin(60_000, 5, None, Verb::Put(put)));
+    }
+    let is_write = |sent: &&Envelope| matches!(sent.body, Body::Replicate(_) | Body::ReplicateEncoded(_));
+    let delayed: Vec<Envelope> = fixture.heard.iter().filter(is_write).cloned().collect();
+    fixture.heal();
+    fixture.is_lost =
+        |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(_));
+    fixture.admin(1, Admin::Pause { pause: false }).unwrap();
+    fixture.pass(1_000);
+    [3, 5].into_iter().for_each(|node| fixture.split(6, node));
+    [1, 2, 4].into_iter().for_each(|node| fixture.lose(5, node));
+    // Anti-entropy must not spread the write meanwhile.
+    fixture.is_lost = |body| {
+        matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(Compare::Fetch { .. }))
+    };
+    fixture.pass(50_000);
+
+    delayed.into_iter().for_each(|sent| fixture.say(Envelope { to: NodeId(4), ..sent }));
+    let state = fixture.declared(1).unwrap().state.clone();
+    for (key, call) in keys.iter().zip(calls) {
+        fixture.ended(call).expect("three owners have the write").unwrap();
+        let readers = state.placed(state.partitions.of(fixture.row(key).token())).readers();
+        let copies = readers.iter().filter(|node| fixture.object(node.0, key).is_some()).count();
+        assert!(copies >= 3, "{key} is on {copies} of {readers:?}, so a read of three can miss it");
+    }
+
+    // Node 4 counts once it has stored the version and is compared again.
+    fixture.is_lost = |_| false;
+    fixture.disk_goes_on(4);
+    fixture.pass(5_000);
+    assert!(fixture.cluster(1).operations[0].settled > 0);
+    fixture.heal();
+    fixture.disk_goes_on(5);
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    keys.iter().for_each(|key| assert_eq!(fixture.get(6, key), ["milk"]));
 }
