@@ -2,18 +2,15 @@
 //!
 //! Freeing a memtable or deleting a table takes tens of milliseconds. The engine does both under the lock that every read takes, and
 //! a file system that trims holds up the journal's syncs for as long. So they are held here until the engine has let go of them.
+//! A deleted file is only closed, never truncated: another program may still be reading it.
 
 use std::fs::{self, File};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use lsm_tree::Memtable;
 
 use super::pace::{Pace, PacedWork};
-
-/// By how much a file is shortened at once.
-const STEP_BYTES: u64 = 2 * 1024 * 1024;
 
 /// With more memtables than two flushes leave, they are freed without pauses.
 const MEMTABLES_MAX: usize = 6;
@@ -33,21 +30,14 @@ pub(super) struct Disposal {
 
 /// A file that keeps its space while it is open, deleted or not.
 pub(super) struct Held {
-    file: File,
+    _file: File,
     path: PathBuf,
 }
 
 impl Held {
-    /// `None`: it goes all at once, when it is deleted.
+    /// `None`: its space is freed by whoever deletes it.
     pub(super) fn open(path: PathBuf) -> Option<Self> {
-        Some(Self { file: File::options().write(true).open(&path).ok()?, path })
-    }
-
-    /// Takes a step off its end, if it has no name any more: under another one it must stay whole. `false`: it is to be closed.
-    fn shorten(&self) -> bool {
-        let nameless = self.file.metadata().ok().filter(|file| file.nlink() == 0);
-        let left = nameless.and_then(|file| file.len().checked_sub(STEP_BYTES));
-        left.is_some_and(|bytes| self.file.set_len(bytes).is_ok())
+        Some(Self { _file: File::open(&path).ok()?, path })
     }
 }
 
@@ -82,7 +72,7 @@ impl Disposal {
             } else if needs_room() || !pace.has_foreground() {
                 let files = std::mem::take(&mut *lock(&self.files));
                 return drop(files);
-            } else if self.shorten_a_file() {
+            } else if self.close_a_deleted_file() {
                 work.make_way();
             } else {
                 return;
@@ -98,14 +88,12 @@ impl Disposal {
     }
 
     /// `false`: none is deleted.
-    fn shorten_a_file(&self) -> bool {
+    fn close_a_deleted_file(&self) -> bool {
         let mut files = lock(&self.files);
         let Some(place) = files.iter().position(|held| !held.path.exists()) else { return false };
         let held = files.remove(place);
         drop(files);
-        if held.shorten() {
-            lock(&self.files).insert(0, held);
-        }
+        drop(held);
         true
     }
 }

@@ -23,6 +23,7 @@ use lsm_tree::compaction::{Choice, CompactionStrategy};
 use lsm_tree::{AnyTree, Table, TableId};
 use shared::order::InsertAll;
 use shared::wire::look::CompactionStatus;
+use smallvec::SmallVec;
 
 use super::before::{self, LostBefore};
 use super::config::StoreConfig;
@@ -30,6 +31,7 @@ use super::disposal::{Disposal, Held};
 use super::layout::Space;
 use super::pace::{Pace, Pacer};
 use super::unflushed::{KeyHash, Unflushed};
+use super::watermarks::Watermarks;
 use super::writeback::TableFiles;
 use super::{files, heard};
 
@@ -61,6 +63,7 @@ pub(super) struct Engine {
     merges: Merges,
     pub(super) pace: Arc<Pace>,
     pub(super) disposal: Disposal,
+    pub(super) watermarks: Watermarks,
     /// What was lost before the workers began.
     lost_before: Option<LostBefore>,
 }
@@ -156,7 +159,8 @@ impl Engine {
             pacer.files.get_or_init(|| TableFiles::of(&keyspace.tree));
         }
         let (merges, disposal) = Default::default();
-        Ok(Self { keyspaces, database, unflushed, merges, pace, disposal, lost_before: None })
+        let watermarks = Watermarks::new(database.seqno());
+        Ok(Self { keyspaces, database, unflushed, merges, pace, disposal, watermarks, lost_before: None })
     }
 
     /// A keyspace.
@@ -201,7 +205,11 @@ impl Engine {
         let count = rows.len();
         let mut batch = OwnedWriteBatch::with_capacity(self.database.clone(), count).durability(Some(mode));
         let mut objects = Vec::with_capacity(count);
+        let (next, mut spaces) = (self.database.seqno(), SmallVec::<[Space; 3]>::new());
         for ((space, key), value) in rows {
+            if !spaces.contains(&space) {
+                spaces.push(space);
+            }
             objects.extend((space == Space::Objects).then(|| KeyHash::of(&key)));
             match value {
                 Some(value) => batch.insert(self.space(space), key, value),
@@ -210,7 +218,15 @@ impl Engine {
         }
         let committed = batch.commit();
         self.unflushed.note(self.tree(Space::Objects), &objects);
+        self.watermarks.committed(&spaces, next);
         committed
+    }
+
+    /// Makes sure that a coming flush lets the engine delete its old journals: see [`watermarks`](super::watermarks).
+    pub(super) fn check_journals(&self) {
+        if self.database.journal_count() > 1 {
+            self.watermarks.check(|space| self.tree(space).get_highest_seqno());
+        }
     }
 
     /// Brings everything committed so far to the disk.

@@ -62,6 +62,9 @@ pub(super) const LEDGER: &[u8] = b"t";
 pub(super) const BOOT: &[u8] = b"mboot";
 pub(super) const KEPT: &[u8] = b"mkept";
 
+/// A key that no row has in any keyspace.
+pub(super) const UNUSED: &[u8] = &[0];
+
 /// The key of an object, and the tail of a hint's.
 pub(super) fn row_key(row: &Row) -> Vec<u8> {
     key_after(&[], row)

@@ -59,6 +59,7 @@ mod tree;
 mod unflushed;
 mod upkeep;
 mod view;
+mod watermarks;
 mod witness;
 mod writeback;
 mod writer;
@@ -387,7 +388,8 @@ fn first_token(query: &Query) -> Token {
         Query::Sums { spans } | Query::Listed { spans, .. } => {
             spans.first().map_or(start, |span| span.ends().0)
         }
-        Query::Keys { arc, .. }
+        Query::Scan { ranges, .. } => ranges.first().map_or(start, |range| range.first),
+        Query::ScanHints { range: arc, .. }
         | Query::Hashes { arc, .. }
         | Query::Verify { arc, .. }
         | Query::KnownQuarantined { arc, .. }

@@ -70,6 +70,7 @@ impl Upkeep {
             if self.wakes.recv_timeout(wait) == Err(RecvTimeoutError::Disconnected) {
                 return;
             }
+            self.inner.engine.check_journals();
             let is_time = looked.elapsed() >= INTERVAL;
             if is_time {
                 self.notice_removals(&mut removed_bytes);

@@ -161,6 +161,9 @@ impl Writer {
     fn write(&mut self, batch: &mut Batch) -> fjall::Result<()> {
         let jobs = batch.waiting.len() as u64;
         self.add_ledger(batch);
+        if !batch.rows.is_empty() {
+            batch.rows.extend(self.inner.engine.watermarks.take_tombstones().map(|key| (key, None)));
+        }
         batch.sort_rows();
         self.wait_for_flush();
         if self.inner.tally.is_disk_full.load(Relaxed) {

@@ -2,12 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use fjall::{PersistMode, Slice};
 
 use super::failed_sync::pass_on_own_disk;
-use super::{Fixture, await_condition, fresh_dir, open, roomy};
+use super::sweeping::fill;
+use super::{Fixture, await_condition, fresh_dir, open, roomy, row};
 use crate::store::StoreConfig;
 use crate::store::engine::Engine;
 use crate::store::layout::Space;
@@ -32,6 +36,12 @@ fn commit(engine: &Engine, numbers: std::ops::Range<u16>, value: Option<&[u8]>) 
 fn fill_and_await_flush(engine: &Engine, first: u16, byte: u8) {
     commit(engine, first..first + ROWS, Some(&[byte; 4 * 1024]));
     await_condition("a flush", || engine.memtable_bytes() < MIB && engine.flush_progress().0 == 0);
+}
+
+/// How many descriptors of this process refer to deleted files of a directory.
+fn deleted_but_open(dir: &Path) -> usize {
+    let files = fs::read_dir("/proc/self/fd").unwrap().flatten().flat_map(|file| fs::read_link(file.path()));
+    files.filter(|path| path.starts_with(dir) && path.to_string_lossy().ends_with("(deleted)")).count()
 }
 
 #[test]
@@ -85,15 +95,51 @@ fn merged_tables_give_their_space_back_and_one_that_has_another_name_stays_whole
     fs::hard_link(&tables[0], &linked).unwrap();
 
     engine.merge_whole(Space::Objects).unwrap();
-    let holds_deleted = || {
-        let files =
-            fs::read_dir("/proc/self/fd").unwrap().flatten().flat_map(|file| fs::read_link(file.path()));
-        files
-            .filter(|path| path.starts_with(dir.path()))
-            .any(|path| path.to_string_lossy().ends_with("(deleted)"))
-    };
     await_condition("the old tables are gone", || {
-        tables.iter().all(|table| !table.exists()) && !holds_deleted()
+        tables.iter().all(|table| !table.exists()) && deleted_but_open(dir.path()) == 0
     });
     assert!(fs::read(&linked).unwrap() == bytes);
+}
+
+#[test]
+fn a_deleted_table_stays_whole_for_a_program_that_has_it_open() {
+    let dir = fresh_dir();
+    let fixture = open_beside_requests(dir.path());
+    let engine = &fixture.store.inner.engine;
+    fill_and_await_flush(engine, 0, 1);
+    let mut tables = fs::read_dir(engine.space(Space::Objects).path().join("tables")).unwrap();
+    let table = tables.next().unwrap().unwrap().path();
+    let (mut reader, before) = (fs::File::open(&table).unwrap(), fs::read(&table).unwrap());
+
+    engine.merge_whole(Space::Objects).unwrap();
+    await_condition("only the reader has the table", || !table.exists() && deleted_but_open(dir.path()) == 1);
+    let mut after = Vec::new();
+    reader.read_to_end(&mut after).unwrap();
+    assert!(after == before, "{} of {} bytes are left", after.len(), before.len());
+}
+
+#[test]
+fn a_journal_is_deleted_though_a_compaction_has_dropped_the_rows_that_it_waits_for() {
+    let dir = fresh_dir();
+    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: 256 * MIB, ..roomy() }).unwrap();
+    let inner = Arc::clone(&fixture.store.inner);
+    let (engine, hints) = (&inner.engine, inner.engine.space(Space::Hints));
+    for value in [Some(Slice::from("hint")), None] {
+        engine.commit([((Space::Hints, Slice::from("key")), value)].into(), PersistMode::Buffer).unwrap();
+    }
+    // A flush starts a new journal after 64 MB. The old one is still needed for these objects.
+    (0..16).for_each(|_| commit(engine, 0..ROWS, Some(&[1; 4 * 1024])));
+    hints.rotate_memtable().unwrap();
+    await_condition("the hints are flushed", || engine.flush_progress().0 == 0);
+    engine.merge_whole(Space::Hints).unwrap();
+    assert_eq!((hints.table_count(), engine.compaction().journals), (0, 2));
+
+    let mut writes = 0;
+    await_condition("the old journal is deleted", || {
+        writes += 1;
+        fill(&mut fixture, &[row(&format!("key {writes}"))]);
+        inner.wants_seal.store(true, Relaxed);
+        engine.compaction().journals == 1
+    });
+    assert!(hints.range::<&[u8], _>(..).next().is_none(), "no row was added");
 }

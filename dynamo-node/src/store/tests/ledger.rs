@@ -28,7 +28,7 @@ fn the_released_format_has_a_row_for_each_leaf_and_the_next_writes_none() {
     let mut fixture = open_in(Protocol::FIRST, dir.path(), roomy()).unwrap();
     write(&mut fixture, 0..50);
     assert_eq!((leaf_rows(&fixture), entries(&fixture)), (50, 0));
-    fixture.store.inner.directory.raise_format(Protocol::NEWEST).unwrap();
+    fixture.store.inner.directory.raise_format(Protocol::numbered(2)).unwrap();
     write(&mut fixture, 40..100);
     assert_eq!(leaf_rows(&fixture), 50);
     fixture.store.close();
@@ -40,7 +40,7 @@ fn the_released_format_has_a_row_for_each_leaf_and_the_next_writes_none() {
     fixture.check_derived();
     write(&mut fixture, 90..110);
     fixture.check_derived();
-    assert_eq!(fixture.store.inner.directory.protocol(), Protocol::NEWEST);
+    assert_eq!(fixture.store.inner.directory.protocol(), Protocol::numbered(2));
 }
 
 #[test]

@@ -106,7 +106,7 @@ fn arc_of(row: &Row) -> (PartitionId, TokenRange) {
     (partition, TokenRange { first, last })
 }
 
-fn await_condition(what: &str, condition: impl Fn() -> bool) {
+fn await_condition(what: &str, mut condition: impl FnMut() -> bool) {
     let begun = Instant::now();
     while !condition() {
         assert!(begun.elapsed() < PATIENCE, "{what}: not within {PATIENCE:?}");
