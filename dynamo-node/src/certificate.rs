@@ -50,7 +50,7 @@ impl Expiring for GatewayTls {
             Standing::Valid => tracing::info!(%certificate, "the gateway certificate is valid"),
             Standing::ExpiresSoon => tracing::warn!(%certificate, "the gateway certificate expires soon"),
             Standing::Expired => {
-                tracing::error!(%certificate, "the gateway certificate has expired; replace it and send SIGHUP")
+                tracing::error!(%certificate, "the gateway certificate has expired; replace it and send SIGHUP");
             }
         }
     }

@@ -3,6 +3,12 @@
 #   docker compose up --detach
 #   docker compose run --rm tools dynamo-ctl put greeting hello
 #   docker compose run --rm tools dynamo-top
+#
+# The gateway of node-1 is published on this machine:
+#
+#   docker compose cp node-1:/etc/dynamo/node-1/ca.pem .
+#   token=$(docker compose run --rm -T tools dynamo-ctl token issue demo)
+#   curl --cacert ca.pem --oauth2-bearer "$token" https://localhost:7443/v1/buckets
 name: dynamo
 
 x-tools: &tools
@@ -20,6 +26,10 @@ x-node: &node
   stop_grace_period: 45s
   read_only: true
   cap_drop: [ALL]
+  healthcheck:
+    test: curl -sS --fail-with-body http://$$(hostname):9107/health/ready
+    interval: 5s
+    start_period: 1m
   depends_on:
     prepare: { condition: service_completed_successfully }
 
@@ -32,6 +42,7 @@ services:
     command: dynamo-node run --config /etc/dynamo/node-1/node.toml
     volumes: ["config:/etc/dynamo:ro", "node-1:/var/lib/dynamo"]
     networks: { default: { ipv4_address: 172.29.74.11 } }
+    ports: ["127.0.0.1:7443:7443", "127.0.0.1:6380:6380"]
   node-2:
     <<: *node
     command: dynamo-node run --config /etc/dynamo/node-2/node.toml

@@ -1,4 +1,4 @@
-# A node serves /metrics on loopback only. Run this on each machine, or scrape through a proxy that adds TLS.
+# To scrape nodes on other hosts, give [http] in their node.toml a reachable `listen` and `allow_remote = true`.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
