@@ -29,8 +29,8 @@ atexit.register(server.kill)
 eventually(lambda: subprocess.run(["redis-cli", "-s", socket, "ping"], capture_output=True).returncode == 0)
 
 same(shell(f"redis-cli -p {port('redis', 1)} set first write"), "OK")
-# Listings read one replica. With W=N every one of them is up to date.
-shell(f"dynamo-ctl bucket set redis-0 --w 3 --strict && redis-cli -p {port('redis', 1)} flushall && redis-cli -p {port('redis', 1)} del first")
+# No fallback may acknowledge in the place of an owner whose keys are listed next.
+shell(f"dynamo-ctl bucket set redis-0 --strict && redis-cli -p {port('redis', 1)} flushall && redis-cli -p {port('redis', 1)} del first")
 
 
 def replies(connection, commands):
@@ -90,4 +90,4 @@ assert "no counters" in error_of(lambda: nodes[0].incr("count"))
 assert "no counters" in error_of(nodes[0].pipeline().set("half", 1).incr("count").execute)
 same(nodes[0].exists("lock", "count", "half"), 0)
 shell(f"redis-benchmark -p {port('redis', 1)} -t ping,set,get,mset -n 64 -c 2 -P 8 -r 100 -q")
-shell("dynamo-ctl bucket set redis-0 --w 2 --sloppy")
+shell("dynamo-ctl bucket set redis-0 --sloppy")

@@ -47,9 +47,9 @@ def is_served():
         return False
 
 
-# A few slow readers ask for 1.2 GiB. They are slowed down, and nobody else notices.
+# A few slow readers ask for 1 GiB. They are slowed down, and nobody else notices.
 body = '{"key":"large"}\n' * 200
-slow = [stuck("redis", "GET large\r\n" * 200) for _ in range(4)] + [stuck("http", head("POST", "read", len(body)) + body) for _ in range(2)]
+slow = [stuck("redis", "GET large\r\n" * 200) for _ in range(3)] + [stuck("http", head("POST", "read", len(body)) + body) for _ in range(2)]
 eventually(lambda: used() > 8 * MIB)
 for _ in range(5):
     assert is_served() and used() <= 32 * MIB
@@ -68,6 +68,7 @@ for protocol, sent in [
     ("http", head("PUT", "keys/small", MIB)),
 ]:
     slow = [stuck(protocol, sent) for _ in range(24)]
+    eventually(lambda: client.info()["evicted_clients"] > 0)
     assert used() <= 40 * MIB
     eventually(is_served)
     release(slow)

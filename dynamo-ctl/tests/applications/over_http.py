@@ -12,9 +12,7 @@ description = json.loads(http("GET", "/openapi.json")[2])
 validate(description)
 for path in description["paths"].values():
     for example in (path[method]["x-codeSamples"][0] for method in path if method != "parameters"):
-        # A listing reads one replica, which may be the last to get a write.
-        source = example["source"].replace("user:ada\n", "user:ada?w=3\n")
-        same(shell(source, URL=f"http://127.0.0.1:{port('http', 1)}"), example["x-output"])
+        same(shell(example["source"], URL=f"http://127.0.0.1:{port('http', 1)}"), example["x-output"])
 
 bucket = "/v1/buckets/default"
 key = f"{bucket}/keys/a/b%20%FF"
@@ -82,7 +80,7 @@ for status, code, *request in [
 # Lines as Windows saves them, one of them bad.
 keys = [f"bulk:{number}" for number in range(500)]
 sent = [json.dumps({"key": key, "value": key}) for key in keys] + ["", '{"key": "x"}']
-*_, bad, end = lines(http("POST", f"{bucket}/write?w=3", "\r\n".join(sent).encode("utf-8-sig")))
+*_, bad, end = lines(http("POST", f"{bucket}/write", "\r\n".join(sent).encode("utf-8-sig")))
 same((bad["line"], end), (502, {"end": True, "count": 501, "failed": 1}))
 read = lines(http("POST", f"{bucket}/read", "\n".join(json.dumps({"key": key}) for key in keys).encode()))
 same([line["siblings"][0]["value"] for line in read[:-1]], keys)

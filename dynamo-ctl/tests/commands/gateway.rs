@@ -1,12 +1,24 @@
-//! Transactions and the limits of the application ports. The scripts are in `tests/applications/`.
+//! Transactions, long polls and the limits of the application ports. The scripts are in `tests/applications/`.
 
 use std::fs;
 
-use dynamo_testkit::Lab;
+use dynamo_testkit::{Cluster, Lab};
 
 use super::applications::script;
+use crate::site::own_network;
 
 const REDIS_PY: &str = "python3 -c 'import redis'";
+
+/// `settings` replaces the line `[gateway]` of its configuration.
+fn one_node(lab: &Lab, settings: &str) -> Cluster {
+    let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
+    let file = cluster.node(1).join("node.toml");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("[gateway]", settings)).unwrap();
+    cluster.terminate(1);
+    cluster.restart(1);
+    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--watch=200ms"]).expect_code(0);
+    cluster
+}
 
 #[test]
 fn the_reply_to_a_transaction_agrees_with_what_it_wrote() {
@@ -19,15 +31,16 @@ fn the_reply_to_a_transaction_agrees_with_what_it_wrote() {
 #[test]
 fn connections_share_one_memory_budget_and_limits_have_error_replies() {
     let lab = Lab::new();
-    if !lab.has(REDIS_PY) {
-        return;
+    if lab.has(REDIS_PY) {
+        script(&lab, &one_node(&lab, "[gateway]\nmemory_bytes_max = 33554432"), "limits");
     }
-    let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
-    let file = cluster.node(1).join("node.toml");
-    let config = fs::read_to_string(&file).unwrap();
-    fs::write(&file, config.replace("[gateway]\n", "[gateway]\nmemory_bytes_max = 33554432\n")).unwrap();
-    cluster.terminate(1);
-    cluster.restart(1);
-    lab.ctl(&["status", "--until", ".health == \"healthy\"", "--watch=200ms"]).expect_code(0);
-    script(&lab, &cluster, "limits");
+}
+
+#[test]
+fn watchers_of_a_key_share_one_poll() {
+    let lab = Lab::new();
+    if lab.has("command -v python3") {
+        let settings = format!("[http]\nlisten = \"{}.1:9107\"\n[gateway]", own_network());
+        script(&lab, &one_node(&lab, &settings), "watchers");
+    }
 }
