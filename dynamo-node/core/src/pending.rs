@@ -14,6 +14,7 @@ use crate::time::Instant;
 
 pub(crate) use steps::{
     About, AfterSync, ExchangeStep, HandoffStep, Origin, Page, ReapStep, RepairStep, ReplicaStep, RetireStep,
+    ScanStep,
 };
 
 /// How many bytes of values may wait for the store before new writes are refused.
@@ -26,6 +27,8 @@ pub(crate) enum Pending {
     Coordinator(OpId),
     /// The replica, for something that another node asked of it.
     Replica(ReplicaStep),
+    /// The replica, for a batch of a scan.
+    Scan(Box<ScanStep>),
     /// The hand-off of hints.
     Handoff(HandoffStep),
     /// The comparison of replicas.
@@ -55,7 +58,7 @@ pub(crate) enum Pending {
 impl Pending {
     /// Whether a shard waits for it.
     pub(crate) fn is_of_shard(&self) -> bool {
-        matches!(self, Self::Coordinator(_) | Self::Replica(_))
+        matches!(self, Self::Coordinator(_) | Self::Replica(_) | Self::Scan(_))
     }
 
     /// Whether no client waits for it.

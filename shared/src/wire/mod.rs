@@ -18,6 +18,7 @@ pub mod plan;
 pub mod protocol;
 pub mod repair;
 pub mod rpc;
+pub mod scan;
 pub mod telemetry;
 pub mod trace;
 pub mod vitals;

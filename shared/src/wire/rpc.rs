@@ -11,6 +11,7 @@ use crate::id::RequestId;
 use crate::map::{ClusterMap, ConflictPolicy};
 use crate::wire::client::{Get, Got, Keys, KeysPage, Listed, Listing, Put, Written};
 use crate::wire::protocol::{InfoSince, MessageSince};
+use crate::wire::scan::{Scan, ScanPage};
 use crate::wire::trace::{Trace, Traced};
 
 /// A request of a client.
@@ -116,6 +117,8 @@ pub enum Verb {
     Trace(Traced),
     /// Lists a page of the keys of several partitions.
     Listing(#[serde(with = "MessageSince::<2>")] Listing),
+    /// Lists a page of a token range from a quorum.
+    Scan(#[serde(with = "MessageSince::<3>")] Scan),
 }
 
 /// The answer to a [`Request`].
@@ -162,4 +165,6 @@ pub enum Answer {
     /// To a put with [`Stamping::At`]: a replica holds this higher stamp. Repeat the request with [`Stamping::Above`]. If that fails,
     /// the outcome is unknown.
     Outranked(#[serde(with = "MessageSince::<3>")] Rank),
+    /// To [`Verb::Scan`].
+    Scanned(#[serde(with = "MessageSince::<3>")] ScanPage),
 }

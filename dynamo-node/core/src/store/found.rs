@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use shared::id::NodeId;
-use shared::key::Key;
 use shared::wire::conflict::ConflictNote;
 
 #[cfg(doc)]
 use super::Query;
 use super::op::Reaped;
+use super::scan::ScanChunk;
 use super::types::{QuarantineEntry, ReapEpoch};
 use crate::record::{Record, RecordHash};
 use crate::row::Row;
@@ -43,15 +43,8 @@ pub enum Found {
         /// The reap epoch before they were read.
         stamped: u64,
     },
-    /// To [`Query::Keys`]; `next` continues, if the arc was not read to its end.
-    Keys {
-        /// In the order of the ring.
-        keys: Vec<Key>,
-        /// The last row looked at.
-        next: Option<Row>,
-        /// The last key of the bucket that was looked at, visible or not. Clients can only go on after such a one.
-        last: Option<Key>,
-    },
+    /// To [`Query::Scan`] and [`Query::ScanHints`].
+    Scanned(ScanChunk),
     /// To [`Query::Hints`], each with the reap epoch before it was read; `None`: it cannot be read. A page ends
     /// early where records are large, and is empty only behind the last.
     Hints(Vec<Hint>),

@@ -41,18 +41,25 @@ pub enum Query {
         /// At most so many records.
         limit: usize,
     },
-    /// The keys of a bucket in an arc that have a visible value.
-    Keys {
-        /// Where.
-        arc: TokenRange,
-        /// Whose.
+    /// A bucket's objects without their values, corrupt ones included.
+    Scan {
+        /// The bucket.
         bucket: BucketId,
-        /// Only those after this row.
-        after: Option<Row>,
-        /// At most so many.
+        /// Where to read, in ring order.
+        ranges: Vec<TokenRange>,
+        /// The most rows to read, of any bucket.
         limit: usize,
-        /// What has expired by now is not visible.
-        wall: Timestamp,
+    },
+    /// The same of the hints for all owners.
+    ScanHints {
+        /// The bucket.
+        bucket: BucketId,
+        /// Where to read.
+        range: TokenRange,
+        /// How the ring is cut.
+        partitions: Partitions,
+        /// The most hints to read for each owner, of any bucket.
+        limit: usize,
     },
     /// What is kept for an owner, with the records to deliver.
     Hints {

@@ -20,6 +20,7 @@ mod pauses;
 mod reaping;
 mod ring;
 mod rooms;
+mod scan;
 mod standing_in;
 mod starts;
 mod trace;

@@ -46,7 +46,7 @@ fn with_conflicts(keys: &[&str]) -> Fixture {
 }
 
 #[test]
-fn a_node_lists_the_keys_of_what_it_owns_by_the_page_and_names_the_rest() {
+fn a_client_of_protocol_2_lists_several_partitions_by_the_page() {
     let mut fixture = Fixture::of(5);
     let keys: BTreeSet<String> = (0..40).map(|n| format!("key-{n}")).collect();
     keys.iter().for_each(|key| _ = fixture.put(1, key, "milk"));

@@ -1,0 +1,350 @@
+//! Scan: one page of a bucket's keys, merged from at least R owners of every partition (rule P16).
+//!
+//! A page takes a few rounds. Hints are read before objects, so that a write which is handed off meanwhile is found in one place or the
+//! other. The page ends before the first token that lacks a quorum, and a page that starts there fails.
+
+mod legacy;
+mod merge;
+mod page;
+mod round;
+
+use std::collections::BTreeSet;
+
+use shared::error::Failure;
+use shared::id::NodeId;
+use shared::token::{PartitionId, Token};
+use shared::wire::client::KEYS_PAGE_MAX;
+use shared::wire::rpc::{Answer, Verb};
+
+use super::settings::{Own, Settings};
+use super::{Charge, Event, Step};
+use crate::context::{Caller, Context};
+use crate::ids::OpId;
+use crate::store::TokenRange;
+use crate::time::{Instant, Timestamp};
+use crate::view::View;
+use merge::{Hints, Merged};
+use page::{Form, Page};
+use round::{Reply, Round};
+
+/// The partitions of the first round, and the factor by which rounds grow while they reach their end.
+const WINDOW_FIRST: usize = 4;
+const WINDOW_GROWTH: usize = 32;
+
+/// How long a round waits for a member that is up and that it can do without.
+const STRAGGLER_MS: u64 = 100;
+
+/// A page that has made progress ends after so long, before its client tries another node.
+const PAGE_MS: u64 = 500;
+
+/// The pause before asking again when a member has another placement.
+const MISPLACED_AGAIN_MS: u64 = 25;
+
+/// One page under way.
+#[derive(Debug)]
+pub(super) struct Scan {
+    caller: Caller,
+    page: Page,
+    round: Round,
+    r: u8,
+    /// So many members may stay unheard without hiding an acknowledged write.
+    spare: usize,
+    /// A forwarded `Keys` reads only this node's store. It may come from another scan, which must not start a third.
+    is_local: bool,
+    window: usize,
+    hints: Hints,
+    /// The last token that `hints` covers; `None` before they are read.
+    hints_until: Option<Token>,
+    /// The members that a round has done without.
+    unheard: BTreeSet<NodeId>,
+    reads_at: Timestamp,
+    began: Instant,
+    round_began: Instant,
+    resend_at: Instant,
+    resend_after_ms: u64,
+    deadline: Instant,
+}
+
+impl Scan {
+    /// Checks the request and starts the first round.
+    pub(super) fn start(
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        charge: &Charge,
+        verb: Verb,
+    ) -> Result<(Box<Self>, Step), Failure> {
+        let (Charge { caller, deadline, reads_at, .. }, state, now) =
+            (charge, view.state(), cx.now.monotonic);
+        let page = Page::new(state.partitions, verb)?;
+        let quorum = Settings::of(state, page.rest.bucket, Own { r: page.rest.r, ..Own::default() })?.quorum;
+        let is_local = page.form == Form::Keys && matches!(caller, Caller::Node(..));
+        let has_fallbacks = state.members.len() > usize::from(quorum.n()) || !state.left.is_empty();
+        let spare = usize::from((quorum.w() - 1).max(quorum.n() - quorum.r()));
+        let mut scan = Box::new(Self {
+            caller: *caller,
+            round: Round::new(op, page.rest.clone(), *reads_at),
+            r: quorum.r(),
+            spare: if page.rest.r == Some(1) || page.form != Form::Scan { usize::MAX } else { spare },
+            is_local,
+            window: WINDOW_FIRST,
+            hints: Hints::new(),
+            hints_until: (is_local || !has_fallbacks).then_some(page.rest.last),
+            unheard: BTreeSet::new(),
+            page,
+            reads_at: *reads_at,
+            began: now,
+            round_began: now,
+            resend_at: now,
+            resend_after_ms: 0,
+            deadline: *deadline,
+        });
+        scan.begin_round(cx, view, op);
+        // This cannot start another round, and so change the operation's id: nobody has answered yet.
+        let step = scan.advance(cx, view);
+        Ok((scan, step))
+    }
+
+    /// Who waits for the page.
+    pub(super) fn caller(&self) -> Caller {
+        self.caller
+    }
+
+    /// Handles an event. Returns the id under which the scan goes on.
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> (OpId, Step) {
+        let now = cx.now.monotonic;
+        match event {
+            Event::Scanned { from, result: Ok(batch) } => self.round.hear(from, Reply::Batch(batch)),
+            Event::Scanned { from, result: Err(reason) } => {
+                self.round.hear(from, Reply::Failed(store_failed(view, from, reason)));
+            }
+            Event::Forwarded { from, response } => self.round.hear_legacy(cx, from, *response),
+            Event::Misplaced { .. } => self.resend_at = self.resend_at.min(now.plus_ms(MISPLACED_AGAIN_MS)),
+            _ => {}
+        }
+        if self.round.is_outdated(view) {
+            self.window = WINDOW_FIRST;
+            self.next_round(cx, view);
+        } else if now >= self.resend_at {
+            self.resend_after_ms = self.resend_after_ms.max(now.since_ms(self.round_began));
+            self.send(cx, view);
+        }
+        let step = self.advance(cx, view);
+        (self.round.op, step)
+    }
+
+    fn next_round(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let op = cx.ids.operation();
+        self.begin_round(cx, view, op);
+    }
+
+    fn begin_round(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+        let Some(&partition) = self.page.ahead.front() else { return };
+        let mut scan = self.page.rest.clone();
+        scan.first = self.page.range_of(partition).first;
+        if let Some(hints_until) = self.hints_until.filter(|&until| until >= scan.first) {
+            scan.last = hints_until;
+            self.round = Round::new(op, scan, self.reads_at);
+            for &partition in self.page.ahead.iter().take(self.window) {
+                self.round.want_objects(view, partition, self.is_local.then_some(cx.me.node));
+                // Reading on would be wasted: the page ends without a quorum, and older releases list one partition at a time.
+                let mut owners = view
+                    .state()
+                    .placed(partition)
+                    .readers()
+                    .iter()
+                    .filter(|&&node| view.members.is_not_down(node));
+                if owners.clone().count() < usize::from(self.r)
+                    || owners.any(|&node| legacy::is_needed(cx, view, node))
+                {
+                    break;
+                }
+            }
+        } else {
+            if self.hints_until.is_some() {
+                scan.limit = KEYS_PAGE_MAX;
+            }
+            self.round = Round::new(op, scan, self.reads_at);
+            self.round.want_hints(cx, view);
+        }
+        (self.round_began, self.resend_after_ms) = (cx.now.monotonic, cx.config.forward_after_ms.max(1));
+        self.send(cx, view);
+    }
+
+    fn send(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.round.ask(cx, view);
+        self.resend_at = cx.now.monotonic.plus_ms(self.resend_after_ms);
+    }
+
+    /// Uses the round's answers if there are enough, and then answers the client or starts the next round.
+    fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
+        if !view.state().buckets.contains_key(&self.page.rest.bucket) {
+            return self.answer(cx, view, Err(Failure::UnknownBucket));
+        }
+        let now = cx.now.monotonic;
+        let mut is_round_over = !self.page.is_full() && self.has_heard_enough(cx, view);
+        if is_round_over && self.round.window.is_empty() {
+            self.take_hints(view);
+        } else if is_round_over && let Err((partition, failure)) = self.take_objects(cx, view) {
+            let owners = view.state().placed(partition).readers();
+            if !self.silent(view).any(|node| owners.contains(&node)) {
+                return self.end(cx, view, failure);
+            }
+            is_round_over = false;
+        }
+        if self.page.is_full() || (self.page.has_progress() && now >= self.began.plus_ms(PAGE_MS)) {
+            return self.answer(cx, view, Ok(self.page.answer()));
+        }
+        if now >= self.deadline {
+            return self.end(cx, view, self.timed_out(view));
+        }
+        if is_round_over {
+            self.unheard.extend(self.round.awaited());
+            self.next_round(cx, view);
+        }
+        // No event says that a member has become suspect, so the scan looks again from time to time.
+        let pause_ms = if self.silent(view).next().is_some() { STRAGGLER_MS } else { 1 };
+        Step::Wait(self.deadline.min(self.resend_at).min(now.plus_ms(pause_ms)))
+    }
+
+    /// The members that may still answer in this round.
+    fn silent(&self, view: View<'_>) -> impl Iterator<Item = NodeId> {
+        self.round.awaited().filter(move |&node| view.members.is_not_down(node))
+    }
+
+    /// R owners are not always enough: under a sloppy quorum, any W members may be the only ones that hold a write.
+    fn has_heard_enough(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        let is_new = |node: &NodeId| !self.unheard.contains(node);
+        let missing = self.unheard.len() + self.round.awaited().filter(is_new).count();
+        let is_late = cx.now.monotonic >= self.round_began.plus_ms(STRAGGLER_MS);
+        // A client that cannot choose R gets the answer of every member that is up.
+        let is_late = is_late && (self.page.form == Form::Scan || missing <= 1);
+        self.silent(view)
+            .all(|node| missing <= self.spare && (is_late || !is_new(&node) || !view.members.is_up(node)))
+    }
+
+    fn take_hints(&mut self, view: View<'_>) {
+        self.hints_until = Some(self.round.covered().last);
+        self.hints.clear();
+        for &node in view.state().members.keys() {
+            match self.round.replies.remove(&node) {
+                Some(Reply::Batch(batch)) if batch.entries.is_empty() => {}
+                Some(Reply::Batch(batch)) => self.hints.push((node, batch.entries)),
+                Some(_) => _ = self.unheard.insert(node),
+                None => {}
+            }
+        }
+    }
+
+    /// Adds to the page what the round covers. An error says in which partition that stopped, and why.
+    fn take_objects(&mut self, cx: &Context<'_>, view: View<'_>) -> Result<(), (PartitionId, Failure)> {
+        let until = self.round.covered().last;
+        let has_all_hints = self.unheard.is_empty()
+            && !view.state().members.keys().any(|&node| legacy::is_needed(cx, view, node));
+        for &(partition, _) in &self.round.window {
+            if self.page.ahead.front() != Some(&partition) {
+                continue;
+            }
+            let whole = self.page.range_of(partition);
+            let range = TokenRange { last: whole.last.min(until), ..whole };
+            if range.first > range.last {
+                return Ok(());
+            }
+            let owners = view.state().placed(partition).readers();
+            let merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
+            let needed =
+                self.quorum(cx, &merged, partition, owners).map_err(|failure| (partition, failure))?;
+            for (row, versions) in &merged.rows {
+                let is_live = match merged.is_live(versions, needed, self.reads_at) {
+                    Ok(is_live) => is_live,
+                    // The rest of the partition stays within reach, and reading this key reports the corruption.
+                    Err(_) if needed == 1 => true,
+                    Err(node) => {
+                        let reason = format!(
+                            "its copy of key {} is corrupt, and too few other owners have one",
+                            row.key()
+                        );
+                        return Err((partition, store_failed(view, node, reason)));
+                    }
+                };
+                self.page.pass_row(row, is_live);
+                if self.page.is_full() {
+                    return Ok(());
+                }
+            }
+            self.page.pass(range.last);
+            if range.last < whole.last {
+                return Ok(());
+            }
+        }
+        self.window = self.window.saturating_mul(WINDOW_GROWTH);
+        Ok(())
+    }
+
+    /// How many owners a partition's listing rests on, if enough have answered.
+    fn quorum(
+        &self,
+        cx: &Context<'_>,
+        merged: &Merged<'_>,
+        partition: PartitionId,
+        owners: &[NodeId],
+    ) -> Result<usize, Failure> {
+        let reached = u8::try_from(merged.counted.len()).unwrap_or(u8::MAX);
+        if reached >= self.r {
+            return Ok(usize::from(self.r));
+        }
+        if self.page.form != Form::Scan {
+            // Clients before protocol 3 cannot ask for R=1, and rely on a compared owner listing alone.
+            let is_compared = merged.counted.contains(&cx.me.node);
+            return if is_compared {
+                Ok(1)
+            } else {
+                Err(Failure::PartitionUnreachable { partition: partition.0 })
+            };
+        }
+        let broken = owners.iter().find_map(|node| match self.round.replies.get(node)? {
+            Reply::Failed(failure @ Failure::StoreFailed { .. }) => Some(failure.clone()),
+            _ => None,
+        });
+        Err(broken.unwrap_or(Failure::QuorumNotMet {
+            needed: self.r,
+            reached,
+            uncompared: merged.uncompared,
+        }))
+    }
+
+    fn timed_out(&self, view: View<'_>) -> Failure {
+        let count = |nodes: usize| u8::try_from(nodes).unwrap_or(u8::MAX);
+        if let Some(&partition) = self.page.ahead.front().filter(|_| !self.round.window.is_empty()) {
+            let (owners, range) = (view.state().placed(partition).readers(), self.page.range_of(partition));
+            let Merged { counted, uncompared, .. } =
+                Merged::of(&self.round, &self.hints, false, owners, (partition, range));
+            if counted.len() < usize::from(self.r) {
+                return Failure::DeadlinePassed { needed: self.r, reached: count(counted.len()), uncompared };
+            }
+        }
+        // The scan was waiting for members that may hold what the others lack.
+        let reached = self.round.replies.len();
+        Failure::DeadlinePassed {
+            needed: count(reached + self.silent(view).count()),
+            reached: count(reached),
+            uncompared: 0,
+        }
+    }
+
+    /// Answers with what is complete so far, or else with the failure.
+    fn end(&self, cx: &mut Context<'_>, view: View<'_>, failure: Failure) -> Step {
+        self.answer(cx, view, if self.page.has_progress() { Ok(self.page.answer()) } else { Err(failure) })
+    }
+
+    fn answer(&self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {
+        cx.answer(self.caller, view.state().version, result);
+        Step::Done
+    }
+}
+
+fn store_failed(view: View<'_>, node: NodeId, reason: String) -> Failure {
+    let node =
+        view.state().members.get(&node).map_or_else(|| node.to_string(), |member| member.name.to_string());
+    Failure::StoreFailed { node, reason }
+}

@@ -1,0 +1,154 @@
+//! The page that a scan fills: what was requested, how far it has come, and the form of the answer.
+
+use std::collections::VecDeque;
+
+use shared::error::Failure;
+use shared::id::BucketId;
+use shared::key::Key;
+use shared::token::{PartitionId, Partitions, Token};
+use shared::wire::client::{KEYS_PAGE_MAX, KeysPage, LISTING_PARTITIONS_MAX, Listed};
+use shared::wire::rpc::{Answer, Verb};
+use shared::wire::scan::{Scan, ScanPage};
+
+use crate::row::Row;
+use crate::store::TokenRange;
+
+/// A page ends with the key that reaches so many bytes.
+const BYTES_MAX: usize = 1 << 20;
+
+/// The verb that asked. `Keys` and `Listing` come from clients before protocol 3, which resume after a key instead of at a token.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Form {
+    Scan,
+    Keys,
+    Listing,
+}
+
+/// A page under construction.
+#[derive(Debug)]
+pub(super) struct Page {
+    pub(super) form: Form,
+    /// The part of the request that is still to be listed. Its `seek` is the last row passed, live or not.
+    pub(super) rest: Scan,
+    /// The partitions that this page may still cover.
+    pub(super) ahead: VecDeque<PartitionId>,
+    partitions: Partitions,
+    rows: Vec<Row>,
+    bytes: usize,
+    is_at_end: bool,
+    has_progress: bool,
+}
+
+impl Page {
+    /// An empty page for a listing request of any protocol.
+    pub(super) fn new(partitions: Partitions, verb: Verb) -> Result<Self, Failure> {
+        let (form, (mut rest, mut ahead)) = match verb {
+            Verb::Scan(scan) => {
+                let covered = partitions.of(scan.first).0..=partitions.of(scan.last).0;
+                (Form::Scan, (scan, covered.take(LISTING_PARTITIONS_MAX as usize).map(PartitionId).collect()))
+            }
+            Verb::Keys(asked) => (
+                Form::Keys,
+                of_list(partitions, asked.bucket, vec![asked.partition], asked.after, asked.limit)?,
+            ),
+            Verb::Listing(asked) => (
+                Form::Listing,
+                of_list(partitions, asked.bucket, asked.partitions, asked.after, asked.limit)?,
+            ),
+            _ => return Err(Failure::Malformed { reason: "it is not a listing".to_owned() }),
+        };
+        rest.limit = rest.limit.clamp(1, KEYS_PAGE_MAX);
+        ahead.retain(|&partition| rest.first <= rest.last.min(partitions.last_token(partition)));
+        let is_at_end = ahead.is_empty();
+        Ok(Self { form, rest, ahead, partitions, rows: Vec::new(), bytes: 0, is_at_end, has_progress: false })
+    }
+
+    /// The tokens still to be listed in a partition.
+    pub(super) fn range_of(&self, partition: PartitionId) -> TokenRange {
+        TokenRange {
+            first: self.rest.first.max(self.partitions.first_token(partition)),
+            last: self.rest.last.min(self.partitions.last_token(partition)),
+        }
+    }
+
+    /// Moves past a row, and lists it if it is live.
+    pub(super) fn pass_row(&mut self, row: &Row, is_live: bool) {
+        self.pass(row.token());
+        self.rest.seek = Some(row.key().clone());
+        self.has_progress = true;
+        if is_live {
+            self.rest.limit -= 1;
+            self.bytes += row.key().as_bytes().len();
+            self.rows.push(row.clone());
+        }
+    }
+
+    /// Records that the listing is complete up to a token, included.
+    pub(super) fn pass(&mut self, token: Token) {
+        while self.ahead.front().is_some_and(|&partition| self.range_of(partition).last <= token) {
+            self.ahead.pop_front();
+            self.has_progress = true;
+        }
+        self.has_progress |= self.form == Form::Scan;
+        self.is_at_end = token >= self.rest.last;
+        self.rest.first = Token(token.0.saturating_add(1));
+    }
+
+    /// Whether nothing more can be added.
+    pub(super) fn is_full(&self) -> bool {
+        self.ahead.is_empty() || self.rest.limit == 0 || self.bytes >= BYTES_MAX
+    }
+
+    /// Whether the client's next request would start further on.
+    pub(super) fn has_progress(&self) -> bool {
+        self.has_progress
+    }
+
+    /// The answer to the verb that asked.
+    pub(super) fn answer(&self) -> Answer {
+        let keys = |rows: &[Row]| rows.iter().map(|row| row.key().clone()).collect::<Vec<_>>();
+        let partition_of = |row: &Row| self.partitions.of(row.token());
+        let next = self.ahead.front().map(|&partition| {
+            let is_within = |key: &Key| self.partitions.of(Token::of(self.rest.bucket, key)) == partition;
+            (partition, self.rest.seek.clone().filter(is_within))
+        });
+        match self.form {
+            Form::Scan => {
+                Answer::Scanned(ScanPage::new(keys(&self.rows), (!self.is_at_end).then_some(self.rest.first)))
+            }
+            Form::Keys => {
+                Answer::Keys(KeysPage { keys: keys(&self.rows), next: next.and_then(|(_, key)| key) })
+            }
+            Form::Listing => {
+                let groups = self.rows.chunk_by(|left, right| partition_of(left) == partition_of(right));
+                let keys =
+                    groups.filter_map(|rows| Some((partition_of(rows.first()?), keys(rows)))).collect();
+                Answer::Listed(Listed { keys, unlisted: Vec::new(), next })
+            }
+        }
+    }
+}
+
+/// Translates a request that names its partitions.
+fn of_list(
+    partitions: Partitions,
+    bucket: BucketId,
+    list: Vec<PartitionId>,
+    after: Option<Key>,
+    limit: u32,
+) -> Result<(Scan, VecDeque<PartitionId>), Failure> {
+    if list.len() > LISTING_PARTITIONS_MAX as usize || !list.is_sorted() {
+        let reason =
+            format!("at most {LISTING_PARTITIONS_MAX} partitions are listed at once, in their order");
+        return Err(Failure::Malformed { reason });
+    }
+    let (last, count) = (list.last().copied().unwrap_or(PartitionId(0)), partitions.count());
+    if last.0 >= count {
+        return Err(Failure::Malformed {
+            reason: format!("there is no partition {last}; the ring has {count}"),
+        });
+    }
+    let mut scan = Scan::new(bucket).after(after);
+    (scan.last, scan.limit) = (partitions.last_token(last), limit);
+    Ok((scan, list.into()))
+}

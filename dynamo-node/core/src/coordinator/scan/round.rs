@@ -1,0 +1,136 @@
+//! One round trip of a scan: whom it asks for which range, and what they have answered.
+
+use std::collections::BTreeMap;
+
+use shared::error::Failure;
+use shared::id::NodeId;
+use shared::token::{PartitionId, Token};
+use shared::wire::rpc::Response;
+use shared::wire::scan::Scan;
+
+use super::legacy::{self, LegacyRead};
+use crate::context::Context;
+use crate::ids::OpId;
+use crate::message::{Body, ScanBatch, ScanRead, ScanSource};
+use crate::row::Row;
+use crate::store::TokenRange;
+use crate::time::Timestamp;
+use crate::view::View;
+
+/// What a member has answered.
+#[derive(Debug)]
+pub(super) enum Reply {
+    Batch(Box<ScanBatch>),
+    /// From a compared owner before protocol 3: its live keys up to a token, without versions.
+    Keys {
+        rows: Vec<Row>,
+        until: Token,
+    },
+    /// From an owner before protocol 3 that was not compared yet.
+    Uncompared,
+    Failed(Failure),
+}
+
+/// A request without an answer.
+#[derive(Debug)]
+struct Awaited {
+    source: ScanSource,
+    legacy: Option<LegacyRead>,
+}
+
+/// A round under way. Each has its own operation id, so that late answers to earlier ones are dropped.
+#[derive(Debug)]
+pub(super) struct Round {
+    pub(super) op: OpId,
+    /// The partitions whose owners are asked, with their placement epochs. Empty in a round that reads hints.
+    pub(super) window: Vec<(PartitionId, u64)>,
+    pub(super) replies: BTreeMap<NodeId, Reply>,
+    awaited: BTreeMap<NodeId, Awaited>,
+    scan: Scan,
+    reads_at: Timestamp,
+}
+
+impl Round {
+    /// A round that asks nobody yet.
+    pub(super) fn new(op: OpId, scan: Scan, reads_at: Timestamp) -> Self {
+        Self { op, window: Vec::new(), replies: BTreeMap::new(), awaited: BTreeMap::new(), scan, reads_at }
+    }
+
+    /// Plans to ask every member for its hints. Members before protocol 3 cannot list theirs.
+    pub(super) fn want_hints(&mut self, cx: &Context<'_>, view: View<'_>) {
+        for &node in view.state().members.keys().filter(|&&node| !legacy::is_needed(cx, view, node)) {
+            self.awaited.insert(node, Awaited { source: ScanSource::Hints, legacy: None });
+        }
+    }
+
+    /// Plans to ask the owners of one more partition, or `only` one of them.
+    pub(super) fn want_objects(&mut self, view: View<'_>, partition: PartitionId, only: Option<NodeId>) {
+        let placed = view.state().placed(partition);
+        self.window.push((partition, placed.epoch));
+        for &node in placed.readers().iter().filter(|&&node| only.is_none_or(|only| only == node)) {
+            let empty = Awaited { source: ScanSource::Objects(Vec::new()), legacy: None };
+            if let ScanSource::Objects(owned) = &mut self.awaited.entry(node).or_insert(empty).source {
+                owned.push((partition, placed.epoch));
+            }
+        }
+    }
+
+    /// Sends the request to everybody who has not answered and is not down.
+    pub(super) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let (op, Scan { bucket, first, last, limit, .. }) = (self.op, &self.scan);
+        for (&node, awaited) in self.awaited.iter_mut().filter(|(node, _)| view.members.is_not_down(**node)) {
+            let body = match awaited.source.partitions().first() {
+                Some(&(partition, _)) if legacy::is_needed(cx, view, node) => {
+                    let read =
+                        awaited.legacy.get_or_insert_with(|| LegacyRead::new(view, &self.scan, partition));
+                    read.request(op, self.reads_at)
+                }
+                _ => {
+                    let (bucket, first, last, limit, source) =
+                        (*bucket, *first, *last, *limit, awaited.source.clone());
+                    Body::Scan(Box::new(ScanRead { op, bucket, first, last, source, limit }))
+                }
+            };
+            cx.send(node, body);
+        }
+    }
+
+    /// Takes a member's first answer.
+    pub(super) fn hear(&mut self, from: NodeId, reply: Reply) {
+        if self.awaited.remove(&from).is_some() {
+            self.replies.insert(from, reply);
+        }
+    }
+
+    /// Takes a page from a member before protocol 3.
+    pub(super) fn hear_legacy(&mut self, cx: &mut Context<'_>, from: NodeId, response: Response) {
+        let Some(read) = self.awaited.get_mut(&from).and_then(|awaited| awaited.legacy.as_mut()) else {
+            return;
+        };
+        match read.hear(response) {
+            legacy::Heard::Reply(reply) => self.hear(from, reply),
+            legacy::Heard::Seeking => cx.send(from, read.request(self.op, self.reads_at)),
+            legacy::Heard::Duplicate => {}
+        }
+    }
+
+    /// The members that have not answered, down or not.
+    pub(super) fn awaited(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.awaited.keys().copied()
+    }
+
+    /// The range that every answer covers.
+    pub(super) fn covered(&self) -> TokenRange {
+        let ends = self.replies.values().filter_map(|reply| match reply {
+            Reply::Batch(batch) => Some(batch.until),
+            Reply::Keys { until, .. } => Some(*until),
+            Reply::Uncompared | Reply::Failed(_) => None,
+        });
+        TokenRange { first: self.scan.first, last: ends.fold(self.scan.last, Token::min) }
+    }
+
+    /// Whether a partition's placement has changed since the round began.
+    pub(super) fn is_outdated(&self, view: View<'_>) -> bool {
+        self.window.iter().any(|&(partition, epoch)| view.state().placed(partition).epoch != epoch)
+    }
+}

@@ -1,0 +1,67 @@
+//! The messages between the coordinator of a scan and the other members (rule P16).
+
+use serde::{Deserialize, Serialize};
+use shared::id::BucketId;
+use shared::token::{PartitionId, Token};
+
+use super::Standing;
+use crate::ids::OpId;
+use crate::store::ScanEntry;
+
+/// Asks for a bucket's rows in a token range.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScanRead {
+    /// The coordinator's operation.
+    pub op: OpId,
+    /// The bucket.
+    pub bucket: BucketId,
+    /// The first token.
+    pub first: Token,
+    /// The last token, included.
+    pub last: Token,
+    /// What to read.
+    pub source: ScanSource,
+    /// The read may stop after so many live keys, or after so many hints of any kind.
+    pub limit: u32,
+}
+
+/// Which rows a [`ScanRead`] wants.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ScanSource {
+    /// The hints that the node keeps for others.
+    Hints,
+    /// The objects of these partitions, in ring order, each with its placement epoch (rule P14).
+    Objects(Vec<(PartitionId, u64)>),
+}
+
+impl ScanSource {
+    /// The partitions that the node is asked for as an owner.
+    pub(crate) fn partitions(&self) -> &[(PartitionId, u64)] {
+        match self {
+            Self::Hints => &[],
+            Self::Objects(partitions) => partitions,
+        }
+    }
+}
+
+/// The answer to a [`ScanRead`].
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ScanBatch {
+    /// The rows in token order, including deleted and expired ones.
+    pub entries: Vec<ScanEntry>,
+    /// The last token that the batch covers.
+    pub until: Token,
+    /// The node's status in each partition that it was asked for.
+    pub partitions: Vec<ReplicaStatus>,
+}
+
+/// Decides whether an owner's answer counts in one partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicaStatus {
+    /// The partition.
+    pub partition: PartitionId,
+    /// The worst standing during the read (rule P7).
+    pub standing: Standing,
+    /// The reap epoch before the read (rule P9).
+    pub stamped: u64,
+}

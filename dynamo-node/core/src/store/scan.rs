@@ -1,0 +1,112 @@
+//! The store's reads for a scan: one bucket's rows, with their versions and without their values.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use shared::id::BucketId;
+use shared::key::Value;
+use shared::order::Order;
+use shared::token::{Partitions, Token};
+
+use super::types::TokenRange;
+use super::view::{Damaged, HintBody, StoreView, Stored};
+use crate::record::{Content, Record};
+use crate::row::Row;
+
+/// One node's version of a row.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ScanEntry {
+    /// The row.
+    pub row: Row,
+    /// Its record with every value emptied, so it must never be stored. `None`: the row is corrupt.
+    pub record: Option<Arc<Record>>,
+    /// For a hint, the reap epoch before it was read.
+    pub hint_stamped: Option<u64>,
+}
+
+/// The result of one short read.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ScanChunk {
+    /// The bucket's rows, in token order.
+    pub entries: Vec<ScanEntry>,
+    /// The last token that was covered.
+    pub until: Token,
+    /// How many rows were read, of any bucket.
+    pub rows: usize,
+    /// How many bytes they had.
+    pub bytes: u64,
+}
+
+/// Reads at most `limit` objects from ascending ranges.
+pub(super) fn objects<S: StoreView + ?Sized>(
+    store: &S,
+    bucket: BucketId,
+    ranges: &[TokenRange],
+    limit: usize,
+) -> Result<ScanChunk, Damaged> {
+    let mut chunk = ScanChunk { entries: Vec::new(), until: Token(0), rows: 0, bytes: 0 };
+    for range in ranges {
+        for Stored { row, bytes, record } in
+            store.stored(range.first, range.last, None, limit - chunk.rows)?
+        {
+            chunk.until = row.token();
+            chunk.rows += 1;
+            chunk.bytes += bytes;
+            if row.bucket() == bucket {
+                chunk.entries.push(ScanEntry { row, record: record.map(without_values), hint_stamped: None });
+            }
+        }
+        if chunk.rows >= limit {
+            break;
+        }
+        chunk.until = range.last;
+    }
+    Ok(chunk)
+}
+
+/// Reads at most `limit` hints for each owner.
+pub(super) fn hints<S: StoreView + ?Sized>(
+    store: &S,
+    bucket: BucketId,
+    range: TokenRange,
+    partitions: Partitions,
+    limit: usize,
+) -> Result<ScanChunk, Damaged> {
+    let mut chunk = ScanChunk { entries: Vec::new(), until: range.last, rows: 0, bytes: 0 };
+    for (owner, _) in store.hinted_owners() {
+        let hints = store.hints_of(owner, Some(&Row::first_at(range.first)), limit)?;
+        chunk.rows += hints.len();
+        if let Some((last, _)) = hints.last().filter(|_| hints.len() >= limit) {
+            chunk.until = chunk.until.min(last.token());
+        }
+        for (row, body) in hints {
+            if let Some(HintBody::Full(record)) = &body {
+                chunk.bytes += record.value_bytes() as u64;
+            }
+            if row.bucket() != bucket || row.token() > chunk.until || body == Some(HintBody::Mark) {
+                continue;
+            }
+            // A stamp may be too old, never too new, so the hint is read again after the epoch.
+            let hint_stamped = Some(store.epoch(partitions.of(row.token())).raised);
+            let record = match store.hint(owner, &row) {
+                Ok(Some(HintBody::Full(record))) => Some(without_values(record)),
+                Ok(_) => continue,
+                Err(_) => None,
+            };
+            chunk.entries.push(ScanEntry { row, record, hint_stamped });
+        }
+    }
+    chunk.entries.retain(|entry| entry.row.token() <= chunk.until);
+    chunk.entries.order_by_key(|entry| entry.row.token());
+    Ok(chunk)
+}
+
+/// Merging never looks into a value, so these records merge like the stored ones.
+fn without_values(mut record: Arc<Record>) -> Arc<Record> {
+    for sibling in Arc::make_mut(&mut record).siblings.values_mut() {
+        if let Content::Value(value) = &mut sibling.content {
+            *value = Value::default();
+        }
+    }
+    record
+}

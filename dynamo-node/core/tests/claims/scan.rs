@@ -1,0 +1,169 @@
+//! Rule P16: a listing is complete or it fails.
+
+use std::collections::BTreeSet;
+
+use dynamo_core::config::Config;
+use dynamo_core::message::Body;
+use shared::error::Failure;
+use shared::key::Key;
+use shared::quorum::Quorum;
+use shared::token::PartitionId;
+use shared::wire::client::Listing;
+use shared::wire::cluster::Program;
+use shared::wire::rpc::{Answer, Verb};
+use shared::wire::scan::Scan;
+
+use crate::fixture::Fixture;
+
+type Keys = BTreeSet<String>;
+
+fn write(fixture: &mut Fixture, node: u64, prefix: &str) -> Keys {
+    let keys: Keys = (0..40).map(|n| format!("{prefix}-{n}")).collect();
+    keys.iter().for_each(|key| _ = fixture.put(node, key, "milk"));
+    keys
+}
+
+/// Lists in short pages, and resumes from the token alone.
+fn list(fixture: &mut Fixture, node: u64, r: Option<u8>) -> Result<Keys, Failure> {
+    let (mut keys, mut next) = (Keys::new(), Some(Scan::new(fixture.bucket())));
+    while let Some(mut scan) = next {
+        (scan.r, scan.limit, scan.seek) = (r, 3, None);
+        let Answer::Scanned(page) = fixture.ask_within(4_000, node, None, Verb::Scan(scan.clone()))? else {
+            panic!("no page")
+        };
+        assert!(page.keys.iter().all(|key| keys.insert(key.to_string())), "each key once");
+        next = scan.following(&page);
+    }
+    Ok(keys)
+}
+
+/// Loses whatever would bring a replica up to date.
+fn stop_repairs(fixture: &mut Fixture) {
+    fixture.is_lost =
+        |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(_));
+}
+
+/// Node 3 is cut off during some writes, and stays stale afterwards.
+fn without_node_3(fixture: &mut Fixture, writes: impl FnOnce(&mut Fixture) -> Keys) -> Keys {
+    (1..=2).for_each(|node| fixture.split(node, 3));
+    let keys = writes(fixture);
+    stop_repairs(fixture);
+    fixture.heal();
+    keys
+}
+
+#[test]
+fn a_stale_replica_neither_hides_a_key_nor_lists_a_deleted_one() {
+    let mut fixture = Fixture::of(3);
+    let deleted = write(&mut fixture, 1, "old");
+    let keys = without_node_3(&mut fixture, |fixture| {
+        deleted.iter().for_each(|key| _ = fixture.delete(1, key));
+        write(fixture, 1, "new")
+    });
+    fixture.stop(1);
+    assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
+
+    // As a client of release 0.2 asks.
+    let partitions = (0..16).map(PartitionId).collect();
+    let asked = Verb::Listing(Listing { bucket: fixture.bucket(), partitions, after: None, limit: 100 });
+    let Ok(Answer::Listed(page)) = fixture.ask_within(4_000, 3, None, asked) else { panic!("no page") };
+    assert_eq!(page.keys.iter().flat_map(|(_, keys)| keys).map(Key::to_string).collect::<Keys>(), keys);
+    assert!(fixture.object(3, "new-0").is_none(), "it was stale throughout");
+}
+
+#[test]
+fn a_single_owner_lists_only_with_an_r_of_1() {
+    let mut fixture = Fixture::of(3);
+    let keys = write(&mut fixture, 1, "key");
+    (2..=3).for_each(|node| fixture.stop(node));
+    assert_eq!(list(&mut fixture, 1, Some(1)).unwrap(), keys);
+    fixture.pass(6_000);
+    assert_eq!(
+        list(&mut fixture, 1, None),
+        Err(Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 })
+    );
+}
+
+#[test]
+fn a_restarted_or_wiped_node_coordinates_but_does_not_count() {
+    for is_wiped in [false, true] {
+        let mut fixture = Fixture::of(3);
+        fixture.stop(3);
+        let keys = write(&mut fixture, 1, "key");
+        stop_repairs(&mut fixture);
+        if is_wiped {
+            fixture.wipe(3);
+        }
+        fixture.start(3);
+        fixture.pass(2_000);
+        assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
+        fixture.stop(1);
+        fixture.pass(6_000);
+        assert_eq!(
+            list(&mut fixture, 3, None),
+            Err(Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 1 })
+        );
+    }
+}
+
+#[test]
+fn a_restarted_cluster_lists_as_soon_as_every_owner_answers() {
+    let mut fixture = Fixture::of(3);
+    let keys = write(&mut fixture, 1, "key");
+    stop_repairs(&mut fixture);
+    (1..=3).for_each(|node| fixture.stop(node));
+    (1..=3).for_each(|node| fixture.start(node));
+    assert_eq!(list(&mut fixture, 2, None).unwrap(), keys);
+}
+
+#[test]
+fn a_write_that_only_fallbacks_hold_is_listed() {
+    let mut fixture = Fixture::of(5);
+    let owners = fixture.owners("key-0");
+    let fallbacks: Vec<u64> = (1..=5).filter(|node| !owners.contains(node)).collect();
+    for &owner in &owners {
+        fallbacks.iter().for_each(|&fallback| fixture.split(owner, fallback));
+    }
+    fixture.pass(6_000);
+    let keys = write(&mut fixture, fallbacks[0], "key");
+    stop_repairs(&mut fixture);
+    fixture.heal();
+    fixture.pass(3_000);
+    (1..=5).for_each(|node| assert_eq!(list(&mut fixture, node, None).unwrap(), keys));
+    assert!(owners.iter().all(|&owner| fixture.object(owner, "key-0").is_none()));
+}
+
+#[test]
+fn a_corrupt_row_is_never_taken_for_absent() {
+    let mut fixture = Fixture::of(3);
+    let keys = without_node_3(&mut fixture, |fixture| write(fixture, 1, "key"));
+    let row = fixture.row("key-7");
+    fixture.stop(1);
+    fixture.pass(6_000);
+    fixture.store_mut(2).damaged.insert(row);
+    let failure = list(&mut fixture, 3, None).unwrap_err();
+    assert!(failure.to_string().contains("key-7 is corrupt"), "{failure}");
+    assert_eq!(list(&mut fixture, 3, Some(1)).unwrap(), keys);
+}
+
+#[test]
+fn owners_of_the_first_release_count_towards_the_quorum() {
+    let mut fixture = Fixture::of_release(Program::first());
+    fixture.stop(3);
+    fixture.program = Program::this();
+    fixture.start(3);
+    fixture.pass(5_000);
+    let keys = without_node_3(&mut fixture, |fixture| write(fixture, 1, "key"));
+    assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
+    assert_eq!(fixture.heard_of(|body| matches!(body, Body::Scan(_))), 0);
+}
+
+#[test]
+fn a_thousand_partitions_take_three_round_trips() {
+    let mut fixture = Fixture::cut_into(1_024, 3, Quorum::majority(3).unwrap(), Config::default());
+    let keys = write(&mut fixture, 1, "key");
+    let asked = Verb::Scan(Scan::new(fixture.bucket()));
+    let Ok(Answer::Scanned(page)) = fixture.ask_within(4_000, 1, None, asked) else { panic!("no page") };
+    assert_eq!((page.keys.len(), page.next), (keys.len(), None));
+    assert_eq!(fixture.heard_of(|body| matches!(body, Body::Scan(_))), 3 * 2);
+}
