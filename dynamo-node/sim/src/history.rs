@@ -3,6 +3,8 @@
 //! Every write has a value of its own, so that a value names its write; and every write knows which writes its writer
 //! had seen, so that the causal past can be judged without believing any clock.
 
+use std::collections::BTreeSet;
+
 use dynamo_core::version::Dot;
 use shared::id::{BucketId, RequestId};
 use shared::key::Key;
@@ -103,6 +105,21 @@ pub struct Read {
     pub siblings: Vec<SeenSibling>,
 }
 
+/// One listing of a whole bucket.
+#[derive(Debug, Clone)]
+pub struct Listing {
+    /// When it began, in microseconds of the world.
+    pub at_us: u64,
+    /// The bucket.
+    pub bucket: BucketId,
+    /// R.
+    pub r: u8,
+    /// Whether all nodes send versions. A stale node of an older release may list a deleted key.
+    pub has_versions: bool,
+    /// What it found, once it has succeeded.
+    pub keys: BTreeSet<Key>,
+}
+
 /// Something that happened at a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Moment {
@@ -112,6 +129,10 @@ pub enum Moment {
     ReadBegan(ReadId),
     /// The read was answered.
     ReadEnded(ReadId),
+    /// It began the listing at this position.
+    ListingBegan(usize),
+    /// The listing succeeded.
+    ListingEnded(usize),
 }
 
 /// Everything, in the order of the world's time.
@@ -123,6 +144,8 @@ pub struct History {
     pub writes: Vec<Wrote>,
     /// Every read.
     pub reads: Vec<Read>,
+    /// Every listing. They do not overlap.
+    pub listings: Vec<Listing>,
     /// What happened, with the time in microseconds.
     pub moments: Vec<(u64, Moment)>,
 }

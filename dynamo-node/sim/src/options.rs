@@ -26,7 +26,7 @@ pub struct Options {
     pub government: Option<Government>,
     /// How long they last, in microseconds.
     pub duration_us: u64,
-    /// Whether more is asked than what clients were told: service while a member is away, and what nodes believe of themselves.
+    /// Whether more is asked than what clients were told: listings, service while a member is away, and what nodes believe of themselves.
     pub is_thorough: bool,
     /// Whether it was made rougher.
     pub is_rough: bool,

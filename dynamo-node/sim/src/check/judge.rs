@@ -1,5 +1,7 @@
 //! Judge: goes once through the history, in the order of the world's time.
 
+mod listing;
+
 use std::collections::BTreeMap;
 
 use dynamo_core::version::Dot;
@@ -40,6 +42,8 @@ pub(super) struct Judge<'a> {
     lasting: BTreeMap<usize, Acknowledged>,
     /// What each read under way has to see.
     owed: BTreeMap<usize, Acknowledged>,
+    /// The same for the listing under way, by place.
+    owed_to_listing: Vec<Acknowledged>,
     /// What values said about dots.
     dots: BTreeMap<Dot, WriteId>,
     judgement: Judgement,
@@ -56,6 +60,7 @@ impl<'a> Judge<'a> {
             acknowledged: BTreeMap::new(),
             lasting: BTreeMap::new(),
             owed: BTreeMap::new(),
+            owed_to_listing: Vec::new(),
             dots: BTreeMap::new(),
             judgement: Judgement::default(),
         }
@@ -67,6 +72,8 @@ impl<'a> Judge<'a> {
             last_us = at_us;
             match moment {
                 Moment::Acknowledged(write) => self.acknowledge(write, at_us),
+                Moment::ListingBegan(number) => self.listing_began(number),
+                Moment::ListingEnded(number) => self.listing_ended(number, at_us),
                 Moment::ReadBegan(read) => {
                     let owed = self.owed(self.read(read.0));
                     self.owed.insert(read.0, owed);
@@ -120,13 +127,17 @@ impl<'a> Judge<'a> {
 
     /// What a read that begins now has to see: what enough owners have confirmed for any R of them to include one.
     fn owed(&self, read: &Read) -> Acknowledged {
+        if read.owners_only { self.owed_to_quorum(read.place, read.r) } else { Acknowledged::default() }
+    }
+
+    fn owed_to_quorum(&self, place: usize, r: u8) -> Acknowledged {
         let mut owed = Acknowledged::default();
         let Circumstances { n, quorum_least, restored, .. } = self.circumstances;
-        if !read.owners_only || read.r < quorum_least {
+        if r < quorum_least {
             return owed;
         }
-        for owners in (n + 1 + restored).saturating_sub(read.r).max(quorum_least)..=n {
-            if let Some(acknowledged) = self.acknowledged.get(&(read.place, owners)) {
+        for owners in (n + 1 + restored).saturating_sub(r).max(quorum_least)..=n {
+            if let Some(acknowledged) = self.acknowledged.get(&(place, owners)) {
                 owed.unite(acknowledged);
             }
         }

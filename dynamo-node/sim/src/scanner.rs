@@ -1,0 +1,122 @@
+//! Scanner: a client that lists buckets while the faults last, each page through another node.
+
+use std::collections::BTreeSet;
+
+use dynamo_core::effect::Reply;
+use dynamo_core::ids::CallId;
+use dynamo_core::input::Input;
+use shared::id::RequestId;
+use shared::key::Key;
+use shared::token::Token;
+use shared::wire::rpc::{Answer, Request, Response, Verb};
+use shared::wire::scan::{Scan, ScanPage};
+
+use crate::clock::EPOCH_MS;
+use crate::event::Alarm;
+use crate::history::{History, Listing, Moment};
+use crate::setup::{LWW, SIBLINGS};
+use crate::world::World;
+
+/// How long a page may take, in milliseconds.
+const TIMEOUT_MS: u32 = 800;
+
+/// A listing is abandoned after so many failed requests.
+const FAILURES_MAX: u32 = 4;
+
+/// A listing under way.
+#[derive(Debug)]
+struct Progress {
+    /// Its position in the history.
+    number: usize,
+    scan: Scan,
+    keys: BTreeSet<Key>,
+    failures: u32,
+}
+
+/// Runs one listing at a time.
+#[derive(Debug, Default)]
+pub(crate) struct Scanner {
+    current: Option<Progress>,
+    call: Option<CallId>,
+    /// The number of the only alarm that is still valid.
+    alarm: u64,
+}
+
+impl Scanner {
+    /// Requests the next page, or the same one again.
+    pub(crate) fn act(&mut self, world: &mut World, history: &mut History, alarm: u64) {
+        if alarm != self.alarm {
+            return;
+        }
+        if let Some(progress) = &mut self.current {
+            progress.failures += u32::from(self.call.is_some());
+        }
+        if self.current.take_if(|progress| progress.failures >= FAILURES_MAX).is_some() {
+            world.sometimes.count("listing failed");
+        }
+        let scan = self.current.get_or_insert_with(|| begin(world, history)).scan.clone();
+        let id = RequestId(world.rng.draw_u128());
+        let request = Request::new(id, EPOCH_MS + world.now_us / 1_000, TIMEOUT_MS, Verb::Scan(scan));
+        let machine = world.rng.index(world.machines.len());
+        self.call = Some(world.ask(machine, |call| Input::Client(call, request)));
+        self.wake_in(world, u64::from(TIMEOUT_MS) + 10);
+    }
+
+    /// Takes a reply, if it is to this client's call.
+    pub(crate) fn replied(&mut self, world: &mut World, history: &mut History, call: CallId, reply: &Reply) {
+        let Some(progress) = self.current.as_mut().filter(|_| self.call == Some(call)) else { return };
+        let Reply::Client(Response { result: Ok(Answer::Scanned(page)), .. }) = reply else {
+            return self.wake_in(world, 30);
+        };
+        self.call = None;
+        if !is_well_formed(&progress.scan, page) {
+            world.misbehaviour.get_or_insert(format!("{:?} was answered with {page:?}", progress.scan));
+        }
+        progress.keys.extend(page.keys.iter().cloned());
+        if let Some(next) = progress.scan.following(page) {
+            progress.scan = next;
+            // A Redis cursor carries no key.
+            progress.scan.seek.take_if(|_| world.rng.chance(500));
+            return self.wake_in(world, 1);
+        }
+        if let Some(listing) = history.listings.get_mut(progress.number) {
+            listing.keys = std::mem::take(&mut progress.keys);
+            history.moments.push((world.now_us, Moment::ListingEnded(progress.number)));
+        }
+        self.current = None;
+        let think_ms = world.rng.between(1, 400);
+        self.wake_in(world, think_ms);
+    }
+
+    /// Replaces the pending alarm.
+    pub(crate) fn wake_in(&mut self, world: &mut World, ms: u64) {
+        self.alarm += 1;
+        world.alarm(ms * 1_000, Alarm::Scanner(self.alarm));
+    }
+}
+
+fn begin(world: &mut World, history: &mut History) -> Progress {
+    let quorum = world.setup.quorum;
+    let mut scan = Scan::new(if world.rng.chance(850) { SIBLINGS } else { LWW });
+    scan.limit = world.rng.pick(&[1, 3, 4_096, 4_096]);
+    scan.r = world.rng.pick(&[None, None, None, None, Some(1), Some(quorum.n())]);
+    let number = history.listings.len();
+    history.moments.push((world.now_us, Moment::ListingBegan(number)));
+    history.listings.push(Listing {
+        at_us: world.now_us,
+        bucket: scan.bucket,
+        r: scan.r.unwrap_or(quorum.r()),
+        has_versions: !world.setup.mixes_releases,
+        keys: BTreeSet::new(),
+    });
+    Progress { number, scan, keys: BTreeSet::new(), failures: 0 }
+}
+
+/// A page makes progress, keeps to its limit and its range, and has each key once, in token order.
+fn is_well_formed(scan: &Scan, page: &ScanPage) -> bool {
+    let tokens = page.keys.iter().map(|key| Token::of(scan.bucket, key)).chain(page.next);
+    page.keys.len() <= scan.limit as usize
+        && page.next != Some(scan.first)
+        && tokens.clone().all(|token| token >= scan.first)
+        && tokens.is_sorted_by(|left, right| left < right)
+}
