@@ -1,7 +1,8 @@
 //! `keys`: the keys of a bucket, in the order of the ring.
 
-use dynamo_client::{KeyStream, KeysOptions};
-use serde::Serializer;
+use dynamo_client::KeyStream;
+use dynamo_client::keys::ScanOptions;
+use serde::ser::{SerializeStruct, Serializer};
 use shared::error::Failure;
 
 use crate::command::place::{KeyLines, Place, going_on};
@@ -11,11 +12,12 @@ use crate::text::KeyEncoding;
 
 /// List keys, one a line.
 ///
-/// This asks one owner of every partition, many partitions at a time. Keys come in ring order, or in the order of --sort-by;
-/// --limit applies after sorting.
+/// This merges the keys of at least R owners of every partition, so a stale replica hides none. Keys come in ring order, or in
+/// the order of --sort-by; --limit applies after sorting.
 ///
-/// If some partitions cannot be reached, this lists the others and exits 3. It also exits 3 if a key contains the separator,
-/// newline or NUL: that key is left out, and named on standard error.
+/// If some partitions have no quorum, this lists the others and exits 3. With --r 1 a single owner is enough, which may lack
+/// recent writes. It also exits 3 if a key contains the separator, newline or NUL: that key is left out, and named on standard
+/// error.
 #[derive(Debug, Args)]
 pub(super) struct Keys {
     #[command(flatten)]
@@ -29,18 +31,20 @@ pub(super) struct Keys {
     /// Continue an earlier list after this key.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     after: Option<OsString>,
+    /// Owners of each partition that must answer, from 1 to N [default: the bucket's].
+    #[arg(long, value_name = "COUNT")]
+    r: Option<u8>,
     /// A NUL after each key instead of a newline.
     #[arg(short = '0', long)]
     null: bool,
 }
 
 /// One key, for programs. There may be a million of them: what is written of it is made when it is written.
-#[derive(Debug, Serialize)]
+#[derive(Debug)]
 struct KeyRow {
-    #[serde(serialize_with = "as_json_bytes")]
     key: Key,
-    #[serde(skip)]
     encoding: KeyEncoding,
+    is_csv: bool,
 }
 
 impl KeyRow {
@@ -49,8 +53,16 @@ impl KeyRow {
     }
 }
 
-fn as_json_bytes<S: Serializer>(key: &Key, serializer: S) -> Result<S::Ok, S::Error> {
-    JsonBytes::from(key.as_bytes()).serialize(serializer)
+impl Serialize for KeyRow {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut row = serializer.serialize_struct("KeyRow", 1)?;
+        // A CSV cell holds the key itself, unless it is not text.
+        match self.is_csv.then(|| String::from_utf8(self.written())) {
+            Some(Ok(text)) => row.serialize_field("key", &text)?,
+            _ => row.serialize_field("key", &JsonBytes::from(self.key.as_bytes()))?,
+        }
+        row.end()
+    }
 }
 
 impl Item for KeyRow {
@@ -95,8 +107,10 @@ impl Verb for Keys {
         let after = self.after.as_ref().map(|key| self.place.key(key)).transpose()?;
         app.output.shape.check(&KeyRow::headings(true), &["key".to_owned()], app.output.format())?;
         let client = app.client().await?;
-        let options = KeysOptions { prefix, after, timeout: Some(app.timeout()) };
-        let mut stream = client.keys(&self.place.bucket, &options).await?;
+        let mut options = ScanOptions::default();
+        (options.prefix, options.after) = (prefix, after);
+        (options.r, options.timeout) = (self.r, Some(app.timeout()));
+        let mut stream = client.scan(&self.place.bucket, &options).await?;
         let mut missing = Missing::default();
         let mut lines = KeyLines::new(self.place.key_encoding, self.null);
         let is_sorted = app.output.shape.sort_by.is_some();
@@ -129,7 +143,7 @@ impl Keys {
         {
             listed += 1;
             match output.format() {
-                Format::Jsonl => output.json_line(KeyRow::KIND, &self.listed(next.clone()))?,
+                Format::Jsonl => output.json_line(KeyRow::KIND, &self.listed(next.clone(), Format::Jsonl))?,
                 _ => lines.print(output, &self.place.key_encoding.encode(next.as_bytes()))?,
             }
             last = Some(next);
@@ -162,7 +176,7 @@ impl Keys {
         while ((items.len() as u64) < limit || is_sorted)
             && let Some(key) = self.next(stream, output, missing).await?
         {
-            items.push(self.listed(key));
+            items.push(self.listed(key, output.format()));
         }
         let last = items.last().map(|listed| listed.key.clone());
         let is_limited = items.len() as u64 == limit;
@@ -209,8 +223,8 @@ impl Keys {
         }
     }
 
-    fn listed(&self, key: Key) -> KeyRow {
-        KeyRow { key, encoding: self.place.key_encoding }
+    fn listed(&self, key: Key, format: Format) -> KeyRow {
+        KeyRow { key, encoding: self.place.key_encoding, is_csv: format == Format::Csv }
     }
 }
 
@@ -233,7 +247,7 @@ impl Missing {
                 format!("{count} of {partitions} partitions are missing"),
             )
             .because(first)
-            .try_this("`dynamo-ctl status` tells which nodes are down or not compared yet"),
+            .try_this("`dynamo-ctl status` tells which nodes are down or not compared yet; with --r 1, one owner is enough"),
         )
     }
 }

@@ -1,58 +1,47 @@
-//! Walks the keys of a bucket in the order of the ring, so that a walk can go on at any node.
+//! Walks the keys of a bucket in ring order, one page of a quorum scan at a time. A walk can resume at any node.
 
 use shared::error::Failure;
 use shared::id::BucketId;
 use shared::key::Key;
-use shared::token::{PartitionId, Token};
-use shared::wire::client::{Keys, LISTING_PARTITIONS_MAX, Listing};
+use shared::token::Token;
 use shared::wire::rpc::{Answer, Verb};
+use shared::wire::scan::Scan;
 
-use super::backend::{Backend, now_ms, strange};
+use super::backend::{Backend, strange};
 
-/// A place in the walk.
-pub(super) struct Walk {
-    bucket: BucketId,
-    partition: PartitionId,
-    after: Option<Key>,
-}
+/// The request for the next page; `None` at the end.
+pub(super) struct Walk(Option<Scan>);
 
 impl Walk {
-    /// From the first key, or from the one that follows `after`.
+    /// From the first key, or from the one that follows `after`. Fails on a node without a cluster.
     pub(super) fn new(backend: &Backend, bucket: BucketId, after: Option<Key>) -> Result<Self, Failure> {
-        let token = after.as_ref().map_or(Token(0), |key| Token::of(bucket, key));
-        Ok(Self { after, ..Self::around(backend, bucket, token)? })
+        backend.declared().map(|_| Self(Some(Scan::new(bucket).after(after))))
     }
 
-    /// From the start of the partition of a token.
-    pub(super) fn around(backend: &Backend, bucket: BucketId, token: Token) -> Result<Self, Failure> {
-        Ok(Self { bucket, partition: backend.declared()?.state.partitions.of(token), after: None })
+    /// From a token on.
+    pub(super) fn starting_at(bucket: BucketId, first: Token) -> Self {
+        let mut scan = Scan::new(bucket);
+        scan.first = first;
+        Self(Some(scan))
+    }
+
+    /// Overrides the bucket's R.
+    pub(super) fn with_r(mut self, r: Option<u8>) -> Self {
+        if let Some(scan) = &mut self.0 {
+            scan.r = r;
+        }
+        self
     }
 
     /// At most `limit` keys more, perhaps none; `None` at the end.
     pub(super) async fn next(&mut self, backend: &Backend, limit: u32) -> Result<Option<Vec<Key>>, Failure> {
-        let (declared, Self { bucket, partition, .. }) = (backend.declared()?, &*self);
-        let (state, bucket, partition) = (&declared.state, *bucket, *partition);
-        if partition.0 >= state.partitions.count() {
-            return Ok(None);
-        }
-        let ask = |verb| backend.request(backend.next_id(), now_ms(), verb);
-        // What this node owns is listed in one request. Any other partition is forwarded to an owner.
-        let ahead =
-            (partition.0..state.partitions.count()).take(LISTING_PARTITIONS_MAX as usize).map(PartitionId);
-        let partitions: Vec<_> =
-            ahead.take_while(|&next| state.placed(next).readers().contains(&backend.node())).collect();
-        if let Some(&PartitionId(last)) = partitions.last() {
-            let listing = Listing { bucket, partitions, after: self.after.clone(), limit };
-            let Answer::Listed(listed) = ask(Verb::Listing(listing)).await? else { return Err(strange()) };
-            if listed.unlisted.is_empty() {
-                (self.partition, self.after) = listed.next.unwrap_or((PartitionId(last + 1), None));
-                return Ok(Some(listed.keys.into_iter().flat_map(|(_, keys)| keys).collect()));
-            }
-        }
-        let keys = Keys { bucket, partition, after: self.after.clone(), limit };
-        let Answer::Keys(page) = ask(Verb::Keys(keys)).await? else { return Err(strange()) };
-        self.partition.0 += u32::from(page.next.is_none());
-        self.after = page.next;
+        let Some(scan) = &mut self.0 else { return Ok(None) };
+        scan.limit = limit;
+        let verb = Verb::Scan(scan.clone());
+        let Answer::Scanned(page) = backend.request(verb).await? else {
+            return Err(strange());
+        };
+        self.0 = scan.following(&page);
         Ok(Some(page.keys))
     }
 }

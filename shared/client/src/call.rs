@@ -30,6 +30,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use crate::bunch::Bunches;
 use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
+use crate::keys::ScanMemory;
 use crate::latency::Latencies;
 use crate::memory::Memory;
 use crate::route::Candidate;
@@ -50,6 +51,7 @@ pub(crate) struct Messenger {
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
     pub(crate) bunches: Bunches,
+    pub(crate) scans: ScanMemory,
     pub(crate) clock: StampClock,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
     gets: Latencies,
@@ -67,6 +69,8 @@ pub(crate) struct Call {
     pub(crate) writes_at: Option<Token>,
     /// How often the candidates are gone through.
     pub(crate) rounds_max: u32,
+    /// The version of the client's map, which knows the request's bucket.
+    pub(crate) map_version: u64,
 }
 
 /// What came back, and from whom.
@@ -81,8 +85,8 @@ impl Messenger {
     /// One that knows nothing of any node yet.
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts) = (Latencies::default(), Latencies::default());
-        let (memory, throttle, bunches, clock, sent_once) = Default::default();
-        Self { pool, memory, settings, throttle, bunches, clock, sent_once, gets, puts }
+        let (memory, throttle, bunches, scans, clock, sent_once) = Default::default();
+        Self { pool, memory, settings, throttle, bunches, scans, clock, sent_once, gets, puts }
     }
 
     fn with_sent_once<R>(&self, node: SocketAddr, act: impl FnOnce(&mut SentOnce) -> R) -> R {
@@ -414,7 +418,11 @@ impl<'a> Asking<'a> {
                 }
                 return Some(Ok(Brought { answer, state_version, from: candidate }));
             }
-            Ok(Response { result: Err(failure), is_draining, retry_after_ms, .. }) => {
+            Ok(Response { result: Err(mut failure), state_version, is_draining, retry_after_ms, .. }) => {
+                // A node with older metadata may not have heard of the bucket yet.
+                if failure == Failure::UnknownBucket && state_version < self.call.map_version {
+                    failure = Failure::QuorumNotMet { needed: 1, reached: 0, uncompared: 0 };
+                }
                 self.messenger.heard(candidate.address, is_draining);
                 if let Some(ms) = retry_after_ms {
                     self.make_way(&candidate, Duration::from_millis(ms));
@@ -425,6 +433,10 @@ impl<'a> Asking<'a> {
                 if is_final {
                     return Some(Err(self.give_up()));
                 }
+            }
+            // The node is too old for a scan, which says nothing about its health.
+            Err(trouble @ Trouble::Failure(_)) if matches!(self.call.verb, Verb::Scan(_)) => {
+                self.in_vain.push(Attempt { node: candidate.name, trouble });
             }
             Err(trouble) => {
                 self.messenger.memory.failed(candidate.address, Instant::now(), &self.messenger.settings);
@@ -446,7 +458,7 @@ impl<'a> Asking<'a> {
 
     /// Nobody did it: what that means.
     fn give_up(&mut self) -> ClientError {
-        if matches!(self.call.verb, Verb::Keys(_) | Verb::Listing(_)) {
+        if matches!(self.call.verb, Verb::Keys(_) | Verb::Scan(_)) {
             let silent = self.listened_to.iter().map(|listening| &listening.candidate.address);
             silent.chain(&self.unreachable).for_each(|&address| self.messenger.memory.give_up(address));
         }

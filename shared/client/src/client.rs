@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use dynamo_transport::{Credentials, Endpoint, Pool};
 use shared::error::{Failure, Outcome};
-use shared::id::{BucketId, Name, NodeId, RequestId};
+use shared::id::{BucketId, Name, RequestId};
 use shared::key::{Key, Value};
 use shared::map::ClusterMap;
-use shared::token::{PartitionId, Token};
+use shared::token::Token;
 use shared::wire::Plane;
 use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
@@ -274,44 +274,18 @@ impl Client {
         Err(last.unwrap_or(ClientError::NoAddress))
     }
 
-    /// Asks the owners of one partition, each once.
-    pub(crate) async fn ask_owners(
+    /// Asks these nodes, each at most once, until one succeeds.
+    pub(crate) async fn ask_any(
         &self,
-        map: &ClusterMap,
-        partition: PartitionId,
+        nodes: Vec<Candidate>,
         verb: Verb,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
-        self.run(call(verb)?, route::owners(map, partition), deadline).await
+        self.run(call(verb)?, nodes, deadline).await
     }
 
-    /// Asks this node, and no other.
-    pub(crate) async fn ask_one(&self, node: Candidate, verb: Verb) -> Result<Brought, ClientError> {
-        self.run(call(verb)?, vec![node], self.deadline(None)).await
-    }
-
-    /// Asks this member, and others where it is silent or cannot do it.
-    pub(crate) async fn ask_members(
-        &self,
-        map: &ClusterMap,
-        first: NodeId,
-        verb: Verb,
-        deadline: Instant,
-    ) -> Result<Brought, ClientError> {
-        self.run(call(verb)?, route::members_from(map, first), deadline).await
-    }
-
-    /// The first owner of a partition that has not failed a moment ago.
-    pub(crate) fn owner_at_hand(&self, map: &ClusterMap, partition: PartitionId) -> Option<NodeId> {
-        let (memory, now) = (&self.inner.messenger.memory, Instant::now());
-        let mut owners = map.owners(partition).iter().copied();
-        owners.find(|owner| map.members.get(owner).is_some_and(|member| !memory.avoids(member.address, now)))
-    }
-
-    /// Whether listings have waited in vain for every owner of a partition a moment ago.
-    pub(crate) fn has_given_up_all_owners(&self, map: &ClusterMap, partition: PartitionId) -> bool {
-        let (memory, now) = (&self.inner.messenger.memory, Instant::now());
-        route::owners(map, partition).iter().all(|owner| memory.is_given_up(owner.address, now))
+    pub(crate) fn messenger(&self) -> &Messenger {
+        &self.inner.messenger
     }
 
     pub(crate) fn deadline(&self, timeout: Option<Duration>) -> Instant {
@@ -324,6 +298,7 @@ impl Client {
         candidates: Vec<Candidate>,
         deadline: Instant,
     ) -> Result<Brought, ClientError> {
+        let call = Call { map_version: self.inner.version(), ..call };
         let brought = self.inner.messenger.run(&call, candidates, deadline).await?;
         self.follow(&brought);
         Ok(brought)
@@ -392,7 +367,15 @@ fn call(verb: Verb) -> Result<Call, ClientError> {
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(ClientError::NoRandomness)?;
     let id = RequestId::short(u128::from_be_bytes(id));
-    Ok(Call { id, sent_ms: now_ms(), verb, options: Options::default(), writes_at: None, rounds_max: 1 })
+    Ok(Call {
+        id,
+        sent_ms: now_ms(),
+        verb,
+        options: Options::default(),
+        writes_at: None,
+        rounds_max: 1,
+        map_version: 0,
+    })
 }
 
 /// The second round of a write has failed, but replicas may show the first.

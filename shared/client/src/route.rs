@@ -54,12 +54,6 @@ pub(crate) fn members(map: &ClusterMap) -> Vec<Candidate> {
     map.members.values().map(Candidate::of).collect()
 }
 
-/// Every member, from this one on.
-pub(crate) fn members_from(map: &ClusterMap, first: NodeId) -> Vec<Candidate> {
-    let (before, from): (Vec<NodeId>, Vec<NodeId>) = map.members.keys().partition(|node| **node < first);
-    named(map, &[from, before].concat())
-}
-
 fn named(map: &ClusterMap, nodes: &[NodeId]) -> Vec<Candidate> {
     nodes.iter().filter_map(|node| map.members.get(node)).map(Candidate::of).collect()
 }
@@ -78,12 +72,6 @@ mod tests {
         let map = sample::map(&[1, 2, 3, 4, 5]);
         assert_eq!(names(&owners(&map, PartitionId(3))), ["n4", "n5", "n1"]);
         assert_eq!(names(&owners_and_others(&map, PartitionId(3))), ["n4", "n5", "n1", "n2", "n3"]);
-    }
-
-    #[test]
-    fn every_member_may_be_asked_and_the_one_that_is_meant_is_the_first() {
-        let map = sample::map(&[1, 2, 3, 4, 5]);
-        assert_eq!(names(&members_from(&map, NodeId(4))), ["n4", "n5", "n1", "n2", "n3"]);
     }
 
     #[test]

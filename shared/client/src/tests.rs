@@ -21,7 +21,7 @@ use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::Protocol;
 use shared::wire::admin::{Admin, Done, Init};
-use shared::wire::client::{ClockEntry, Got, KeysPage, Listed, Listing, Sibling, Written};
+use shared::wire::client::{ClockEntry, Got, KeysPage, Sibling, Written};
 use shared::wire::conflict::Circumstances;
 use shared::wire::look::{Look, Seen, Whoami};
 use shared::wire::rpc::{Answer, Request, Verb};
@@ -549,4 +549,16 @@ async fn a_read_is_hedged_when_a_node_that_was_fast_falls_silent() {
     });
     let read = tokio::time::timeout(Duration::from_mins(1), get(&client, "cart")).await;
     assert_eq!(read.expect("another node is asked").unwrap().siblings.len(), 1);
+}
+
+#[tokio::test]
+async fn a_node_with_older_metadata_cannot_say_that_a_bucket_is_unknown() {
+    let fixture = Fixture::of(3);
+    fixture.script_all(|_| Reply::Fail(Failure::UnknownBucket));
+    let client = fixture.client().await;
+    assert_eq!(get(&client, "cart").await.unwrap_err().failure(), Some(&Failure::UnknownBucket));
+    fixture.shared.map.lock().unwrap().version -= 1;
+    assert_eq!(get(&client, "cart").await.unwrap_err().code(), "quorum-not-met");
+    fixture.script(fixture.owners(&key("cart"))[2], |_| Reply::Answer(got(&["milk"])));
+    assert_eq!(get(&client, "cart").await.unwrap().siblings.len(), 1);
 }

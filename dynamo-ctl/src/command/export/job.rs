@@ -6,11 +6,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use bytes::Bytes;
+use dynamo_client::keys::ScanOptions;
 use dynamo_client::{Client, ClientError, GetOptions};
 use shared::id::Name;
 use shared::key::Key;
 use shared::token::PartitionId;
-use shared::wire::client::{Got, KeysPage};
+use shared::wire::client::Got;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tokio::time::sleep_until;
@@ -124,28 +125,31 @@ struct Run<'a> {
 
 /// What each step returns is whether somebody still listens.
 impl Run<'_> {
-    async fn partition(&mut self, partition: u32, mut after: Option<Key>) -> bool {
+    async fn partition(&mut self, partition: u32, after: Option<Key>) -> bool {
         self.partition = Some(partition);
-        loop {
-            let timeout = self.reader.options.timeout;
-            let page =
-                self.reader.client.keys_page(&self.bucket, PartitionId(partition), after, timeout).await;
-            let KeysPage { mut keys, next } = match page {
-                Ok(page) => page,
-                Err(error) => return self.drain().await && self.tell(News::Missing { error }).await,
+        let Reader { client, options: read, prefix, .. } = &**self.reader;
+        let mut options = ScanOptions::default();
+        (options.partition, options.after, options.prefix) =
+            (Some(PartitionId(partition)), after, prefix.clone());
+        (options.r, options.timeout) = (read.r, read.timeout);
+        let mut stream = match client.scan(&self.bucket, &options).await {
+            Ok(stream) => stream,
+            Err(error) => return self.tell(News::Missing { error }).await,
+        };
+        let end = loop {
+            let key = match stream.next().await {
+                Some(Ok(key)) => key,
+                Some(Err(missing)) => break News::Missing { error: missing.error },
+                None => break News::Listed,
             };
-            keys.retain(|key| key.as_bytes().starts_with(&self.reader.prefix));
-            if !self.keys(keys).await {
+            if !self.keys([key]).await {
                 return false;
             }
-            match next {
-                Some(key) => after = Some(key),
-                None => return self.drain().await && self.tell(News::Listed).await,
-            }
-        }
+        };
+        self.drain().await && self.tell(end).await
     }
 
-    async fn keys(&mut self, keys: Vec<Key>) -> bool {
+    async fn keys(&mut self, keys: impl IntoIterator<Item = Key>) -> bool {
         for key in keys {
             if self.pending.len() >= WINDOW && !self.hand_on().await {
                 return false;

@@ -40,7 +40,7 @@ const TICK: Duration = Duration::from_millis(100);
 
 /// Write keys with all their siblings as JSON lines.
 ///
-/// This lists the keys of each partition at one owner that has compared it, and reads each key as `get` does. `import` reads
+/// This lists the keys of each partition as `keys` does, and reads each as `get` does; --r applies to both. `import` reads
 /// the result back. Contexts and clocks belong to the cluster and are not exported.
 ///
 /// Each line holds a key with all its siblings, deletions included: value, expiry, and when and where it was written. Bytes

@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::slice;
-use std::sync::PoisonError;
 
 use bytes::Bytes;
 use futures_util::future::{join_all, try_join_all};
 use shared::key::Key;
 use shared::token::Token;
-use shared::wire::client::{Got, KEYS_PAGE_MAX};
+use shared::wire::client::KEYS_PAGE_MAX;
 
 use super::AT_ONCE;
 use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
-use super::database::{Database, Life, count_of, key_of};
+use super::database::{Database, count_of, key_of};
 use crate::gateway::access::Access;
 use crate::gateway::backend::Found;
 use crate::gateway::listing::Walk;
@@ -20,14 +19,11 @@ use crate::gateway::listing::Walk;
 /// A cursor is the leading bits of the last key's token, plus one. Any node can go on from it, and JavaScript holds it exactly.
 const CURSOR_BITS: u32 = 52;
 
-/// A node remembers the keys of so many cursors. Without the key, it reads the partition from its start.
-const CURSORS_MAX: usize = 256;
-
 /// Matching takes the product of the lengths of pattern and key.
 const PATTERN_BYTES_MAX: usize = 512;
 
-async fn present(database: &Database, key: &Key) -> Result<Option<Got>, Error> {
-    Ok(database.look(key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing)))
+async fn present(database: &Database, key: &Key) -> Result<bool, Error> {
+    Ok(database.look(key).await?.is_some_and(|got| !matches!(Found::of(&got), Found::Nothing)))
 }
 
 fn keys_of<All: FromIterator<Key>>(words: &[Bytes]) -> Result<All, Error> {
@@ -37,17 +33,27 @@ fn keys_of<All: FromIterator<Key>>(words: &[Bytes]) -> Result<All, Error> {
 pub(super) async fn exists(database: &Database, words: &[Bytes]) -> Outcome {
     let mut count = 0;
     for keys in keys_of::<Vec<_>>(words)?.chunks(AT_ONCE) {
-        count += try_join_all(keys.iter().map(|key| present(database, key))).await?.iter().flatten().count();
+        count += try_join_all(keys.iter().map(|key| present(database, key)))
+            .await?
+            .into_iter()
+            .map(usize::from)
+            .sum::<usize>();
     }
     Ok(Reply::number(count))
 }
 
 pub(super) async fn kind(database: &Database, words: &[Bytes]) -> Outcome {
-    Ok(Reply::Status(if present(database, &key_of(words)?).await?.is_some() { "string" } else { "none" }))
+    Ok(Reply::Status(if present(database, &key_of(words)?).await? { "string" } else { "none" }))
 }
 
 pub(super) async fn delete(database: &Database, words: &[Bytes]) -> Outcome {
-    delete_all(database, &Vec::from_iter(keys_of::<BTreeSet<_>>(words)?)).await.map(Reply::number)
+    let keys = Vec::from_iter(keys_of::<BTreeSet<_>>(words)?);
+    match delete_all(database, &keys).await {
+        Err(Error(why)) if keys.len() > 1 => {
+            Err(Error(format!("{why}; DEL is not atomic, so other keys may have been deleted")))
+        }
+        result => result.map(Reply::number),
+    }
 }
 
 async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
@@ -63,12 +69,11 @@ async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
 
 /// Deletes all siblings that are there now.
 async fn delete_one(database: &Database, key: &Key) -> Result<usize, Error> {
-    let Some(got) = present(database, key).await? else { return Ok(0) };
-    database.write(key, None, Life::AsTheBucketSays, Some(got.context)).await.map(|()| 1)
+    database.delete(key).await.map(usize::from)
 }
 
 pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
-    let Some(bucket) = database.bucket()? else { return Ok(Reply::Integer(0)) };
+    let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Integer(0)) };
     let (mut walk, mut count) = (Walk::new(&database.backend, bucket.id, None)?, 0);
     while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
         count += keys.len();
@@ -78,9 +83,11 @@ pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
 
 pub(super) async fn keys(database: &Database, words: &[Bytes]) -> Outcome {
     let pattern = pattern(words.first().ok_or_else(Error::syntax)?)?;
-    let Some(bucket) = database.bucket()? else { return Ok(Reply::Array(Vec::new())) };
+    let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Array(Vec::new())) };
     let (mut walk, mut found, mut bytes) = (Walk::new(&database.backend, bucket.id, None)?, Vec::new(), 0);
+    let held = database.backend.memory.buffers.charge();
     while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
+        let before = bytes;
         for key in keys.into_iter().filter(|key| matches(pattern, key.as_bytes())) {
             bytes += key.as_bytes().len() + size_of::<Reply>();
             found.push(Reply::Bulk(key.into()));
@@ -88,11 +95,20 @@ pub(super) async fn keys(database: &Database, words: &[Bytes]) -> Outcome {
         if bytes > BYTES_MAX {
             return Err(Error::new("too many keys for one reply; use SCAN"));
         }
+        held.grow(bytes - before)?;
     }
     Ok(Reply::Array(found))
 }
 
-pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
+/// The arguments of `SCAN`.
+pub(super) struct ScanArguments<'a> {
+    cursor: u64,
+    wanted: &'a [u8],
+    count: u32,
+    is_string: bool,
+}
+
+pub(super) fn parse_scan(words: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
     let (cursor, options) = words.split_first().ok_or_else(Error::syntax)?;
     let cursor = integer(cursor)
         .ok()
@@ -105,12 +121,17 @@ pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
         match keyword(option).as_str() {
             "MATCH" => wanted = pattern(value)?,
             "COUNT" if integer(value)? > 0 => {
-                count = u32::try_from(integer(value)?).unwrap_or(u32::MAX).min(KEYS_PAGE_MAX);
+                count = u32::try_from(integer(value)?).unwrap_or(u32::MAX).min(KEYS_PAGE_MAX - 1);
             }
             "TYPE" => is_string = keyword(value) == "STRING",
             _ => return Err(Error::syntax()),
         }
     }
+    Ok(ScanArguments { cursor, wanted, count, is_string })
+}
+
+pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
+    let ScanArguments { cursor, wanted, count, is_string } = parse_scan(words)?;
     let (next, keys) = if is_string { page(database, cursor, count).await? } else { (0, Vec::new()) };
     let keys =
         keys.into_iter().filter(|key| matches(wanted, key.as_bytes())).map(|key| Reply::Bulk(key.into()));
@@ -119,33 +140,23 @@ pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
 
 /// The next cursor, and about `count` keys. Keys of one cursor stay together, so none is left out or comes twice.
 async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<Key>), Error> {
-    let (backend, Some(bucket)) = (&database.backend, database.bucket()?.map(|bucket| bucket.id)) else {
+    let (backend, Some(bucket)) =
+        (&database.backend, database.existing_bucket().await?.map(|bucket| bucket.id))
+    else {
         return Ok((0, Vec::new()));
     };
-    let cursors = || backend.cursors.lock().unwrap_or_else(PoisonError::into_inner);
     let cursor_of =
         |key: &Key| u64::try_from(Token::of(bucket, key).0 >> (u128::BITS - CURSOR_BITS)).unwrap_or(0) + 1;
-    let after = cursors()
-        .iter()
-        .find(|(known, of, _)| (*known, *of) == (cursor, bucket))
-        .map(|(.., key)| key.clone());
-    let (mut walk, limit) = if after.is_some() || cursor == 0 {
-        (Walk::new(backend, bucket, after)?, count + 1)
-    } else {
-        (
-            Walk::around(backend, bucket, Token(u128::from(cursor - 1) << (u128::BITS - CURSOR_BITS)))?,
-            KEYS_PAGE_MAX,
-        )
+    let Some(first) = u128::from(cursor).checked_mul(1 << (u128::BITS - CURSOR_BITS)) else {
+        return Ok((0, Vec::new()));
     };
+    let mut walk = Walk::starting_at(bucket, Token(first));
     let mut found: Vec<Key> = Vec::new();
-    while let Some(keys) = walk.next(backend, limit).await? {
-        for key in keys.into_iter().filter(|key| cursor_of(key) > cursor) {
+    while let Some(keys) = walk.next(backend, count + 1).await? {
+        for key in keys {
             if let Some(last) =
                 found.last().filter(|last| found.len() >= count as usize && cursor_of(last) < cursor_of(&key))
             {
-                let mut cursors = cursors();
-                cursors.push_front((cursor_of(last), bucket, last.clone()));
-                cursors.truncate(CURSORS_MAX);
                 return Ok((cursor_of(last), found));
             }
             found.push(key);
@@ -164,7 +175,7 @@ pub(super) async fn flush_all(database: &Database, words: &[Bytes]) -> Outcome {
     empty(&all, words).await
 }
 
-async fn empty(databases: &[Database], words: &[Bytes]) -> Outcome {
+pub(super) fn check_flush(databases: &[Database], words: &[Bytes]) -> Result<(), Error> {
     if words.len() > 1 || words.iter().any(|word| !["SYNC", "ASYNC"].contains(&keyword(word).as_str())) {
         return Err(Error::syntax());
     }
@@ -177,17 +188,33 @@ async fn empty(databases: &[Database], words: &[Bytes]) -> Outcome {
             )));
         }
     }
+    Ok(())
+}
+
+async fn empty(databases: &[Database], words: &[Bytes]) -> Outcome {
+    check_flush(databases, words)?;
+    let mut has_begun = false;
+    match delete_listed(databases, &mut has_begun).await {
+        Err(Error(why)) if has_begun => {
+            Err(Error(format!("{why}; the flush is incomplete: some keys may be deleted already")))
+        }
+        outcome => outcome,
+    }
+}
+
+async fn delete_listed(databases: &[Database], has_begun: &mut bool) -> Outcome {
     for database in databases {
-        let Some(bucket) = database.bucket()? else { continue };
+        let Some(bucket) = database.existing_bucket().await? else { continue };
         let mut walk = Walk::new(&database.backend, bucket.id, None)?;
         while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
+            *has_begun |= !keys.is_empty();
             delete_all(database, &keys).await?;
         }
     }
     Ok(OK)
 }
 
-fn pattern(word: &[u8]) -> Result<&[u8], Error> {
+pub(super) fn pattern(word: &[u8]) -> Result<&[u8], Error> {
     if word.len() <= PATTERN_BYTES_MAX {
         Ok(word)
     } else {

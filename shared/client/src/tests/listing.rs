@@ -1,150 +1,136 @@
 //! Lists of keys.
 
+use shared::key::Key;
+use shared::wire::scan::ScanPage;
+
 use super::*;
+use crate::keys::ScanOptions;
 
-/// Every partition has two keys: `a<partition>` and `b<partition>`. Whoever asks for it alone gets two pages, else a page ends with the first
-/// key of every third.
-fn two_pages(request: &Request) -> Reply {
-    let keys = match &request.verb {
-        Verb::Keys(keys) => keys,
-        Verb::Listing(asked) => return Reply::Answer(Answer::Listed(listed(asked))),
-        _ => return Reply::Silence,
-    };
-    let partition = keys.partition.0;
-    let page = match &keys.after {
-        None => KeysPage { keys: vec![key(&format!("a{partition}"))], next: Some(key("next")) },
-        Some(_) => KeysPage { keys: vec![key(&format!("b{partition}"))], next: None },
-    };
-    Reply::Answer(Answer::Keys(page))
+const NO_QUORUM: Failure = Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 };
+
+fn token(key: &Key) -> Token {
+    Token::of(sample::BUCKET, key)
 }
 
-fn listed(asked: &Listing) -> Listed {
-    let mut page = Listed { keys: Vec::new(), unlisted: Vec::new(), next: None };
-    for (place, &partition) in asked.partitions.iter().enumerate() {
-        let (first, second) = (key(&format!("a{partition}")), key(&format!("b{partition}")));
-        if place == 0 && asked.after.is_some() {
-            page.keys.push((partition, vec![second]));
-        } else if partition.0 % 3 == 2 {
-            page.next = Some((partition, Some(first.clone())));
-            page.keys.push((partition, vec![first]));
-            break;
-        } else {
-            page.keys.push((partition, vec![first, second]));
-        }
+fn partitions() -> Partitions {
+    Partitions::new(8).unwrap()
+}
+
+/// Those of the bucket's 80 keys that are wanted, in token order.
+fn stored(is_wanted: impl Fn(&Key, u32) -> bool) -> Vec<Key> {
+    let mut keys: Vec<Key> = (0..40).flat_map(|n| [key(&format!("a{n}")), key(&format!("b{n}"))]).collect();
+    keys.retain(|key| is_wanted(key, partitions().of(token(key)).0));
+    keys.sort_by_key(token);
+    keys
+}
+
+/// Each page covers a 256th of the ring, so most are empty.
+fn short_pages(request: &Request) -> Reply {
+    let Verb::Scan(scan) = &request.verb else { return Reply::Hang };
+    let until = Token(scan.first.0 | (u128::MAX >> 8));
+    let keys = stored(|key, _| (scan.first..=until).contains(&token(key)));
+    Reply::Answer(Answer::Scanned(ScanPage::new(keys, (until < scan.last).then(|| Token(until.0 + 1)))))
+}
+
+/// Three nodes of an older release. Each lacks another third of the keys.
+fn old_cluster(protocol: u16) -> Fixture {
+    let fixture = Fixture::speaking(Protocol::numbered(protocol), 3);
+    for node in 0..3 {
+        fixture.script(node, move |request| {
+            let Verb::Keys(asked) = &request.verb else { return Reply::Hang };
+            let after = asked.after.as_ref().map(token);
+            let mut keys = stored(|key, partition| {
+                partition == asked.partition.0 && Some(token(key)) > after && token(key).0 % 3 != node as u128
+            });
+            keys.truncate(5);
+            Reply::Answer(Answer::Keys(KeysPage { next: keys.get(4).cloned(), keys }))
+        });
     }
-    page
+    fixture
 }
 
-#[tokio::test]
-async fn keys_of_all_pages_of_all_partitions_come_and_only_those_with_the_prefix() {
-    let fixture = Fixture::of(3);
-    fixture.script_all(two_pages);
-    let client = fixture.client().await;
-    for (prefix, wanted) in [("", 16), ("a", 8), ("b3", 1), ("c", 0)] {
-        let options = KeysOptions { prefix: prefix.into(), ..KeysOptions::default() };
-        let mut stream = client.keys(&default_bucket(), &options).await.unwrap();
-        let mut found = BTreeSet::new();
-        while let Some(key) = stream.next().await {
-            assert!(found.insert(key.unwrap()), "each once");
-        }
-        assert_eq!(found.len(), wanted, "{prefix}");
-    }
-}
-
-#[tokio::test]
-async fn a_list_of_keys_goes_on_after_a_key_in_the_order_of_the_ring() {
-    let fixture = Fixture::of(3);
-    fixture.script_all(two_pages);
-    let client = fixture.client().await;
-    let last = key("a");
-    let first = client.map().partitions.of(Token::of(sample::BUCKET, &last)).0;
-    let options = KeysOptions { after: Some(last), ..KeysOptions::default() };
-    let mut stream = client.keys(&default_bucket(), &options).await.unwrap();
-    let mut found = Vec::new();
-    while let Some(key) = stream.next().await {
-        found.push(key.unwrap());
-    }
-    // That partition is asked for what comes after the key: here, its second page.
-    let rest = (first + 1..8).flat_map(|partition| [format!("a{partition}"), format!("b{partition}")]);
-    let wanted: Vec<_> = [format!("b{first}")].into_iter().chain(rest).map(|name| key(&name)).collect();
-    assert_eq!(found, wanted);
-}
-
-#[tokio::test]
-async fn a_partition_that_no_owner_can_list_is_named() {
-    let fixture = Fixture::of(3);
-    fixture.script_all(|request| match &request.verb {
-        Verb::Keys(keys) if keys.partition.0 == 5 => {
-            Reply::Fail(Failure::PartitionUnreachable { partition: 5 })
-        }
-        Verb::Listing(asked) => {
-            let mut page = listed(asked);
-            if let Some(place) = page.keys.iter().position(|(partition, _)| partition.0 == 5) {
-                // It is the third of its kind, and ends the page.
-                page.keys.truncate(place);
-                page.unlisted = vec![PartitionId(5)];
-                page.next =
-                    asked.partitions.iter().find(|partition| partition.0 > 5).map(|next| (*next, None));
-            }
-            Reply::Answer(Answer::Listed(page))
-        }
-        _ => two_pages(request),
-    });
-    let client = fixture.client().await;
-    let (found, missing) = all_keys(&client).await;
-    assert_eq!((found, missing), (14, vec![5]));
-    let asked = fixture
-        .heard()
-        .iter()
-        .filter(|(_, r)| matches!(&r.verb, Verb::Keys(k) if k.partition.0 == 5))
-        .count();
-    assert_eq!(asked, 3, "each owner once");
-}
-
-#[tokio::test]
-async fn nodes_that_do_not_know_how_to_list_several_partitions_list_one_by_one() {
-    let fixture = Fixture::of(3);
-    fixture.script_all(|request| match &request.verb {
-        Verb::Listing(_) => Reply::Fail(Failure::Refused { reason: "it does not know the question".into() }),
-        _ => two_pages(request),
-    });
-    assert_eq!(all_keys(&fixture.client().await).await, (16, Vec::new()));
-}
-
-/// How many keys there are, and which partitions cannot be listed.
-async fn all_keys(client: &Client) -> (usize, Vec<u32>) {
-    let mut stream = client.keys(&default_bucket(), &KeysOptions::default()).await.unwrap();
-    let (mut found, mut missing) = (0, Vec::new());
+/// The keys, and the partitions that cannot be listed.
+async fn drain(mut stream: crate::KeyStream) -> (Vec<Key>, Vec<u32>) {
+    let (mut found, mut missing) = (Vec::new(), Vec::new());
     while let Some(key) = stream.next().await {
         match key {
-            Ok(_) => found += 1,
+            Ok(key) => found.push(key),
             Err(partition) => missing.push(partition.partition.0),
         }
     }
     (found, missing)
 }
 
-#[tokio::test]
-async fn a_quorum_lists_the_keys_that_any_one_owner_lacks() {
-    let fixture = Fixture::of(3);
-    let keys = ["a", "b", "c"].map(key);
-    for node in 0..3 {
-        let mut held = keys.to_vec();
-        held.remove(node);
-        fixture
-            .script(node, move |_| Reply::Answer(Answer::Keys(KeysPage { keys: held.clone(), next: None })));
-    }
-    assert_eq!(
-        fixture.client().await.keys_by_quorum(&default_bucket(), PartitionId(0), 2).await.unwrap(),
-        keys
-    );
+async fn list(client: &Client, options: KeysOptions) -> (Vec<Key>, Vec<u32>) {
+    drain(client.keys(&default_bucket(), &options).await.unwrap()).await
 }
 
-/// A client that remembers for longer than a test runs who has failed.
+/// A client that does not retry, and remembers for longer than a test runs who has failed.
 async fn unforgiving(fixture: &Fixture) -> Client {
     let hour = Duration::from_hours(1);
     let settings = Settings { avoid_min: hour, avoid_max: hour, rounds_max: 1, ..hasty() };
     Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap()
+}
+
+#[tokio::test]
+async fn every_way_of_listing_is_complete_on_nodes_of_every_release() {
+    let newest = Fixture::of(3);
+    newest.script_all(short_pages);
+    for fixture in [newest, old_cluster(2), old_cluster(1)] {
+        let (client, all) = (fixture.client().await, stored(|_, _| true));
+        assert_eq!(list(&client, KeysOptions::default()).await, (all.clone(), vec![]));
+        let options = KeysOptions { prefix: "b3".into(), ..KeysOptions::default() };
+        assert_eq!(list(&client, options).await.0, stored(|key, _| key.as_bytes().starts_with(b"b3")));
+        let options = KeysOptions { after: Some(all[50].clone()), ..KeysOptions::default() };
+        assert_eq!(list(&client, options).await.0, all[51..]);
+
+        let (mut paged, mut next) = (Vec::new(), Some(None));
+        while let Some(after) = next {
+            let page = client.keys_page(&default_bucket(), PartitionId(4), after, None).await.unwrap();
+            paged.extend(page.keys);
+            next = page.next.map(Some);
+        }
+        assert_eq!(paged, stored(|_, partition| partition == 4));
+        paged.sort();
+        assert_eq!(client.keys_by_quorum(&default_bucket(), PartitionId(4), 2).await.unwrap(), paged);
+        let beyond = client.keys_page(&default_bucket(), PartitionId(8), None, None).await;
+        assert_eq!(beyond.unwrap_err().code(), "malformed");
+    }
+}
+
+#[tokio::test]
+async fn a_partition_without_a_quorum_is_named_and_the_others_are_listed() {
+    let fixture = Fixture::of(3);
+    fixture.script_all(|request| match &request.verb {
+        Verb::Scan(scan) if partitions().of(scan.first).0 == 5 => Reply::Fail(NO_QUORUM),
+        _ => short_pages(request),
+    });
+    let listed = list(&unforgiving(&fixture).await, KeysOptions::default()).await;
+    assert_eq!(listed, (stored(|_, partition| partition != 5), vec![5]));
+}
+
+#[tokio::test]
+async fn a_listing_outlasts_a_short_loss_of_the_quorum() {
+    let fixture = Fixture::of(3);
+    let mut requests = 0;
+    fixture.script_all(move |request| {
+        requests += 1;
+        if requests <= 5 { Reply::Fail(NO_QUORUM) } else { short_pages(request) }
+    });
+    let keys = fixture.client().await.keys_by_quorum(&default_bucket(), PartitionId(0), 2).await;
+    assert_eq!(keys.unwrap().len(), stored(|_, partition| partition == 0).len());
+}
+
+#[tokio::test]
+async fn one_old_node_is_no_quorum_unless_r_is_1() {
+    let fixture = old_cluster(2);
+    (1..3).for_each(|node| fixture.script(node, |_| Reply::Hang));
+    let client = unforgiving(&fixture).await;
+    let error = client.keys_by_quorum(&default_bucket(), PartitionId(0), 2).await.unwrap_err();
+    assert_eq!(error.failure(), Some(&NO_QUORUM));
+    let options = ScanOptions { r: Some(1), ..ScanOptions::default() };
+    let listed = drain(client.scan(&default_bucket(), &options).await.unwrap()).await;
+    assert_eq!(listed, (stored(|key, _| !token(key).0.is_multiple_of(3)), vec![]));
 }
 
 #[tokio::test]
@@ -154,9 +140,9 @@ async fn owners_that_have_all_failed_another_request_are_still_asked_for_their_k
         fixture.script_all(trouble);
         let client = unforgiving(&fixture).await;
         get(&client, "cart").await.unwrap_err();
-        fixture.script_all(two_pages);
+        fixture.script_all(short_pages);
         let page = client.keys_page(&default_bucket(), PartitionId(4), None, None).await.unwrap();
-        assert_eq!(page.keys, [key("a4")]);
+        assert_eq!(page.keys[0], stored(|_, partition| partition == 4)[0]);
     }
 }
 
@@ -173,6 +159,7 @@ async fn owners_that_left_a_listing_unanswered_are_not_waited_for_again_for_each
     }
     assert_ne!(codes[0], "partition-unreachable", "the first is asked for");
     assert_eq!(codes[7], "partition-unreachable", "{codes:?}");
-    let is_last = |request: &Request| matches!(&request.verb, Verb::Keys(keys) if keys.partition.0 == 7);
+    let is_last =
+        |request: &Request| matches!(&request.verb, Verb::Scan(scan) if partitions().of(scan.first).0 == 7);
     assert!(!fixture.heard().iter().any(|(_, request)| is_last(request)));
 }

@@ -1,0 +1,143 @@
+//! Fetches one page of a scan, with retries.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use shared::error::Failure;
+use shared::token::PartitionId;
+use shared::wire::rpc::{Answer, Verb};
+use shared::wire::scan::{Scan, ScanPage};
+use tokio::time::{Instant, sleep};
+
+use crate::call::{Brought, failed};
+use crate::client::{Client, strange};
+use crate::error::{ClientError, Trouble};
+use crate::route::{self, Candidate};
+
+/// How long what one page has learned about the cluster applies to later ones.
+const REMEMBERED_FOR: Duration = Duration::from_secs(10);
+
+/// The longest pause between two attempts.
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// Keeps a listing from paying for the same discovery in each of a thousand partitions.
+#[derive(Debug, Default)]
+pub(crate) struct ScanMemory {
+    /// A page has failed in spite of retries. Others then get one attempt, without the nodes that were silent.
+    outage: Recent,
+    /// Only nodes before protocol 3 could list.
+    legacy: Recent,
+}
+
+#[derive(Debug, Default)]
+struct Recent(Mutex<Option<Instant>>);
+
+impl Recent {
+    fn note(&self) {
+        *self.lock() = Some(Instant::now());
+    }
+
+    fn holds(&self) -> bool {
+        self.lock().is_some_and(|at| at.elapsed() < REMEMBERED_FOR)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<Instant>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Client {
+    /// Retries start within the first half of the timeout, so that the last one has time for a real answer.
+    pub(super) async fn scan_page(
+        &self,
+        scan: &Scan,
+        timeout: Option<Duration>,
+    ) -> Result<ScanPage, ClientError> {
+        let (messenger, deadline) = (self.messenger(), self.deadline(timeout));
+        let retries_end = deadline - (deadline - Instant::now()) / 2;
+        let mut attempt = 1;
+        loop {
+            let error = match self.try_page(scan, deadline, timeout).await {
+                Err(error) if is_transient(&error) => error,
+                ended => return ended,
+            };
+            attempt += 1;
+            let pause = messenger.settings.pause_before(attempt).min(PAUSE_MAX);
+            if messenger.settings.rounds_max <= 1
+                || messenger.scans.outage.holds()
+                || Instant::now() + pause >= retries_end
+            {
+                messenger.scans.outage.note();
+                return Err(error);
+            }
+            sleep(pause).await;
+        }
+    }
+
+    async fn try_page(
+        &self,
+        scan: &Scan,
+        deadline: Instant,
+        timeout: Option<Duration>,
+    ) -> Result<ScanPage, ClientError> {
+        let (map, legacy) = (self.map(), &self.messenger().scans.legacy);
+        if legacy.holds() {
+            return self.legacy_page(scan, deadline).await;
+        }
+        let partition = map.partitions.of(scan.first);
+        let mut nodes = self.worth_asking(route::owners_and_others(&map, partition), partition)?;
+        // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
+        let is_healthy = |node: &Candidate| !self.messenger().memory.doubts(node.address);
+        if self.messenger().scans.outage.holds() && nodes.iter().any(is_healthy) {
+            nodes.retain(is_healthy);
+        }
+        match self.ask_any(nodes, Verb::Scan(scan.clone()), deadline).await {
+            // A page that makes no progress would be requested for ever.
+            Ok(Brought { answer: Answer::Scanned(page), .. })
+                if page.next.is_none_or(|next| next > scan.first) =>
+            {
+                Ok(page)
+            }
+            Ok(other) => Err(strange(&other)),
+            Err(error) if met_old_node(&error) => {
+                // A silent node may have used up the first deadline.
+                self.legacy_page(scan, self.deadline(timeout)).await.inspect(|_| legacy.note())
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// During an outage, leaves out the nodes that a listing has just waited for in vain.
+    pub(super) fn worth_asking(
+        &self,
+        mut nodes: Vec<Candidate>,
+        partition: PartitionId,
+    ) -> Result<Vec<Candidate>, ClientError> {
+        let (messenger, now) = (self.messenger(), Instant::now());
+        if messenger.scans.outage.holds() {
+            nodes.retain(|node| !messenger.memory.is_given_up(node.address, now));
+        }
+        if nodes.is_empty() {
+            Err(failed(Failure::PartitionUnreachable { partition: partition.0 }))
+        } else {
+            Ok(nodes)
+        }
+    }
+}
+
+/// Whether the cluster may be able to answer later.
+pub(super) fn is_transient(error: &ClientError) -> bool {
+    match error {
+        ClientError::Failed { failure, .. } => {
+            failure.is_worth_retrying() || matches!(failure, Failure::DeadlinePassed { .. })
+        }
+        ClientError::NoAnswer { .. } | ClientError::NoNodeReachable { .. } => true,
+        _ => false,
+    }
+}
+
+/// A scan is refused only where the link's protocol cannot carry it.
+fn met_old_node(error: &ClientError) -> bool {
+    let ClientError::Failed { attempts, .. } = error else { return false };
+    attempts.0.iter().any(|attempt| matches!(attempt.trouble, Trouble::Failure(Failure::Refused { .. })))
+}
