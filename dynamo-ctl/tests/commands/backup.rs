@@ -175,7 +175,7 @@ fn prune_removes_only_what_it_announces() {
 
     ctl(&lab, 0, "put a other --update && dynamo-ctl backup create b");
     assert!(ctl(&lab, 2, "backup prune b --keep-last 3").stderr.contains("1 not listed by any backup"));
-    assert_eq!(ctl(&lab, 0, "backup prune b --keep-last 3 --dry-run --jq .unlisted_files").text(), "1\n");
+    assert!(ctl(&lab, 0, "backup prune b --keep-last 3 --dry-run").stderr.contains("1 not listed"));
     let damaged = lab.path().join("b/backups/2000.json");
     fs::write(&damaged, "rot").unwrap();
     assert!(ctl(&lab, 1, "backup prune b --keep-last 3 --yes").stderr.contains("or delete it"));

@@ -89,24 +89,20 @@ impl Verb for BackupPrune {
         let unfinished = folder.unfinished();
         let files = unused(folder.names("layers")?, staying.iter().copied().chain(&unfinished));
         let unlisted = unused(files.clone(), going.iter().copied());
-        let head = PruneHead {
-            dry_run: self.dry_run,
-            files: files.len() as u64,
-            unlisted_files: unlisted.len() as u64,
-        };
+        let layers = count(files.len() as u64, "layer file");
         if all.is_empty() && !files.is_empty() {
-            let error = format!(
-                "{} has {} but no backup; nothing was removed",
-                self.folder.display(),
-                count(head.files, "layer file")
-            );
+            let error = format!("{} has {layers} but no backup; nothing was removed", self.folder.display());
             let problem = Problem::new(Exit::Refused, "refused", error);
             return Err(problem
                 .try_this("if this is a copy, wait until the manifests in backups/ have arrived")
                 .into());
         }
         let is_idle = going.is_empty() && files.is_empty();
-        let what = format!("{} and {}", count(going.len() as u64, "backup"), head.in_words());
+        let backups = count(going.len() as u64, "backup");
+        let what = match unlisted.len() {
+            0 => format!("{backups} and {layers}"),
+            unlisted => format!("{backups} and {layers} ({unlisted} not listed by any backup)"),
+        };
         if !is_idle {
             app.output.note(&format!("to remove: {what}"));
             unlisted.iter().for_each(|name| app.output.detail(&format!("no backup lists layers/{name}")));
@@ -135,26 +131,8 @@ impl Verb for BackupPrune {
             .iter()
             .map(|backup| BackupRow::new(backup, if stays(&backup) { "kept" } else { gone }))
             .collect();
-        app.output.list("backups", head, items)?;
+        app.output.list("backups", (), items)?;
         Ok(Exit::Ok)
-    }
-}
-
-#[derive(Debug, Serialize)]
-struct PruneHead {
-    dry_run: bool,
-    /// Layer files that are removed, or would be.
-    files: u64,
-    /// Those of them that no backup lists.
-    unlisted_files: u64,
-}
-
-impl PruneHead {
-    fn in_words(&self) -> String {
-        match (count(self.files, "layer file"), self.unlisted_files) {
-            (files, 0) => files,
-            (files, unlisted) => format!("{files} ({unlisted} not listed by any backup)"),
-        }
     }
 }
 
