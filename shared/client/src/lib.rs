@@ -98,18 +98,30 @@ pub use admin::Administrator;
 pub use client::Client;
 pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
 pub use error::{Attempt, Attempts, ClientError, Trouble};
-pub use keys::{KeyStream, PartitionMissing};
+pub use keys::{KeyStream, PartitionMissing, ScanOptions};
 pub use look::{Answers, Observer};
 pub use options::{DeleteOptions, GetOptions, KeysOptions, PutOptions, UpdateOptions};
 pub use profile::{Pair, Profile, ProfileError, Profiles};
 pub use settings::Settings;
-// What requests and answers are made of: whoever depends on this crate needs no other.
-pub use shared::id::Name;
-pub use shared::key::{Key, Value};
-pub use shared::wire::client::{Got, Sibling, Written};
+// The types in the signatures of reads and writes.
+pub use dynamo_transport::Settings as LinkSettings;
+pub use dynamo_transport::credentials::{Credentials, CredentialsError};
+pub use dynamo_transport::error::LinkError;
+pub use shared::context::Context;
+pub use shared::error::{Failure, Outcome};
+pub use shared::id::{BucketId, Name, NodeId, NotAName};
+pub use shared::key::{Key, KeyLength, Value};
+pub use shared::level::Durability;
+pub use shared::map::{Bucket, ClusterMap, ConflictPolicy};
+pub use shared::token::PartitionId;
+pub use shared::wire::client::{ClockEntry, Got, KeysPage, Sibling, Written};
+pub use shared::wire::conflict::Circumstances;
+pub use shared::wire::trace::Trace;
+// Monitoring and administration use most other types of these two crates.
 pub use shared::wire::rpc::Origin;
 #[expect(deprecated, reason = "programs of release 0.1 find them here")]
 pub use {conflicts::Told, look::Looker};
+pub use {dynamo_transport as transport, shared};
 
 /// What the README shows to application programmers compiles.
 #[cfg(doctest)]
