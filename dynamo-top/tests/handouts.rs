@@ -137,7 +137,5 @@ fn handouts_are_fresh() {
 
 #[test]
 fn handouts_are_understood_by_mandoc_and_the_shells() {
-    for missing in handouts().check() {
-        eprintln!("{missing} is not there: not checked");
-    }
+    handouts().check();
 }

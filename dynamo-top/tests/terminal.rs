@@ -191,7 +191,7 @@ fn a_panic_in_any_thread_gives_the_terminal_back_and_is_read() {
     for thread in ["main", "other"] {
         let mut command = Command::new(env::current_exe().unwrap());
         command
-            .args(["--exact", "a_screen_that_panics", "--nocapture", "--test-threads=1"])
+            .args(["--ignored", "--exact", "a_screen_that_panics", "--nocapture", "--test-threads=1"])
             .env(PANICS, thread);
         let mut pty = Pty::start(&command, 80, 24);
         let status = pty.wait_for_end();
@@ -209,6 +209,7 @@ fn a_panic_in_any_thread_gives_the_terminal_back_and_is_read() {
 
 /// Not a test by itself: what runs in the terminal of the one above.
 #[test]
+#[ignore = "the child process of a test"]
 fn a_screen_that_panics() {
     let Some(thread) = env::var_os(PANICS) else { return };
     let mut screen = Screen::take(true).unwrap();

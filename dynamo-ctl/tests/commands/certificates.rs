@@ -1,11 +1,6 @@
 //! Certificates in the hands of an administrator: made, renewed and looked at, with an authority whose key is encrypted.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::print_stderr,
-    reason = "a panic here is a finding"
-)]
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -88,9 +83,7 @@ fn an_encrypted_authority_issues_and_renews_only_for_whoever_has_its_passphrase(
     let authority = json(&expect(&lab, 0, "cert inspect ca/ca.pem -o json"));
     assert_eq!((&authority["role"], &authority["cluster"]), (&"authority".into(), &made["cluster"]));
 
-    let openssl = lab.shell("openssl pkey -in ca/ca.key -passin file:secret -noout");
-    match openssl.code {
-        127 => eprintln!("openssl is not there: not checked"),
-        code => assert_eq!(code, 0, "{}", openssl.stderr),
+    if lab.has("command -v openssl") {
+        lab.shell("openssl pkey -in ca/ca.key -passin file:secret -noout").expect_code(0);
     }
 }

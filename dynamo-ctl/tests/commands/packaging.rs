@@ -1,11 +1,7 @@
 //! Completions and manual pages as people get them: installed with one command, found by the real shells and by `man`, taken
 //! back with another. A shell that is not here is said not to have been tried.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stderr,
-    reason = "a panic here is a finding, and what was not checked is said"
-)]
+#![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,14 +10,6 @@ use std::process::Command;
 
 use dynamo_testkit::patience::{PATIENCE, await_until};
 use dynamo_testkit::{Lab, Output};
-
-fn is_here(program: &str) -> bool {
-    let found = Command::new("sh").args(["-c", &format!("command -v {program}")]).output().unwrap();
-    if !found.status.success() {
-        eprintln!("{program} is not there: not checked");
-    }
-    found.status.success()
-}
 
 fn shell(lab: &Lab, line: &str) -> Output {
     lab.shell_in(lab.path(), line, &[])
@@ -102,14 +90,14 @@ fn what_is_installed_is_found_by_the_shells_and_by_man_and_goes_again() {
     offered(|| in_bash(&lab, "dynamo-ctl node join "), &waiting);
     offered(|| in_bash(&lab, "dynamo-ctl get k --bucket=c"), &["carts".to_owned()]);
     assert_eq!(in_bash(&lab, "dynamo-ctl --profile d"), ["dev"]);
-    if is_here("fish") {
+    if lab.has("command -v fish") {
         offered(|| in_fish(&lab, "dynamo-ctl node leave "), &members);
         assert!(in_fish(&lab, "dynamo-ctl rep").contains(&"repair".to_owned()));
     }
-    if is_here("zsh") {
+    if lab.has("command -v zsh") {
         in_zsh(&lab, "dynamo-ctl node leave node-", "node-3").expect_code(0);
     }
-    if is_here("man") {
+    if lab.has("command -v man") {
         let manual = lab.path().join("data/man").display().to_string();
         let man =
             |page: &str| lab.shell_in(lab.path(), &format!("man {page} | cat"), &[("MANPATH", &manual)]);

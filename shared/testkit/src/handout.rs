@@ -8,6 +8,8 @@ use std::process::Command as Process;
 use clap::Command;
 use dynamo_handouts::{Manual, Page, Shell};
 
+use crate::prerequisite::skip;
+
 pub use dynamo_handouts::Section;
 
 /// A program and what is to be said of it beyond its command line.
@@ -42,18 +44,17 @@ impl Handouts {
     }
 
     /// Has the manual pages read by mandoc and the completions by their shells; those of them that are not installed are
-    /// left out, and named in what is returned.
-    pub fn check(&self) -> Vec<String> {
-        check(&self.manual(), &self.completions())
+    /// reported as skipped.
+    pub fn check(&self) {
+        check(&self.manual(), &self.completions());
     }
 }
 
 /// Has manual pages read by mandoc and completion scripts, one for each of bash, zsh and fish, by their shells; those of
-/// them that are not installed are left out, and named in what is returned.
-pub fn check(manual: &[Page], completions: &[Page]) -> Vec<String> {
+/// them that are not installed are reported as skipped.
+pub fn check(manual: &[Page], completions: &[Page]) {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let mut missing = Vec::new();
-    let mut understood = |reader: &str, arguments: &[&str], pages: &[Page]| {
+    let understood = |reader: &str, arguments: &[&str], pages: &[Page]| {
         let paths = pages.iter().map(|page| {
             let path = folder.path().join(&page.name);
             fs::write(&path, &page.contents).expect("the folder is ours");
@@ -64,14 +65,13 @@ pub fn check(manual: &[Page], completions: &[Page]) -> Vec<String> {
                 let said = [read.stdout, read.stderr].concat();
                 assert!(read.status.success(), "{reader}: {}", String::from_utf8_lossy(&said));
             }
-            Err(_) => missing.push(reader.to_owned()),
+            Err(error) => skip(&format!("{reader} cannot be run: {error}")),
         }
     };
     understood("mandoc", &["-T", "lint", "-W", "error"], manual);
     for (page, shell) in completions.iter().zip(Shell::ALL) {
         understood(shell.as_str(), &["-n"], std::slice::from_ref(page));
     }
-    missing
 }
 
 /// Compares every page with its file, and finds files that begin like these programs and that no page belongs to any more.

@@ -4,7 +4,6 @@
 use std::env;
 use std::ffi::OsStr;
 use std::fs;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,6 +15,7 @@ use crate::binaries;
 use crate::cluster::Cluster;
 use crate::output::{Output, run};
 use crate::patience::{PATIENCE, await_until};
+use crate::prerequisite::skip;
 use crate::process::{self, MARK, Signal};
 
 /// Each node of a cluster reserves some room, and several clusters run at once.
@@ -130,12 +130,7 @@ impl Lab {
     pub fn has(&self, probe: &str) -> bool {
         let probed = self.shell(probe);
         if probed.code != 0 {
-            assert!(env::var_os("DYNAMO_TOOLS_ARE_INSTALLED").is_none(), "{probe}: {probed:?}");
-            // Past the capture of the test harness.
-            let _ = writeln!(
-                std::io::stderr(),
-                "a test is left out, since `{probe}` fails; .ci/run installs what it needs"
-            );
+            skip(&format!("`{probe}` fails; .ci/run installs what it needs\n{}", probed.stderr));
         }
         probed.code == 0
     }

@@ -9,6 +9,7 @@
 //! | [`output`] | what a program that ended has said |
 //! | [`handout`] | completions and manual pages, compared with what the command line says |
 //! | [`transcript`] | what somebody types who follows a text |
+//! | [`prerequisite`] | reporting a check that this machine cannot run |
 //! | [`patience`] | waiting for a condition; the only place that pauses |
 //!
 //! Behind them: `addition` (one more node for a cluster that runs), `binaries` (finds the programs, and builds them where
@@ -28,6 +29,7 @@ pub mod handout;
 pub mod lab;
 pub mod output;
 pub mod patience;
+pub mod prerequisite;
 mod process;
 pub mod transcript;
 

@@ -2,9 +2,10 @@
 
 use std::fs::{self, File};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use dynamo_core::store::{LaneOp, OpKind, StoreOp};
+use dynamo_testkit::prerequisite::skip;
 use rustix::fs::{FallocateFlags, fallocate};
 use shared::level::Durability;
 
@@ -20,8 +21,8 @@ const MIB: u64 = 1024 * 1024;
 /// Where the small file system is, for the test that runs in it.
 const VARIABLE: &str = "DYNAMO_TEST_SMALL_DISK";
 
-/// Runs a test in a process of its own, which sees a file system of so many megabytes. Where the system lets nobody mount one, there is
-/// nothing to run it on.
+/// Runs a test in a process of its own, which sees a file system of so many megabytes. Where the system lets nobody mount one, the test
+/// is reported as skipped.
 fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
     if let Some(dir) = std::env::var_os(VARIABLE) {
         return run(Path::new(&dir));
@@ -33,10 +34,15 @@ fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
         command.args(["--map-root-user", "--mount", "sh", "-c", script]).env(VARIABLE, dir.path());
         command
     };
-    if within(&mount).stderr(Stdio::null()).status().is_ok_and(|status| status.success()) {
-        let script = format!("{mount} && exec \"$0\" --exact store::tests::room::{test} --nocapture");
-        assert!(within(&script).arg(std::env::current_exe().unwrap()).status().unwrap().success());
+    let probe = within(&mount).output();
+    if !probe.as_ref().is_ok_and(|probe| probe.status.success()) {
+        return skip(&format!("{test} needs to mount a tmpfs in a user namespace: {probe:?}"));
     }
+    let (_, module) = module_path!().split_once("::").unwrap();
+    let script = format!("{mount} && exec \"$0\" --exact {module}::{test}");
+    let ended = within(&script).arg(std::env::current_exe().unwrap()).output().unwrap();
+    let said = String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned();
+    assert!(ended.status.success() && said.contains(" 1 passed"), "{said}");
 }
 
 /// Takes what is free on a disk, but for so many bytes, when nothing is merged that was promised some of it.
