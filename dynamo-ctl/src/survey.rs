@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use dynamo_client::findings::evidence::{NOTICED_MS, PRESENT_SECONDS};
 use dynamo_client::findings::viewpoint::summary;
-use dynamo_client::findings::{Evidence, Facts, Finding, Severity, Thresholds, Viewpoint, absence, findings};
+use dynamo_client::findings::{Evidence, Facts, Finding, Severity, Thresholds, Viewpoint, absence};
 use dynamo_client::shell::quoted;
 use dynamo_client::{Answers, ClientError, Observer, census};
 use shared::error::Failure;
@@ -70,7 +70,7 @@ impl Survey {
         ask_again(observer, began_ms, &mut statuses, &mut evidence).await;
         let facts = evidence.facts(now_ms(), thresholds, &viewpoint(app)?).ok_or_else(strange)?;
         acquaintances(map.cluster).see(absence::last_seen(&facts));
-        Ok(Self { findings: findings(&facts), map, nodes, statuses, facts })
+        Ok(Self { findings: evidence.findings(&facts), map, nodes, statuses, facts })
     }
 }
 
@@ -103,12 +103,14 @@ async fn ask_again(
         }
         for look in looks {
             let (observer, address) = (observer.clone(), *address);
-            asked.spawn(async move { (address, look.clone(), observer.ask(address, look).await, now_ms()) });
+            asked.spawn(async move {
+                (address, look.clone(), now_ms(), observer.ask(address, look).await, now_ms())
+            });
         }
     }
     let mut known: Vec<SocketAddr> = Vec::new();
-    for (address, look, answer, at_ms) in asked.join_all().await {
-        answer.iter().for_each(|seen| evidence.hear(at_ms, address, seen));
+    for (address, look, sent_ms, answer, at_ms) in asked.join_all().await {
+        answer.iter().for_each(|seen| evidence.hear_timed(sent_ms, at_ms, address, seen));
         let Some((_, status)) = statuses.iter_mut().find(|(of, _)| *of == address) else { continue };
         match (look, answer) {
             (_, Ok(Seen::Status(new))) => *status = Ok(*new),

@@ -214,6 +214,12 @@ fn clock(fixture: &mut Fixture) {
     fixture.expect(10, &found.command);
     let own = fixture.lab.bash(&format!("LD_PRELOAD={library} CLOCK_AHEAD_S=3600 dynamo-ctl doctor --only own-clock --threshold clock-difference=5m"));
     assert!(own.text().contains("this machine's clock is about "), "{own:?}");
+    // The same skew is far below this threshold, and counts only once a bucket is last-writer-wins.
+    let lenient = ["clock-difference=10m"];
+    fixture.gone(Code::Clock, Some("node-3"), &lenient);
+    fixture.expect(0, "bucket set latest --create --conflicts lww");
+    let found = fixture.find(Code::Clock, Some("node-3"), &lenient);
+    assert!(found.what.contains("is at least "), "{found:?}");
     fixture.cluster.kill9(3);
     believe_only_the_old_authority(fixture);
     fixture.cluster.restart(3);

@@ -8,6 +8,9 @@ use super::{Code, Facts, Finding, Severity, time};
 /// What can be seen of a clock is a second that has ended within the last one: on average so long ago.
 const SEEN_AGO_MS: i64 = 1_500;
 
+pub(super) const ADVICE: &str = "synchronize its clock with NTP: clocks decide when values expire, and which write wins \
+    if two are concurrent or their quorums do not overlap";
+
 /// A clock that differs from the others.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WrongClock {
@@ -70,7 +73,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
             .shown_by(format!(
                 "it is {ahead_ms} ms ahead of the clock here; the middle of all is {middle_ms} ms"
             ))
-            .advise("set its clock right, and keep it so by NTP: expiry and last-writer-wins go by it")
+            .advise(ADVICE)
     }));
 }
 

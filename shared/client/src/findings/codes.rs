@@ -180,10 +180,10 @@ codes! {
         "`dynamo-ctl repair status` tells who holds it up.",
         "Bring that member back; if it is lost for good, `dynamo-ctl node remove` or `node replace`.";
     Disk "disk":
-        "A disk is nearly full, or will be soon if it goes on filling as it does.",
+        "A disk is nearly full or will be soon, or old journals pile up on it.",
         "`dynamo-ctl node list -o wide` has what is taken and what is free.",
         "If the store grows: make room, add a node, or move weight away, `dynamo-ctl plan propose --objective bytes`. If other files do: \
-         find out whose they are.";
+         find out whose they are. If journals pile up: restart the node.";
     Skew "skew":
         "A node holds much more than the share that its weight gives it.",
         "`dynamo-ctl ring show` has who holds what; one very large key may be all.",

@@ -13,9 +13,12 @@ use super::facts::{Facts, NodeFacts, SelfReport};
 use super::{Code, Finding, Severity, Thresholds, few, ms, size, time, typed};
 use crate::shell::quoted;
 
+/// A healthy store has one or two journals, and a few more while flushes are behind.
+const JOURNALS_MAX: u32 = 7;
+
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     for (node, told) in facts.told() {
-        disk(&facts.thresholds, node, told, findings);
+        findings.extend(disk(&facts.thresholds, node, told).or_else(|| journals(node, told)));
         findings.extend(slow_disk(facts, node, told));
     }
     skew(facts, findings);
@@ -25,10 +28,25 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     service(facts, findings);
 }
 
-fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
+fn journals(node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+    let (name, store) = (&node.name, &told.store);
+    (store.compaction.journals > JOURNALS_MAX).then(|| {
+        let what = format!("{} journals have piled up on the disk of {name}", store.compaction.journals);
+        Finding::new(Severity::Warning, Code::Disk, what, "node list -o wide")
+            .of(name)
+            .shown_by(format!(
+                "the store takes {} for {} of records",
+                size(store.disk_used_bytes),
+                size(store.stored_bytes)
+            ))
+            .advise("look for failed flushes in its log; restarting the node frees the journals")
+    })
+}
+
+fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
     let (used, free) = (told.store.disk_used_bytes, told.store.disk_free_bytes);
     if used == 0 {
-        return;
+        return None;
     }
     let trend = told.recent.disk.filter(|trend| trend.over_ms >= thresholds.disk_trend_ms);
     let trend = trend.filter(|trend| trend.lost_bytes > 0);
@@ -48,7 +66,7 @@ fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport, findings: 
             (Severity::Warning, format!("the disk of {name} is full in {}", time(left)))
         }
         _ if is_little => (Severity::Warning, format!("the disk of {name} has only {} free", size(free))),
-        _ => return,
+        _ => return None,
     };
     // What other nodes could take over is the store's alone.
     let is_own = trend.is_none_or(|trend| trend.own_bytes >= trend.lost_bytes / 2);
@@ -72,7 +90,7 @@ fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport, findings: 
         let (lost, over) = (size(trend.lost_bytes.unsigned_abs()), time(trend.over_ms));
         finding = finding.shown_by(format!("{lost} more in {over}, {} of it by the store", size(own)));
     }
-    findings.push(finding);
+    Some(finding)
 }
 
 /// How much more than its share a node holds: of bytes, which keys bring about, and of replicas, which the ring does.
@@ -315,6 +333,15 @@ mod tests {
     use super::super::facts::DiskTrend;
     use super::super::sample::{facts, gist, none, only, told};
     use super::*;
+
+    #[test]
+    fn journals_that_pile_up_are_reported() {
+        let mut facts = facts();
+        told(&mut facts, 2).store.compaction.journals = 3;
+        assert!(none(&facts, "disk"));
+        told(&mut facts, 2).store.compaction.journals = 9;
+        assert_eq!(only(&facts, "disk").what, "9 journals have piled up on the disk of node-2");
+    }
 
     #[test]
     fn a_disk_is_said_by_how_long_it_lasts_or_how_little_is_left() {

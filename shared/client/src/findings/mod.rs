@@ -25,6 +25,7 @@ pub mod absence;
 pub mod authorities;
 mod causes;
 mod certificates;
+mod clock_skew;
 pub mod clocks;
 pub mod codes;
 mod data;
@@ -168,6 +169,10 @@ impl Finding {
 
 /// Everything that is amiss, the worst cause first, each followed by its symptoms. What is over comes last.
 pub fn findings(facts: &Facts) -> Vec<Finding> {
+    causes::ordered(unordered(facts))
+}
+
+fn unordered(facts: &Facts) -> Vec<Finding> {
     let mut findings = Vec::new();
     for look in [
         absence::look,
@@ -185,7 +190,7 @@ pub fn findings(facts: &Facts) -> Vec<Finding> {
     ] {
         look(facts, &mut findings);
     }
-    causes::ordered(findings)
+    findings
 }
 
 /// A key as an argument of a command; `None` if it cannot be typed.

@@ -66,7 +66,7 @@ thresholds! {
     compared_within_ms "compared-within" Time 5 * MINUTE_MS,
         "uncompared: so long after its start a node should have compared all its partitions; a start takes seconds.";
     clock_difference_ms "clock-difference" Time 5 * SECOND_MS,
-        "clock: what can be seen of a clock from afar is right within about two seconds.";
+        "clock: the skew between nodes; a fiftieth of it if any bucket is last-writer-wins.";
     late_ms "late" Time 500,
         "late: a node that notices so late that a second is over was kept from its processor; usual are a few milliseconds.";
     hints_age_ms "hints-age" Time 5 * MINUTE_MS,

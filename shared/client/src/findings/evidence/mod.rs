@@ -19,9 +19,10 @@ use shared::wire::vitals::CertificateSummary;
 use self::source::Source;
 pub use self::weigh::NOTICED_MS;
 use self::weigh::Reports;
+use super::clock_skew::{self, Offset};
 use super::facts::{Background, CertificateFacts, Facts, NodeFacts};
 use super::viewpoint::Viewpoint;
-use super::{Finding, Thresholds, absence, findings};
+use super::{Finding, Thresholds, absence, causes, unordered};
 
 /// Rates and latencies are those of so many seconds.
 pub const PRESENT_SECONDS: u32 = 5;
@@ -59,6 +60,26 @@ impl Evidence {
         }
     }
 
+    /// Like [`Self::hear`], for a request that was sent at `sent_ms`. The round trip bounds the node's clock offset.
+    pub fn hear_timed(&mut self, sent_ms: u64, at_ms: u64, from: SocketAddr, seen: &Seen) {
+        self.hear(at_ms, from, seen);
+        if let Seen::Status(status) = seen
+            && let Some(vitals) = &status.vitals
+        {
+            self.sources.entry(from).or_default().clock_offset =
+                Offset::measured(sent_ms, vitals.wall_ms, at_ms);
+        }
+    }
+
+    /// The [`findings`](super::findings) of these facts, and any clock skew that timed answers prove.
+    pub fn findings(&self, facts: &Facts) -> Vec<Finding> {
+        let offset = |node: &NodeFacts| self.sources.get(&node.background.address?)?.clock_offset;
+        let offsets: Vec<_> = facts.told().filter_map(|(node, _)| Some((node, offset(node)?))).collect();
+        let mut findings = unordered(facts);
+        clock_skew::look(facts, &offsets, &mut findings);
+        causes::ordered(findings)
+    }
+
     /// Takes in that an address did not answer, and why.
     pub fn miss(&mut self, at_ms: u64, from: SocketAddr, why: &str) {
         self.sources.entry(from).or_default().fail(at_ms, why);
@@ -72,7 +93,7 @@ impl Evidence {
     /// The findings at this moment. `None` while a member has neither answered nor failed to.
     pub fn judge(&self, now_ms: u64, thresholds: &Thresholds, viewpoint: &Viewpoint) -> Option<Vec<Finding>> {
         if self.cluster.is_some() {
-            return self.facts(now_ms, thresholds, viewpoint).as_ref().map(findings);
+            return self.facts(now_ms, thresholds, viewpoint).map(|facts| self.findings(&facts));
         }
         let silent = self.sources.values().map(|source| Some(source.silence.as_ref()?.why.clone()));
         let silent = silent.collect::<Option<Vec<String>>>().filter(|silent| !silent.is_empty())?;

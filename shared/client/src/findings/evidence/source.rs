@@ -9,6 +9,7 @@ use shared::wire::telemetry::{Histogram, Page, Resolution, Sample, StateSample};
 use shared::wire::vitals::{CertificateSummary, DiskReading, Machine, Vitals};
 
 use super::PRESENT_SECONDS;
+use crate::findings::clock_skew::Offset;
 use crate::findings::clocks;
 use crate::findings::facts::{DiskTrend, Recent, SelfReport};
 
@@ -31,6 +32,8 @@ pub(super) struct Source {
     pub(super) machine: Option<Machine>,
     /// What its handshake showed; only asked of releases without vitals.
     pub(super) certificate: Option<CertificateSummary>,
+    /// From its last status, if that round trip was timed.
+    pub(super) clock_offset: Option<Offset>,
     status: Option<(u64, NodeStatus)>,
     is_waiting: bool,
     repair: Option<RepairStatus>,
@@ -58,6 +61,7 @@ impl Source {
         match seen {
             Seen::Status(status) => {
                 self.answered(at_ms, status.whoami.node);
+                self.clock_offset = None;
                 let mut status = NodeStatus::clone(status);
                 if let Some(vitals) = &mut status.vitals {
                     let ahead_ms = vitals.wall_ms.cast_signed().saturating_sub(at_ms.cast_signed());
