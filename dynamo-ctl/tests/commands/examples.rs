@@ -1,4 +1,4 @@
-//! Every example of the manual pages and of the README is typed into a shell, against a real cluster of three nodes beside
+//! Every example of the manual pages is typed into a shell, against a real cluster of three nodes beside
 //! which a fourth one waits.
 //!
 //! An example that is not spoken of runs, and exits 0. `examples.txt` says what is different: what has to be done before
@@ -6,11 +6,7 @@
 //! first, several at the same time; those that change something one after the other; and beside all of them those of
 //! certificates, and those that go on until they are told to stop.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stderr,
-    reason = "a panic here is a finding, and what was not checked is said"
-)]
+#![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -53,14 +49,13 @@ enum What {
     Stop,
     /// Not run.
     Skip,
-    /// Typed once, before what the README shows.
-    Story(String),
 }
 
 struct Rules(Vec<Rule>);
 
 impl Rules {
-    fn read(text: &str) -> Self {
+    fn load() -> Self {
+        let text = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/examples.txt")).unwrap();
         let mut rules = Vec::new();
         for line in text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#')) {
             if let Some(example) = line.strip_prefix("    ") {
@@ -80,7 +75,6 @@ impl Rules {
                 "alone" => What::Alone,
                 "stop" => What::Stop,
                 "skip" => What::Skip,
-                "story" => What::Story(rest.to_owned()),
                 other => panic!("examples.txt: what is `{other}`?"),
             };
             assert!(rest.contains(' '), "examples.txt gives no reason: {line}");
@@ -154,8 +148,8 @@ fn of_the_manual() -> Vec<Step> {
     found
 }
 
-/// Those of the README, which are one story.
-fn of_the_readme() -> Vec<Step> {
+/// Those of the README, which `readme.rs` runs.
+pub(super) fn of_the_readme() -> Vec<Step> {
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     steps(&fs::read_to_string(top.join("README.md")).unwrap())
 }
@@ -206,7 +200,7 @@ impl<'a> Plan<'a> {
                 What::Beside => plan.lane = Lane::Beside,
                 What::Stop => (plan.lane, plan.is_stopped) = (Lane::Stops, true),
                 What::Skip => plan.is_skipped = true,
-                What::Looks | What::Alone | What::Setup(_) | What::Story(_) => {}
+                What::Looks | What::Alone | What::Setup(_) => {}
             }
         }
         if rules.of(&step.command).any(|what| matches!(what, What::Alone)) {
@@ -227,9 +221,6 @@ const OWN_PROFILE: &[(&str, &str)] = &[("EDITOR", "true"), ("DYNAMO_PROFILE", "d
 
 /// What is set for the others.
 const PLAIN: &[(&str, &str)] = &[("EDITOR", "true")];
-
-/// A key that was ever there has something for a new value to be beside; the README begins with none.
-const STORY: &[(&str, &str)] = &[("EDITOR", "true"), ("DYNAMO_BUCKET", "story")];
 
 impl Runner {
     fn typed(&self, line: &str, settings: &[(&str, &str)]) -> Output {
@@ -315,10 +306,21 @@ fn of_lane(steps: Steps<'_>, lane: Lane) -> (Steps<'_>, Steps<'_>) {
     steps.into_iter().partition(|(_, plan)| plan.lane == lane)
 }
 
+/// Runs commands one after the other, with no setup between them. Returns what went wrong.
+pub(super) fn follow_in_order(lab: Lab, steps: &[Step]) -> String {
+    let (rules, runner) = (Rules::load(), Runner { lab, findings: Mutex::default() });
+    for step in steps {
+        let plan = Plan { before: Vec::new(), after: Vec::new(), code: step.code, ..Plan::of(&rules, step) };
+        if !plan.is_skipped {
+            runner.follow(step, &plan, PLAIN);
+        }
+    }
+    runner.findings.into_inner().unwrap()
+}
+
 #[test]
 fn every_example_does_what_it_shows() {
-    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/examples.txt");
-    let rules = Rules::read(&fs::read_to_string(own).unwrap());
+    let rules = Rules::load();
     let (manual, readme) = (of_the_manual(), of_the_readme());
     assert!(
         manual.len() > 200 && readme.len() > 20,
@@ -332,10 +334,7 @@ fn every_example_does_what_it_shows() {
     let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "32"]);
     cluster.add(None);
     let runner = Runner { lab, findings: Mutex::default() };
-    let has_jq = runner.typed("command -v jq", PLAIN).code == 0;
-    if !has_jq {
-        eprintln!("jq is not there: examples with it are not checked");
-    }
+    let has_jq = runner.lab.has("command -v jq");
     for rule in &rules.0 {
         if let What::Setup(line) = &rule.what {
             runner.must("everything", line, PLAIN);
@@ -345,14 +344,6 @@ fn every_example_does_what_it_shows() {
         |(step, plan): &(&Step, Plan<'_>)| !plan.is_skipped && (has_jq || !step.command.contains("jq "));
     let planned = |step| (step, Plan::of(&rules, step));
     follow_the_manual(&runner, manual.iter().map(planned).filter(is_run).collect());
-    for rule in &rules.0 {
-        if let What::Story(line) = &rule.what {
-            runner.must("the README", line, PLAIN);
-        }
-    }
-    for (step, plan) in readme.iter().map(planned).filter(is_run) {
-        runner.follow(step, &Plan { before: Vec::new(), after: Vec::new(), ..plan }, STORY);
-    }
     let findings = runner.findings.lock().unwrap();
     assert!(
         findings.is_empty(),

@@ -1,1 +1,39 @@
-//! The README works from top to bottom.
+//! The README works from top to bottom on a new cluster. `examples.txt` names the commands that are not run.
+
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::fs;
+use std::net::SocketAddr;
+
+use dynamo_testkit::Lab;
+
+use super::examples::{follow_in_order, of_the_readme};
+
+#[test]
+fn the_commands_of_the_readme_work_in_order() {
+    let lab = Lab::new();
+    if !lab.has("command -v jq && command -v curl && command -v redis-cli") {
+        return;
+    }
+    let mut cluster = lab.dev(&["--partitions", "32"]);
+    cluster.add(None);
+    let config = fs::read_to_string(cluster.node(1).join("node.toml")).unwrap();
+    let port = |setting: &str| {
+        let address = config.lines().find_map(|line| line.strip_prefix(setting)).unwrap();
+        address.trim_matches('"').parse::<SocketAddr>().unwrap().port()
+    };
+    // The README has the default ports of node-1, and this cluster has free ones.
+    let http = format!("127.0.0.1:{}/", port("http_listen = "));
+    let redis = format!("-p {} ", port("redis_listen = "));
+    let mut steps = of_the_readme();
+    for (program, default, own) in [("curl ", "127.0.0.1:7700/", http), ("redis-cli ", "-p 7800 ", redis)] {
+        let calls: Vec<_> = steps.iter_mut().filter(|step| step.command.contains(program)).collect();
+        assert!(!calls.is_empty(), "no console block runs {program}");
+        for step in calls {
+            assert!(step.command.contains(default), "this would not reach the test's cluster: {step:?}");
+            step.command = step.command.replace(default, &own);
+        }
+    }
+    let failures = follow_in_order(lab, &steps);
+    assert!(failures.is_empty(), "{failures}");
+}
