@@ -78,6 +78,8 @@ fn a_cluster_goes_to_this_release_and_back_while_it_is_used_and_stays_when_someb
     let releases = Releases::open();
     let lab = &releases.lab;
     lab.install(releases.old());
+    let version = lab.run("dynamo-node", &["--version"]).expect_code(0);
+    let release = version.text().split_whitespace().nth(1).unwrap().to_owned();
     let mut cluster = lab.dev(&[]);
     lab.ctl(&["put", "first", "kept"]).expect_code(0);
     let load = releases.load("60s");
@@ -91,7 +93,7 @@ fn a_cluster_goes_to_this_release_and_back_while_it_is_used_and_stays_when_someb
     let half_finished = "any(.items[]; .code == \"upgrade\")";
     lab.ctl(&["doctor", "--until", half_finished, "--timeout", OVER]).expect_code(0);
     let early = lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(9);
-    assert!(early.stderr.contains("node-1 still runs release 0.1.0"), "{}", early.stderr);
+    assert!(early.stderr.contains(&format!("node-1 still runs release {release}")), "{}", early.stderr);
     for node in [1, 2] {
         releases.exchange(&mut cluster, node, None);
     }
@@ -114,7 +116,7 @@ fn a_cluster_goes_to_this_release_and_back_while_it_is_used_and_stays_when_someb
     let refused = older.output().unwrap();
     let words = String::from_utf8_lossy(&refused.stderr).into_owned();
     assert!(
-        !refused.status.success() && words.contains("holds a store of format `dynamo-store 5`"),
+        !refused.status.success() && words.contains("holds a store of format `dynamo-store 6`"),
         "{words}"
     );
     lab.install(None);
