@@ -174,7 +174,9 @@ async fn the_pool_dials_again_after_the_other_end_has_restarted() {
 fn a_node_that_was_killed_takes_back_the_connections_of_its_earlier_life() {
     let authority = authority(1);
     let same = credentials(&authority, Role::Node);
-    let runtime = || tokio::runtime::Runtime::new().unwrap();
+    // With a second worker, one could still send a close frame while the other drops the endpoint.
+    let runtime =
+        || tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let (first_life, second_life, users) = (runtime(), runtime(), runtime());
     // Nothing but the other end's word can end this connection in time.
     let patient = Settings { idle_timeout: Duration::from_hours(1), ..Settings::default() };
