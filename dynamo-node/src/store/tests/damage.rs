@@ -89,6 +89,7 @@ fn holding(value: Vec<u8>) -> Arc<Record> {
         request: RequestId(1),
         past: Past::default(),
         twinless: Vec::new(),
+        stamp: None,
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -26,6 +26,7 @@ pub(super) fn write(request: u128) -> Write {
         request: RequestId(request),
         past: Past::default(),
         twinless: Vec::new(),
+        stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -43,6 +43,7 @@ fn record(request: u128) -> Arc<Record> {
         request: RequestId(request),
         past: Past::default(),
         twinless: Vec::new(),
+        stamp: None,
         content: Content::Value(b"milk".to_vec().into()),
         policy: ConflictPolicy::Siblings,
         expires: None,

@@ -161,6 +161,7 @@ impl Script {
             request: RequestId(self.draw().into()),
             past: seen.map(|record| record.past()).unwrap_or_default(),
             twinless: Vec::new(),
+            stamp: None,
             content: if self.one_in(4) { Content::Tombstone } else { Content::Value(value.into()) },
             policy: if self.one_in(4) { ConflictPolicy::Lww } else { ConflictPolicy::Siblings },
             expires,

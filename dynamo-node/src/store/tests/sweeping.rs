@@ -68,6 +68,7 @@ fn write(request: u128, value: Vec<u8>) -> Write {
         request: RequestId(request),
         past: Past::default(),
         twinless: Vec::new(),
+        stamp: None,
         content: Content::Value(value.into()),
         policy: ConflictPolicy::Siblings,
         expires: None,
