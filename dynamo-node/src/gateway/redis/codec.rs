@@ -78,11 +78,10 @@ impl From<Exhausted> for Error {
     }
 }
 
-/// An argument as a number. As in Redis, a plus sign and leading zeros are refused.
+/// An argument as a number. Unlike Redis, release 0.2 accepted a plus sign and leading zeros, so they stay valid.
 pub(super) fn integer(word: &[u8]) -> Result<i64, Error> {
     str::from_utf8(word)
         .ok()
-        .filter(|_| matches!(word, [b'0'] | [b'1'..=b'9', ..] | [b'-', b'1'..=b'9', ..]))
         .and_then(|text| text.parse().ok())
         .ok_or_else(|| Error::new("value is not an integer or out of range"))
 }
