@@ -160,6 +160,14 @@ fn what_every_release_has_written_is_read_and_written_the_same() {
     }
 }
 
+#[test]
+fn the_released_request_and_response_types_still_read_protocol_2() {
+    let protocol = Protocol::numbered(2);
+    let mut reading = Reading { protocol, samples: &recorded(protocol, "samples", String::new) };
+    reading.visit::<shared::wire::client::Request>("client-request");
+    reading.visit::<shared::wire::client::Response>("client-answer");
+}
+
 /// Any value, in every protocol; then with a byte changed, and cut off.
 struct Damaging;
 
