@@ -210,7 +210,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="disk",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "A disk is nearly full, or will be soon if it goes on filling as it does."
+          summary: "A disk is nearly full or will be soon, or old journals pile up on it."
           runbook: dynamo-ctl explain disk
       - alert: DynamoSkew
         expr: max by (cluster, node, severity) (dynamo_finding{code="skew",severity!="note",symptom="false"})
