@@ -204,7 +204,9 @@ mod tests {
 
     #[test]
     fn a_recording_of_the_first_release_is_read_in_its_protocol() {
-        let header = Header::new("prod".into(), 7, vec![from()]).write().replace("look/2", "look/1");
+        let header = Header::new("prod".into(), 7, vec![from()])
+            .write()
+            .replace(&format!("look/{}", Protocol::NEWEST), "look/1");
         assert_eq!(Header::read(&header).unwrap().protocol(), Some(Protocol::FIRST));
         for unknown in ["look/99", "admin/1", "h3"] {
             assert!(Header::read(&header.replace("look/1", unknown)).is_err(), "{unknown}");
