@@ -156,8 +156,9 @@ impl Commands {
         let Some(command) = operation.command.take() else { return self.think(world) };
         let now_ms = skewed_time(world, operation.machine);
         let change = expected(&command, &operation, got.and_then(stored));
-        let mutation =
-            command.decide(got, ConflictPolicy::Lww, now_ms).expect("last-writer-wins leaves one sibling");
+        let mutation = command
+            .decide(got, ConflictPolicy::Lww, now_ms * 1_000)
+            .expect("last-writer-wins leaves one sibling");
         let changes = &mut self.keys.entry(operation.key).or_default().changes;
         let Some(mutation) = mutation else {
             changes.extend(
@@ -169,7 +170,7 @@ impl Commands {
         };
         changes.extend(change.map(|change| (operation.number, change)));
         let stamping = if world.mutant == Some(Mutant::TtlChangeIsAWrite) {
-            Stamping::At(now_ms)
+            Stamping::At(now_ms * 1_000)
         } else {
             mutation.stamping
         };

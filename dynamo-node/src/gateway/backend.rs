@@ -103,9 +103,13 @@ impl<'a> Found<'a> {
 
 /// This machine's wall clock, in milliseconds since 1970.
 pub(super) fn now_ms() -> u64 {
+    now_us() / 1_000
+}
+
+fn now_us() -> u64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+        .map_or(0, |since| u64::try_from(since.as_micros()).unwrap_or(u64::MAX))
 }
 
 /// The core has answered another question than was asked.
@@ -152,7 +156,12 @@ impl Backend {
 
     /// The cluster time, in milliseconds since 1970. Expiry and last-writer-wins go by it.
     pub(super) fn now_ms(&self) -> u64 {
-        now_ms().saturating_add_signed(self.reception.clock_correction_ms.load(Relaxed))
+        self.now_us() / 1_000
+    }
+
+    /// The same in microseconds.
+    pub(super) fn now_us(&self) -> u64 {
+        now_us().saturating_add_signed(self.reception.clock_correction_ms.load(Relaxed).saturating_mul(1_000))
     }
 
     fn new_request(&self, verb: Verb) -> Request {
@@ -179,8 +188,8 @@ impl Backend {
     }
 
     pub(super) async fn put(&self, bucket: Bucket, put: Put) -> Result<Written, Failure> {
-        let now_ms = self.now_ms();
-        Ok(self.put_at(bucket, put, now_ms, Stamping::At(now_ms)).await?.1)
+        let now_us = self.now_us();
+        Ok(self.put_at(bucket, put, now_us / 1_000, Stamping::At(now_us)).await?.1)
     }
 
     /// Writes with a TTL that counts from `sent_ms`.

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use crate::address::resolve_within;
 use crate::call::{Brought, Call, Messenger, deadline_after, failed};
-use crate::clock::now_ms;
+use crate::clock::{now_ms, now_us};
 use crate::error::{Attempts, ClientError};
 use crate::near::near;
 use crate::options::{DeleteOptions, GetOptions, PutOptions};
@@ -170,7 +170,7 @@ impl Client {
         let (map, put) = self.put_of(bucket, key, value, options).await?;
         let token = Token::of(put.bucket, key);
         let mut call = call(Verb::Put(put))?;
-        let present = Stamping::At(self.inner.messenger.clock.correct(call.sent_ms));
+        let present = Stamping::At(self.inner.messenger.clock.correct(now_us()));
         call.options.stamping = origin.map_or(present, Stamping::Backdated);
         let mut brought =
             self.ask(&map, token, Call { writes_at: Some(token), ..call.clone() }, deadline).await?;

@@ -9,8 +9,13 @@ const SKEW_MAX_MS: u64 = 5_000;
 
 /// The local time, in milliseconds since 1970.
 pub(crate) fn now_ms() -> u64 {
+    now_us() / 1_000
+}
+
+/// The same in microseconds.
+pub(crate) fn now_us() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+    u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
 }
 
 /// Nodes take a write's time as given, so that all its retries have one stamp. The client therefore bounds its own skew.
@@ -25,8 +30,8 @@ impl StampClock {
         self.correction_ms.store(skew_ms.unwrap_or(0), Relaxed);
     }
 
-    pub(crate) fn correct(&self, local_ms: u64) -> u64 {
-        local_ms.saturating_add_signed(self.correction_ms.load(Relaxed))
+    pub(crate) fn correct(&self, local_us: u64) -> u64 {
+        local_us.saturating_add_signed(self.correction_ms.load(Relaxed).saturating_mul(1_000))
     }
 }
 
@@ -39,7 +44,7 @@ mod tests {
         let clock = StampClock::default();
         for (local_ms, expected) in [(900_000, 100_010), (0, 100_010), (101_000, 101_010)] {
             clock.observe(local_ms, 100_000);
-            assert_eq!(clock.correct(local_ms + 10), expected);
+            assert_eq!(clock.correct((local_ms + 10) * 1_000), expected * 1_000);
         }
     }
 }

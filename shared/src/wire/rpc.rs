@@ -69,7 +69,7 @@ pub enum Stamping {
     /// The sender does not handle [`Answer::Outranked`], so the coordinator decides.
     #[default]
     Coordinator,
-    /// First round: at this time, in milliseconds since 1970. The answer may be [`Answer::Outranked`].
+    /// First round: at this time, in microseconds since 1970. The answer may be [`Answer::Outranked`].
     At(u64),
     /// Second and last round: above this stamp.
     Above(Rank),

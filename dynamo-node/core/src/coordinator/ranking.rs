@@ -23,7 +23,7 @@ pub(super) fn stamp_of(
     seen: Option<Stamp>,
 ) -> Option<Stamp> {
     let base = match (named.stamping, policy) {
-        (Stamping::At(wall_ms), ConflictPolicy::Lww) => Stamp::at(Timestamp(wall_ms)),
+        (Stamping::At(wall_us), ConflictPolicy::Lww) => Stamp::at_us(wall_us),
         (Stamping::Above(rank), ConflictPolicy::Lww) => rank.into(),
         (Stamping::Backdated(origin), ConflictPolicy::Lww) => {
             // The original clock may have been ahead. The version must still lose to writes that race with it.

@@ -122,12 +122,12 @@ impl Command {
         !matches!(self, Self::Set { expiry: Some(_), .. })
     }
 
-    /// What to write at the cluster time `now_ms`, if anything.
+    /// What to write at the cluster time `now_us`, in microseconds since 1970, if anything.
     pub fn decide(
         self,
         got: Option<&Got>,
         policy: ConflictPolicy,
-        now_ms: u64,
+        now_us: u64,
     ) -> Result<Option<Mutation>, Conflict> {
         let entry = || got.map_or(Ok(None), Entry::of);
         Ok(match self {
@@ -138,17 +138,18 @@ impl Command {
                         old.expires_ms.map_or(Expiry::Never, Expiry::At)
                     }),
                 };
-                Some(Mutation::new(value, expiry, context, now_ms))
+                Some(Mutation::new(value, expiry, context, now_us))
             }
             Self::Delete => {
                 // A value that looks expired here may be live elsewhere. Under last-writer-wins the tombstone also beats one that the read missed.
                 let is_needed = |got: &&Got| policy == ConflictPolicy::Lww || !got.clock.is_empty();
-                got.filter(is_needed).map(|got| Mutation::deletion(Some(got.context.clone()), now_ms))
+                got.filter(is_needed).map(|got| Mutation::deletion(Some(got.context.clone()), now_us))
             }
             Self::Expire(expiry, condition) => {
-                let entry = entry()?.filter(|entry| condition.holds(entry.expires_ms, expiry.at_ms(now_ms)));
+                let entry =
+                    entry()?.filter(|entry| condition.holds(entry.expires_ms, expiry.at_ms(now_us / 1_000)));
                 entry.map(|Entry { value, context, written_ms, .. }| {
-                    let mut mutation = Mutation::new(value, expiry, Some(context), now_ms);
+                    let mut mutation = Mutation::new(value, expiry, Some(context), now_us);
                     if mutation.value.is_some() {
                         mutation.stamping = Stamping::Backdated(Origin::new(written_ms, policy));
                     }
@@ -172,17 +173,18 @@ pub struct Mutation {
 }
 
 impl Mutation {
-    fn deletion(context: Option<Context>, now_ms: u64) -> Self {
-        Self { value: None, context, stamping: Stamping::At(now_ms), time_to_live_ms: None }
+    fn deletion(context: Option<Context>, now_us: u64) -> Self {
+        Self { value: None, context, stamping: Stamping::At(now_us), time_to_live_ms: None }
     }
 
-    fn new(value: Value, expiry: Expiry, context: Option<Context>, now_ms: u64) -> Self {
+    fn new(value: Value, expiry: Expiry, context: Option<Context>, now_us: u64) -> Self {
+        let now_ms = now_us / 1_000;
         let time_to_live_ms = match expiry.at_ms(now_ms) {
-            Some(at_ms) if at_ms <= now_ms => return Self::deletion(context, now_ms),
+            Some(at_ms) if at_ms <= now_ms => return Self::deletion(context, now_us),
             Some(at_ms) => Some(at_ms - now_ms),
             None => (expiry == Expiry::Never).then_some(0),
         };
-        Self { value: Some(value), context, stamping: Stamping::At(now_ms), time_to_live_ms }
+        Self { value: Some(value), context, stamping: Stamping::At(now_us), time_to_live_ms }
     }
 
     /// As a put with the bucket's settings. Its TTL counts from the time of the decision, which the request has to carry.

@@ -35,12 +35,18 @@ impl Stamp {
         Self { wall, logical: 0 }
     }
 
+    /// The first stamp of a microsecond since 1970. A write's distance from it is less than a microsecond.
+    pub fn at_us(wall_us: u64) -> Self {
+        let within_ms = u32::try_from(wall_us % 1_000).expect("below 1,000");
+        Self { wall: Timestamp(wall_us / 1_000), logical: within_ms * (u32::MAX / 1_000) }
+    }
+
     /// The stamp of a last-writer-wins write above this one. The distance depends on the request, so that concurrent writes do not tie.
     #[must_use]
     pub fn next_write(self, request: RequestId) -> Self {
         // Fibonacci hashing, since a gateway's ids are consecutive.
-        let hash = request.0.wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) >> (128 - 26);
-        self.plus(WRITE_GAP + u32::try_from(hash).expect("26 bits"))
+        let hash = request.0.wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) >> (128 - 21);
+        self.plus(WRITE_GAP + u32::try_from(hash).expect("21 bits"))
     }
 
     fn plus(self, steps: u32) -> Self {
@@ -64,6 +70,13 @@ impl From<Stamp> for Rank {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Otherwise it would need a second round.
+    #[test]
+    fn a_write_outranks_one_of_the_microsecond_before() {
+        let write = |wall_us: u64| Stamp::at_us(wall_us).next_write(RequestId(wall_us.into()));
+        assert!((0..3_000).all(|wall_us| write(wall_us) < write(wall_us + 1)));
+    }
 
     #[test]
     fn a_mint_exceeds_what_was_seen_even_from_a_clock_that_ran_ahead() {

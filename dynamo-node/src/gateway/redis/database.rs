@@ -202,13 +202,15 @@ impl Database {
         }
         let held = self.backend.memory.buffers.charge();
         held.set(got.map_or(0, value_bytes));
-        let (bucket, now_ms) = (self.bucket_to_write().await?, self.backend.now_ms());
+        let (bucket, now_us) = (self.bucket_to_write().await?, self.backend.now_us());
         let decided =
-            command.decide(got, bucket.policy, now_ms).map_err(|conflict| siblings(key, conflict))?;
+            command.decide(got, bucket.policy, now_us).map_err(|conflict| siblings(key, conflict))?;
         let Some(mutation) = decided else { return Ok(None) };
         let (before, stamping) = (mutation.context.clone(), mutation.stamping);
-        let (id, written) =
-            self.backend.put_at(bucket, mutation.into_put(bucket.id, key.clone()), now_ms, stamping).await?;
+        let (id, written) = self
+            .backend
+            .put_at(bucket, mutation.into_put(bucket.id, key.clone()), now_us / 1_000, stamping)
+            .await?;
         // Beside the siblings of others there is no context for it. Its request names this write alone.
         Ok(Some(written.context.or_else(|| self.with_request(key, before.as_ref(), id))))
     }

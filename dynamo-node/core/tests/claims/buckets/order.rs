@@ -25,7 +25,7 @@ fn read(fixture: &mut Fixture) -> Got {
 fn request(fixture: &mut Fixture, command: Command, ahead_ms: u64, w: u8) -> Request {
     fixture.now_ms += 1;
     let (got, now_ms) = (command.reads_first().then(|| read(fixture)), fixture.now_ms + ahead_ms);
-    let mutation = command.decide(got.as_ref(), ConflictPolicy::Lww, now_ms).unwrap().unwrap();
+    let mutation = command.decide(got.as_ref(), ConflictPolicy::Lww, now_ms * 1_000).unwrap().unwrap();
     let options = mutation.stamping.into();
     let put = Put { w: Some(w), ..mutation.into_put(fixture.bucket(), Key::new("page").unwrap()) };
     let mut request = Request::new(RequestId(fixture.now_ms.into()), now_ms, 4_000, Verb::Put(put));
