@@ -33,11 +33,7 @@ fn work(t: &mut Cluster, ms: u64, count: &mut u32) {
             let context = Some(got.expect("the get is answered").context);
             let wish = Wish { context, id: Some(RequestId(u128::from(*count))), ..Wish::default() };
             let put = t.node(number).write(&key, Some(&value), wish.clone());
-            let mut put = put.or_else(|_| t.another(number).write(&key, Some(&value), wish.clone()));
-            // Two members can leave at the same moment.
-            if matches!(put, Err(Failure::Left { .. })) {
-                put = t.another(number).write(&key, Some(&value), wish);
-            }
+            let put = put.or_else(|_| t.another(number).write(&key, Some(&value), wish));
             put.expect("the put is acknowledged");
             assert_eq!(t.another(number).get(&key), [value]);
             *count += 1;

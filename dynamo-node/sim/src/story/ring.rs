@@ -186,7 +186,12 @@ impl Cluster {
     /// If there is none.
     pub fn another(&mut self, number: usize) -> At<'_> {
         let newest = Some(self.world.in_force().edition());
-        let is_another = |other: &usize| *other != number && self.world.machine(other - 1).edition == newest;
+        let is_another = |other: &usize| {
+            let machine = self.world.machine(other - 1);
+            // A node that decides its own departure leaves before that version is in force anywhere.
+            let has_left = machine.node.as_ref().is_some_and(|node| node.has_left());
+            *other != number && machine.edition == newest && !has_left
+        };
         let other = self.running().into_iter().find(is_another).expect("another member");
         self.node(other)
     }
