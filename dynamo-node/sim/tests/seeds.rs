@@ -106,3 +106,10 @@ fn a_wiped_member_that_hears_an_old_version_first_knows_what_it_lacks() {
     let report = run_seed(98_000_679);
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// A listing with an R of 1 took a corrupt tombstone for a live key.
+#[test]
+fn a_corrupt_tombstone_is_not_listed() {
+    assert_clean(Options::of_seed(472_002_233));
+    assert_clean(Options::of_seed(473_000_736).rougher());
+}

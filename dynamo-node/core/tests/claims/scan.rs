@@ -143,6 +143,10 @@ fn a_corrupt_row_is_never_taken_for_absent() {
     fixture.store_mut(2).damaged.insert(row);
     let failure = list(&mut fixture, 3, None).unwrap_err();
     assert!(failure.to_string().contains("key-7 is corrupt"), "{failure}");
+    let failure = list(&mut fixture, 3, Some(1)).unwrap_err();
+    assert!(failure.to_string().contains("key-7 is corrupt"), "it may be a tombstone: {failure}");
+    fixture.start(1);
+    fixture.pass(6_000);
     assert_eq!(list(&mut fixture, 3, Some(1)).unwrap(), keys);
 }
 

@@ -257,8 +257,8 @@ impl Scan {
             for (row, versions) in &merged.rows {
                 let is_live = match merged.is_live(versions, needed, self.reads_at) {
                     Ok(is_live) => is_live,
-                    // The rest of the partition stays within reach, and reading this key reports the corruption.
-                    Err(_) if needed == 1 => true,
+                    // No other owner can repair it. The rest stays within reach, and reading this key reports the corruption.
+                    Err(_) if owners.len() == 1 => true,
                     Err(node) => {
                         let reason = format!(
                             "its copy of key {} is corrupt, and too few other owners have one",
