@@ -113,3 +113,9 @@ fn a_corrupt_tombstone_is_not_listed() {
     assert_clean(Options::of_seed(472_002_233));
     assert_clean(Options::of_seed(473_000_736).rougher());
 }
+
+/// A first round had lost in a reader's merge. That reader's EXPIRE marked it as replaced, so it was acknowledged without a second round.
+#[test]
+fn a_write_that_no_reader_was_shown_gets_its_second_round() {
+    assert_clean(Options::of_seed(474_010_498));
+}

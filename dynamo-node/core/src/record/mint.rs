@@ -228,7 +228,8 @@ impl Record {
         };
         siblings.retain(|&dot, sibling| {
             let seen = past.clock.contains(dot);
-            if seen {
+            // A last-writer-wins version may have lost in the reader's merge without being shown. It still needs its second round.
+            if seen && !sibling.is_under_lww() {
                 remember(sibling.request);
             }
             if seen && sibling.is_under_lww() {
