@@ -14,6 +14,11 @@ const DOUBLINGS_MAX: u32 = 4;
 /// A link is taken to carry at least so many bytes a millisecond, about a megabyte a second.
 const BYTES_A_MS_MIN: u64 = 1_000;
 
+/// How long so many bytes may take on a slow link.
+pub(crate) fn transfer_ms(bytes: u64) -> u64 {
+    bytes / BYTES_A_MS_MIN
+}
+
 /// How often something was given up with each node since it last succeeded.
 #[derive(Debug, Default)]
 pub(crate) struct Backoff(SmallMap<NodeId, u32>);
@@ -33,6 +38,6 @@ impl Backoff {
     /// How long to wait now for a node that was sent so many bytes.
     pub(crate) fn wait_ms(&self, node: NodeId, bytes: u64, config: &Config) -> u64 {
         let times = if config.flaws.never_waits_longer { 0 } else { self.0.get(&node).copied().unwrap_or(0) };
-        (config.retry_after_ms + bytes / BYTES_A_MS_MIN) << times
+        (config.retry_after_ms + transfer_ms(bytes)) << times
     }
 }

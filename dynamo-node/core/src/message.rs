@@ -4,6 +4,7 @@
 //! it has not stored: an acknowledgement is sent after the sync that it speaks of.
 
 mod scan;
+mod stream;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,7 +29,8 @@ use crate::store::{ReapEpoch, Reaped, Span};
 use crate::time::Timestamp;
 use crate::version::{Actor, Stamp};
 
-pub use scan::{ReplicaStatus, ScanBatch, ScanRead, ScanSource};
+pub use scan::*;
+pub use stream::{StreamReply, StreamRequest};
 
 /// A message with its ends. The link's certificate has to name `from`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -164,7 +166,7 @@ pub enum Body {
     Reap(Reap),
     /// The sender's machine, for the day when it cannot answer. Daemons send and keep it; the core passes over it.
     Machine(#[serde(with = "MessageSince::<2>")] Box<Machine>),
-    /// As [`Body::Replicate`], from the coordinator of a put to an owner.
+    /// As [`Body::Replicate`], to an owner: from the coordinator of a put, or as a hint.
     ReplicateEncoded(#[serde(with = "MessageSince::<2>")] ReplicateEncoded),
     /// Read rows for a scan. Wants [`Body::Scanned`] or [`Body::Misplaced`].
     Scan(#[serde(with = "MessageSince::<3>")] Box<ScanRead>),
@@ -430,6 +432,9 @@ pub enum Compare {
         absent: Vec<PartitionId>,
         /// Where the others stand, if that is another reap epoch than the asker's.
         epochs: Vec<(PartitionId, u64)>,
+        /// Whether it answers [`Compare::Stream`].
+        #[serde(with = "InfoSince::<3>")]
+        streams: bool,
     },
     /// Under which children of these spans does something lie that may differ from what I have? Wants [`Compare::Apart`].
     Sums {
@@ -499,6 +504,10 @@ pub enum Compare {
         /// Which.
         partitions: Vec<PartitionId>,
     },
+    /// Send the records of these spans. Wants [`Compare::Page`].
+    Stream(#[serde(with = "MessageSince::<3>")] Box<StreamRequest>),
+    /// The next of them.
+    Page(#[serde(with = "MessageSince::<3>")] Box<StreamReply>),
 }
 
 /// How a first declared state is agreed on by nodes that have none.
@@ -553,6 +562,8 @@ impl Compare {
             | Self::Fetch { op, .. }
             | Self::Records { op, .. }
             | Self::Unable { op, .. } => Some(*op),
+            Self::Stream(request) => Some(request.op),
+            Self::Page(reply) => Some(reply.op),
             Self::Invite { .. } => None,
         }
     }

@@ -78,17 +78,6 @@ impl<'a> View<'a> {
         self.state().retired.contains_key(&row.bucket())
     }
 
-    /// Of so many records that another node lacks, how many wait for the share of background work. None while a member is away: reads may
-    /// then fail until that node has caught up.
-    pub(crate) fn chargeable(&self, records: usize) -> usize {
-        if self.are_all_up() { records } else { 0 }
-    }
-
-    /// Whether no member is away.
-    pub(crate) fn are_all_up(&self) -> bool {
-        self.state().members.keys().all(|&member| self.members.is_up(member))
-    }
-
     /// The version of the declared state that a node is known to have stored, in this line; zero: unknown.
     pub(crate) fn version_of(&self, node: NodeId) -> u64 {
         let state = self.state();

@@ -112,7 +112,7 @@ impl Setup {
         config.compare_page_rows = rng.pick(&[1, 4, 64]);
         config.compare_window = rng.pick(&[1, 16]);
         config.handoff_window = rng.pick(&[1, 3, 64]);
-        config.fills_at_once = rng.pick(&[1, 4]);
+        config.fills_at_once = rng.pick(&[1, 16]);
         config.sweep_rows = rng.pick(&[1, 512]);
         config.repair_interval_ms = rng.between(400, 1_500);
         self.mixes_releases = rng.chance(400);

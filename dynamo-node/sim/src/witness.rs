@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::input::Input;
-use dynamo_core::message::{Body, Envelope, Reap};
+use dynamo_core::message::{Body, Compare, Envelope, Reap};
 use dynamo_core::state::consensus::Consensus;
 use dynamo_core::store::{Effected, HintBody, LaneOp, OpKind, Ticket};
 use dynamo_core::version::Dot;
@@ -104,6 +104,13 @@ impl Witness {
             Body::Replicate(replicate) if replicate.stands_in_for.is_some() => {
                 sometimes.count("put rerouted to a fallback");
             }
+            Body::Compare(Compare::Stream(request)) if !request.read.known.is_empty() => {
+                sometimes.count("streamed into a span that held records");
+            }
+            Body::Compare(Compare::Page(reply)) => {
+                sometimes.add("record streamed", reply.page.records.len() as u64);
+                sometimes.add("stream took another page", u64::from(reply.page.next.is_some()));
+            }
             Body::NotStored { .. } => sometimes.count("replica refused"),
             Body::Misplaced { .. } => sometimes.count("misplaced request refused"),
             Body::Reap(Reap::Stand { epochs, .. })
@@ -118,10 +125,7 @@ impl Witness {
     pub(crate) fn told(input: &Input, sometimes: &mut Sometimes) {
         match input {
             Input::Failed(..) => sometimes.count("store failed an operation"),
-            Input::Peer(Envelope {
-                body: Body::Compare(dynamo_core::message::Compare::Records { .. }),
-                ..
-            }) => {
+            Input::Peer(Envelope { body: Body::Compare(Compare::Records { .. }), .. }) => {
                 sometimes.count("comparison brought records");
             }
             _ => {}

@@ -3,6 +3,7 @@
 //! The runtime owns the table and sends through it; a dialer for each node dials, notices the end, and dials again.
 //! An envelope that finds no link, or a full queue, is dropped and counted: losing is allowed, waiting is not. Only
 //! before the first link of a node a few are kept, so that an introduction is not followed by silence.
+//! Long messages also get a bounded wait for a full queue (`overflow`).
 //!
 //! The traffic of gets and puts between two nodes shares the connection that the one with the lower id has dialled. Then QUIC's
 //! acknowledgements travel with what is said the other way, and need no datagrams of their own.
@@ -13,6 +14,7 @@
 //! Deliberately absent: whether a node is alive. A link says that bytes can leave; the core judges by what it hears.
 
 mod dialer;
+mod overflow;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -33,6 +35,7 @@ use crate::config::Seed;
 use crate::seeds::{Reached, Seeds};
 use crate::server::Reception;
 use dialer::Dialer;
+use overflow::Overflow;
 
 /// Envelopes that are kept for a node before its first link.
 const EARLY_MAX: usize = 64;
@@ -47,6 +50,7 @@ pub(crate) struct Peers {
     /// What nodes with lower ids have dialled and speak on. They may do so before they are known.
     theirs: BTreeMap<NodeId, Connection>,
     dropped: AtomicU64,
+    overflow: Overflow,
     seeds: Seeds,
 }
 
@@ -104,6 +108,7 @@ impl Peers {
             table: BTreeMap::new(),
             theirs: BTreeMap::new(),
             dropped: AtomicU64::new(0),
+            overflow: Overflow::new(),
             seeds,
         }
     }
@@ -145,7 +150,7 @@ impl Peers {
     /// Sends if it can.
     pub(crate) fn send(&self, envelope: &Envelope) {
         let taken = match self.table.get(&envelope.to).map(|peer| &peer.link) {
-            Some(Link::Up(connection)) => tell(connection, envelope),
+            Some(Link::Up(connection)) => tell(&self.overflow, connection, envelope),
             Some(Link::Early(kept)) => {
                 let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
                 (kept.len() < EARLY_MAX).then(|| kept.push_back(envelope.clone())).is_some()
@@ -162,7 +167,7 @@ impl Peers {
         let Some(connection) = self.connection(envelope.to) else { return self.send(envelope) };
         let bundles = outbox.of(envelope.to);
         let is_taken = match bundles.add(connection.protocol(), envelope) {
-            Ok(Some(long)) => connection.try_tell(long).is_ok(),
+            Ok(Some(long)) => self.overflow.tell(connection, long),
             added => added.is_ok(),
         };
         if !is_taken {
@@ -213,7 +218,7 @@ impl Peers {
     /// Sends what nobody misses if it does not go: an older release does not take it.
     pub(crate) fn offer(&self, envelope: &Envelope) {
         if let Some(connection) = self.connection(envelope.to) {
-            tell(connection, envelope);
+            tell(&self.overflow, connection, envelope);
         }
     }
 
@@ -227,7 +232,7 @@ impl Peers {
         let Some(peer) = self.table.get_mut(&node) else { return false };
         if let Link::Early(kept) = &mut peer.link {
             for envelope in kept.get_mut().unwrap_or_else(PoisonError::into_inner).drain(..) {
-                *self.dropped.get_mut() += u64::from(!tell(&connection, &envelope));
+                *self.dropped.get_mut() += u64::from(!tell(&self.overflow, &connection, &envelope));
             }
         }
         (peer.link, peer.is_link_fresh) = (Link::Up(connection), true);
@@ -309,9 +314,9 @@ impl Outbox {
 }
 
 /// Sends over a link, in the protocol of the other end; `false` if it did not go.
-fn tell(connection: &Connection, envelope: &Envelope) -> bool {
+fn tell(overflow: &Overflow, connection: &Connection, envelope: &Envelope) -> bool {
     match encode_for(connection.protocol(), envelope) {
-        Ok(payload) => connection.try_tell(payload).is_ok(),
+        Ok(payload) => overflow.tell(connection, payload),
         Err(too_old) => {
             tracing::debug!(peer = %envelope.to, %too_old, "a message is not sent");
             false

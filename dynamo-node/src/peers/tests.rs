@@ -1,6 +1,6 @@
 //! The table of one node, over real connections to another.
 
-use dynamo_core::ids::ShardCount;
+use dynamo_core::ids::{OpId, ShardCount};
 use dynamo_core::message::Body;
 use dynamo_transport::{Authority, Clock, Credentials, Incoming, Settings, Subject, Window};
 use shared::id::ClusterId;
@@ -31,12 +31,14 @@ fn window() -> Window {
     Window::days_from(Clock::system().now(), 1)
 }
 
+/// A queue holds two of the long messages below.
 fn endpoint(authority: &Authority, node: NodeId) -> Endpoint {
     let subject = Subject::Node { node, name: format!("node-{}", node.0).parse().unwrap() };
     let issued = authority.issue(&subject, window()).unwrap();
     let (certificate, key) = (&issued.certificate_pem, &issued.key_pem);
     let credentials = Credentials::from_pem(authority.certificate_pem(), certificate, key, &Clock::system());
-    Endpoint::bind(([127, 0, 0, 1], 0).into(), &credentials.unwrap(), Settings::default()).unwrap()
+    let settings = Settings { queue_bytes_max: 250_000, ..Settings::default() };
+    Endpoint::bind(([127, 0, 0, 1], 0).into(), &credentials.unwrap(), settings).unwrap()
 }
 
 fn ping(from: NodeId, to: NodeId) -> Envelope {
@@ -122,4 +124,19 @@ async fn a_clone_that_calls_from_elsewhere_is_sent_nothing() {
     let clone = endpoint(&higher.authority, LOWER);
     let theirs = higher.is_called_from(&clone).await;
     assert!(!higher.sends_on(&theirs).await);
+}
+
+#[tokio::test]
+async fn a_burst_of_long_messages_waits_for_the_queue() {
+    let pair = Pair::new(LOWER, HIGHER).await;
+    let body = Body::NotStored { op: OpId { life: 1, sequence: 1 }, reason: "x".repeat(100_000) };
+    let envelope = Envelope { body, ..ping(LOWER, HIGHER) };
+    for _ in 0..3 {
+        pair.peers.send(&envelope);
+        pair.peers.gather(&envelope, &mut Outbox::default());
+    }
+    assert_eq!(pair.peers.dropped(), 0);
+    for _ in 0..6 {
+        assert!(matches!(pair.ours.1.next_incoming().await, Some(Incoming::Tell(_))));
+    }
 }

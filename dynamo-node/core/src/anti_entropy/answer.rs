@@ -6,7 +6,7 @@ use shared::token::PartitionId;
 use super::descent::children;
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Body, Compare};
+use crate::message::{Body, Compare, StreamReply, StreamRequest};
 use crate::pending::{About, ExchangeStep, Pending};
 use crate::store::{Found, Query, Span};
 use crate::view::View;
@@ -50,6 +50,15 @@ pub(super) fn ask(
             let rows = rows.into_iter().filter(|row| view.partition_of(row) == partition).collect();
             (Query::HeldMany { rows, partition, limit: cx.page_records(usize::MAX) }, op, About::Records)
         }
+        Compare::Stream(request) => {
+            let StreamRequest { op, partition, mut read } = *request;
+            if !lie_within(view, partition, &read.spans) || !has_whole_copy(partition) {
+                return refuse(cx, from, op);
+            }
+            read.rows_max = cx.page_records(read.rows_max);
+            let lacks_data = view.members.caught_up.lacks_data();
+            (Query::Page { partition, read: Box::new(read) }, op, About::Page { lacks_data })
+        }
         answer => return Some(answer),
     };
     cx.query(query, Pending::Exchange(ExchangeStep::Answer { to: from, op, about }));
@@ -73,14 +82,20 @@ pub(super) fn found(cx: &mut Context<'_>, view: View<'_>, to: NodeId, op: OpId, 
                     cx.follow_epoch(view.raise(partition, stands_there));
                 }
             }
-            Compare::Differ { op, partitions, lacks_data, absent, epochs }
+            Compare::Differ { op, partitions, lacks_data, absent, epochs, streams: true }
         }
         (About::Sums { theirs }, Found::Sums(ours)) => Compare::Apart { op, places: apart(&theirs, &ours) },
         (About::Rows, Found::Listed { rows, next }) => Compare::Rows { op, rows, next },
         (About::Records, Found::HeldMany { records, damaged, stamped }) => {
             cx.damaged.extend(damaged);
-            cx.charge(view.chargeable(records.len()));
+            cx.charge(records.len());
             Compare::Records { op, records, stamped }
+        }
+        (About::Page { lacks_data }, Found::Page(page)) => {
+            cx.damaged.extend(page.corrupt.iter().cloned());
+            cx.charge(page.records.len());
+            let lacks_data = lacks_data || view.members.caught_up.lacks_data();
+            Compare::Page(Box::new(StreamReply { op, page: *page, lacks_data }))
         }
         _ => return,
     };
@@ -100,7 +115,7 @@ fn lie_within(view: View<'_>, partition: PartitionId, spans: &[Span]) -> bool {
 }
 
 fn refuse(cx: &mut Context<'_>, to: NodeId, op: OpId) -> Option<Compare> {
-    let reason = "the spans do not lie in the partition".to_owned();
+    let reason = "the spans do not lie in a partition that is held here".to_owned();
     cx.send(to, Body::Compare(Compare::Unable { op, reason }));
     None
 }

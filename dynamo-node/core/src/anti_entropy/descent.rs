@@ -16,6 +16,8 @@ const LISTED_AT_ONCE: usize = 64;
 #[derive(Debug, Default)]
 pub(super) struct Descent {
     ahead: Vec<Ahead>,
+    /// Whether a span that is mostly missing is listed whole.
+    streams: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,8 +41,8 @@ pub(super) enum Way {
 
 impl Descent {
     /// Begins with a span that differs. `own`: what lies under it here.
-    pub(super) fn from(span: Span, own: u128) -> Self {
-        Self { ahead: vec![Ahead::of(span, own)] }
+    pub(super) fn from(span: Span, own: u128, streams: bool) -> Self {
+        Self { ahead: vec![Ahead::of(span, own)], streams }
     }
 
     /// Takes out the next step.
@@ -60,16 +62,22 @@ impl Descent {
 
     /// Some of the children of spans that were opened differ. `own`: what lies under each of them here; `places`: which of them.
     pub(super) fn apart(&mut self, under: &[Span], own: &[u128], places: &[u16]) {
-        let children: Vec<(Span, u128)> = children(under).zip(own.iter().copied()).collect();
-        // From the last to the first, so that the first is next.
         let mut places: Vec<u16> = places.to_vec();
         places.order();
-        places.dedup();
-        for place in places.into_iter().rev() {
-            if let Some(&(span, own)) = children.get(usize::from(place)) {
-                self.ahead.push(Ahead::of(span, own));
+        let mut sums = (0_u16..).zip(own).map(|(place, &own)| (own, places.binary_search(&place).is_ok()));
+        let mut found = Vec::new();
+        for &parent in under {
+            let children = parent.children().zip(&mut sums);
+            let children: Vec<Child> =
+                children.map(|(span, (own, differs))| Child { span, own, differs }).collect();
+            if self.streams && are_mostly_missing(&children) {
+                found.push(Ahead::List(parent));
+            } else {
+                let differing = children.iter().filter(|child| child.differs);
+                found.extend(differing.map(|child| Ahead::of(child.span, child.own)));
             }
         }
+        self.ahead.extend(found.into_iter().rev());
     }
 
     fn take(&mut self, most: usize, kind: impl Fn(Ahead) -> Option<Span>) -> Vec<Span> {
@@ -89,6 +97,21 @@ impl Ahead {
     fn of(span: Span, own: u128) -> Self {
         if span.is_leaf() || own == 0 { Self::List(span) } else { Self::Open(span) }
     }
+}
+
+/// A child of a span that was opened.
+struct Child {
+    span: Span,
+    own: u128,
+    differs: bool,
+}
+
+/// Whether reading all of them is cheaper than going further down. A few missed writes make every large span differ, so it also takes an
+/// empty one, or leaves.
+fn are_mostly_missing(children: &[Child]) -> bool {
+    let differing = || children.iter().filter(|child| child.differs);
+    let equal = children.iter().filter(|child| !child.differs && child.own != 0).count();
+    differing().count() > 3 * equal && differing().any(|child| child.own == 0 || child.span.is_leaf())
 }
 
 /// The children of several spans, one after another.
@@ -112,7 +135,7 @@ mod tests {
             let from = (span.first - WHOLE.first) as usize;
             leaves[from..from + span.leaves as usize].iter().sum()
         };
-        let mut descent = Descent::from(WHOLE, sum(own, WHOLE));
+        let mut descent = Descent::from(WHOLE, sum(own, WHOLE), false);
         let mut most = 0;
         loop {
             match descent.step() {

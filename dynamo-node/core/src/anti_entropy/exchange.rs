@@ -3,6 +3,8 @@
 //! It need not catch the two sides equal at one instant: it is enough that everything the peer held when it was asked
 //! is held here, synced.
 
+mod stream;
+
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -19,9 +21,11 @@ use crate::pending::{ExchangeStep, Pending};
 use crate::record::Record;
 use crate::row::Row;
 use crate::small::SmallMap;
-use crate::store::{Found, OpKind, Query, Span};
+use crate::store::{Found, NextPage, OpKind, Query, Span};
 use crate::time::Instant;
 use crate::view::View;
+
+use stream::PageState;
 
 /// What is awaited.
 #[derive(Debug)]
@@ -36,6 +40,8 @@ enum ExchangeState {
     Held { wanted: Vec<Row> },
     /// The records that we lack: those that were asked for and have not come, and how many are still to be synced.
     Records { wanted: Vec<Row>, unsynced: usize },
+    /// A streamed page of at most so many bytes.
+    Page { state: PageState, bytes: usize },
     /// Nothing more.
     Over,
 }
@@ -64,6 +70,10 @@ pub(super) struct Exchange {
     /// The spans whose rows are being compared, and after which row to go on.
     listed: Vec<Span>,
     after: Option<Row>,
+    /// Whether their records are streamed, rather than listed and fetched.
+    pub(super) streams: bool,
+    /// Whether any of their rows from there on may be here.
+    may_hold_rows: bool,
     /// Partitions of which what was found is no evidence: this node's own copy was set aside meanwhile, or the peer's is not whole.
     void: BTreeSet<PartitionId>,
     /// Partitions in which the peer listed records that it did not send.
@@ -74,7 +84,7 @@ pub(super) struct Exchange {
     begun: Instant,
     /// When anything last moved.
     moved: Instant,
-    patience: Patience,
+    pub(super) patience: Patience,
 }
 
 /// For how long one answer is awaited, in milliseconds.
@@ -118,6 +128,8 @@ impl Exchange {
             descent: Descent::default(),
             listed: Vec::new(),
             after: None,
+            streams: false,
+            may_hold_rows: true,
             void: BTreeSet::new(),
             gaps: BTreeSet::new(),
             peer_lacks_data: false,
@@ -204,6 +216,10 @@ impl Exchange {
                 return self.page_done(cx, view);
             }
             (ExchangeState::Rows, Found::Lacking(rows)) => self.fetch(cx, rows),
+            (ExchangeState::Page { state: state @ PageState::Listing, .. }, Found::Listed { rows, next }) => {
+                self.may_hold_rows = !rows.is_empty();
+                *state = PageState::Held { known: rows, until: next };
+            }
             _ => {}
         }
         Vec::new()
@@ -218,9 +234,13 @@ impl Exchange {
         // The question is answered; a doubled answer must not be taken for that of another.
         self.op = cx.ids.operation();
         match (&mut self.stage, said) {
-            (ExchangeState::Roots { .. }, Compare::Differ { partitions, lacks_data, absent, epochs, .. }) => {
-                let catches_up = self.purpose == Purpose::CatchUp && view.members.caught_up.lacks_data();
-                self.peer_lacks_data = lacks_data && !catches_up;
+            (
+                ExchangeState::Roots { .. },
+                Compare::Differ { partitions, lacks_data, absent, epochs, streams, .. },
+            ) => {
+                let is_bulk = matches!(self.purpose, Purpose::CatchUp | Purpose::Fill);
+                self.streams = is_bulk && streams;
+                self.peer_lacks_data = lacks_data && !self.is_rebuilding(view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {
                     // Absence there is no evidence (rule P7). Asked again after a while, when the peer may have been refilled.
                     return Vec::new();
@@ -247,9 +267,16 @@ impl Exchange {
             (ExchangeState::Records { .. }, Compare::Records { records, stamped, .. }) => {
                 self.take_in(cx, view, records, stamped)
             }
+            (ExchangeState::Page { state: PageState::Requested, .. }, Compare::Page(reply)) => {
+                self.merge_page(cx, view, *reply)
+            }
             // Unable: left as it is, it does not move, and is begun again after a while.
             _ => Vec::new(),
         }
+    }
+
+    fn is_rebuilding(&self, view: View<'_>) -> bool {
+        self.purpose == Purpose::CatchUp && view.members.caught_up.lacks_data()
     }
 
     /// The peer has said which roots differ.
@@ -308,13 +335,7 @@ impl Exchange {
         self.course.records += taken.len() as u64;
         self.course.bytes += taken.iter().map(|(_, record)| record.value_bytes() as u64).sum::<u64>();
         if taken.is_empty() {
-            self.gaps.extend(self.differing.front().filter(|_| missing > 0));
-            if missing > 0 && self.purpose == Purpose::Fill {
-                // The peer lists them and cannot read them, or dropped them just now. While it is an owner, its failure to answer is
-                // heard by readers; whoever takes its place would say "not found" (invariant C4).
-                self.void.extend(self.differing.front());
-                self.course.missing += missing;
-            }
+            self.note_missing(missing);
             return self.page_done(cx, view);
         }
         for (row, record) in taken {
@@ -324,15 +345,40 @@ impl Exchange {
         Vec::new()
     }
 
-    /// One of the records that we lacked is synced.
-    pub(super) fn merged(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
-        self.moved = cx.now.monotonic;
-        let ExchangeState::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
-        *unsynced = unsynced.saturating_sub(1);
-        if *unsynced > 0 {
-            return Vec::new();
+    /// The peer has so many records that are lacking here, and did not send them.
+    fn note_missing(&mut self, missing: u64) {
+        self.gaps.extend(self.differing.front().filter(|_| missing > 0));
+        if missing > 0 && self.purpose == Purpose::Fill {
+            // The peer lists them and cannot read them, or dropped them just now. While it is an owner, its failure to answer is
+            // heard by readers; whoever takes its place would say "not found" (invariant C4).
+            self.void.extend(self.differing.front());
+            self.course.missing += missing;
         }
-        let wanted = std::mem::take(wanted);
+    }
+
+    /// One of the records that we lacked is synced. True if it was the last of its page.
+    pub(super) fn merged(&mut self, now: Instant) -> bool {
+        self.moved = now;
+        match &mut self.stage {
+            ExchangeState::Records { unsynced, .. }
+            | ExchangeState::Page { state: PageState::Merging { unsynced, .. }, .. } => {
+                *unsynced = unsynced.saturating_sub(1);
+                *unsynced == 0
+            }
+            _ => false,
+        }
+    }
+
+    /// Goes on after that last one.
+    pub(super) fn all_merged(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
+        let wanted = match &mut self.stage {
+            ExchangeState::Records { wanted, .. } => std::mem::take(wanted),
+            ExchangeState::Page { state: PageState::Merging { next, .. }, .. } => {
+                let next = next.take();
+                return self.page_synced(cx, view, next);
+            }
+            _ => return Vec::new(),
+        };
         if !wanted.is_empty() {
             // What did not fit into one message. Each round brings at least one, so that this ends.
             self.fetch(cx, wanted);
@@ -343,22 +389,27 @@ impl Exchange {
 
     /// Whether records are awaited.
     pub(super) fn awaits_records(&self) -> bool {
-        matches!(self.stage, ExchangeState::Records { .. })
+        matches!(self.stage, ExchangeState::Records { .. } | ExchangeState::Page { .. })
     }
 
     /// When it is given up, if nothing moves before.
     pub(super) fn deadline(&self) -> Instant {
         let Patience { answer_ms, records_ms } = self.patience;
+        let records_ms = records_ms + self.oversize_ms();
         self.moved.plus_ms(if self.awaits_records() { records_ms } else { answer_ms })
     }
 
     /// Whether it waits for leave to go on.
     pub(super) fn is_held(&self) -> bool {
-        matches!(self.stage, ExchangeState::Held { .. })
+        matches!(
+            self.stage,
+            ExchangeState::Held { .. } | ExchangeState::Page { state: PageState::Held { .. }, .. }
+        )
     }
 
     /// It may go on.
     pub(super) fn release(&mut self, cx: &mut Context<'_>) {
+        self.request_page(cx);
         if let ExchangeState::Held { wanted } = &mut self.stage {
             let rows = std::mem::take(wanted);
             self.stage = ExchangeState::Records { wanted: rows.clone(), unsynced: 0 };
@@ -403,6 +454,12 @@ impl Exchange {
                 cx.query(Query::Sums { spans }, Pending::Exchange(ExchangeStep::Own { exchange: self.id }));
                 Vec::new()
             }
+            Way::List(spans) if self.streams => {
+                let own = self.differing.front().and_then(|partition| self.own.get(partition));
+                (self.listed, self.may_hold_rows) = (spans, own.is_some_and(|&(root, _)| root != 0));
+                self.begin_page(cx, NextPage { after: None, bytes_min: 0 });
+                Vec::new()
+            }
             Way::List(spans) => {
                 self.listed = spans;
                 self.after = None;
@@ -426,7 +483,7 @@ impl Exchange {
             return;
         };
         let own = self.own.get(&partition).map_or(0, |&(root, _)| root);
-        self.descent = Descent::from(Span::of(view.arc(partition)), own);
+        self.descent = Descent::from(Span::of(view.arc(partition)), own, self.streams);
         self.go_down(cx, view);
     }
 

@@ -10,6 +10,7 @@
 //! follows, is `membership/caught_up`'s, `transfer`'s and `repair`'s to know.
 
 mod answer;
+mod catch_up;
 mod descent;
 mod exchange;
 mod schedule;
@@ -37,7 +38,10 @@ use crate::view::View;
 use exchange::{Exchange, Patience, Plan};
 use schedule::Schedule;
 
-/// All comparisons under way: with each peer at most one for the start, and one for repair.
+/// The most bytes of streamed pages between request and sync. A larger record travels alone.
+const STREAM_BYTES_MAX: usize = 8 << 20;
+
+/// All comparisons under way. With each peer at most one is for repair.
 #[derive(Debug, Default)]
 pub(crate) struct AntiEntropy {
     exchanges: SmallMap<OpId, Exchange>,
@@ -46,6 +50,12 @@ pub(crate) struct AntiEntropy {
     put_off: BTreeSet<NodeId>,
     /// For how long to wait for each peer.
     backoff: Backoff,
+    /// Peers with which catching up has failed, until it succeeds. Others do not leave partitions to them.
+    stalled: BTreeSet<NodeId>,
+    /// Peers that are known to stream. Only their pages are bounded in bytes, so only they serve several partitions of a rebuild at once.
+    streaming: BTreeSet<NodeId>,
+    /// What catching up has brought, and is not yet reported.
+    received: Course,
     /// What was taken in by transfers, and not yet reported.
     taken: Vec<(NodeId, PartitionId, Purpose, Course)>,
     /// What became of demands, and is not yet reported.
@@ -66,27 +76,24 @@ impl AntiEntropy {
             exchanges.filter(|exchange| is_stuck(exchange)).map(|exchange| exchange.id).collect();
         for id in stuck {
             // Only silence says that the peer may need longer. A failure of this node's own store does not.
-            if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records()) {
+            if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records())
+// Pages that time out side by side double the wait once.
+&& exchange.patience.records_ms >= self.backoff.wait_ms(exchange.peer, 0, cx.config)
+            {
                 self.backoff.gave_up(exchange.peer);
             }
             self.give_up_on(cx, id);
         }
         let peers = self.schedule.peers(view, cx.me.node);
         let peers: Vec<NodeId> = peers.filter(|&peer| view.members.is_up(peer)).collect();
-        let busy = |is_of_kind: fn(Purpose) -> bool| -> BTreeSet<NodeId> {
-            let of_kind = self.exchanges.values().filter(|exchange| is_of_kind(exchange.purpose));
-            of_kind.map(|exchange| exchange.peer).insert_all()
-        };
-        let (catching_up, repairing) =
-            (busy(|purpose| purpose == Purpose::CatchUp), busy(Purpose::is_repair));
+        let repairing = self.exchanges.values().filter(|exchange| exchange.purpose.is_repair());
+        let repairing: BTreeSet<NodeId> = repairing.map(|exchange| exchange.peer).insert_all();
         // What is due comes after transfers that are on the move.
         let is_moving =
             self.exchanges.values().any(|exchange| exchange.purpose.is_transfer() && !exchange.is_held());
-        let awaits_hints = view.members.caught_up.awaits_hints(view.members.liveness.up(), now);
+        self.catch_up(cx, view, &peers);
+        self.release(cx, || false);
         for peer in peers {
-            if !awaits_hints && !catching_up.contains(&peer) {
-                self.catch_up(cx, view, peer);
-            }
             let waits = is_moving || repairing.contains(&peer) || self.put_off.contains(&peer);
             if !waits && self.schedule.may_go(now, peer) {
                 self.keep_to_schedule(cx, view, peer);
@@ -98,6 +105,7 @@ impl AntiEntropy {
     pub(crate) fn returned(&mut self, peer: NodeId) {
         self.backoff.succeeded(peer);
         self.schedule.hurry(peer);
+        self.streaming.remove(&peer);
     }
 
     /// These peers are being sent what they have missed. Until that is done, a round would find them different nearly everywhere.
@@ -165,14 +173,26 @@ impl AntiEntropy {
         self.exchanges.values_mut().for_each(|exchange| exchange.forget(partition));
     }
 
-    /// Lets transfers go on that wait for leave, in order, as long as `may_go` says so.
-    pub(crate) fn release(&mut self, cx: &mut Context<'_>, mut may_go: impl FnMut() -> bool) {
+    /// Lets comparisons request records, the oldest first, while their pages fit in memory. Transfers also need `may_transfer`.
+    pub(crate) fn release(&mut self, cx: &mut Context<'_>, mut may_transfer: impl FnMut() -> bool) {
+        let running = self.exchanges.values().filter(|exchange| !exchange.is_held());
+        let mut bytes: usize = running.map(Exchange::page_bytes).fold(0, usize::saturating_add);
         for exchange in self.exchanges.values_mut().filter(|exchange| exchange.is_held()) {
-            if !may_go() {
+            if exchange.purpose.is_transfer() && !may_transfer() {
+                continue;
+            }
+            let with_it = bytes.saturating_add(exchange.page_bytes());
+            if bytes > 0 && with_it > STREAM_BYTES_MAX {
                 break;
             }
+            bytes = with_it;
             exchange.release(cx);
         }
+    }
+
+    /// What catching up has brought since the last call.
+    pub(crate) fn take_received(&mut self) -> Course {
+        std::mem::take(&mut self.received)
     }
 
     /// What transfers have taken in since the last call, by peer and partition.
@@ -180,7 +200,7 @@ impl AntiEntropy {
         for exchange in self.exchanges.values_mut() {
             if let Some(Want { peer, partition, purpose, .. }) = exchange.want() {
                 let course = exchange.take_course();
-                if course.records > 0 {
+                if course != Course::default() {
                     self.taken.push((peer, partition, purpose, course));
                 }
             }
@@ -239,23 +259,22 @@ impl AntiEntropy {
         }
     }
 
-    /// The store has synced a record that a comparison took in.
+    /// The store has synced something. `None`: nothing follows from it, as from most records of a page.
     pub(crate) fn synced(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
         step: &ExchangeStep,
         durability: Durability,
-    ) -> Vec<Equal> {
-        let &ExchangeStep::Merge { exchange: id, .. } = step else {
-            return if let &ExchangeStep::Barrier { equal } = step { vec![equal] } else { Vec::new() };
+    ) -> Option<Vec<Equal>> {
+        let id = match *step {
+            ExchangeStep::Merge { exchange, .. } if durability >= Durability::Synced => exchange,
+            ExchangeStep::Barrier { equal } => return Some(vec![equal]),
+            _ => return None,
         };
-        let Some(exchange) = self.exchanges.get_mut(&id) else { return Vec::new() };
-        if durability < Durability::Synced {
-            return Vec::new();
-        }
-        let compared = exchange.merged(cx, view);
-        self.went_on(cx, view, id, compared)
+        let exchange = self.exchanges.get_mut(&id)?;
+        let compared = exchange.merged(cx.now.monotonic).then(|| exchange.all_merged(cx, view))?;
+        Some(self.went_on(cx, view, id, compared))
     }
 
     /// The store could not. Our own comparison is begun again later; a peer is told.
@@ -273,7 +292,7 @@ impl AntiEntropy {
                 if let ExchangeStep::Merge { row, .. } = &step {
                     cx.damaged.push(row.clone());
                 }
-                return self.synced(cx, view, &step, Durability::Synced);
+                return self.synced(cx, view, &step, Durability::Synced).unwrap_or_default();
             }
             (ExchangeStep::Own { exchange } | ExchangeStep::Merge { exchange, .. }, _) => {
                 self.give_up_on(cx, exchange);
@@ -285,24 +304,6 @@ impl AntiEntropy {
             (ExchangeStep::Barrier { .. }, _) => {}
         }
         Vec::new()
-    }
-
-    fn catch_up(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId) {
-        let wanting = || view.members.caught_up.wanting(peer, view.state(), cx.now.monotonic);
-        if wanting().next().is_none() {
-            return;
-        }
-        // Two peers would send the same records side by side. After one of them, the other's root is mostly equal.
-        let others = self.exchanges.values().filter(|exchange| exchange.purpose == Purpose::CatchUp);
-        let taken: BTreeSet<PartitionId> = others.flat_map(Exchange::left).insert_all();
-        let mut partitions: Vec<PartitionId> =
-            wanting().filter(|partition| !taken.contains(partition)).take(at_once(cx)).collect();
-        if partitions.is_empty() {
-            // The other peer may be slow, or never get to them.
-            partitions.extend(wanting().take(at_once(cx)));
-        }
-        let purpose = Purpose::CatchUp;
-        self.start(cx, view, Plan { peer, purpose, partitions, want: None, bucket: None });
     }
 
     fn keep_to_schedule(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId) {
@@ -339,10 +340,17 @@ impl AntiEntropy {
                 self.schedule.went_on(peer, purpose, &compared, course);
             }
         }
+        self.streaming.extend(exchange.streams.then_some(peer));
+        if purpose == Purpose::CatchUp {
+            let course = exchange.take_course();
+            self.received.records += course.records;
+            self.received.bytes += course.bytes;
+        }
         let equal = compared.into_iter().filter_map(|compared| exchange.proof(compared)).collect();
         if exchange.is_over() {
             self.end(cx, id);
         }
+        self.release(cx, || false);
         synced_first(cx, view, equal)
     }
 
@@ -353,6 +361,9 @@ impl AntiEntropy {
         self.backoff.succeeded(peer);
         if let Some(Want { peer, partition, purpose, .. }) = exchange.want() {
             self.taken.push((peer, partition, purpose, exchange.take_course()));
+        }
+        if exchange.purpose == Purpose::CatchUp {
+            self.stalled.remove(&peer);
         }
         self.schedule.ended(cx.now.monotonic, peer, exchange.purpose);
         let partitions = exchange.differed.clone();
@@ -367,6 +378,9 @@ impl AntiEntropy {
         if exchange.purpose.is_repair() {
             let not_before = cx.now.monotonic.plus_ms(cx.config.retry_after_ms);
             self.schedule.gave_up(not_before, exchange.peer, exchange.purpose, exchange.left());
+        }
+        if exchange.purpose == Purpose::CatchUp {
+            self.stalled.insert(exchange.peer);
         }
         if exchange.purpose == Purpose::Demanded {
             self.reports.get_or_default(exchange.peer).given_up += 1;

@@ -22,6 +22,7 @@ use super::stopwatch::Stopwatch;
 use super::trace::Log;
 use super::twinless::Twinless;
 use super::{Charge, Event, Step};
+use crate::backoff::transfer_ms;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::measure::Kind;
@@ -122,6 +123,8 @@ impl Put {
             write.twinless = twinless.among(&write.past.requests);
         }
         let as_owner = list.readers.contains(&cx.me.node);
+        // A large value that is still on its way would be sent a second time, as a hint.
+        let hint_after_ms = cx.config.hint_after_ms + transfer_ms(value_bytes as u64);
         let mut put = Box::new(Self {
             caller: Some(caller),
             request: named.id,
@@ -141,7 +144,7 @@ impl Put {
             log,
             value_bytes,
             reroute_at: cx.now.monotonic.plus_ms(cx.config.reroute_after_ms),
-            hint_at: cx.now.monotonic.plus_ms(cx.config.hint_after_ms),
+            hint_at: cx.now.monotonic.plus_ms(hint_after_ms),
             again_at: None,
             deadline,
             reads_at,

@@ -4,19 +4,21 @@
 //! owners instead, and is forgotten after W of them have synced it (rule P8). Who leaves has others stand in for owners that are
 //! away, as whoever coordinates a write does.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::Partitions;
+use shared::wire::Protocol;
 use smallvec::smallvec;
 
 use super::giving_up::GivingUp;
+use crate::config::Config;
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Body, Replicate};
+use crate::message::{Body, Replicate, ReplicateEncoded};
 use crate::pending::{HandoffStep, Pending};
-use crate::record::RecordHash;
+use crate::record::{Encoded, RecordHash};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
 use crate::small::SmallMap;
@@ -25,11 +27,18 @@ use crate::tally::{Tallies, Verdict};
 use crate::time::{Instant, Now};
 use crate::view::View;
 
+/// How many pages may be on their way, so that reading, sending and syncing overlap.
+const PAGES_IN_FLIGHT: usize = 4;
+
+/// No further page is read while so many bytes are unconfirmed.
+const BYTES_IN_FLIGHT: u64 = 2 << 20;
+
 /// One record on its way.
 #[derive(Debug)]
 struct Delivery {
     row: Row,
     hash: RecordHash,
+    bytes: u64,
     tallies: Tallies,
     /// Who was sent it to keep it for another, and for whom.
     wards: SmallMap<NodeId, NodeId>,
@@ -66,8 +75,8 @@ pub(super) struct Handoff {
     /// Read on after this row: a queue that is taken from its front keeps a cursor, or it walks over its own deletions.
     cursor: Option<Row>,
     /// Sent, not yet confirmed.
-    sent: SmallMap<OpId, Delivery>,
-    /// How many bytes the records of the last page have.
+    sent: BTreeMap<OpId, Delivery>,
+    /// How many bytes their values have.
     pub(super) bytes_sent: u64,
     /// Confirmed, or not to be read, and not yet forgotten.
     forgetting: BTreeSet<Row>,
@@ -100,7 +109,7 @@ impl Handoff {
             owner,
             partitions,
             cursor: None,
-            sent: SmallMap::new(),
+            sent: BTreeMap::new(),
             bytes_sent: 0,
             forgetting: BTreeSet::new(),
             unreadable: BTreeSet::new(),
@@ -130,12 +139,20 @@ impl Handoff {
         !self.is_reading && self.sent.is_empty() && self.forgetting.is_empty()
     }
 
+    /// Whether to read the next page now.
+    pub(super) fn has_space(&self, config: &Config) -> bool {
+        let in_flight = self.sent.len() + self.forgetting.len();
+        !self.is_reading
+            && !self.is_at_end
+            && self.bytes_sent < BYTES_IN_FLIGHT
+            && in_flight <= config.handoff_window.saturating_mul(PAGES_IN_FLIGHT - 1)
+    }
+
     /// Delivers a page.
     pub(super) fn page(&mut self, cx: &mut Context<'_>, view: View<'_>, hints: Vec<Hint>) {
         self.is_reading = false;
         self.moved = cx.now.monotonic;
         self.is_at_end = hints.is_empty();
-        self.bytes_sent = 0;
         self.cursor = hints.last().map(|(row, ..)| row.clone()).or(self.cursor.take());
         for (row, record, stamped) in hints {
             let Some(record) = record else {
@@ -150,21 +167,29 @@ impl Handoff {
                 Destined::Stays => continue,
                 Destined::For(targets, tallies) => (targets, tallies),
             };
-            self.bytes_sent += record.value_bytes() as u64;
+            let bytes = record.value_bytes() as u64;
+            self.bytes_sent += bytes;
             let is_rerouted = targets != [as_owner(self.owner)];
             let wards = targets.iter().filter_map(|target| Some((target.node, target.stands_in_for?)));
             let wards = wards.collect();
             let epoch = view.placed(&row).epoch;
             let op = cx.ids.operation();
-            let hash = record.hash();
-            self.sent.insert(op, Delivery { row: row.clone(), hash, tallies, wards, is_rerouted });
+            let (encoded, durability) = (Encoded::of(&record), Durability::Synced);
+            let hash = encoded.hash();
+            self.sent.insert(op, Delivery { row: row.clone(), hash, bytes, tallies, wards, is_rerouted });
+            // This spares the owner encoding and hashing it. Release 0.1 takes no record in this form.
+            if !is_rerouted && self.owner != cx.me.node && view.state().protocol > Protocol::FIRST {
+                let replicate = ReplicateEncoded { op, row, epoch, encoded, durability, stamped };
+                cx.send(self.owner, Body::ReplicateEncoded(replicate));
+                continue;
+            }
             let replicate = Replicate {
                 op,
                 row,
                 epoch,
                 record,
                 stands_in_for: None,
-                durability: Durability::Synced,
+                durability,
                 refills: false,
                 stamped,
             };
@@ -243,7 +268,11 @@ impl Handoff {
             return self.sent.get(&op).map(|delivery| delivery.row.clone());
         }
         self.met_outdated = true;
-        self.sent.remove(&op).map(|delivery| delivery.row)
+        self.take_sent(op).map(|delivery| delivery.row)
+    }
+
+    fn take_sent(&mut self, op: OpId) -> Option<Delivery> {
+        self.sent.remove(&op).inspect(|delivery| self.bytes_sent -= delivery.bytes)
     }
 
     /// Whether an operation is one of this delivery.
@@ -259,7 +288,7 @@ impl Handoff {
         if delivery.tallies.verdict() != Verdict::Reached {
             return;
         }
-        if let Some(Delivery { row, hash, is_rerouted, .. }) = self.sent.remove(&op) {
+        if let Some(Delivery { row, hash, is_rerouted, .. }) = self.take_sent(op) {
             self.delivered += 1;
             cx.counters.hints_rerouted += u64::from(is_rerouted);
             self.forget(cx, view, row, hash);

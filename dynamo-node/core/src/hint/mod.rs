@@ -94,7 +94,7 @@ impl Hints {
             (HandoffStep::Kept, _) => self.recount(),
             (HandoffStep::Page { owner }, Outcome::Query(Found::Hints(hints))) => {
                 if let Some(handoff) = self.handoffs.get_mut(&owner) {
-                    cx.charge(view.chargeable(hints.len()));
+                    cx.charge(hints.len());
                     handoff.page(cx, view, hints);
                     self.go_on(cx, view, owner);
                 }
@@ -210,6 +210,8 @@ impl Hints {
     pub(crate) fn returned(&mut self, owner: NodeId) {
         self.backoff.succeeded(owner);
         self.returned.insert(owner);
+        // Hints may have been kept since the last look.
+        self.looked_at = None;
     }
 
     /// The owners to whom the first delivery since their return is under way. That ends, even if hints keep coming.
@@ -283,10 +285,7 @@ impl Hints {
     /// Reads on, or ends a delivery that has come to the end of what is kept.
     fn go_on(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) {
         let Some(handoff) = self.handoffs.get_mut(&owner) else { return };
-        if !handoff.is_idle() {
-            return;
-        }
-        if handoff.is_at_end {
+        if handoff.is_at_end && handoff.is_idle() {
             let is_whole = !handoff.met_outdated;
             let (delivered_any, brought_home) =
                 (handoff.delivered > 0, handoff.giving_up().is_none() && is_whole);
@@ -305,7 +304,7 @@ impl Hints {
                 // Something may have come behind the cursor meanwhile.
                 self.look(cx);
             }
-        } else {
+        } else if handoff.has_space(cx.config) {
             handoff.read_on(cx);
         }
     }

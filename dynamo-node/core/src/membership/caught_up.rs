@@ -11,6 +11,7 @@ use shared::id::NodeId;
 use shared::order::InsertAll;
 use shared::token::PartitionId;
 
+use crate::comparison::Course;
 use crate::context::Context;
 use crate::message::{Body, Standing};
 use crate::small::SmallMap;
@@ -38,6 +39,18 @@ struct Coming {
     awaited_until: Instant,
 }
 
+/// The progress of a node that lost data.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Rebuild {
+    pub(crate) partitions_done: u32,
+    pub(crate) partitions_total: u32,
+    /// What comparisons have brought, in this start.
+    pub(crate) records: u64,
+    pub(crate) bytes: u64,
+    /// When the first record arrived.
+    pub(crate) since: Option<Instant>,
+}
+
 /// What a start has learned of what it may have missed.
 #[derive(Debug, Default)]
 pub(crate) struct CaughtUp {
@@ -60,6 +73,8 @@ pub(crate) struct CaughtUp {
     coming: SmallMap<NodeId, Coming>,
     /// When the others were last asked for hints.
     asked: Option<Instant>,
+    /// Of the current rebuild. Its partitions are those that count again.
+    rebuilt: Rebuild,
 }
 
 impl CaughtUp {
@@ -74,6 +89,7 @@ impl CaughtUp {
         self.hintless.clear();
         self.coming.clear();
         self.asked = None;
+        self.rebuilt = Rebuild::default();
     }
 
     /// The same for a start that was told its first version by another node.
@@ -107,6 +123,9 @@ impl CaughtUp {
     pub(crate) fn lose(&mut self, partition: PartitionId) -> bool {
         let is_answered = self.answered.binary_search(&partition).is_ok();
         if is_answered {
+            if !self.lacks_data() {
+                self.rebuilt = Rebuild::default();
+            }
             self.waiting.insert(partition, Comparisons::new());
             self.changed.insert(partition);
             self.lost.insert(partition);
@@ -159,6 +178,25 @@ impl CaughtUp {
     /// Partitions in which it does.
     pub(crate) fn lacking(&self) -> impl Iterator<Item = PartitionId> + '_ {
         self.waiting.keys().copied().filter(|partition| self.lost_data || self.lost.contains(partition))
+    }
+
+    /// How far the rebuild is, if data is lacking. A partition is done once one owner's records are here.
+    pub(crate) fn rebuild(&self) -> Option<Rebuild> {
+        let mut rebuild = Rebuild { partitions_total: self.rebuilt.partitions_done, ..self.rebuilt };
+        for compared in self.lacking().filter_map(|partition| self.waiting.get(&partition)) {
+            rebuild.partitions_total += 1;
+            rebuild.partitions_done += u32::from(!compared.is_empty());
+        }
+        self.lacks_data().then_some(rebuild)
+    }
+
+    /// Catching up has brought records.
+    pub(crate) fn received(&mut self, now: Instant, course: Course) {
+        if course.records > 0 {
+            self.rebuilt.records += course.records;
+            self.rebuilt.bytes += course.bytes;
+            self.rebuilt.since.get_or_insert(now);
+        }
     }
 
     /// How many partitions are owned here.
@@ -278,6 +316,7 @@ impl CaughtUp {
                 // What was set aside before a restart is not known here any more: any of them may have been.
                 if self.lost.remove(&partition) || self.lost_data {
                     self.refilled.push(partition);
+                    self.rebuilt.partitions_done += 1;
                 }
             }
         }

@@ -41,6 +41,7 @@ impl Node {
 
     /// Partitions were found equal, or made so: what that is worth is for others to say.
     pub(super) fn compared(&mut self, now: Now, equal: Vec<Equal>, effects: &mut Effects) {
+        self.members.caught_up.received(now.monotonic, self.anti_entropy.take_received());
         if self.transfers.is_active() {
             for equal in &equal {
                 self.transfers.compared(&mut cx!(self, now, effects), *equal);

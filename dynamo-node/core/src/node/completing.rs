@@ -1,9 +1,10 @@
 //! What the store has done, on its way to the room that asked for it.
 
+use shared::error::Failure;
 use shared::level::Durability;
 use shared::wire::look::Seen;
 
-use super::{Effects, Failure, Node, Notice, Now, Reaper, Reply, Ticket, cx, look, view};
+use super::{Effects, Node, Notice, Now, Reaper, Reply, Ticket, cx, look, view};
 use crate::message::Body;
 use crate::pending::{AfterSync, Pending};
 use crate::state::consensus::Consensus;
@@ -20,12 +21,13 @@ impl Node {
         let mut cx = cx!(self, now, effects);
         match (pending, outcome) {
             (Pending::Handoff(step), outcome) => self.hints.applied(&mut cx, view, step, outcome),
-            (Pending::Exchange(step), outcome) => {
+            (Pending::Exchange(step), outcome @ Outcome::Query(_)) => {
                 let equal = self.anti_entropy.applied(&mut cx, view, step, outcome);
                 self.compared(now, equal, effects);
             }
             (Pending::Sweep(partition), Outcome::Swept(swept)) => {
                 self.transfers.swept(&mut cx, view, partition, Some(swept));
+                self.move_partitions(now, effects);
             }
             (Pending::Sweep(partition), Outcome::Query(_)) => self.transfers.has_turn(&mut cx, partition),
             (Pending::Leftovers(partitions), Outcome::Query(Found::Roots(roots))) => {
@@ -72,8 +74,9 @@ impl Node {
         match pending {
             Pending::Handoff(step) => self.hints.synced(&mut cx, view, &step, durability),
             Pending::Exchange(step) => {
-                let equal = self.anti_entropy.synced(&mut cx, view, &step, durability);
-                self.compared(now, equal, effects);
+                if let Some(equal) = self.anti_entropy.synced(&mut cx, view, &step, durability) {
+                    self.compared(now, equal, effects);
+                }
             }
             Pending::Reap(step) => Reaper::synced(&mut cx, step),
             Pending::Retire(step) => self.retirement.synced(&mut cx, view, step),

@@ -78,6 +78,8 @@ pub(crate) enum About {
     Rows,
     /// Records.
     Records,
+    /// A page of a stream, and whether this node lacked data before it was read.
+    Page { lacks_data: bool },
 }
 
 /// What reaping awaits of the store.

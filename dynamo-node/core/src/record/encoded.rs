@@ -35,6 +35,11 @@ impl Encoded {
         Self(ByteView::fused(&front, bytes))
     }
 
+    /// A row as a store holds it.
+    pub fn from_row(row: ByteView) -> Self {
+        Self(row)
+    }
+
     /// The record. Its hash is not checked here: a store does that whenever it loads the bytes.
     pub fn decode(&self) -> Result<Record, NotAMessage> {
         if self.0.first() != Some(&Self::FORMAT) {

@@ -8,6 +8,7 @@ use shared::token::{PartitionId, Partitions};
 
 use super::found::{Found, Hint, Reapable};
 use super::op::Reaped;
+use super::page;
 use super::query::{PASSED_OVER_MAX, Query};
 use super::scan;
 use super::span::Span;
@@ -44,11 +45,9 @@ pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, 
             let (records, damaged) = held_many(store, rows, *limit);
             Found::HeldMany { records, damaged, stamped }
         }
-        Query::Scan { bucket, ranges, limit } => {
-            Found::Scanned(scan::objects(store, *bucket, ranges, *limit)?)
-        }
-        Query::ScanHints { bucket, range, partitions, limit } => {
-            Found::Scanned(scan::hints(store, *bucket, *range, *partitions, *limit)?)
+        Query::Scan { ranges, limit } => Found::Scanned(scan::objects(store, ranges, *limit)?),
+        Query::ScanHints { range, partitions, limit } => {
+            Found::Scanned(scan::hints(store, *range, *partitions, *limit)?)
         }
         Query::Hints { owner, after, limit, partitions } => {
             Found::Hints(hints(store, *owner, after.as_ref(), *limit, *partitions)?)
@@ -63,6 +62,7 @@ pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, 
         }
         Query::Sums { spans } => Found::Sums(spans.iter().map(|&span| store.sum(span)).collect()),
         Query::Listed { spans, after, limit } => listed(store, spans, after.as_ref(), *limit)?,
+        Query::Page { partition, read } => Found::Page(Box::new(page::read(store, *partition, read)?)),
         Query::Lacking { rows } => Found::Lacking(lacking(store, rows)?),
         Query::Hashes { arc, after, limit } => {
             let rows = store.hashes(arc.first, arc.last, after.as_ref(), *limit)?;
@@ -230,6 +230,9 @@ fn hints<S: StoreView + ?Sized>(
             };
             bytes += record.as_ref().map_or(0, |record| record.value_bytes());
             found.push((row, record, stamped));
+            if bytes >= HINTS_BYTES_MAX {
+                break;
+            }
         }
         if is_last {
             break;

@@ -8,6 +8,7 @@ use shared::wire::conflict::ConflictNote;
 #[cfg(doc)]
 use super::Query;
 use super::op::Reaped;
+use super::page::RecordPage;
 use super::scan::ScanChunk;
 use super::types::{QuarantineEntry, ReapEpoch};
 use crate::record::{Record, RecordHash};
@@ -61,6 +62,8 @@ pub enum Found {
         /// The last row looked at.
         next: Option<Row>,
     },
+    /// To [`Query::Page`].
+    Page(Box<RecordPage>),
     /// To [`Query::Lacking`].
     Lacking(Vec<Row>),
     /// To [`Query::Hashes`]; `next` continues, if the arc was not read to its end.

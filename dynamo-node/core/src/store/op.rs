@@ -407,7 +407,7 @@ fn forget_if<S: StoreView + ?Sized>(
         HintBody::Full(record) => Some(Arc::clone(record)),
         HintBody::Mark => store.object(row)?,
     };
-    if now.as_ref().is_some_and(|record| record.hash() != hash) {
+    if now.as_ref().is_some_and(|record| store.fingerprint(row, record).0 != hash) {
         return Ok((Effected::holding(now), Vec::new()));
     }
     if matches!(body, HintBody::Full(_)) {

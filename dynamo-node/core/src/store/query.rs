@@ -1,8 +1,9 @@
 //! Query: the reads that change nothing.
 
-use shared::id::{BucketId, NodeId};
-use shared::token::{PartitionId, Partitions};
+use shared::id::NodeId;
+use shared::token::{PartitionId, Partitions, Token};
 
+use super::page::PageRead;
 use super::span::Span;
 use super::types::TokenRange;
 use crate::record::RecordHash;
@@ -41,10 +42,8 @@ pub enum Query {
         /// At most so many records.
         limit: usize,
     },
-    /// A bucket's objects without their values, corrupt ones included.
+    /// The objects of all buckets, corrupt ones included.
     Scan {
-        /// The bucket.
-        bucket: BucketId,
         /// Where to read, in ring order.
         ranges: Vec<TokenRange>,
         /// The most rows to read, of any bucket.
@@ -52,8 +51,6 @@ pub enum Query {
     },
     /// The same of the hints for all owners.
     ScanHints {
-        /// The bucket.
-        bucket: BucketId,
         /// Where to read.
         range: TokenRange,
         /// How the ring is cut.
@@ -92,6 +89,13 @@ pub enum Query {
         after: Option<Row>,
         /// At most so many.
         limit: usize,
+    },
+    /// A page of records for a peer that streams them.
+    Page {
+        /// The partition that they lie in.
+        partition: PartitionId,
+        /// Which.
+        read: Box<PageRead>,
     },
     /// Of these rows, those whose object here is not what the hash says, without their values being looked at. One that is
     /// damaged counts as what it should be: it waits to be refilled, and nothing else does.
@@ -168,4 +172,15 @@ pub enum Query {
         /// At most so many.
         limit: usize,
     },
+}
+
+impl Query {
+    /// The first token of the spans that it reads, if it reads any.
+    pub fn first_token(&self) -> Option<Token> {
+        match self {
+            Self::Sums { spans } | Self::Listed { spans, .. } => spans.first().map(|span| span.ends().0),
+            Self::Page { read, .. } => read.spans.first().map(|span| span.ends().0),
+            _ => None,
+        }
+    }
 }

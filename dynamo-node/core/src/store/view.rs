@@ -9,7 +9,7 @@ use shared::wire::conflict::ConflictNote;
 
 use super::span::Span;
 use super::types::{QuarantineEntry, ReapEpoch, StoreFailure};
-use crate::record::{Garbage, Record, RecordHash};
+use crate::record::{Encoded, Garbage, Record, RecordHash};
 use crate::row::Row;
 
 /// A row that cannot be read, in words.
@@ -76,6 +76,27 @@ pub trait StoreView {
         after: Option<&Row>,
         limit: usize,
     ) -> Result<Vec<Stored>, Damaged>;
+
+    /// The same as they are stored, with their hashes verified; `None`: corrupt. Fewer than `limit` come only at the end of the range,
+    /// or once their canonical bytes reach `bytes_max`. A store can do this in one pass and without decoding.
+    fn encoded(
+        &self,
+        first: Token,
+        last: Token,
+        after: Option<&Row>,
+        limit: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<(Row, Option<Encoded>)>, Damaged> {
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        while found.len() < limit && bytes < bytes_max {
+            let after = found.last().map(|(row, _)| row).or(after);
+            let Some(Stored { row, record, .. }) = self.stored(first, last, after, 1)?.pop() else { break };
+            let encoded = record.as_deref().map(Encoded::of);
+            bytes += encoded.as_ref().map_or(0, |encoded| encoded.bytes().len());
+            found.push((row, encoded));
+        }
+        Ok(found)
+    }
 
     /// What is kept for an owner of rows with tokens from `first` to `last` (both included), damaged or not.
     fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Damaged>;

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use shared::id::NodeId;
+use shared::order::Order;
 use shared::token::PartitionId;
 use shared::wire::operation::TransferStage;
 
@@ -102,7 +103,11 @@ impl Fill {
             return None;
         }
         let is_source = |node: &&NodeId| !state.is_lost(**node) && view.members.is_not_down(**node);
-        let sources: Vec<NodeId> = placed.current.iter().filter(is_source).copied().collect();
+        let mut sources: Vec<NodeId> = placed.current.iter().filter(is_source).copied().collect();
+        // The first one sends nearly everything, so they take turns at being first.
+        sources.order();
+        let first = (partition.0 as usize).checked_rem(sources.len()).unwrap_or(0);
+        sources.rotate_left(first);
         let is_fenced = |source: NodeId| rules.skips_fence || view.version_of(source) >= placed.epoch;
         let is_lacking = |source: &NodeId| {
             !self.compared.contains(source) || (is_fenced(*source) && !self.fenced.contains(source))

@@ -32,11 +32,8 @@ use pace::Pace;
 /// How often this room looks while there is something to do, in milliseconds.
 const LOOK_MS: u64 = 100;
 
-/// How many old copies are verified at once: each is a comparison at every one of its owners, and with too many none ends in time.
+/// How many old copies are verified or deleted at once: each is a comparison at every one of its owners, and with too many none ends in time.
 const VERIFYING_MAX: usize = 8;
-
-/// Beside requests, each old copy that is verified or deleted at once takes so many percent of the time.
-const PERCENT_A_COPY: u8 = 8;
 
 /// Everything on the move here.
 #[derive(Debug, Default)]
@@ -131,17 +128,14 @@ impl Transfers {
         let state = view.state();
         let mut wants = self.fill(cx, view, &is_under_way);
         wants.extend(self.verify(cx.now.monotonic, state, cx.me.node, &is_under_way));
-        let at_once = usize::from(cx.background_percent() / PERCENT_A_COPY).clamp(1, VERIFYING_MAX);
-        let (mut busy, mut overdue) = (0, 0);
+        let mut busy = 0;
         for (&partition, copy) in &mut self.copies {
             let placed = state.placed(partition);
             copy.go_on(cx, view, partition, &placed);
             // One that waits for an owner who is down takes no turn.
             let can_end = placed.lists().flatten().all(|&owner| view.members.is_not_down(owner));
-            let takes_turn = if copy.stage == CopyState::Verifying { can_end } else { cx.has_foreground() };
-            let count = if copy.is_overdue(cx.now.monotonic) { &mut overdue } else { &mut busy };
-            *count += usize::from(takes_turn);
-            if busy == at_once || busy + overdue == VERIFYING_MAX {
+            busy += usize::from(can_end || copy.stage != CopyState::Verifying);
+            if busy == VERIFYING_MAX {
                 break;
             }
         }

@@ -20,9 +20,6 @@ use crate::view::View;
 /// How often owners that have not answered are asked again, in milliseconds.
 const ASK_AGAIN_MS: u64 = 1_000;
 
-/// After so many milliseconds a verification is overdue.
-const OVERDUE_MS: u64 = 15_000;
-
 /// Deleting so many rows here costs about as much as moving one record.
 const ROWS_A_RECORD: u64 = 4;
 
@@ -31,7 +28,6 @@ const ROWS_A_RECORD: u64 = 4;
 pub(super) struct OldCopy {
     epoch: u64,
     asked: SmallMap<OpId, NodeId>,
-    first_asked_at: Option<Instant>,
     asked_at: Option<Instant>,
     verified: BTreeSet<NodeId>,
     pub(super) stage: CopyState,
@@ -58,7 +54,6 @@ impl OldCopy {
         Self {
             epoch,
             asked: SmallMap::new(),
-            first_asked_at: None,
             asked_at: None,
             verified: BTreeSet::new(),
             stage: CopyState::Verifying,
@@ -97,19 +92,12 @@ impl OldCopy {
             return;
         }
         self.asked_at = Some(now);
-        self.first_asked_at.get_or_insert(now);
         for owner in owners.into_iter().filter(|owner| !self.verified.contains(owner)) {
             let asked = self.asked.iter().find(|(_, asked)| **asked == owner).map(|(&op, _)| op);
             let op = asked.unwrap_or_else(|| cx.ids.operation());
             self.asked.insert(op, owner);
             cx.send(owner, Body::Transfer(Transfer::Verify { op, partition }));
         }
-    }
-
-    /// Whether its verification takes so long that it may never end.
-    pub(super) fn is_overdue(&self, now: Instant) -> bool {
-        let is_late = |asked: Instant| now >= asked.plus_ms(OVERDUE_MS);
-        self.stage == CopyState::Verifying && self.first_asked_at.is_some_and(is_late)
     }
 
     /// An owner has everything that lies here. True if it was asked for that.
@@ -157,11 +145,7 @@ impl OldCopy {
     fn step(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, after: Option<Row>) {
         let rows_max = cx.page_records(cx.config.sweep_rows);
         self.waiting = Some(Sweep { partition, arc: view.arc(partition), after, rows_max });
-        if cx.has_foreground() {
-            // A read of nothing waits in its place: by its turn, this node may hold the partition again.
-            cx.query(Query::Epochs { partitions: Vec::new() }, Pending::Sweep(partition));
-        } else {
-            self.has_turn(cx);
-        }
+        // A read of nothing waits in its place: by its turn, this node may hold the partition again.
+        cx.query(Query::Epochs { partitions: Vec::new() }, Pending::Sweep(partition));
     }
 }

@@ -141,6 +141,7 @@ fn one_stale_key_among_many_costs_four_questions_of_sums_and_one_record() {
         Compare::Fetch { rows, .. } => format!("{to}: fetch {}", rows.len()),
         Compare::Records { records, .. } => format!("{to}: records {}", records.len()),
         Compare::Invite { partitions } => format!("{to}: invite {}", partitions.len()),
+        Compare::Stream(_) | Compare::Page(_) => format!("{to}: stream"),
         Compare::Unable { .. } => format!("{to}: unable"),
     });
     let expected = [

@@ -23,6 +23,7 @@ mod rooms;
 mod scan;
 mod standing_in;
 mod starts;
+mod streaming;
 mod trace;
 mod twins;
 mod upgrades;

@@ -617,7 +617,12 @@ fn a_comparison_with_an_owner_outside_the_fence_does_not_complete_a_new_owner() 
     [1, 2, 4].into_iter().for_each(|node| fixture.lose(5, node));
     // Anti-entropy must not spread the write meanwhile.
     fixture.is_lost = |body| {
-        matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(Compare::Fetch { .. }))
+        matches!(
+            body,
+            Body::Replicate(_)
+                | Body::ReplicateEncoded(_)
+                | Body::Compare(Compare::Fetch { .. } | Compare::Stream(_))
+        )
     };
     fixture.pass(50_000);
 

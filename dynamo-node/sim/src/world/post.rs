@@ -19,6 +19,7 @@ fn records(body: &Body) -> u64 {
     match body {
         Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Holding { held: Held::Record(_), .. } => 1,
         Body::Compare(Compare::Records { records, .. }) => records.len() as u64,
+        Body::Compare(Compare::Page(reply)) => reply.page.records.len() as u64,
         _ => 0,
     }
 }

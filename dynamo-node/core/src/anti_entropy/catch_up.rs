@@ -1,0 +1,63 @@
+//! Which partitions a node compares with which owner after a start (rule P7).
+
+use std::collections::BTreeSet;
+
+use shared::id::NodeId;
+use shared::order::InsertAll;
+use shared::token::PartitionId;
+
+use super::exchange::{Exchange, Plan};
+use super::{AntiEntropy, at_once};
+use crate::comparison::Purpose;
+use crate::context::Context;
+use crate::view::View;
+
+impl AntiEntropy {
+    /// Begins comparisons with the peers that are up: one with each, or several in a rebuild.
+    pub(super) fn catch_up(&mut self, cx: &mut Context<'_>, view: View<'_>, peers: &[NodeId]) {
+        let caught_up = &view.members.caught_up;
+        if !caught_up.is_waiting() || caught_up.awaits_hints(view.members.liveness.up(), cx.now.monotonic) {
+            return;
+        }
+        let slots = if caught_up.lacks_data() { cx.config.fills_at_once.max(1) } else { 1 };
+        let mut peers = peers.to_vec();
+        // Peers take turns, which spreads the sources.
+        for slot in 0..slots.div_ceil(peers.len().max(1)) {
+            peers.retain(|&peer| {
+                let has_slot = slot == 0 || self.streaming.contains(&peer);
+                let running = self.catching_up().filter(|exchange| exchange.peer == peer).count();
+                has_slot && (running > slot || self.catch_up_with(cx, view, peer, slots))
+            });
+        }
+    }
+
+    fn catching_up(&self) -> impl Iterator<Item = &Exchange> {
+        self.exchanges.values().filter(|exchange| exchange.purpose == Purpose::CatchUp)
+    }
+
+    /// Begins one of so many comparisons that may run at once. False if nothing is left for this peer.
+    fn catch_up_with(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId, slots: usize) -> bool {
+        let caught_up = &view.members.caught_up;
+        let wanting = || caught_up.wanting(peer, view.state(), cx.now.monotonic);
+        if wanting().next().is_none() {
+            return false;
+        }
+        // Two peers would send the same records side by side. After one of them, the other's root is mostly equal.
+        let reserves = |exchange: &&Exchange| exchange.peer == peer || !self.stalled.contains(&exchange.peer);
+        let taken: BTreeSet<PartitionId> =
+            self.catching_up().filter(reserves).flat_map(Exchange::left).insert_all();
+        let free = wanting().filter(|partition| !taken.contains(partition));
+        let mut partitions: Vec<PartitionId> = free.take(at_once(cx).saturating_mul(slots)).collect();
+        // Batches shrink towards the end, so that all slots stay busy.
+        partitions.truncate(partitions.len().div_ceil(slots));
+        if partitions.is_empty() {
+            if caught_up.lacks_data() {
+                return false;
+            }
+            // Little is missing, and the other peer may be slow.
+            partitions.extend(wanting().take(at_once(cx)));
+        }
+        self.start(cx, view, Plan { peer, purpose: Purpose::CatchUp, partitions, want: None, bucket: None });
+        true
+    }
+}

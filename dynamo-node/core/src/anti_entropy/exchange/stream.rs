@@ -1,0 +1,132 @@
+//! Streaming: the peer sends the records of whole spans in sorted pages, one round trip each (rule P15).
+//!
+//! A request names the rows that are here already. So a span need not be empty, and no record travels twice.
+
+use super::{Exchange, ExchangeState};
+use crate::backoff::transfer_ms;
+use crate::comparison::Compared;
+use crate::context::Context;
+use crate::message::{Compare, StreamReply, StreamRequest};
+use crate::pending::{ExchangeStep, Pending};
+use crate::record::RecordHash;
+use crate::row::Row;
+use crate::store::{NextPage, OpKind, PageRead, Query, RecordPage};
+use crate::view::View;
+
+/// The most bytes in a page, unless a single record has more.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// How far one page is.
+#[derive(Debug)]
+pub(super) enum PageState {
+    /// Our own rows are being listed.
+    Listing,
+    /// It waits for memory, and for the transfer limit.
+    Held {
+        known: Vec<(Row, RecordHash)>,
+        until: Option<Row>,
+    },
+    Requested,
+    Merging {
+        unsynced: usize,
+        next: Option<NextPage>,
+    },
+}
+
+impl Exchange {
+    /// The memory that is set aside for its records once they are requested.
+    pub(in crate::anti_entropy) fn page_bytes(&self) -> usize {
+        match self.stage {
+            ExchangeState::Page { bytes, .. } => bytes,
+            // A fetch has no exact bound. This keeps it to four at once.
+            ExchangeState::Held { .. } | ExchangeState::Records { .. } if self.purpose.is_transfer() => {
+                2 * PAGE_BYTES
+            }
+            _ => 0,
+        }
+    }
+
+    /// How much longer than usual its page may take.
+    pub(super) fn oversize_ms(&self) -> u64 {
+        let ExchangeState::Page { bytes, .. } = self.stage else { return 0 };
+        transfer_ms((bytes - PAGE_BYTES) as u64)
+    }
+
+    /// Begins a page of the listed spans.
+    pub(super) fn begin_page(&mut self, cx: &mut Context<'_>, NextPage { after, bytes_min }: NextPage) {
+        self.after = after;
+        let state = if self.may_hold_rows {
+            let (spans, after, limit) =
+                (self.listed.clone(), self.after.clone(), cx.config.compare_page_rows);
+            let pending = Pending::Exchange(ExchangeStep::Own { exchange: self.id });
+            cx.query(Query::Listed { spans, after, limit }, pending);
+            PageState::Listing
+        } else {
+            PageState::Held { known: Vec::new(), until: None }
+        };
+        self.stage = ExchangeState::Page { state, bytes: bytes_min.max(PAGE_BYTES) };
+    }
+
+    /// Requests the page that is held.
+    pub(super) fn request_page(&mut self, cx: &mut Context<'_>) {
+        let ExchangeState::Page { state, bytes } = &mut self.stage else { return };
+        let (PageState::Held { known, until }, Some(&partition)) = (&mut *state, self.differing.front())
+        else {
+            return;
+        };
+        let read = PageRead {
+            spans: self.listed.clone(),
+            after: self.after.clone(),
+            until: until.take(),
+            known: std::mem::take(known),
+            rows_max: cx.page_records(cx.config.compare_page_rows),
+            bytes_max: *bytes,
+        };
+        (*state, self.moved) = (PageState::Requested, cx.now.monotonic);
+        self.say(cx, |op| Compare::Stream(Box::new(StreamRequest { op, partition, read })));
+    }
+
+    /// Gives a page's records to the store all at once, so that they share a sync.
+    pub(super) fn merge_page(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        reply: StreamReply,
+    ) -> Vec<Compared> {
+        if reply.lacks_data && !self.is_rebuilding(view) {
+            // Absence there is no evidence (rule P7). It is asked again after the timeout.
+            return Vec::new();
+        }
+        let RecordPage { mut records, corrupt, stamped, next } = reply.page;
+        // A partition that was given up meanwhile must not come back.
+        let partition = self.differing.front().copied();
+        let partition = partition.filter(|&partition| view.state().placed(partition).is_holder(cx.me.node));
+        let is_wanted = |row: &Row| Some(view.partition_of(row)) == partition && !view.is_retired(row);
+        records.retain(|(row, _)| is_wanted(row));
+        self.note_missing(corrupt.iter().filter(|row| is_wanted(row)).count() as u64);
+        if records.is_empty() {
+            return self.page_synced(cx, view, next);
+        }
+        let state = PageState::Merging { unsynced: records.len(), next };
+        self.stage = ExchangeState::Page { state, bytes: self.page_bytes() };
+        for (row, encoded) in records {
+            self.course.records += 1;
+            self.course.bytes += encoded.bytes().len() as u64;
+            let pending = Pending::Exchange(ExchangeStep::Merge { exchange: self.id, row: row.clone() });
+            cx.lane(view.synced(row, OpKind::MergeEncoded { encoded, stamped }), pending);
+        }
+        Vec::new()
+    }
+
+    /// Goes on with the next page, or on the way down.
+    pub(super) fn page_synced(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        next: Option<NextPage>,
+    ) -> Vec<Compared> {
+        let Some(next) = next else { return self.go_down(cx, view) };
+        self.begin_page(cx, next);
+        Vec::new()
+    }
+}

@@ -1,0 +1,29 @@
+//! The messages by which a node streams records from a peer (rule P15).
+
+use serde::{Deserialize, Serialize};
+use shared::token::PartitionId;
+
+use crate::ids::OpId;
+use crate::store::{PageRead, RecordPage};
+
+/// Asks for the next page of records.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StreamRequest {
+    /// The receiver's operation.
+    pub op: OpId,
+    /// The partition that the spans lie in.
+    pub partition: PartitionId,
+    /// What to read.
+    pub read: PageRead,
+}
+
+/// The answer to a [`StreamRequest`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StreamReply {
+    /// The receiver's operation.
+    pub op: OpId,
+    /// What was read.
+    pub page: RecordPage,
+    /// Whether the source lacks data itself. It may have lost some since the comparison began.
+    pub lacks_data: bool,
+}

@@ -1,0 +1,54 @@
+//! Long messages that wait for space in a link's queue.
+//!
+//! A queue holds only three of the largest values. Dropping the fourth on a healthy link would stall its put until the client retries
+//! at another owner, and each attempt would leave hints.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use dynamo_transport::{Connection, LinkError, QUICK_PAYLOAD_BYTES_MAX};
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+/// The most bytes that wait, for all links together.
+const BYTES_MAX: usize = 192 << 20;
+
+/// How long a message waits before it is dropped.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub(super) struct Overflow {
+    bytes: Arc<Semaphore>,
+    runtime: Handle,
+}
+
+impl Overflow {
+    pub(super) fn new() -> Self {
+        Self { bytes: Arc::new(Semaphore::new(BYTES_MAX)), runtime: Handle::current() }
+    }
+
+    /// Queues a message without blocking. False if it was dropped at once.
+    pub(super) fn tell(&self, connection: &Connection, payload: Bytes) -> bool {
+        if payload.len() <= QUICK_PAYLOAD_BYTES_MAX {
+            return connection.try_tell(payload).is_ok();
+        }
+        match connection.try_tell(payload.clone()) {
+            Err(LinkError::Full { .. }) => self.wait(connection.clone(), payload),
+            told => told.is_ok(),
+        }
+    }
+
+    fn wait(&self, connection: Connection, payload: Bytes) -> bool {
+        let bytes = u32::try_from(payload.len()).unwrap_or(u32::MAX);
+        let Ok(permit) = Arc::clone(&self.bytes).try_acquire_many_owned(bytes) else { return false };
+        self.runtime.spawn(async move {
+            if let Err(error) = connection.tell(payload, Instant::now() + TIMEOUT).await {
+                tracing::debug!(%error, "a long message is dropped");
+            }
+            drop(permit);
+        });
+        true
+    }
+}
