@@ -7,6 +7,7 @@
 //! | [`ranges`] | a set of numbers that mostly follow each other |
 //! | [`checkpoint`] | a file that says how far something was, replaced as a whole |
 //! | [`pace`] | so many a second, and no more |
+//! | [`window`] | `--concurrency` as pages or batches |
 //! | [`flow`] | how far it is, for whoever watches |
 //!
 //! Deliberately absent: asking anybody anything.
@@ -17,3 +18,4 @@ pub mod line;
 pub mod pace;
 pub mod ranges;
 pub mod sibling;
+pub mod window;

@@ -18,7 +18,8 @@ impl Ranges {
         self.insert_span(number, number);
     }
 
-    fn insert_span(&mut self, first: u64, last: u64) {
+    /// Adds all from `first` to `last`, both included.
+    pub fn insert_span(&mut self, first: u64, last: u64) {
         let (mut first, mut last) = (first, last);
         while let Some((begin, end)) = self.touching(first, last) {
             self.spans.remove(&begin);

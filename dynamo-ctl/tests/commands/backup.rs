@@ -186,3 +186,40 @@ fn prune_removes_only_what_it_announces() {
     assert_eq!(layers(), 1);
     ctl(&lab, 0, "backup prune b --keep-last 3 && dynamo-ctl backup verify b");
 }
+
+#[test]
+fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--nodes", "4", "--partitions", "256"]);
+    fill(&lab);
+    ctl(&lab, 0, "bucket set carts --create && dynamo-ctl put -b carts old v --w 3");
+    // Takes a backup, compares it with the cluster, and returns how many keys it read.
+    let backup = || -> u32 {
+        let said = ctl(&lab, 0, "backup create backups -v").stderr;
+        let filter = "jq -c 'select(.key) | [.bucket, .key, [.siblings[].value]]' | sort";
+        let saved = ctl(&lab, 0, &format!("backup cat backups | {filter}"));
+        assert_eq!(saved.text(), ctl(&lab, 0, &format!("export --all-buckets | {filter}")).text());
+        assert_eq!(
+            rows(&lab, 0, "backup list backups").as_array().unwrap().last().unwrap()["keys"],
+            saved.text().lines().count()
+        );
+        said.rsplit_once(" from the cluster").unwrap().0.rsplit(' ').nth(1).unwrap().parse().unwrap()
+    };
+    assert_eq!(backup(), 401);
+    assert!(await_until(PATIENCE, || backup() == 0));
+
+    ctl(&lab, 0, "delete k1 && dynamo-ctl put k2 other --update && dynamo-ctl put k3 sibling");
+    ctl(&lab, 0, "bucket delete carts --confirm carts && dynamo-ctl bucket set carts --create");
+    ctl(&lab, 0, "put -b carts new v");
+    assert!(backup() >= 3);
+
+    ctl(&lab, 0, "put brief v --ttl 3s --w 3 && dynamo-ctl backup create backups");
+    assert!(await_until(PATIENCE, || lab.bash("dynamo-ctl get brief").code == 4));
+    backup();
+
+    lab.bash(
+        "for layer in backups/layers/*.gz; do printf rotten | dd of=$layer bs=1 seek=20 conv=notrunc; done",
+    )
+    .expect_code(0);
+    assert_eq!(backup(), 400);
+}

@@ -4,6 +4,7 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::Token;
 use shared::wire::admin::Admin;
+use shared::wire::control::Command;
 use shared::wire::look::Look;
 use shared::wire::plan::Author;
 use shared::wire::rpc::{Request, Verb};
@@ -29,6 +30,8 @@ pub enum Input {
     Look(CallId, Look),
     /// An administrator asks, who is known by the certificate.
     Admin(CallId, Author, Admin),
+    /// The same for a request of protocol 3 or later.
+    Command(CallId, Author, Command),
     /// Another node says something.
     Peer(Envelope),
     /// The store has done it: reads see it, other replicas may be told.
@@ -46,8 +49,6 @@ pub enum Input {
     Unlinked(NodeId),
     /// What the store holds, and what room it has; told now and then.
     Load(Load),
-    /// The store begins or ceases to flush or merge tables.
-    Merging(bool),
     /// Time has passed.
     Tick,
 }
@@ -73,6 +74,7 @@ pub fn shard_of_request(request: &Request, shards: ShardCount) -> ShardId {
         Verb::Get(get) | Verb::Trace(Traced::Get(get)) => shards.of(Token::of(get.bucket, &get.key)),
         Verb::Put(put) | Verb::Trace(Traced::Put(put)) => shards.of(Token::of(put.bucket, &put.key)),
         Verb::Scan(scan) => shards.of(scan.first),
+        Verb::Records(scan) | Verb::Digests(scan) => shards.of(scan.first),
         _ => ShardId::default(),
     }
 }

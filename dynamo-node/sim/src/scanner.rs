@@ -6,10 +6,10 @@ use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use shared::id::RequestId;
-use shared::key::Key;
+use shared::key::{Key, Value};
 use shared::token::Token;
 use shared::wire::rpc::{Answer, Request, Response, Verb};
-use shared::wire::scan::{Scan, ScanPage};
+use shared::wire::scan::{RecordPage, RecordScan, Scan, ScanPage};
 
 use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
@@ -56,7 +56,10 @@ impl Scanner {
         }
         let scan = self.current.get_or_insert_with(|| begin(world, history)).scan.clone();
         let id = RequestId(world.rng.draw_u128());
-        let request = Request::new(id, EPOCH_MS + world.now_us / 1_000, TIMEOUT_MS, Verb::Scan(scan));
+        // A page of records must have the same keys, so a listing mixes both kinds.
+        let wants_records = !world.setup.mixes_releases && id.0.is_multiple_of(2);
+        let verb = if wants_records { Verb::Records(with_records(&scan)) } else { Verb::Scan(scan) };
+        let request = Request::new(id, EPOCH_MS + world.now_us / 1_000, TIMEOUT_MS, verb);
         let machine = world.rng.index(world.machines.len());
         self.call = Some(world.ask(machine, |call| Input::Client(call, request)));
         self.wake_in(world, u64::from(TIMEOUT_MS) + 10);
@@ -65,8 +68,10 @@ impl Scanner {
     /// Takes a reply, if it is to this client's call.
     pub(crate) fn replied(&mut self, world: &mut World, history: &mut History, call: CallId, reply: &Reply) {
         let Some(progress) = self.current.as_mut().filter(|_| self.call == Some(call)) else { return };
-        let Reply::Client(Response { result: Ok(Answer::Scanned(page)), .. }) = reply else {
-            return self.wake_in(world, 30);
+        let page = match reply {
+            Reply::Client(Response { result: Ok(Answer::Scanned(page)), .. }) => page,
+            Reply::Client(Response { result: Ok(Answer::Records(page)), .. }) => &keys_of(world, page),
+            _ => return self.wake_in(world, 30),
         };
         self.call = None;
         if !is_well_formed(&progress.scan, page) {
@@ -110,6 +115,21 @@ fn begin(world: &mut World, history: &mut History) -> Progress {
         keys: BTreeSet::new(),
     });
     Progress { number, scan, keys: BTreeSet::new(), failures: 0 }
+}
+
+fn with_records(scan: &Scan) -> RecordScan {
+    let mut records = RecordScan::new(vec![scan.bucket]);
+    (records.first, records.last, records.limit, records.r) = (scan.first, scan.last, scan.limit, scan.r);
+    records
+}
+
+/// No client writes an empty value, so one in a page came from a replica that sent only versions.
+fn keys_of(world: &mut World, page: &RecordPage) -> ScanPage {
+    let siblings = page.records.iter().flat_map(|record| &record.got).flat_map(|got| &got.siblings);
+    if siblings.flat_map(|sibling| &sibling.value).any(Value::is_empty) {
+        world.misbehaviour.get_or_insert(format!("a value is missing from {page:?}"));
+    }
+    ScanPage::new(page.records.iter().map(|record| record.key.clone()).collect(), page.next)
 }
 
 /// A page makes progress, keeps to its limit and its range, and has each key once, in token order.

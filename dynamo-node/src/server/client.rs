@@ -1,12 +1,12 @@
 //! The client plane: get, put, delete, keys, map.
 //!
-//! Nothing is checked here but that it is a request: limits, quorums and contexts are the core's.
+//! Only the size of a batch is checked here: other limits, quorums and contexts are the core's.
 
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_transport::Connection;
 use shared::error::Failure;
-use shared::wire::rpc::Response;
+use shared::wire::rpc::{BATCH_ITEMS_MAX, Request, Response, Verb};
 
 use super::{Reception, Wanted, converse};
 
@@ -15,6 +15,12 @@ pub(super) async fn serve(connection: &Connection, reception: &Reception) {
         let state_version = reception.state_version.load(Relaxed);
         Response::new(state_version, Err(failure))
     };
-    let into_wanted = |request| Ok(Wanted::Request(request));
+    let into_wanted = |request: Request| match &request.verb {
+        Verb::Batch(items) if items.len() > BATCH_ITEMS_MAX => {
+            Err(Failure::Malformed { reason: format!("a batch has at most {BATCH_ITEMS_MAX} items") })
+        }
+        Verb::Batch(_) => Ok(Wanted::Batch(request)),
+        _ => Ok(Wanted::Request(request)),
+    };
     converse(connection, reception, "request", into_wanted, refusal).await;
 }

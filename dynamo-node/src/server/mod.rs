@@ -6,6 +6,7 @@
 //! Deliberately absent: answers. The runtime answers a call itself, as soon as the core has.
 
 mod admin;
+mod batch;
 mod client;
 mod look;
 pub(crate) mod peer;
@@ -20,11 +21,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use shared::error::Failure;
 use shared::id::{Name, NodeId};
-use shared::wire::admin::Admin;
+use shared::wire::control::{AdminRequest, Received};
 use shared::wire::plan::Author;
 use shared::wire::protocol::decode_from;
 use shared::wire::rpc::Request;
-use shared::wire::{Plane, Protocol};
+use shared::wire::{NotAMessage, Plane, Protocol};
 use tokio::sync::watch;
 
 use crate::audit::{Auditor, Caller, Refusal};
@@ -75,16 +76,11 @@ impl Reception {
     }
 
     /// An ask out of its bytes, or why it is not taken.
-    fn read<T: DeserializeOwned>(
-        &self,
-        protocol: Protocol,
-        what: &'static str,
-        payload: &[u8],
-    ) -> Result<T, Failure> {
+    fn read<T: Decode>(&self, protocol: Protocol, what: &'static str, payload: &[u8]) -> Result<T, Failure> {
         if self.is_stopping.load(Relaxed) {
             return Err(Failure::Stopping { node: self.name.to_string() });
         }
-        decode_from(protocol, what, payload).map_err(|error| Failure::Malformed { reason: error.to_string() })
+        T::decode(protocol, what, payload).map_err(|error| Failure::Malformed { reason: error.to_string() })
     }
 
     /// A change that stands in the audit; one that cannot be written there is not made.
@@ -92,8 +88,9 @@ impl Reception {
         &self,
         caller: &Caller,
         author: Author,
-        admin: Admin,
+        admin: impl Into<AdminRequest>,
     ) -> Result<Ask, Failure> {
+        let admin = admin.into();
         match self.auditor.asked(caller, &admin, self.state_version.load(Relaxed)).await {
             Ok(asked) => Ok(Ask::Admin(Box::new((author, admin, asked)))),
             Err(unwritten) => {
@@ -132,21 +129,40 @@ pub(crate) async fn accept(endpoint: Endpoint, reception: Arc<Reception>) {
     }
 }
 
+/// The request type of a plane.
+trait Decode: Sized {
+    fn decode(protocol: Protocol, what: &'static str, bytes: &[u8]) -> Result<Self, NotAMessage>;
+}
+
+impl Decode for Request {
+    fn decode(protocol: Protocol, what: &'static str, bytes: &[u8]) -> Result<Self, NotAMessage> {
+        decode_from(protocol, what, bytes)
+    }
+}
+
+impl<B: DeserializeOwned, E: DeserializeOwned> Decode for Received<B, E> {
+    fn decode(protocol: Protocol, what: &'static str, bytes: &[u8]) -> Result<Self, NotAMessage> {
+        Received::decode(protocol, what, bytes)
+    }
+}
+
 /// What a caller wants.
 enum Wanted {
     /// Something that a shard answers.
     Request(Request),
+    /// Several of those.
+    Batch(Request),
     /// Something that the node answers.
     Ask(Ask),
     /// The same, and it is to be written down first.
-    Change(Author, Admin),
+    Change(Author, AdminRequest),
     /// Lines of the audit, of which the core knows nothing.
     Audit { after: u64, limit: u32 },
 }
 
 /// A conversation of asks, until the connection ends. `into_wanted` says what an ask wants, or why it is not allowed;
 /// `refusal` makes a failure this plane's answer.
-async fn converse<T: DeserializeOwned, A: Serialize>(
+async fn converse<T: Decode, A: Serialize>(
     connection: &Connection,
     reception: &Reception,
     what: &'static str,
@@ -169,6 +185,10 @@ async fn converse<T: DeserializeOwned, A: Serialize>(
                     let can_wait = responder.protocol() > Protocol::FIRST;
                     let intake = if can_wait { Intake::Limited } else { Intake::Unlimited };
                     asks.push(ClientAsk { request, intake, to: ReplyTo::Link(responder) });
+                    continue;
+                }
+                Ok(Wanted::Batch(request)) => {
+                    batch::split(reception, request, responder, &mut asks);
                     continue;
                 }
                 Ok(Wanted::Ask(ask)) => Ok(ask),

@@ -27,7 +27,6 @@ use shared::wire::trace::Traced;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use crate::bunch::Bunches;
 use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::keys::ScanMemory;
@@ -50,7 +49,6 @@ pub(crate) struct Messenger {
     pub(crate) memory: Arc<Memory>,
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
-    pub(crate) bunches: Bunches,
     pub(crate) scans: ScanMemory,
     pub(crate) clock: StampClock,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
@@ -73,20 +71,37 @@ pub(crate) struct Call {
     pub(crate) map_version: u64,
 }
 
+impl Call {
+    /// A call for one round, with default options.
+    pub(crate) fn new(id: RequestId, sent_ms: u64, verb: Verb) -> Self {
+        Self {
+            id,
+            sent_ms,
+            verb,
+            options: Options::default(),
+            writes_at: None,
+            rounds_max: 1,
+            map_version: 0,
+        }
+    }
+}
+
 /// What came back, and from whom.
 #[derive(Debug)]
 pub(crate) struct Brought {
     pub(crate) answer: Answer,
     pub(crate) state_version: u64,
     pub(crate) from: Candidate,
+    /// Whether another attempt may have taken effect too.
+    pub(crate) maybe_done_elsewhere: bool,
 }
 
 impl Messenger {
     /// One that knows nothing of any node yet.
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts) = (Latencies::default(), Latencies::default());
-        let (memory, throttle, bunches, scans, clock, sent_once) = Default::default();
-        Self { pool, memory, settings, throttle, bunches, scans, clock, sent_once, gets, puts }
+        let (memory, throttle, scans, clock, sent_once) = Default::default();
+        Self { pool, memory, settings, throttle, scans, clock, sent_once, gets, puts }
     }
 
     fn with_sent_once<R>(&self, node: SocketAddr, act: impl FnOnce(&mut SentOnce) -> R) -> R {
@@ -158,7 +173,7 @@ impl Messenger {
     /// The same candidates, those that failed lately last.
     fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
         let (now, memory) = (Instant::now(), &self.memory);
-        let heeds_doubt = matches!(verb, Verb::Get(_) | Verb::Put(_));
+        let heeds_doubt = matches!(verb, Verb::Get(_) | Verb::Put(_) | Verb::Batch(_));
         // Who is only overloaded answers at once, so it comes before who may not answer at all. And one late read is enough for a
         // doubt, so who has been doubted longest comes last.
         candidates.sort_by_cached_key(|node| {
@@ -416,7 +431,8 @@ impl<'a> Asking<'a> {
                 {
                     self.messenger.with_sent_once(candidate.address, |puts| puts.add(token, self.call.id));
                 }
-                return Some(Ok(Brought { answer, state_version, from: candidate }));
+                let maybe_done_elsewhere = self.maybe_done || self.listened_to.iter().any(Listening::is_sent);
+                return Some(Ok(Brought { answer, state_version, from: candidate, maybe_done_elsewhere }));
             }
             Ok(Response { result: Err(mut failure), state_version, is_draining, retry_after_ms, .. }) => {
                 // A node with older metadata may not have heard of the bucket yet.
@@ -434,8 +450,13 @@ impl<'a> Asking<'a> {
                     return Some(Err(self.give_up()));
                 }
             }
-            // The node is too old for a scan, which says nothing about its health.
-            Err(trouble @ Trouble::Failure(_)) if matches!(self.call.verb, Verb::Scan(_)) => {
+            // The node is too old for this verb, which says nothing about its health.
+            Err(trouble @ Trouble::Failure(_))
+                if matches!(
+                    self.call.verb,
+                    Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Batch(_)
+                ) =>
+            {
                 self.in_vain.push(Attempt { node: candidate.name, trouble });
             }
             Err(trouble) => {
@@ -458,7 +479,7 @@ impl<'a> Asking<'a> {
 
     /// Nobody did it: what that means.
     fn give_up(&mut self) -> ClientError {
-        if matches!(self.call.verb, Verb::Keys(_) | Verb::Scan(_)) {
+        if matches!(self.call.verb, Verb::Keys(_) | Verb::Scan(_) | Verb::Records(_)) {
             let silent = self.listened_to.iter().map(|listening| &listening.candidate.address);
             silent.chain(&self.unreachable).for_each(|&address| self.messenger.memory.give_up(address));
         }
@@ -472,7 +493,8 @@ impl<'a> Asking<'a> {
             self.in_vain.push(Attempt { node: listening.candidate.name, trouble });
         }
         let attempts = Attempts(std::mem::take(&mut self.in_vain));
-        if maybe_done && matches!(self.call.verb, Verb::Put(_) | Verb::Trace(Traced::Put(_))) {
+        if maybe_done && matches!(self.call.verb, Verb::Put(_) | Verb::Batch(_) | Verb::Trace(Traced::Put(_)))
+        {
             return ClientError::OutcomeUnknown { attempts };
         }
         verdict(attempts, reached || maybe_done)

@@ -102,7 +102,16 @@ impl Client {
     pub async fn get(&self, bucket: &Name, key: &Key, options: &GetOptions) -> Result<Got, ClientError> {
         let deadline = self.deadline(options.timeout);
         let (map, get) = self.get_of(bucket, key, options).await?;
-        match self.ask(&map, Token::of(get.bucket, key), call(Verb::Get(get))?, deadline).await? {
+        self.send_get(&map, get, deadline).await
+    }
+
+    pub(crate) async fn send_get(
+        &self,
+        map: &ClusterMap,
+        get: Get,
+        deadline: Instant,
+    ) -> Result<Got, ClientError> {
+        match self.ask(map, Token::of(get.bucket, &get.key), call(Verb::Get(get))?, deadline).await? {
             Brought { answer: Answer::Got(got), .. } => Ok(got),
             other => Err(strange(&other)),
         }
@@ -170,13 +179,26 @@ impl Client {
         let (map, put) = self.put_of(bucket, key, value, options).await?;
         let token = Token::of(put.bucket, key);
         let mut call = call(Verb::Put(put))?;
-        let present = Stamping::At(self.inner.messenger.clock.correct(now_us()));
-        call.options.stamping = origin.map_or(present, Stamping::Backdated);
-        let mut brought =
-            self.ask(&map, token, Call { writes_at: Some(token), ..call.clone() }, deadline).await?;
+        call.options.stamping = self.stamping(origin);
+        self.send_put(&map, token, Call { writes_at: Some(token), ..call }, deadline).await
+    }
+
+    pub(crate) fn stamping(&self, origin: Option<Origin>) -> Stamping {
+        origin.map_or_else(|| Stamping::At(self.inner.messenger.clock.correct(now_us())), Stamping::Backdated)
+    }
+
+    /// Runs a put, with its second round if it needs one.
+    pub(crate) async fn send_put(
+        &self,
+        map: &ClusterMap,
+        token: Token,
+        mut call: Call,
+        deadline: Instant,
+    ) -> Result<Written, ClientError> {
+        let mut brought = self.ask(map, token, call.clone(), deadline).await?;
         if let Answer::Outranked(rank) = brought.answer {
-            call.options.stamping = Stamping::Above(rank);
-            brought = self.ask(&map, token, call, deadline).await.map_err(outcome_unknown)?;
+            (call.options.stamping, call.writes_at) = (Stamping::Above(rank), None);
+            brought = self.ask(map, token, call, deadline).await.map_err(outcome_unknown)?;
         }
         match brought {
             Brought { answer: Answer::Written(written), .. } => Ok(written),
@@ -244,13 +266,8 @@ impl Client {
         let _slot = messenger.throttle.slot(patience).await.map_err(|node| failed(Failure::Busy { node }))?;
         let mut candidates = route::owners_and_others(map, partition);
         let owners = candidates.get_mut(..map.owners(partition).len()).unwrap_or_default();
-        let now = Instant::now();
-        let _under_way = match &call.verb {
-            Verb::Put(put) => Some(messenger.bunches.begin(map, put, owners, now)),
-            _ => None,
-        };
         if let Some(latencies) = messenger.latencies(&call.verb) {
-            latencies.sort(owners, now);
+            latencies.sort(owners, Instant::now());
         }
         self.run(Call { rounds_max, ..call }, candidates, deadline).await
     }
@@ -292,7 +309,7 @@ impl Client {
         deadline_after(timeout.unwrap_or(self.inner.messenger.settings.timeout))
     }
 
-    async fn run(
+    pub(crate) async fn run(
         &self,
         call: Call,
         candidates: Vec<Candidate>,
@@ -364,22 +381,17 @@ async fn fetch_map(
 
 /// A new request: named once, dated once, for one round.
 fn call(verb: Verb) -> Result<Call, ClientError> {
-    let mut id = [0; 16];
-    getrandom::fill(&mut id).map_err(ClientError::NoRandomness)?;
-    let id = RequestId::short(u128::from_be_bytes(id));
-    Ok(Call {
-        id,
-        sent_ms: now_ms(),
-        verb,
-        options: Options::default(),
-        writes_at: None,
-        rounds_max: 1,
-        map_version: 0,
-    })
+    Ok(Call::new(request_id()?, now_ms(), verb))
 }
 
-/// The second round of a write has failed, but replicas may show the first.
-fn outcome_unknown(error: ClientError) -> ClientError {
+pub(crate) fn request_id() -> Result<RequestId, ClientError> {
+    let mut id = [0; 16];
+    getrandom::fill(&mut id).map_err(ClientError::NoRandomness)?;
+    Ok(RequestId::short(u128::from_be_bytes(id)))
+}
+
+/// A write has failed, but replicas may show an earlier attempt.
+pub(crate) fn outcome_unknown(error: ClientError) -> ClientError {
     let attempts = match error {
         ClientError::OutcomeUnknown { attempts }
         | ClientError::Failed { attempts, .. }

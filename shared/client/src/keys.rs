@@ -1,7 +1,8 @@
-//! Listing keys. A node merges each page from at least R owners of every partition in it.
+//! Listing keys and records. A node merges each page from at least R owners of every partition in it.
 
 mod legacy;
 mod page;
+mod records;
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -21,6 +22,7 @@ use crate::client::Client;
 use crate::error::ClientError;
 use crate::options::KeysOptions;
 pub(crate) use page::ScanMemory;
+pub use records::{Record, RecordCursor};
 
 /// The first page is short, for callers who want only a few keys.
 const FIRST_PAGE_KEYS: u32 = 256;

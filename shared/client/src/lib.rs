@@ -47,6 +47,7 @@
 //! | [`conflicts`] | the conflict indexes of several nodes as one |
 //! | [`admin`] | changing the cluster |
 //! | [`options`] | what a request may say beyond key and value |
+//! | [`batch`] | many reads or writes in few requests |
 //! | [`settings`] | how patient a client is |
 //! | [`error`] | what went wrong, with code, outcome, cause and hint |
 //! | [`acquaintances`] | members that a tool has met, beside those of the profile |
@@ -55,7 +56,7 @@
 //! | [`shell`] | words in commands that are shown to be pasted |
 //!
 //! Behind them: `call` (one request on its way to somebody who does it), `route` (whom to ask), `memory` (who failed
-//! lately), `latency` (who is fast), `throttle` (how many at once), `bunch` (many puts to one owner),
+//! lately), `latency` (who is fast), `throttle` (how many at once),
 //! `channel` (one question to one node).
 //!
 //! Deliberately absent: any retry after the deadline, any change of a request between two attempts, and any cache of
@@ -64,7 +65,7 @@
 pub mod acquaintances;
 pub mod address;
 pub mod admin;
-mod bunch;
+pub mod batch;
 mod call;
 pub mod census;
 mod channel;
@@ -95,6 +96,7 @@ pub mod trace;
 pub mod update;
 
 pub use admin::Administrator;
+pub use batch::BatchWrite;
 pub use client::Client;
 pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
 pub use error::{Attempt, Attempts, ClientError, Trouble};

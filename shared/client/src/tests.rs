@@ -1,6 +1,6 @@
 //! The client against nodes that answer as each story needs it.
 
-mod bunches;
+mod batches;
 mod listing;
 mod overload;
 

@@ -2,6 +2,8 @@
 //!
 //! In protocols 1 and 2 they encode exactly like the released types of the same names in [`client`](super::client).
 
+mod batch;
+
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -11,8 +13,9 @@ use crate::id::RequestId;
 use crate::map::{ClusterMap, ConflictPolicy};
 use crate::wire::client::{Get, Got, Keys, KeysPage, Listed, Listing, Put, Written};
 use crate::wire::protocol::{InfoSince, MessageSince};
-use crate::wire::scan::{Scan, ScanPage};
+use crate::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
 use crate::wire::trace::{Trace, Traced};
+pub use batch::{BATCH_ITEMS_MAX, BatchItem, BatchOutcome};
 
 /// A request of a client.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,6 +122,12 @@ pub enum Verb {
     Listing(#[serde(with = "MessageSince::<2>")] Listing),
     /// Lists a page of a token range from a quorum.
     Scan(#[serde(with = "MessageSince::<3>")] Scan),
+    /// Reads a page of records from a quorum. Refused while a member speaks a protocol before 3.
+    Records(#[serde(with = "MessageSince::<3>")] RecordScan),
+    /// Fetches the digests of the partitions that [`Verb::Records`] would read. Refused in the same case.
+    Digests(#[serde(with = "MessageSince::<3>")] RecordScan),
+    /// Runs up to [`BATCH_ITEMS_MAX`] gets and puts concurrently.
+    Batch(#[serde(with = "MessageSince::<3>")] Vec<BatchItem>),
 }
 
 /// The answer to a [`Request`].
@@ -167,4 +176,10 @@ pub enum Answer {
     Outranked(#[serde(with = "MessageSince::<3>")] Rank),
     /// To [`Verb::Scan`].
     Scanned(#[serde(with = "MessageSince::<3>")] ScanPage),
+    /// To [`Verb::Records`].
+    Records(#[serde(with = "MessageSince::<3>")] RecordPage),
+    /// To [`Verb::Digests`].
+    Digests(#[serde(with = "MessageSince::<3>")] DigestPage),
+    /// To [`Verb::Batch`], in the order of its items.
+    Batch(#[serde(with = "MessageSince::<3>")] Vec<BatchOutcome>),
 }

@@ -1,11 +1,11 @@
-//! The quorum scan, which lists a bucket's keys in token order. Any node coordinates it.
+//! The quorum scan, which reads keys or records in token order. Any node coordinates it.
 
 use serde::{Deserialize, Serialize};
 
 use crate::id::BucketId;
 use crate::key::Key;
 use crate::token::{PartitionId, Partitions, Token};
-use crate::wire::client::KEYS_PAGE_MAX;
+use crate::wire::client::{Got, KEYS_PAGE_MAX};
 
 /// Asks for one page of the keys in a token range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,5 +66,115 @@ impl ScanPage {
     /// A page of these keys.
     pub fn new(keys: Vec<Key>, next: Option<Token>) -> Self {
         Self { keys, next }
+    }
+}
+
+/// Asks for one page of the records in a token range. Buckets are interleaved on disk, so one pass reads several.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RecordScan {
+    /// The buckets to read; at least one.
+    pub buckets: Vec<BucketId>,
+    /// Only keys with this prefix.
+    pub prefix: Vec<u8>,
+    /// The first token of the range.
+    pub first: Token,
+    /// The last token of the range, included.
+    pub last: Token,
+    /// The most records in a page, up to [`KEYS_PAGE_MAX`]. The node also bounds a page in bytes.
+    pub limit: u32,
+    /// How many owners of each partition must answer; `None`: the highest R of the buckets.
+    pub r: Option<u8>,
+}
+
+impl RecordScan {
+    /// A scan of whole buckets.
+    pub fn new(buckets: Vec<BucketId>) -> Self {
+        Self {
+            buckets,
+            prefix: Vec::new(),
+            first: Token(0),
+            last: Token(u128::MAX),
+            limit: KEYS_PAGE_MAX,
+            r: None,
+        }
+    }
+
+    /// Sets the range to the partitions from `first` to `last`, both included.
+    #[must_use]
+    pub fn over(self, partitions: Partitions, first: PartitionId, last: PartitionId) -> Self {
+        Self { first: partitions.first_token(first), last: partitions.last_token(last), ..self }
+    }
+}
+
+/// A key that has a live value.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ScannedRecord {
+    /// The bucket.
+    pub bucket: BucketId,
+    /// The key.
+    pub key: Key,
+    /// What a get would return. `None`: the scan could only list the key, so read it with a get.
+    pub got: Option<Got>,
+}
+
+impl ScannedRecord {
+    /// A record of these parts.
+    pub fn new(bucket: BucketId, key: Key, got: Option<Got>) -> Self {
+        Self { bucket, key, got }
+    }
+}
+
+/// Every live record from the start of the range up to `next`. Any page may be short or empty.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RecordPage {
+    /// The records in token order.
+    pub records: Vec<ScannedRecord>,
+    /// The first token of the next page; `None` at the end of the range.
+    pub next: Option<Token>,
+}
+
+impl RecordPage {
+    /// A page of these records.
+    pub fn new(records: Vec<ScannedRecord>, next: Option<Token>) -> Self {
+        Self { records, next }
+    }
+}
+
+/// The state of a partition on which all owners agree, while no member holds a hint for the scanned keys in it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Digest {
+    /// The partition.
+    pub partition: PartitionId,
+    /// Its Merkle root, over all buckets. Expiry does not change it.
+    pub root: u128,
+    /// Its highest reap epoch. A root returns to an earlier value when a new key is deleted and purged, but this does not.
+    pub reap_epoch: u64,
+}
+
+impl Digest {
+    /// A digest of these parts.
+    pub fn new(partition: PartitionId, root: u128, reap_epoch: u64) -> Self {
+        Self { partition, root, reap_epoch }
+    }
+}
+
+/// The digests from the start of the range up to `next`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DigestPage {
+    /// In ring order. Partitions whose state is in doubt are left out.
+    pub digests: Vec<Digest>,
+    /// The first token of the next page; `None` at the end of the range.
+    pub next: Option<Token>,
+}
+
+impl DigestPage {
+    /// A page of these digests.
+    pub fn new(digests: Vec<Digest>, next: Option<Token>) -> Self {
+        Self { digests, next }
     }
 }

@@ -8,8 +8,10 @@
 //!
 //! A slice is a 64th of the ring. Its first layer has all its keys, and each later one what changed. Backups share layers, and no
 //! manifest refers to another.
+//!
+//! Releases before 0.3 ignore `roots`, `expires_ms` and `checksum`, and write manifests without them.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::os::unix::fs::DirBuilderExt;
@@ -31,6 +33,9 @@ pub(super) const FORMAT: u32 = 1;
 /// A key and its line in a layer.
 pub(super) type KeyLine = (Key, Vec<u8>);
 
+/// By partition, the Merkle root that its saved keys correspond to; `None` if that is not certain.
+pub(super) type Roots = BTreeMap<u32, Option<String>>;
+
 /// One backup.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Manifest {
@@ -44,6 +49,8 @@ pub(super) struct Manifest {
     pub(super) added_bytes: u64,
     pub(super) settings: ClusterSettings,
     pub(super) buckets: Vec<SavedBucket>,
+    #[serde(default)]
+    pub(super) roots: Roots,
 }
 
 /// What a backup is of. Backups of one scope are a series.
@@ -68,12 +75,18 @@ pub(super) struct Slice {
     pub(super) keys: u64,
     /// The oldest first.
     pub(super) layers: Vec<Layer>,
+    /// No saved value expires before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) expires_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Layer {
     pub(super) hash: String,
     pub(super) bytes: u64,
+    /// The BLAKE3 of the compressed file, which is much faster to check than `hash`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) checksum: Option<String>,
 }
 
 impl Manifest {
@@ -198,11 +211,25 @@ impl Folder {
     }
 
     pub(super) fn new_layer(&self) -> LayerWriter {
-        LayerWriter { folder: self.path.join("layers"), file: None, hasher: blake3::Hasher::new() }
+        LayerWriter { folder: self.path.join("layers"), file: None }
+    }
+
+    fn path_of(&self, layer: &Layer) -> PathBuf {
+        self.path.join(format!("layers/{}.jsonl.gz", layer.hash))
+    }
+
+    /// Checks a layer, without unpacking it if the file still has its checksum. Returns it with the current checksum.
+    pub(super) fn recheck(&self, layer: &Layer) -> Result<Layer, Problem> {
+        let path = self.path_of(layer);
+        let checksum = Some(checksum(&path).map_err(|error| damaged(&path, error))?);
+        if checksum != layer.checksum {
+            self.check(layer)?;
+        }
+        Ok(Layer { checksum, ..layer.clone() })
     }
 
     fn unpacked(&self, layer: &Layer) -> Result<(PathBuf, BufReader<GzDecoder<File>>), Problem> {
-        let path = self.path.join(format!("layers/{}.jsonl.gz", layer.hash));
+        let path = self.path_of(layer);
         let file = File::open(&path).map_err(|error| damaged(&path, error))?;
         Ok((path, BufReader::new(GzDecoder::new(file))))
     }
@@ -237,7 +264,7 @@ impl Folder {
             Ok((Key::new(key.or(gone).ok_or("a line has no key")?.into_bytes()?)?, line))
         };
         let layers =
-            slice.layers.iter().rev().map(|layer| self.check(layer).and_then(|()| self.unpacked(layer)));
+            slice.layers.iter().rev().map(|layer| self.recheck(layer).and_then(|_| self.unpacked(layer)));
         let mut damage = None;
         let intact: Vec<_> =
             layers.map_while(|layer| layer.map_err(|problem| damage = Some(problem)).ok()).collect();
@@ -250,6 +277,10 @@ impl Folder {
         });
         (records, damage)
     }
+}
+
+fn checksum(path: &Path) -> io::Result<String> {
+    Ok(blake3::Hasher::new().update_reader(File::open(path)?)?.finalize().to_string())
 }
 
 fn read_manifest(path: &Path) -> Result<Manifest, Problem> {
@@ -270,21 +301,45 @@ fn read_manifest(path: &Path) -> Result<Manifest, Problem> {
     serde_json::from_value(value).map_err(|error| damaged(path, error))
 }
 
+/// Hashes what passes through it.
+struct Hashed<W>(W, blake3::Hasher);
+
+impl<W: Write> Hashed<W> {
+    /// BLAKE3 is several times faster on long inputs than line by line.
+    fn buffered(inner: W) -> BufWriter<Self> {
+        BufWriter::with_capacity(64 << 10, Self(inner, blake3::Hasher::new()))
+    }
+}
+
+impl<W: Write> Write for Hashed<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.write_all(bytes)?;
+        self.1.update(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+}
+
+type HashedWriter<W> = BufWriter<Hashed<W>>;
+
 /// A layer that is being written. It has no file before its first line.
 pub(super) struct LayerWriter {
     folder: PathBuf,
-    file: Option<BufWriter<GzEncoder<NamedTempFile>>>,
-    hasher: blake3::Hasher,
+    file: Option<Box<HashedWriter<GzEncoder<HashedWriter<NamedTempFile>>>>>,
 }
 
 impl LayerWriter {
     pub(super) fn write(&mut self, line: &[u8]) -> io::Result<()> {
-        let file = match self.file.take() {
-            Some(file) => file,
-            None => BufWriter::new(GzEncoder::new(NamedTempFile::new_in(&self.folder)?, Compression::fast())),
-        };
-        self.hasher.update(line);
-        self.file.insert(file).write_all(line)
+        if let Some(file) = &mut self.file {
+            return file.write_all(line);
+        }
+        let file = Hashed::buffered(NamedTempFile::new_in(&self.folder)?);
+        self.file
+            .insert(Box::new(Hashed::buffered(GzEncoder::new(file, Compression::fast()))))
+            .write_all(line)
     }
 
     pub(super) fn write_gone(&mut self, key: &Key) -> io::Result<()> {
@@ -293,9 +348,11 @@ impl LayerWriter {
 
     pub(super) fn finish(self) -> io::Result<Option<Layer>> {
         let Some(file) = self.file else { return Ok(None) };
-        let (file, hash) = (file.into_inner()?.finish()?, self.hasher.finalize().to_string());
+        let Hashed(encoder, text) = file.into_inner()?;
+        let Hashed(file, packed) = encoder.finish()?.into_inner()?;
+        let hash = text.finalize().to_string();
         file.as_file().sync_all()?;
         let bytes = file.persist(self.folder.join(format!("{hash}.jsonl.gz")))?.metadata()?.len();
-        Ok(Some(Layer { hash, bytes }))
+        Ok(Some(Layer { hash, bytes, checksum: Some(packed.finalize().to_string()) }))
     }
 }

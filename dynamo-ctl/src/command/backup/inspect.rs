@@ -62,7 +62,7 @@ fn report(app: &mut App, folder: &Folder, ids: Vec<String>, verifies: bool) -> R
         match folder.manifest(&id) {
             Ok(manifest) if verifies => {
                 let mut is_whole = |layer: &Layer| {
-                    *checked.entry(layer.clone()).or_insert_with(|| {
+                    *checked.entry(layer.hash.clone()).or_insert_with(|| {
                         folder.check(layer).map_err(|problem| problems.push(problem)).is_ok()
                     })
                 };

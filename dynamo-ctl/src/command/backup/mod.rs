@@ -1,6 +1,8 @@
 //! The verbs of `dynamo-ctl backup`, and `restore`. `folder` has the format.
 
+mod copier;
 mod create;
+mod delta;
 mod folder;
 mod inspect;
 mod lock;

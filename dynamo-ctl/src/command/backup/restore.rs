@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dynamo_client::{Client, GetOptions, PutOptions};
-use futures_util::future::join_all;
+use futures_util::FutureExt;
 use shared::map::ConflictPolicy;
 
 use super::folder::SavedBucket;
@@ -12,11 +12,13 @@ use super::selection::Selection;
 use super::settings::Destination;
 use super::source::read_quorum;
 use super::throttle::{Limits, Throttle};
-use crate::command::import::apply::{ImportOptions, LineResult, Work, carry_out};
+use crate::command::import::apply::{ImportOptions, LineResult, Work};
+use crate::command::import::batches::Batches;
 use crate::command::import::policy::{Absent, Fate, Policy};
 use crate::command::import::writes::Purpose;
 use crate::consent::agreed;
 use crate::dump::line::{self, Line};
+use crate::dump::window::WRITE_CONCURRENCY;
 use crate::prelude::*;
 
 /// After so many keys have failed, the cause is not theirs.
@@ -237,63 +239,84 @@ impl Run<'_> {
         destination: &mut Destination<'_>,
         how: &ImportOptions,
     ) -> Result<RestoreRow, Stop> {
-        let (limits, name) = (&self.restore.limits, destination.name().clone());
-        let mut row = RestoreRow { bucket: name.to_string(), ..RestoreRow::default() };
-        let is_not_made = destination.current().is_none() && (how.dry_run || how.absent == Absent::Left);
-        for slice in &saved.slices {
-            let mut records = self.reader.records(slice).peekable();
-            while records.peek().is_some() {
-                let mut batch = Vec::new();
-                for record in records.by_ref().take(limits.concurrency.into()) {
-                    let (key, text) = record?;
-                    let Ok(Line::Record(record)) = line::read(&text) else {
-                        return Err(Problem::new(
-                            Exit::Other,
-                            "backup-damaged",
-                            format!("the line of {key} cannot be read"),
-                        )
-                        .after_a_change()
-                        .into());
-                    };
-                    self.throttle.count(text.len() as u64, &mut app.output).await?;
-                    if may_write(how) {
-                        destination.admit(app, &record.siblings).await;
-                    }
-                    let work = Work {
-                        line: self.throttle.level.records,
-                        bucket: name.clone(),
-                        key,
-                        siblings: record.siblings,
-                        bytes: 0,
-                    };
-                    match (is_not_made, how.absent) {
-                        (true, Absent::Left) => row.deleted_since += 1,
-                        (true, _) => row.restored += 1,
-                        (false, _) => batch.push(carry_out(self.client.clone(), work, how.clone())),
-                    }
-                }
-                for result in join_all(batch).await {
-                    row.count(&result);
-                    if result.result == Fate::Failed {
-                        self.throttle.level.failed += 1;
-                        app.output.note(&LineResult { noun: "key", ..result }.in_words());
-                    }
-                }
-                if self.throttle.level.failed >= FAILURES_MAX {
-                    let problem = Problem::new(
-                        Exit::Partly,
-                        "keys-failed",
-                        "the restore has stopped: too many keys fail",
-                    )
-                    .after_a_change();
-                    return Err(problem
-                        .try_this("what was restored stays; fix the cause, and the same command goes on")
-                        .into());
-                }
-            }
-            self.throttle.level.parts.iter_mut().for_each(|(done, _)| *done += 1);
+        let mut row = RestoreRow { bucket: destination.name().to_string(), ..RestoreRow::default() };
+        let concurrency = self.restore.limits.concurrency.unwrap_or(WRITE_CONCURRENCY);
+        let mut batches = Batches::new(self.client.clone(), how.clone(), concurrency);
+        let sent = self.send(app, saved, destination, how, &mut batches, &mut row).await;
+        // Writes in flight end before the bucket's limits are reset, even after an error.
+        batches.flush();
+        while let Some(results) = batches.next().await {
+            tally(results?, &mut row, &mut self.throttle, &mut app.output);
         }
+        sent?;
+        check_failures(&self.throttle)?;
         row.unreadable = self.reader.end_bucket(&saved.settings.name, &mut app.output);
         Ok(row)
     }
+
+    async fn send(
+        &mut self,
+        app: &mut App,
+        saved: &SavedBucket,
+        destination: &mut Destination<'_>,
+        how: &ImportOptions,
+        batches: &mut Batches,
+        row: &mut RestoreRow,
+    ) -> Result<(), Stop> {
+        let is_not_made = destination.current().is_none() && (how.dry_run || how.absent == Absent::Left);
+        for slice in &saved.slices {
+            for record in self.reader.records(slice) {
+                let (key, text) = record?;
+                let Ok(Line::Record(record)) = line::read(&text) else {
+                    let error = format!("the line of {key} cannot be read");
+                    return Err(Problem::new(Exit::Other, "backup-damaged", error).after_a_change().into());
+                };
+                let bytes = text.len() as u64;
+                self.throttle.count(1, bytes, &mut app.output)?.await;
+                if may_write(how) {
+                    destination.admit(app, &record.siblings).await;
+                }
+                let (line, bucket) = (self.throttle.level.records, destination.name().clone());
+                match (is_not_made, how.absent) {
+                    (true, Absent::Left) => row.deleted_since += 1,
+                    (true, _) => row.restored += 1,
+                    (false, _) => batches.push(Work { line, bucket, key, siblings: record.siblings, bytes }),
+                }
+                while let Some(results) = if batches.is_full() {
+                    batches.next().await
+                } else {
+                    batches.next().now_or_never().flatten()
+                } {
+                    tally(results?, row, &mut self.throttle, &mut app.output);
+                }
+                check_failures(&self.throttle)?;
+            }
+            self.throttle.level.parts.iter_mut().for_each(|(done, _)| *done += 1);
+        }
+        Ok(())
+    }
+}
+
+fn tally(
+    results: Vec<(LineResult, (Name, Key))>,
+    row: &mut RestoreRow,
+    throttle: &mut Throttle,
+    output: &mut Output,
+) {
+    for (result, _) in results {
+        row.count(&result);
+        if result.result == Fate::Failed {
+            throttle.level.failed += 1;
+            output.note(&LineResult { noun: "key", ..result }.in_words());
+        }
+    }
+}
+
+fn check_failures(throttle: &Throttle) -> Result<(), Problem> {
+    if throttle.level.failed < FAILURES_MAX {
+        return Ok(());
+    }
+    Err(Problem::new(Exit::Partly, "keys-failed", "the restore has stopped: too many keys fail")
+        .after_a_change()
+        .try_this("what was restored stays; fix the cause, and the same command goes on"))
 }

@@ -1,85 +1,120 @@
-//! Reads a bucket for a backup: by quorum, and with retries while nodes restart or the ring changes.
+//! Reads buckets for a backup: by quorum, and with retries while nodes restart or the ring changes.
 
+use std::collections::BTreeMap;
+
+use dynamo_client::keys::RecordCursor;
 use dynamo_client::{Client, ClientError, GetOptions};
+use shared::id::BucketId;
 use shared::map::Bucket;
 use shared::token::PartitionId;
 use shared::wire::client::Got;
+use shared::wire::scan::{Digest, RecordScan};
 
-use super::folder::SavedBucket;
 use crate::poll::Poller;
 use crate::prelude::*;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Digests only save work, so they are not worth a long wait.
+const DIGEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// At least a majority: a bucket may trade freshness for speed, but its backup and restore do not.
 pub(super) fn read_quorum(map: &ClusterMap, bucket: &Bucket) -> u8 {
     bucket.r.unwrap_or(map.quorum.r()).max(map.quorum.n() / 2 + 1)
 }
 
-/// A bucket in the cluster.
+/// The cluster.
 pub(super) struct Source<'a> {
-    client: &'a Client,
-    bucket: &'a SavedBucket,
-    r: u8,
-    retry_for: Duration,
+    pub(super) client: &'a Client,
+    /// The map at the start of the backup.
+    pub(super) map: &'a ClusterMap,
+    pub(super) page_keys: u16,
+    pub(super) retry_for: Duration,
 }
 
-impl<'a> Source<'a> {
-    pub(super) fn new(client: &'a Client, bucket: &'a SavedBucket, retry_for: Duration) -> Self {
-        Self { client, bucket, r: read_quorum(&client.map(), &bucket.settings), retry_for }
+impl Source<'_> {
+    /// A scan from the first to the last of these partitions; `None` if there is nothing to read.
+    fn scan(&self, buckets: &[BucketId], partitions: &[PartitionId], r: u8) -> Option<RecordScan> {
+        let mut scan = RecordScan::new(buckets.to_vec()).over(
+            self.map.partitions,
+            *partitions.first()?,
+            *partitions.last()?,
+        );
+        scan.r = Some(r);
+        self.drop_deleted(&mut scan);
+        (!scan.buckets.is_empty()).then_some(scan)
     }
 
-    pub(super) fn name(&self) -> &Name {
-        &self.bucket.settings.name
+    /// Removes the buckets that are known to be deleted. Returns whether there were any.
+    fn drop_deleted(&self, scan: &mut RecordScan) -> bool {
+        let (map, before) = (self.client.map(), scan.buckets.len());
+        scan.buckets.retain(|id| map.buckets.contains_key(id));
+        scan.buckets.len() < before
     }
 
-    /// Whether the bucket is known to be deleted. Another one may have its name by now.
-    pub(super) fn is_deleted(&self) -> bool {
-        !self.client.map().buckets.keys().any(|id| id.to_string() == self.bucket.id)
-    }
-
-    pub(super) async fn keys(&self, partition: PartitionId) -> Result<Vec<Key>, Problem> {
-        let keys = self.retry(|| self.client.keys_by_quorum(self.name(), partition, self.r)).await;
-        keys.map_err(|error| self.failed(&format!("list partition {partition}"), error))
-    }
-
-    pub(super) async fn get(&self, key: &Key) -> Result<Got, Problem> {
-        let options = GetOptions { r: Some(self.r), ..GetOptions::default() };
-        let got = self.retry(|| self.client.get(self.name(), key, &options)).await;
-        got.map_err(|error| self.failed("read a key", error))
-    }
-
-    async fn retry<T, F: Future<Output = Result<T, ClientError>>>(
+    /// The digests that are available now. A partition without one has to be read.
+    pub(super) async fn digests(
         &self,
-        request: impl Fn() -> F,
-    ) -> Result<T, ClientError> {
-        let poller = Poller::new(RETRY_INTERVAL, Some(self.retry_for));
-        loop {
-            let error = match request().await {
-                Ok(answer) => return Ok(answer),
+        buckets: &[BucketId],
+        partitions: &[PartitionId],
+    ) -> BTreeMap<PartitionId, Digest> {
+        let Some(scan) = self.scan(buckets, partitions, self.map.quorum.n() / 2 + 1) else {
+            return BTreeMap::new();
+        };
+        let digests = self.client.digests(scan, Some(DIGEST_TIMEOUT)).await.unwrap_or_default();
+        digests.into_iter().map(|digest| (digest.partition, digest)).insert_all()
+    }
+
+    /// The records of adjacent partitions; `None` if there is nothing to read.
+    pub(super) fn pages(&self, buckets: &[BucketId], partitions: &[PartitionId], r: u8) -> Option<Pages<'_>> {
+        let mut scan = self.scan(buckets, partitions, r)?;
+        scan.limit = self.page_keys.into();
+        Some(Pages { source: self, cursor: self.client.records(scan.clone(), &GetOptions::default()), scan })
+    }
+}
+
+/// A scan that retries, and that continues without buckets that are deleted meanwhile.
+pub(super) struct Pages<'a> {
+    source: &'a Source<'a>,
+    scan: RecordScan,
+    cursor: RecordCursor,
+}
+
+impl Pages<'_> {
+    pub(super) async fn next(&mut self) -> Result<Option<Vec<(BucketId, Key, Got)>>, Problem> {
+        let (client, poller) = (self.source.client, Poller::new(RETRY_INTERVAL, Some(self.source.retry_for)));
+        while let Some(position) = self.cursor.position() {
+            self.scan.first = position;
+            let page = self.cursor.next_page().await.and_then(|records| {
+                records.into_iter().map(|record| Ok((record.bucket, record.key, record.got?))).collect()
+            });
+            let error = match page {
+                Ok(page) => return Ok(Some(page)),
                 Err(error) => error,
             };
             let exit = Exit::of(&error);
             if exit == Exit::NotFound {
-                // The bucket was deleted, or that node has not heard of it yet. If this fails, so does the next attempt.
-                _ = self.client.refresh().await;
+                // A bucket was deleted, or that node has not heard of it yet. If this fails, so does the next attempt.
+                _ = client.refresh().await;
             }
             let is_transient = matches!(
                 exit,
                 Exit::NotFound | Exit::NoNode | Exit::Unavailable | Exit::Quorum | Exit::Unknown
             );
-            if !is_transient || self.is_deleted() || !poller.again().await {
-                return Err(error);
+            let retries = self.source.drop_deleted(&mut self.scan) || (is_transient && poller.again().await);
+            if !retries {
+                return Err(self.failed(error));
             }
+            self.cursor = client.records(self.scan.clone(), &GetOptions::default());
         }
+        Ok(None)
     }
 
-    fn failed(&self, action: &str, error: ClientError) -> Problem {
+    fn failed(&self, error: ClientError) -> Problem {
         let problem = Problem::from(error);
-        let cause = problem.why().to_owned();
-        let error =
-            format!("cannot {action} of bucket {} from {}", self.name(), count(self.r.into(), "replica"));
-        Problem { error, ..problem }
+        let (cause, partition) = (problem.why().to_owned(), self.source.map.partitions.of(self.scan.first));
+        let replicas = count(self.scan.r.unwrap_or_default().into(), "replica");
+        Problem { error: format!("cannot read partition {partition} from {replicas}"), ..problem }
             .because(cause)
             .try_this("no backup was added; check `dynamo-ctl health`, then run the same command to resume")
     }

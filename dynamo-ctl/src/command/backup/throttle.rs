@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use crate::dump::flow::{Level, Meter};
 use crate::dump::pace::{self, Pace};
+use crate::dump::window::{READ_CONCURRENCY, Window};
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 
@@ -16,12 +17,21 @@ pub(super) struct Limits {
     /// At most so many bytes a second, such as 10MiB/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
     rate_bytes: Option<f64>,
-    /// Keys under way at the same time.
-    #[arg(long, value_name = "COUNT", default_value_t = 32, value_parser = clap::value_parser!(u16).range(1..=4096))]
-    pub(super) concurrency: u16,
+    /// Keys in flight at the same time [default: 2048 for a backup, 512 for a restore].
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=4096))]
+    pub(super) concurrency: Option<u16>,
     /// How progress is shown on standard error; auto: a bar on a terminal, nothing off it.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
+}
+
+impl Limits {
+    /// The pages that a backup has in flight.
+    pub(super) fn read_window(&self) -> Window {
+        // The size of a line is not known yet. A wrong guess only makes the rate less even.
+        let rate = self.rate.into_iter().chain(self.rate_bytes.map(|bytes| bytes / 1024.0)).reduce(f64::min);
+        Window::new(self.concurrency.unwrap_or(READ_CONCURRENCY), rate)
+    }
 }
 
 pub(super) struct Throttle {
@@ -49,21 +59,28 @@ impl Throttle {
         }
     }
 
-    /// Counts a key of so many bytes, and waits if that was too fast.
-    pub(super) async fn count(&mut self, bytes: u64, output: &mut Output) -> Result<(), Stop> {
+    /// Counts keys of so many bytes in all. The returned future waits if that was too fast.
+    pub(super) fn count(
+        &mut self,
+        keys: u64,
+        bytes: u64,
+        output: &mut Output,
+    ) -> Result<impl Future<Output = ()> + use<>, Stop> {
         let now = self.began.elapsed();
-        self.level.records += 1;
+        self.level.records += keys;
         self.level.bytes += bytes;
-        self.keys.spend(now, 1);
+        self.keys.spend(now, keys);
         self.bytes.spend(now, bytes);
         if now > self.shown + Duration::from_millis(100) {
             self.shown = now;
             self.display.show(&self.meter.read(self.name, now, self.level, false), output)?;
         }
-        if let Some(early) = self.keys.next().max(self.bytes.next()).checked_sub(now) {
-            tokio::time::sleep(early).await;
-        }
-        Ok(())
+        let early = self.keys.next().max(self.bytes.next()).checked_sub(now);
+        Ok(async move {
+            if let Some(early) = early {
+                tokio::time::sleep(early).await;
+            }
+        })
     }
 }
 

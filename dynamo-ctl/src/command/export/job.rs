@@ -1,73 +1,62 @@
-//! Reading: one partition after the other, or keys that could not be read before. Within a partition keys are handed on in
-//! the order in which they were listed, so that the last of them says how far it is.
+//! Reads runs of partitions in pages, and keys that could not be read before. Keys are passed on in token order, so the last one
+//! marks the position in its partition.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use bytes::Bytes;
-use dynamo_client::keys::ScanOptions;
-use dynamo_client::{Client, ClientError, GetOptions};
-use shared::id::Name;
+use dynamo_client::{Client, ClientError, Failure, GetOptions};
+use shared::id::{BucketId, Name};
 use shared::key::Key;
-use shared::token::PartitionId;
+use shared::map::ClusterMap;
+use shared::token::{PartitionId, Token};
 use shared::wire::client::Got;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use tokio::task::JoinHandle;
+use shared::wire::scan::RecordScan;
+use tokio::sync::mpsc;
 use tokio::time::sleep_until;
 
 use crate::dump::line::{self, RecordOut};
 use crate::dump::pace::Pace;
 use crate::dump::sibling::SiblingOut;
 
-/// Keys of one partition that are read at the same time.
-const WINDOW: usize = 64;
-
 /// Something to read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Job {
-    pub(super) bucket: Name,
-    pub(super) what: What,
-}
-
-/// What of the bucket.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum What {
-    /// A partition, from the key after this one.
-    Partition { partition: u32, after: Option<Key> },
+pub(super) enum Job {
+    /// Adjacent partitions of these buckets, from the start or after a key of the only bucket.
+    Scan { buckets: Vec<Name>, partitions: Range<u32>, after: Option<Key> },
     /// These keys.
-    Keys(Vec<Key>),
+    Keys(Vec<(Name, Key)>),
 }
 
-/// What became of it.
+/// Progress in one bucket. A key has no partition if it is retried from an earlier run.
 #[derive(Debug)]
-pub(super) struct Event {
-    pub(super) bucket: Name,
-    /// Of which partition; `None`: a key that could not be read before.
-    pub(super) partition: Option<u32>,
-    pub(super) news: News,
-}
-
-/// The same, without whose it is.
-#[derive(Debug)]
-pub(super) enum News {
-    /// A key was read. Without a line: it is not there any more.
-    Read { key: Key, line: Option<Vec<u8>>, _permit: OwnedSemaphorePermit },
+pub(super) enum Event {
+    /// A key was read. Without a line, it no longer exists.
+    Read { partition: Option<u32>, key: Key, line: Option<Vec<u8>> },
     /// A key could not be read.
-    Unread { key: Key, error: ClientError },
-    /// Every key of the partition was listed.
-    Listed,
-    /// The partition could not be listed, or not all of it.
-    Missing { error: ClientError },
+    Unread { partition: Option<u32>, key: Key, error: String },
+    /// These partitions are complete.
+    Listed(Range<u32>),
+    /// A partition could not be read to its end.
+    Missing { error: String },
 }
+
+/// The events of one page, each with its bucket.
+pub(super) type Events = Vec<(Name, Event)>;
+
+/// The sink has stopped.
+type Closed = mpsc::error::SendError<Events>;
 
 /// What every worker needs.
 pub(super) struct Reader {
     pub(super) client: Client,
+    /// The map at the start, so that a recreated bucket is not taken for the original.
+    pub(super) map: Arc<ClusterMap>,
     pub(super) options: GetOptions,
     pub(super) prefix: Bytes,
-    /// One for every key that is being read or waits to be written.
-    pub(super) permits: Arc<Semaphore>,
+    pub(super) page_keys: u16,
     pub(super) pace: Option<SharedPace>,
 }
 
@@ -83,142 +72,150 @@ impl SharedPace {
         Self { began: Instant::now(), pace: Mutex::new(Pace::new(per_second)) }
     }
 
-    async fn wait(&self) {
+    async fn wait(&self, keys: usize) {
         let at = {
             let mut pace = self.pace.lock().unwrap_or_else(PoisonError::into_inner);
             let at = pace.next();
-            pace.spend(self.began.elapsed(), 1);
+            pace.spend(self.began.elapsed(), keys as u64);
             self.began + at
         };
         sleep_until(at.into()).await;
     }
 }
 
-type Pending = (Key, JoinHandle<Result<(Option<Vec<u8>>, OwnedSemaphorePermit), ClientError>>);
-
-/// Does one job after the other, as long as there are any and somebody listens.
-pub(super) async fn work(reader: Arc<Reader>, jobs: Arc<Mutex<VecDeque<Job>>>, events: mpsc::Sender<Event>) {
+/// Runs jobs until none is left or the sink has stopped.
+pub(super) async fn work(
+    reader: Arc<Reader>,
+    jobs: Arc<Mutex<VecDeque<Job>>>,
+    sink: mpsc::Sender<Events>,
+) -> Result<(), Closed> {
     loop {
         let next = jobs.lock().unwrap_or_else(PoisonError::into_inner).pop_front();
-        let Some(Job { bucket, what }) = next else { return };
-        let mut run =
-            Run { reader: &reader, bucket, partition: None, pending: VecDeque::new(), events: &events };
-        let heard = match what {
-            What::Keys(keys) => run.keys(keys).await && run.drain().await,
-            What::Partition { partition, after } => run.partition(partition, after).await,
-        };
-        if !heard {
-            return;
+        match next {
+            Some(Job::Keys(keys)) => reader.keys(&keys, &sink).await?,
+            Some(Job::Scan { buckets, partitions, after }) => {
+                let mut scans = reader.scans(&buckets, &partitions, after.as_ref());
+                while let Some(scan) = scans.pop() {
+                    scans.extend(reader.scan(scan, &sink).await?);
+                }
+            }
+            None => return Ok(()),
         }
     }
 }
 
-/// A job that is being done.
-struct Run<'a> {
-    reader: &'a Arc<Reader>,
-    bucket: Name,
-    partition: Option<u32>,
-    /// Keys that are being read, in the order in which they were listed.
-    pending: VecDeque<Pending>,
-    events: &'a mpsc::Sender<Event>,
-}
+impl Reader {
+    async fn keys(&self, keys: &[(Name, Key)], sink: &mpsc::Sender<Events>) -> Result<(), Closed> {
+        for keys in keys.chunks(self.page_keys.into()) {
+            self.wait(keys.len()).await;
+            let read = keys.iter().cloned().zip(self.client.get_batch(keys, &self.options).await);
+            let events = read.map(|((bucket, key), got)| self.event(bucket, None, key, got)).collect();
+            sink.send(events).await?;
+        }
+        Ok(())
+    }
 
-/// What each step returns is whether somebody still listens.
-impl Run<'_> {
-    async fn partition(&mut self, partition: u32, after: Option<Key>) -> bool {
-        self.partition = Some(partition);
-        let Reader { client, options: read, prefix, .. } = &**self.reader;
-        let mut options = ScanOptions::default();
-        (options.partition, options.after, options.prefix) =
-            (Some(PartitionId(partition)), after, prefix.clone());
-        (options.r, options.timeout) = (read.r, read.timeout);
-        let mut stream = match client.scan(&self.bucket, &options).await {
-            Ok(stream) => stream,
-            Err(error) => return self.tell(News::Missing { error }).await,
+    /// One scan for all buckets that have the same R.
+    fn scans(&self, names: &[Name], partitions: &Range<u32>, after: Option<&Key>) -> Vec<RecordScan> {
+        let mut by_quorum = BTreeMap::<_, Vec<_>>::new();
+        for (id, bucket) in names.iter().filter_map(|name| self.map.bucket_named(name)) {
+            by_quorum.entry(self.options.r.or(bucket.r)).or_default().push(id);
+        }
+        let (first, last) = (PartitionId(partitions.start), PartitionId(partitions.end - 1));
+        let scan_of = |buckets| {
+            let mut scan = RecordScan::new(buckets).over(self.map.partitions, first, last);
+            (scan.prefix, scan.limit) = (self.prefix.to_vec(), self.page_keys.into());
+            if let Some((key, &bucket)) = after.zip(scan.buckets.first()) {
+                scan.first = Token(Token::of(bucket, key).0.saturating_add(1)).clamp(scan.first, scan.last);
+            }
+            scan
         };
-        let end = loop {
-            let key = match stream.next().await {
-                Some(Ok(key)) => key,
-                Some(Err(missing)) => break News::Missing { error: missing.error },
-                None => break News::Listed,
+        by_quorum.into_values().map(scan_of).collect()
+    }
+
+    /// Reads until the end or a failure. Returns the scans that remain.
+    async fn scan(
+        &self,
+        mut scan: RecordScan,
+        sink: &mpsc::Sender<Events>,
+    ) -> Result<Vec<RecordScan>, Closed> {
+        let partition_of = |token| self.map.partitions.of(token).0;
+        let mut cursor = self.client.records(scan.clone(), &self.options);
+        while let Some(position) = cursor.position() {
+            scan.first = position;
+            let records = match cursor.next_page().await {
+                Ok(records) => records,
+                Err(error) => return self.skip(scan, &error, sink).await,
             };
-            if !self.keys([key]).await {
-                return false;
+            self.wait(records.len()).await;
+            let mut events = Events::with_capacity(records.len());
+            for record in records {
+                let partition = Some(partition_of(Token::of(record.bucket, &record.key)));
+                events.extend(
+                    self.name(record.bucket).map(|name| self.event(name, partition, record.key, record.got)),
+                );
             }
+            let complete =
+                partition_of(position)..cursor.position().map_or(partition_of(scan.last) + 1, partition_of);
+            if !complete.is_empty() {
+                events.extend(self.for_each_bucket(&scan, || Event::Listed(complete.clone())));
+            }
+            sink.send(events).await?;
+        }
+        Ok(Vec::new())
+    }
+
+    /// Gives up the partition in which a scan has failed. Returns the scans that remain.
+    async fn skip(
+        &self,
+        mut scan: RecordScan,
+        error: &ClientError,
+        sink: &mpsc::Sender<Events>,
+    ) -> Result<Vec<RecordScan>, Closed> {
+        // A deleted bucket or a corrupt row must not cost the other buckets their keys.
+        if scan.buckets.len() > 1
+            && matches!(error.failure(), Some(Failure::UnknownBucket | Failure::StoreFailed { .. }))
+        {
+            let mut half = scan.clone();
+            half.buckets = scan.buckets.split_off(scan.buckets.len() / 2);
+            return Ok(vec![scan, half]);
+        }
+        sink.send(self.for_each_bucket(&scan, || Event::Missing { error: error.to_string() })).await?;
+        let end = self.map.partitions.last_token(self.map.partitions.of(scan.first));
+        scan.first = Token(end.0.saturating_add(1));
+        Ok(if end < scan.last { vec![scan] } else { Vec::new() })
+    }
+
+    async fn wait(&self, keys: usize) {
+        if let Some(pace) = &self.pace {
+            pace.wait(keys).await;
+        }
+    }
+
+    fn name(&self, bucket: BucketId) -> Option<Name> {
+        self.map.buckets.get(&bucket).map(|bucket| bucket.name.clone())
+    }
+
+    fn for_each_bucket(&self, scan: &RecordScan, event: impl Fn() -> Event) -> Events {
+        scan.buckets.iter().filter_map(|&bucket| Some((self.name(bucket)?, event()))).collect()
+    }
+
+    fn event(
+        &self,
+        bucket: Name,
+        partition: Option<u32>,
+        key: Key,
+        got: Result<Got, ClientError>,
+    ) -> (Name, Event) {
+        let got = match got {
+            Ok(got) => got,
+            Err(error) => return (bucket, Event::Unread { partition, key, error: error.to_string() }),
         };
-        self.drain().await && self.tell(end).await
+        let line = got.siblings.iter().any(|sibling| sibling.value.is_some()).then(|| {
+            let map = self.client.map();
+            let siblings = got.siblings.iter().map(|sibling| SiblingOut::new(sibling, &map)).collect();
+            line::record(&RecordOut { bucket: bucket.clone(), key: key.as_bytes().into(), siblings })
+        });
+        (bucket, Event::Read { partition, key, line })
     }
-
-    async fn keys(&mut self, keys: impl IntoIterator<Item = Key>) -> bool {
-        for key in keys {
-            if self.pending.len() >= WINDOW && !self.hand_on().await {
-                return false;
-            }
-            if let Some(pace) = &self.reader.pace {
-                pace.wait().await;
-            }
-            // What has been read already goes first: it holds permits that this may be waiting for.
-            let permit = loop {
-                if let Ok(permit) = Arc::clone(&self.reader.permits).try_acquire_owned() {
-                    break permit;
-                }
-                if self.pending.is_empty() {
-                    let Ok(permit) = Arc::clone(&self.reader.permits).acquire_owned().await else {
-                        return false;
-                    };
-                    break permit;
-                }
-                if !self.hand_on().await {
-                    return false;
-                }
-            };
-            let read = read(Arc::clone(self.reader), self.bucket.clone(), key.clone(), permit);
-            self.pending.push_back((key, tokio::spawn(read)));
-        }
-        true
-    }
-
-    async fn drain(&mut self) -> bool {
-        while !self.pending.is_empty() {
-            if !self.hand_on().await {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Hands on the key that was listed first.
-    async fn hand_on(&mut self) -> bool {
-        let Some((key, reading)) = self.pending.pop_front() else { return true };
-        let Ok(read) = reading.await else { return false };
-        match read {
-            Ok((line, permit)) => self.tell(News::Read { key, line, _permit: permit }).await,
-            Err(error) => self.tell(News::Unread { key, error }).await,
-        }
-    }
-
-    async fn tell(&self, news: News) -> bool {
-        let event = Event { bucket: self.bucket.clone(), partition: self.partition, news };
-        self.events.send(event).await.is_ok()
-    }
-}
-
-/// Reads a key, and writes its line.
-async fn read(
-    reader: Arc<Reader>,
-    bucket: Name,
-    key: Key,
-    permit: OwnedSemaphorePermit,
-) -> Result<(Option<Vec<u8>>, OwnedSemaphorePermit), ClientError> {
-    let got = reader.client.get(&bucket, &key, &reader.options).await?;
-    Ok((line_of(&reader.client, bucket, &key, &got), permit))
-}
-
-/// A key that was deleted since it was listed has none.
-fn line_of(client: &Client, bucket: Name, key: &Key, got: &Got) -> Option<Vec<u8>> {
-    got.siblings.iter().any(|sibling| sibling.value.is_some()).then(|| {
-        let map = client.map();
-        let siblings = got.siblings.iter().map(|sibling| SiblingOut::new(sibling, &map)).collect();
-        line::record(&RecordOut { bucket, key: key.as_bytes().into(), siblings })
-    })
 }

@@ -8,8 +8,7 @@ mod sink;
 use std::sync::Arc;
 use std::time::Instant;
 
-use dynamo_client::Client;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
@@ -20,27 +19,22 @@ use crate::app::Origin;
 use crate::command::place::{Place, ReadArgs, unknown_bucket};
 use crate::dump::flow::Meter;
 use crate::dump::line::Header;
+use crate::dump::window::{READ_CONCURRENCY, Window};
 use crate::dump::{checkpoint, pace};
 use crate::output::{Format, Shape};
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 use crate::stdio;
 
-/// Keys that are read at the same time, unless --concurrency says otherwise.
-const CONCURRENCY: u32 = 128;
-
-/// Partitions that are read at the same time.
-const PARTITIONS_MAX: usize = 32;
-
-/// Records that wait to be written.
-const WAITING_MAX: usize = 256;
+/// Pages that wait to be written.
+const WAITING_MAX: usize = 2;
 
 /// Between two looks at how far it is.
 const TICK: Duration = Duration::from_millis(100);
 
 /// Write keys with all their siblings as JSON lines.
 ///
-/// This lists the keys of each partition as `keys` does, and reads each as `get` does; --r applies to both. `import` reads
+/// This reads the keys in pages, each merged from a quorum of replicas as in `get`; --r sets the quorum. `import` reads
 /// the result back. Contexts and clocks belong to the cluster and are not exported.
 ///
 /// Each line holds a key with all its siblings, deletions included: value, expiry, and when and where it was written. Bytes
@@ -81,8 +75,8 @@ pub(super) struct Export {
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
     /// Keys read at the same time.
-    #[arg(long, value_name = "COUNT", default_value_t = CONCURRENCY, value_parser = clap::value_parser!(u32).range(1..=4096))]
-    concurrency: u32,
+    #[arg(long, value_name = "COUNT", default_value_t = READ_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
+    concurrency: u16,
     /// How progress is shown on standard error; auto: bars on a terminal, nothing off it.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
@@ -108,15 +102,17 @@ impl Verb for Export {
             return Err(Problem::usage(error).try_this("`dynamo-ctl export | jq` does").into());
         }
         let client = app.client().await?;
-        let reached = self.reached(&client, &mut app.output)?;
-        let jobs = reached.jobs(client.map().partitions.count());
+        let map = client.map();
+        let reached = self.reached(&map, &mut app.output)?;
+        let jobs = reached.jobs(map.partitions.count());
         let counters = Arc::new(Counters::of(&reached, &jobs));
         let sink = Sink::open(reached, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
         let reader = Reader {
             client,
+            map,
             options: self.read.options(app),
             prefix: self.prefix()?,
-            permits: Arc::new(Semaphore::new(self.concurrency as usize)),
+            page_keys: self.window().keys,
             pace: self.rate.map(|rate| job::SharedPace::new(Some(rate))),
         };
         app.interrupt.handle();
@@ -126,6 +122,10 @@ impl Verb for Export {
 }
 
 impl Export {
+    fn window(&self) -> Window {
+        Window::new(self.concurrency, self.rate)
+    }
+
     /// The keys asked for, as bytes.
     fn prefix(&self) -> Result<bytes::Bytes, Problem> {
         let decoded = self.place.key_encoding.decode(&self.prefix);
@@ -133,9 +133,8 @@ impl Export {
     }
 
     /// How far it is: where it was left, or at the beginning, also where nothing was left to be done.
-    fn reached(&self, client: &Client, output: &mut Output) -> Result<ExportCheckpoint, Problem> {
-        let map = client.map();
-        let begun = self.begin(&map)?;
+    fn reached(&self, map: &ClusterMap, output: &mut Output) -> Result<ExportCheckpoint, Problem> {
+        let begun = self.begin(map)?;
         let left = match &self.resume {
             Some(path) => checkpoint::load::<ExportCheckpoint>(path)?,
             None => None,
@@ -205,7 +204,7 @@ impl Export {
         let mut workers = JoinSet::new();
         let queue = Arc::new(std::sync::Mutex::new(jobs.into_iter().collect()));
         let reader = Arc::new(reader);
-        for _ in 0..PARTITIONS_MAX {
+        for _ in 0..self.window().requests {
             workers.spawn(job::work(Arc::clone(&reader), Arc::clone(&queue), sender.clone()));
         }
         drop(sender);

@@ -2,6 +2,7 @@
 //! be read. The checkpoint is this, as JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -9,12 +10,15 @@ use shared::id::{ClusterId, Name};
 use shared::key::Key;
 use shared::order::InsertAll;
 
-use super::job::{Job, What};
+use super::job::Job;
 use crate::dump::line::Header;
 use crate::dump::ranges::Ranges;
 use crate::exit::Exit;
 use crate::problem::{Problem, SCHEMA};
 use crate::text::JsonBytes;
+
+/// A job covers at most this fraction of the ring, so that workers share the load evenly.
+const JOBS_PER_RING: u32 = 32;
 
 /// How far it is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,21 +102,49 @@ impl ExportCheckpoint {
 
     /// What is left to be done, of so many partitions.
     pub(super) fn jobs(&self, partitions: u32) -> Vec<Job> {
-        let all: Vec<u32> = self.header.partitions.clone().unwrap_or_else(|| (0..partitions).collect());
+        let all: BTreeSet<u32> = self
+            .header
+            .partitions
+            .clone()
+            .unwrap_or_else(|| (0..partitions).collect())
+            .into_iter()
+            .insert_all();
         let mut jobs = Vec::new();
         for (bucket, position) in &self.buckets {
-            let keys: Vec<Key> = position.unread.iter().filter_map(key_of).collect();
+            let keys: Vec<_> =
+                position.unread.iter().filter_map(|key| Some((bucket.clone(), key_of(key)?))).collect();
             if !keys.is_empty() {
-                jobs.push(Job { bucket: bucket.clone(), what: What::Keys(keys) });
+                jobs.push(Job::Keys(keys));
             }
         }
-        // All buckets of a partition one after the other: the nodes have its rows at hand then, and the first keys come soon,
-        // however many buckets are empty.
+        let run_max = partitions.div_ceil(JOBS_PER_RING);
         for partition in all {
+            let (only, mut fresh) = (partition..partition + 1, Vec::new());
             let unlisted = |(_, position): &(&Name, &Position)| !position.listed.contains(partition.into());
             for (bucket, position) in self.buckets.iter().filter(unlisted) {
-                let after = position.after.get(&partition).and_then(key_of);
-                jobs.push(Job { bucket: bucket.clone(), what: What::Partition { partition, after } });
+                match position.after.get(&partition).and_then(key_of) {
+                    None => fresh.push(bucket),
+                    after => jobs.push(Job::Scan {
+                        buckets: vec![bucket.clone()],
+                        partitions: only.clone(),
+                        after,
+                    }),
+                }
+            }
+            match jobs.last_mut() {
+                _ if fresh.is_empty() => {}
+                Some(Job::Scan { buckets, partitions: run, after: None })
+                    if run.end == partition
+                        && run.end - run.start < run_max
+                        && buckets.iter().eq(fresh.iter().copied()) =>
+                {
+                    run.end += 1;
+                }
+                _ => jobs.push(Job::Scan {
+                    buckets: fresh.into_iter().cloned().collect(),
+                    partitions: only,
+                    after: None,
+                }),
             }
         }
         jobs
@@ -141,11 +173,11 @@ impl ExportCheckpoint {
         }
     }
 
-    /// Every key of a partition was listed.
-    pub(super) fn listed(&mut self, bucket: &Name, partition: u32) {
+    /// Every key of one or more partitions was listed.
+    pub(super) fn listed(&mut self, bucket: &Name, partitions: Range<u32>) {
         let Some(position) = self.buckets.get_mut(bucket) else { return };
-        position.after.remove(&partition);
-        position.listed.insert(u64::from(partition));
+        position.after.retain(|partition, _| !partitions.contains(partition));
+        position.listed.insert_span(partitions.start.into(), u64::from(partitions.end) - 1);
     }
 
     /// Keys that could not be read.
@@ -178,18 +210,23 @@ mod tests {
     fn what_is_left_follows_from_what_was_done() {
         let (mut reached, a) = (reached(), "a".parse().unwrap());
         let key = |text: &'static str| Key::new(text).unwrap();
-        let whose: Vec<_> = reached.jobs(2).into_iter().map(|job| job.bucket.to_string()).collect();
-        assert_eq!(whose, ["a", "b", "a", "b"], "an empty bucket does not hold up the others");
+        let scan = |buckets: &[&str], partitions, after| Job::Scan {
+            buckets: buckets.iter().map(|name| name.parse().unwrap()).collect(),
+            partitions,
+            after,
+        };
+        assert_eq!(reached.jobs(1024)[1], scan(&["a", "b"], 32..64, None), "one pass reads all buckets");
         reached.wrote(&a, Some(0), &key("k1"), true);
         reached.could_not_read(&a, Some(0), &key("k2"));
         reached.wrote(&a, Some(1), &key("k3"), true);
-        reached.listed(&a, 1);
+        reached.listed(&a, 1..2);
         let reached: ExportCheckpoint =
             serde_json::from_str(&serde_json::to_string(&reached).unwrap()).unwrap();
-        let left: Vec<What> =
-            reached.jobs(2).into_iter().filter(|job| job.bucket == a).map(|job| job.what).collect();
-        let again = What::Keys(vec![key("k2")]);
-        assert_eq!(left, [again, What::Partition { partition: 0, after: Some(key("k2")) }]);
+        let again = Job::Keys(vec![(a, key("k2"))]);
+        assert_eq!(
+            reached.jobs(2),
+            [again, scan(&["a"], 0..1, Some(key("k2"))), scan(&["b"], 0..1, None), scan(&["b"], 1..2, None)]
+        );
         assert_eq!((reached.records, reached.unread(), reached.is_whole()), (2, 1, false));
     }
 

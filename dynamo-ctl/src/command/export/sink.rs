@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
+use shared::id::Name;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::mpsc::error::TryRecvError;
 
-use super::job::{Event, Job, News, What};
+use super::job::{Event, Events, Job};
 use super::partial::PartialFile;
 use super::resume::ExportCheckpoint;
 use crate::dump::checkpoint;
@@ -41,7 +42,11 @@ pub(super) struct Counters {
 
 impl Counters {
     pub(super) fn of(reached: &ExportCheckpoint, jobs: &[Job]) -> Self {
-        let to_list = jobs.iter().filter(|job| matches!(job.what, What::Partition { .. })).count() as u64;
+        let size = |job: &Job| match job {
+            Job::Scan { buckets, partitions, .. } => (buckets.len() * partitions.len()) as u64,
+            Job::Keys(_) => 0,
+        };
+        let to_list = jobs.iter().map(size).sum();
         Self { records: AtomicU64::new(reached.records), to_list, ..Self::default() }
     }
 
@@ -137,23 +142,23 @@ impl Sink {
     }
 
     /// Writes what comes until nothing comes any more.
-    pub(super) fn run(mut self, mut events: Receiver<Event>) -> Result<Ended, Stop> {
+    pub(super) fn run(mut self, mut events: Receiver<Events>) -> Result<Ended, Stop> {
         self.reached.is_finished = false;
         if self.reached.file_bytes == 0 {
             self.write(&line::header(&self.reached.header))?;
         }
         loop {
-            let event = match events.try_recv() {
-                Ok(event) => event,
+            let page = match events.try_recv() {
+                Ok(page) => page,
                 Err(TryRecvError::Disconnected) => break,
                 Err(TryRecvError::Empty) => {
                     // Whoever reads need not wait for more.
                     self.out.flush()?;
-                    let Some(event) = events.blocking_recv() else { break };
-                    event
+                    let Some(page) = events.blocking_recv() else { break };
+                    page
                 }
             };
-            self.take(event)?;
+            page.into_iter().try_for_each(|(bucket, event)| self.take(&bucket, event))?;
             if self.saved.elapsed() >= BETWEEN_CHECKPOINTS {
                 self.save()?;
             }
@@ -161,18 +166,18 @@ impl Sink {
         self.end()
     }
 
-    fn take(&mut self, Event { bucket, partition, news }: Event) -> Result<(), Stop> {
-        match news {
-            News::Read { key, line, _permit } => {
+    fn take(&mut self, bucket: &Name, event: Event) -> Result<(), Stop> {
+        match event {
+            Event::Read { partition, key, line } => {
                 if let Some(line) = &line {
                     self.write(line)?;
                     self.counters.records.fetch_add(1, Relaxed);
                 }
                 self.unread_in_a_row = 0;
-                self.reached.wrote(&bucket, partition, &key, line.is_some());
+                self.reached.wrote(bucket, partition, &key, line.is_some());
             }
-            News::Unread { key, error } => {
-                self.reached.could_not_read(&bucket, partition, &key);
+            Event::Unread { partition, key, error } => {
+                self.reached.could_not_read(bucket, partition, &key);
                 self.counters.failed.fetch_add(1, Relaxed);
                 self.first_missing.get_or_insert_with(|| format!("the key `{key}` of {bucket}: {error}"));
                 self.unread_in_a_row += 1;
@@ -180,21 +185,19 @@ impl Sink {
                     self.save()?;
                     let count = self.unread_in_a_row;
                     return Err(Problem::new(Exit::Partly, "export-partial", format!("{count} keys in a row cannot be read"))
-                        .because(error.to_string())
+                        .because(error)
                         .try_this("`dynamo-ctl status` tells which nodes are down; with --resume it can be gone on with")
                         .into());
                 }
             }
-            News::Listed => {
-                self.counters.listed.fetch_add(1, Relaxed);
-                if let Some(partition) = partition {
-                    self.reached.listed(&bucket, partition);
-                }
+            Event::Listed(partitions) => {
+                self.counters.listed.fetch_add(partitions.len() as u64, Relaxed);
+                self.reached.listed(bucket, partitions);
             }
-            News::Missing { error } => {
+            Event::Missing { error } => {
                 self.partitions_missing += 1;
                 self.counters.failed.fetch_add(1, Relaxed);
-                self.first_missing.get_or_insert_with(|| error.to_string());
+                self.first_missing.get_or_insert(error);
             }
         }
         Ok(())

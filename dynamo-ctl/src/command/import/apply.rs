@@ -1,10 +1,11 @@
-//! Imports one line: reads the key, and writes the versions that it lacks.
+//! Imports a batch of lines: reads their keys, and writes the versions that they lack.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
+use dynamo_client::{BatchWrite, Client, GetOptions, PutOptions};
+use futures_util::future::join_all;
 use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
 
@@ -161,102 +162,163 @@ impl Item for LineResult {
     }
 }
 
-/// Carries a line out.
-pub(crate) async fn carry_out(client: Client, mut work: Work, how: ImportOptions) -> LineResult {
-    let mut told = LineResult {
+/// A line that needs writes.
+struct Planned<'a> {
+    work: &'a Work,
+    got: Got,
+    target: Target,
+    writes: std::vec::IntoIter<Write<'a>>,
+    result: LineResult,
+}
+
+/// Imports lines with distinct keys. The results are in the order of the line numbers.
+pub(crate) async fn apply(client: Client, lines: Vec<Work>, how: ImportOptions) -> Vec<LineResult> {
+    let (map, now) = (client.map(), now_ms());
+    let (mut results, mut valid, mut begun) = (Vec::with_capacity(lines.len()), Vec::new(), Vec::new());
+    for mut work in lines {
+        let result = drop_expired(&mut work, now);
+        match map.bucket_named(&work.bucket) {
+            _ if result.result == Fate::Expired => results.push(result),
+            None => results.push(result.failed(unknown_bucket(&map, &work.bucket))),
+            Some((_, bucket)) => {
+                begun.push((result, bucket.conflict_policy));
+                valid.push(work);
+            }
+        }
+    }
+    let keys: Vec<_> = valid.iter().map(|work| (work.bucket.clone(), work.key.clone())).collect();
+    let (read, mut planned) = (client.get_batch(&keys, &how.get).await, Vec::new());
+    for ((work, (result, policy)), got) in valid.iter().zip(begun).zip(read) {
+        match got.map(|got| (plan(work, &got, policy, now, &how), got)) {
+            Err(error) => results.push(result.failed(error.into())),
+            Ok((Plan::Fail(problem), _)) => results.push(result.failed(problem)),
+            Ok((Plan::Leave(fate, code), _)) => results.push(LineResult { result: fate, code, ..result }),
+            Ok((Plan::Write(target, which), _)) if how.dry_run => {
+                results.push(LineResult {
+                    result: target.fate,
+                    siblings_written: which.len() as u64,
+                    ..result
+                });
+            }
+            Ok((Plan::Write(target, which), got)) => {
+                let writes = target.writes(&work.siblings, &which).into_iter();
+                planned.push(Planned {
+                    work,
+                    got,
+                    target,
+                    writes,
+                    result: LineResult { result: target.fate, ..result },
+                });
+            }
+        }
+    }
+    write(&client, planned, &how, &mut results).await;
+    results.order_by_key(|result| result.line);
+    results
+}
+
+/// Removes a line's expired versions, and starts its result.
+fn drop_expired(work: &mut Work, now: u64) -> LineResult {
+    let before = work.siblings.len();
+    work.siblings.retain(|wanted| !wanted.has_expired(now));
+    let siblings_expired = (before - work.siblings.len()) as u64;
+    let is_expired = siblings_expired > 0 && work.siblings.iter().all(|wanted| wanted.value.is_none());
+    LineResult {
         bucket: Some(work.bucket.clone()),
         key: Some(work.key.as_bytes().into()),
         bytes: work.bytes,
+        siblings_expired,
+        result: if is_expired { Fate::Expired } else { Fate::Failed },
         ..LineResult::new(work.line)
-    };
-    let before = work.siblings.len();
-    let now = now_ms();
-    work.siblings.retain(|wanted| !wanted.has_expired(now));
-    told.siblings_expired = (before - work.siblings.len()) as u64;
-    if told.siblings_expired > 0 && work.siblings.iter().all(|wanted| wanted.value.is_none()) {
-        return LineResult { result: Fate::Expired, ..told };
     }
-    let Some(policy) = policy_of(&client, &work.bucket) else {
-        return told.failed(unknown_bucket(&client.map(), &work.bucket));
-    };
-    let got = match client.get(&work.bucket, &work.key, &how.get).await {
-        Ok(got) => got,
-        Err(error) => return told.failed(error.into()),
-    };
+}
+
+enum Plan {
+    /// With the code of the result.
+    Leave(Fate, Option<&'static str>),
+    /// The versions with these indexes.
+    Write(Target, Vec<usize>),
+    Fail(Problem),
+}
+
+fn plan(work: &Work, got: &Got, policy: ConflictPolicy, read_ms: u64, how: &ImportOptions) -> Plan {
     let keeps_siblings = how.purpose == Purpose::Restore { keeps_siblings: true };
     let decided_as = if keeps_siblings { ConflictPolicy::Siblings } else { policy };
     match how.policy.decide(&got.siblings, &work.siblings, decided_as) {
-        Decision::Leave(fate) => LineResult { result: fate, ..told },
-        Decision::Write { fate: Fate::Written, .. } if how.absent.leaves(&got) => {
-            LineResult { result: Fate::Kept, code: Some("deleted"), ..told }
+        Decision::Leave(fate) => Plan::Leave(fate, None),
+        Decision::Write { fate: Fate::Written, .. } if how.absent.leaves(got) => {
+            Plan::Leave(Fate::Kept, Some("deleted"))
         }
-        Decision::Write { fate: Fate::Completed, .. } if !how.completes(&got, &work.siblings) => {
-            LineResult { result: Fate::Kept, ..told }
+        Decision::Write { fate: Fate::Completed, .. } if !how.completes(got, &work.siblings) => {
+            Plan::Leave(Fate::Kept, None)
         }
-        Decision::Occupied => told.failed(occupied()),
-        Decision::KeepsOne => told.failed(keeps_one(&work.bucket)),
-        Decision::Write { which, fate, .. } if how.dry_run => {
-            LineResult { result: fate, siblings_written: which.len() as u64, ..told }
-        }
+        Decision::Occupied => Plan::Fail(occupied()),
+        Decision::KeepsOne => Plan::Fail(keeps_one(&work.bucket)),
         Decision::Write { which, in_place, fate } => {
-            let has_history = !got.clock.is_empty();
-            let target = Target {
-                purpose: how.purpose,
-                fate,
-                overwrites: how.policy == Policy::Update,
-                policy,
-                in_place,
-                has_history,
-                read_ms: now,
-            };
-            for next in target.writes(&work.siblings, &which) {
-                if how.is_interrupted.load(Relaxed) {
-                    let error = "it was interrupted between its siblings";
-                    return told.failed(Problem::new(Exit::Interrupted, "interrupted", error));
-                }
-                match write(&client, &work, &next, &got, &how).await {
-                    Ok(()) => told.siblings_written += 1,
-                    Err(problem) => return told.failed(problem),
-                }
-            }
-            if policy == ConflictPolicy::Lww
-                && work.siblings.len() > 1
-                && let Err(problem) = check_siblings(&client, &work, &how).await
-            {
-                return told.failed(problem);
-            }
-            LineResult { result: fate, ..told }
+            let (overwrites, has_history) = (how.policy == Policy::Update, !got.clock.is_empty());
+            Plan::Write(
+                Target { purpose: how.purpose, fate, overwrites, policy, in_place, has_history, read_ms },
+                which,
+            )
         }
     }
 }
 
-fn policy_of(client: &Client, bucket: &Name) -> Option<ConflictPolicy> {
-    client.map().bucket_named(bucket).map(|(_, bucket)| bucket.conflict_policy)
-}
-
-/// Writes one version. The only context used is that of the read, so no version of a line replaces another.
+/// Writes in rounds of one version per line, so that the versions of a key keep their order.
 async fn write(
     client: &Client,
-    work: &Work,
-    write: &Write<'_>,
-    got: &Got,
+    mut lines: Vec<Planned<'_>>,
     how: &ImportOptions,
-) -> Result<(), Problem> {
-    let (Work { bucket, key, .. }, value) = (work, write.version.value.clone());
+    results: &mut Vec<LineResult>,
+) {
+    let mut checks = Vec::new();
+    while !lines.is_empty() {
+        let (mut writing, mut batch) = (Vec::new(), Vec::new());
+        for mut line in lines.drain(..) {
+            match line.writes.next() {
+                None if line.target.policy == ConflictPolicy::Lww && line.work.siblings.len() > 1 => checks
+                    .push(async move {
+                        match check_siblings(client, line.work, how).await {
+                            Ok(()) => line.result,
+                            Err(problem) => line.result.failed(problem),
+                        }
+                    }),
+                None => results.push(line.result),
+                Some(_) if line.result.siblings_written > 0 && how.is_interrupted.load(Relaxed) => {
+                    let error = "it was interrupted between its siblings";
+                    results.push(line.result.failed(Problem::new(Exit::Interrupted, "interrupted", error)));
+                }
+                Some(write) => {
+                    batch.push(request(&line, &write, how));
+                    writing.push(line);
+                }
+            }
+        }
+        for (mut line, written) in writing.into_iter().zip(client.write_batch(batch).await) {
+            if let Err(error) = written {
+                results.push(line.result.failed(error.into()));
+            } else {
+                line.result.siblings_written += 1;
+                lines.push(line);
+            }
+        }
+    }
+    results.extend(join_all(checks).await);
+}
+
+/// The only context used is that of the read, so no version of a line replaces another.
+fn request(line: &Planned<'_>, write: &Write<'_>, how: &ImportOptions) -> BatchWrite {
+    let value = write.version.value.clone();
     let options = PutOptions {
-        context: write.replaces.then(|| got.context.clone()),
+        context: write.replaces.then(|| line.got.context.clone()),
         time_to_live: value.is_some().then(|| time_to_live(write.version.expires_ms, now_ms())),
         ..how.put.clone()
     };
-    match (write.origin, value) {
-        (Some(origin), value) => _ = client.put_backdated(bucket, key, value, origin, &options).await?,
-        (None, Some(value)) => _ = client.put(bucket, key, value, &options).await?,
-        (None, None) => {
-            let PutOptions { context, w, strict, durability, timeout, .. } = options;
-            client.delete(bucket, key, &DeleteOptions { context, w, strict, durability, timeout }).await?;
-        }
-    }
-    Ok(())
+    let mut request = BatchWrite::new(line.work.bucket.clone(), line.work.key.clone(), value, options);
+    request.origin = write.origin;
+    // One coordinator sees all siblings of a key, and so enforces their limit.
+    request.needs_first_owner = line.work.siblings.len() > 1;
+    request
 }
 
 /// Fails if siblings were written under last-writer-wins, as nodes before 0.3 do: only one of them is left then.

@@ -1,6 +1,7 @@
 //! `import`: JSON, CSV and TSV into the cluster.
 
 pub(super) mod apply;
+pub(super) mod batches;
 mod input;
 pub(super) mod policy;
 mod repeats;
@@ -14,10 +15,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use dynamo_client::{Client, GetOptions, PutOptions};
-use tokio::task::JoinSet;
 use tokio::time::{interval, sleep_until};
 
-use self::apply::{ImportOptions, LineResult, Work, carry_out};
+use self::apply::{ImportOptions, LineResult, Work};
+use self::batches::Batches;
 use self::input::{Content, FormatArgs, Input, LINE_BYTES_MAX, Numbered};
 use self::policy::PolicyArgs;
 use self::repeats::Repeats;
@@ -28,14 +29,9 @@ use crate::dump::checkpoint;
 use crate::dump::flow::Meter;
 use crate::dump::line::{self, Header, Line, Record};
 use crate::dump::pace::{self, Pace};
+use crate::dump::window::WRITE_CONCURRENCY;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
-
-/// Lines that are carried out at the same time, unless --concurrency says otherwise.
-const CONCURRENCY: u32 = 128;
-
-/// Bytes of the lines that are carried out at the same time; one line is always let in.
-const IN_FLIGHT_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// Between two looks at how far it is.
 const TICK: Duration = Duration::from_millis(100);
@@ -82,9 +78,9 @@ pub(super) struct Import {
     /// At most so many bytes of lines a second, such as 10MiB/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
     rate_bytes: Option<f64>,
-    /// Lines carried out at the same time.
-    #[arg(long, value_name = "COUNT", default_value_t = CONCURRENCY, value_parser = clap::value_parser!(u32).range(1..=4096))]
-    concurrency: u32,
+    /// Lines in flight at the same time; they are sent in batches.
+    #[arg(long, value_name = "COUNT", default_value_t = WRITE_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
+    concurrency: u16,
     /// End at the first line that fails.
     #[arg(long)]
     fail_fast: bool,
@@ -151,6 +147,7 @@ impl Verb for Import {
         };
         let mut running = Running {
             verb: self,
+            under_way: Batches::new(client.clone(), how.clone(), self.concurrency),
             client,
             how,
             input,
@@ -160,9 +157,7 @@ impl Verb for Import {
             began: Instant::now(),
             pace: Pace::new(self.rate),
             pace_of_bytes: Pace::new(self.rate_bytes),
-            under_way: JoinSet::new(),
             keys: HashSet::new(),
-            bytes: 0,
             repeats: Repeats::default(),
             waiting: None,
             is_reading: true,
@@ -255,11 +250,9 @@ struct Running<'a> {
     began: Instant,
     pace: Pace,
     pace_of_bytes: Pace,
-    under_way: JoinSet<(LineResult, Name, Key)>,
+    under_way: Batches,
     /// The keys of those: two lines of one key are carried out one after the other.
     keys: HashSet<(Name, Key)>,
-    /// The bytes of those.
-    bytes: u64,
     repeats: Repeats,
     /// The line that is next, once it may go.
     waiting: Option<Work>,
@@ -278,7 +271,11 @@ impl Running<'_> {
                 break;
             }
             let may_read = self.is_reading && self.waiting.is_none();
-            let goes_at = self.goes_at();
+            // No line can join the open batch before it has run.
+            if !self.is_reading || self.waiting.as_ref().is_some_and(|work| self.is_in_flight(work)) {
+                self.under_way.flush();
+            }
+            let (goes_at, due) = (self.goes_at(), self.under_way.due());
             tokio::select! {
                 biased;
                 () = interrupt.told(), if !self.tally.summary.is_interrupted => {
@@ -290,9 +287,14 @@ impl Running<'_> {
                     self.show(app, false)?;
                     self.tally.keep()?;
                 }
-                Some(ended) = self.under_way.join_next(), if !self.under_way.is_empty() => self.ended(ended, app)?,
+                Some(ended) = self.under_way.next() => {
+                    for (result, key) in ended? {
+                        self.ended(result, &key, app);
+                    }
+                }
                 () = sleep_until(goes_at.unwrap_or_else(Instant::now).into()), if goes_at.is_some() => {}
                 next = self.input.next(), if may_read => self.take(next, app),
+                () = sleep_until(due.unwrap_or_else(Instant::now).into()), if due.is_some() => self.under_way.flush(),
             }
         }
         let is_to_the_end = self.end.is_none() && !self.tally.summary.is_interrupted;
@@ -318,13 +320,12 @@ impl Running<'_> {
     /// When the line that is next may go, as far as that is a matter of time.
     fn goes_at(&self) -> Option<Instant> {
         let work = self.waiting.as_ref()?;
-        let is_free = self.has_room() && !self.keys.contains(&(work.bucket.clone(), work.key.clone()));
+        let is_free = !self.under_way.is_full() && !self.is_in_flight(work);
         is_free.then(|| self.began + self.pace.next().max(self.pace_of_bytes.next()))
     }
 
-    fn has_room(&self) -> bool {
-        self.under_way.len() < self.verb.concurrency as usize
-            && (self.under_way.is_empty() || self.bytes < IN_FLIGHT_BYTES_MAX)
+    fn is_in_flight(&self, work: &Work) -> bool {
+        self.keys.contains(&(work.bucket.clone(), work.key.clone()))
     }
 
     fn start_what_may(&mut self) {
@@ -335,11 +336,8 @@ impl Running<'_> {
         let now = self.began.elapsed();
         self.pace.spend(now, 1);
         self.pace_of_bytes.spend(now, work.bytes);
-        self.bytes += work.bytes;
-        let (bucket, key) = (work.bucket.clone(), work.key.clone());
-        self.keys.insert((bucket.clone(), key.clone()));
-        let carried = carry_out(self.client.clone(), work, self.how.clone());
-        self.under_way.spawn(async move { (carried.await, bucket, key) });
+        self.keys.insert((work.bucket.clone(), work.key.clone()));
+        self.under_way.push(work);
     }
 
     /// A line was read, or the end.
@@ -398,31 +396,21 @@ impl Running<'_> {
         Work { line, bucket, key, siblings, bytes }
     }
 
-    fn ended(
-        &mut self,
-        ended: Result<(LineResult, Name, Key), tokio::task::JoinError>,
-        app: &mut App,
-    ) -> Result<(), Problem> {
-        let (mut told, bucket, key) = ended.map_err(|error| {
-            Problem::new(Exit::Other, "internal", "a line broke off").because(error.to_string())
-        })?;
-        if self.repeats.record(&bucket, &key) {
+    fn ended(&mut self, mut told: LineResult, key: &(Name, Key), app: &mut App) {
+        if self.repeats.record(&key.0, &key.1) {
             self.tally.summary.repeated += 1;
             told = told.repeated();
         }
-        self.keys.remove(&(bucket, key));
-        self.bytes -= told.bytes;
+        self.keys.remove(key);
         self.tell(told, app);
-        Ok(())
     }
 
     fn tell(&mut self, told: LineResult, app: &mut App) {
         let told = LineResult { noun: self.input.noun, ..told };
-        let ends_it = self.verb.fail_fast && told.code.is_some();
-        let words = told.in_words();
+        let fatal = (self.verb.fail_fast && told.code.is_some()).then(|| told.in_words());
         if let Err(problem) = self.tally.took(told, &mut app.output, &self.display) {
             self.stop(Some(problem));
-        } else if ends_it {
+        } else if let Some(words) = fatal {
             let problem =
                 Problem::new(Exit::Partly, "import-partial", "a line failed, and --fail-fast ends it there");
             self.stop(Some(problem.because(words)));

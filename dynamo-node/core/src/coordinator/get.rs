@@ -453,18 +453,8 @@ impl Get {
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let nothing = Record::default();
         let record = self.merged.as_deref().unwrap_or(&nothing);
-        let live = record.siblings.iter().filter(|(_, sibling)| !sibling.is_expired(self.reads_at));
-        let mut siblings: Vec<client::Sibling> =
-            live.map(|(&dot, sibling)| shown(sibling, view.entry(dot, sibling.stamp.wall))).collect();
-        // People count them: one that is new is not to stand before those that they have seen.
-        siblings.order_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
-        let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
-        let sealed = context::seal(&view.declared.secret, self.row.token(), record.past());
-        let replicas = self.tally.reached();
-        let result = sealed.map(|context| Answer::Got(Got { context, siblings, clock, replicas }));
-        let result =
-            result.map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() });
-        self.tell(cx, view, result);
+        let got = got_of(cx, view, &self.row, record, self.reads_at, self.tally.reached());
+        self.tell(cx, view, got.map(Answer::Got));
     }
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>, is_late: bool) {
@@ -494,6 +484,26 @@ fn whom_to_ask(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets {
         asked.extend(targets.into_iter().filter(|target| target.stands_in_for.is_some()));
     }
     asked
+}
+
+/// What a reader sees of a merged record.
+pub(super) fn got_of(
+    cx: &Context<'_>,
+    view: View<'_>,
+    row: &Row,
+    record: &Record,
+    reads_at: Timestamp,
+    replicas: u8,
+) -> Result<Got, Failure> {
+    let live = record.siblings.iter().filter(|(_, sibling)| !sibling.is_expired(reads_at));
+    let mut siblings: Vec<client::Sibling> =
+        live.map(|(&dot, sibling)| shown(sibling, view.entry(dot, sibling.stamp.wall))).collect();
+    // Users refer to siblings by number, so a new one goes last.
+    siblings.order_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
+    let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
+    let context = context::seal(&view.declared.secret, row.token(), record.past())
+        .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
+    Ok(Got { context, siblings, clock, replicas })
 }
 
 fn shown(sibling: &Sibling, dot: ClockEntry) -> client::Sibling {

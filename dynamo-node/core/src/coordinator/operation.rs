@@ -122,7 +122,7 @@ pub(super) fn start(
             let (put, step) = Put::start(cx, view, op, charge, named, &asked, twinless)?;
             Ok((Operation::Put(put), step))
         }
-        Verb::Scan(_) | Verb::Keys(_) | Verb::Listing(_) => {
+        Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Keys(_) | Verb::Listing(_) => {
             let (scan, step) = Scan::start(cx, view, op, &charge, verb)?;
             Ok((Operation::Scan(scan), step))
         }

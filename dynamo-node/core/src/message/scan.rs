@@ -6,15 +6,18 @@ use shared::token::{PartitionId, Token};
 
 use super::Standing;
 use crate::ids::OpId;
+use crate::row::Row;
 use crate::store::ScanEntry;
 
-/// Asks for a bucket's rows in a token range.
+/// Asks for the rows in a token range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ScanRead {
     /// The coordinator's operation.
     pub op: OpId,
-    /// The bucket.
-    pub bucket: BucketId,
+    /// Which rows.
+    pub filter: ScanFilter,
+    /// How much of each.
+    pub detail: ScanDetail,
     /// The first token.
     pub first: Token,
     /// The last token, included.
@@ -23,6 +26,34 @@ pub struct ScanRead {
     pub source: ScanSource,
     /// The read may stop after so many live keys, or after so many hints of any kind.
     pub limit: u32,
+}
+
+/// The buckets and keys of a scan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScanFilter {
+    /// In ascending order.
+    pub buckets: Vec<BucketId>,
+    /// Only keys with this prefix.
+    pub prefix: Vec<u8>,
+}
+
+impl ScanFilter {
+    pub(crate) fn matches(&self, row: &Row) -> bool {
+        self.buckets.binary_search(&row.bucket()).is_ok() && row.key().as_bytes().starts_with(&self.prefix)
+    }
+}
+
+/// How much a member sends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ScanDetail {
+    /// Records with every value emptied.
+    Keys,
+    /// The same, in batches as short as those of the owner that sends the values.
+    Versions,
+    /// Whole records.
+    Values,
+    /// The Merkle root of each partition instead of its objects. Hints are sent as for `Keys`.
+    Roots,
 }
 
 /// Which rows a [`ScanRead`] wants.
@@ -64,4 +95,6 @@ pub struct ReplicaStatus {
     pub standing: Standing,
     /// The reap epoch before the read (rule P9).
     pub stamped: u64,
+    /// The Merkle root, if it was requested.
+    pub root: Option<u128>,
 }

@@ -1,11 +1,15 @@
 //! A member's part in a scan: it collects one batch of rows in short reads, so that writes get in between.
 
+use std::sync::Arc;
+
 use shared::id::NodeId;
+use shared::key::Value;
 use shared::token::{PartitionId, Token};
 
 use crate::context::Context;
-use crate::message::{Body, ReplicaStatus, ScanBatch, ScanRead, ScanSource, Standing};
+use crate::message::{Body, ReplicaStatus, ScanBatch, ScanDetail, ScanRead, ScanSource, Standing};
 use crate::pending::{Pending, ScanStep};
+use crate::record::{Content, Record};
 use crate::store::{Found, Outcome, Query, ScanChunk, StoreFailure, TokenRange};
 use crate::view::View;
 
@@ -17,6 +21,16 @@ const BATCH_ENTRIES_MAX: usize = 1_024;
 const BATCH_ROWS_MAX: usize = 8_192;
 const BATCH_BYTES_MAX: u64 = 8 << 20;
 
+/// A batch of records is shorter, because its coordinator merges and encodes it between other requests.
+const RECORDS_BYTES: u64 = 512 << 10;
+
+/// A read that meets unexpectedly large values is cut off after so many bytes of them.
+const CHUNK_VALUE_BYTES_MAX: usize = 4 << 20;
+
+/// The rows in the first read of records, whose size is still unknown, and the factor by which reads grow.
+const RECORDS_FIRST: usize = 4;
+const RECORDS_GROWTH: usize = 32;
+
 /// Starts a batch. Reap epochs are read before any row (rule P9).
 pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: ScanRead) {
     if !is_placed_here(cx, view, &asked) {
@@ -24,8 +38,12 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Sc
     }
     let partitions: Vec<PartitionId> =
         asked.source.partitions().iter().map(|&(partition, _)| partition).collect();
-    let status =
-        |&partition: &PartitionId| ReplicaStatus { partition, standing: Standing::Compared, stamped: 0 };
+    let status = |&partition: &PartitionId| ReplicaStatus {
+        partition,
+        standing: Standing::Compared,
+        stamped: 0,
+        root: None,
+    };
     let batch = ScanBatch {
         entries: Vec::new(),
         until: asked.last,
@@ -33,7 +51,14 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Sc
     };
     let mut step = Box::new(ScanStep { to: from, asked, batch, live: 0, rows: 0, bytes: 0 });
     note_standing(view, &mut step.batch);
-    cx.query(Query::Epochs { partitions }, Pending::Scan(step));
+    let query = if step.asked.detail == ScanDetail::Roots && !partitions.is_empty() {
+        Query::Roots {
+            partitions: partitions.iter().map(|&partition| (partition, view.arc(partition))).collect(),
+        }
+    } else {
+        Query::Epochs { partitions }
+    };
+    cx.query(query, Pending::Scan(step));
 }
 
 /// Continues or ends a batch after a read.
@@ -46,10 +71,16 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, mut step: Box<ScanSt
                 .zip(epochs)
                 .for_each(|(status, epoch)| status.stamped = epoch.raised);
         }
-        Outcome::Query(Found::Scanned(chunk)) => {
-            let until = chunk.until;
+        Outcome::Query(Found::Roots(roots)) => {
+            for (status, (root, stamped)) in step.batch.partitions.iter_mut().zip(roots) {
+                (status.root, status.stamped) = (Some(root), stamped);
+            }
             note_standing(view, &mut step.batch);
-            add(cx, &mut step, chunk);
+            return send(cx, view, *step);
+        }
+        Outcome::Query(Found::Scanned(chunk)) => {
+            note_standing(view, &mut step.batch);
+            let until = add(cx, &mut step, chunk);
             if until >= step.asked.last || is_full(&step) {
                 step.batch.until = until;
                 return send(cx, view, *step);
@@ -86,7 +117,8 @@ fn is_placed_here(cx: &Context<'_>, view: View<'_>, asked: &ScanRead) -> bool {
         let placed = state.placed(partition);
         epoch >= placed.epoch && placed.readers().contains(&cx.me.node)
     };
-    !state.retired.contains_key(&asked.bucket) && asked.source.partitions().iter().all(serves)
+    !asked.filter.buckets.iter().any(|bucket| state.retired.contains_key(bucket))
+        && asked.source.partitions().iter().all(serves)
 }
 
 fn note_standing(view: View<'_>, batch: &mut ScanBatch) {
@@ -97,18 +129,62 @@ fn note_standing(view: View<'_>, batch: &mut ScanBatch) {
     }
 }
 
-fn add(cx: &mut Context<'_>, step: &mut ScanStep, chunk: ScanChunk) {
-    for entry in &chunk.entries {
-        match &entry.record {
-            Some(record) => step.live += usize::from(record.is_visible(cx.now.wall)),
+/// Adds the matching rows to the batch. Returns the last token that it now covers.
+fn add(cx: &mut Context<'_>, step: &mut ScanStep, chunk: ScanChunk) -> Token {
+    step.rows += chunk.rows;
+    step.bytes += chunk.bytes;
+    let (mut until, mut value_bytes) = (chunk.until, 0);
+    for mut entry in chunk.entries {
+        if entry.row.token() > until || !step.asked.filter.matches(&entry.row) {
+            continue;
+        }
+        match &mut entry.record {
+            Some(record) => {
+                step.live += usize::from(record.is_visible(cx.now.wall));
+                if step.asked.detail == ScanDetail::Values {
+                    value_bytes += record.value_bytes();
+                } else {
+                    empty_values(record);
+                }
+            }
             None if entry.hint_stamped.is_none() => cx.damaged.push(entry.row.clone()),
             // Hinted handoff repairs hints.
             None => {}
         }
+        if value_bytes >= CHUNK_VALUE_BYTES_MAX {
+            until = entry.row.token();
+        }
+        step.batch.entries.push(entry);
     }
-    step.rows += chunk.rows;
-    step.bytes += chunk.bytes;
-    step.batch.entries.extend(chunk.entries);
+    until
+}
+
+/// Merging never looks into a value, so the record still merges like the stored one.
+fn empty_values(record: &mut Arc<Record>) {
+    for sibling in Arc::make_mut(record).siblings.values_mut() {
+        if let Content::Value(value) = &mut sibling.content {
+            *value = Value::default();
+        }
+    }
+}
+
+fn is_for_records(step: &ScanStep) -> bool {
+    matches!(step.asked.detail, ScanDetail::Versions | ScanDetail::Values)
+}
+
+/// How many rows to read next.
+fn chunk_rows(step: &ScanStep) -> usize {
+    let limit = step.asked.limit as usize;
+    // A short page starts with a short read. Reads double while they find too few live keys.
+    let rows = if is_for_records(step) {
+        let wanted = limit.saturating_sub(step.live).max(step.rows.saturating_sub(step.live));
+        let fitting = RECORDS_BYTES.saturating_sub(step.bytes) * step.rows as u64 / step.bytes.max(1);
+        let fitting = usize::try_from(fitting).unwrap_or(usize::MAX).min(step.rows * RECORDS_GROWTH);
+        wanted.min(fitting + RECORDS_FIRST)
+    } else {
+        step.rows.max(limit)
+    };
+    rows.clamp(1, CHUNK_ROWS_MAX)
 }
 
 fn is_full(step: &ScanStep) -> bool {
@@ -116,17 +192,16 @@ fn is_full(step: &ScanStep) -> bool {
     counted >= step.asked.limit as usize
         || step.batch.entries.len() >= BATCH_ENTRIES_MAX
         || step.rows >= BATCH_ROWS_MAX
-        || step.bytes >= BATCH_BYTES_MAX
+        || step.bytes >= if is_for_records(step) { RECORDS_BYTES } else { BATCH_BYTES_MAX }
 }
 
 /// `None`: nothing is left to read.
 fn next_query(view: View<'_>, step: &ScanStep) -> Option<Query> {
-    let ScanRead { bucket, first, last, limit, ref source, .. } = step.asked;
-    // A short page starts with a short read. Reads double while they find too few live keys.
-    let limit = step.rows.max(limit as usize).clamp(1, CHUNK_ROWS_MAX);
+    let ScanRead { first, last, ref source, .. } = step.asked;
+    let limit = chunk_rows(step);
     let ScanSource::Objects(owned) = source else {
         let (range, partitions) = (TokenRange { first, last }, view.state().partitions);
-        return Some(Query::ScanHints { bucket, range, partitions, limit });
+        return Some(Query::ScanHints { range, partitions, limit });
     };
     let mut ranges: Vec<TokenRange> = Vec::new();
     for arc in owned.iter().map(|&(partition, _)| view.arc(partition)) {
@@ -140,5 +215,5 @@ fn next_query(view: View<'_>, step: &ScanStep) -> Option<Query> {
             break;
         }
     }
-    (!ranges.is_empty()).then_some(Query::Scan { bucket, ranges, limit })
+    (!ranges.is_empty()).then_some(Query::Scan { ranges, limit })
 }

@@ -1,16 +1,14 @@
-//! The store's reads for a scan: one bucket's rows, with their versions and without their values.
+//! The store's reads for a scan: the rows of a token range, in all buckets.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use shared::id::BucketId;
-use shared::key::Value;
 use shared::order::Order;
 use shared::token::{Partitions, Token};
 
 use super::types::TokenRange;
 use super::view::{Damaged, HintBody, StoreView, Stored};
-use crate::record::{Content, Record};
+use crate::record::Record;
 use crate::row::Row;
 
 /// One node's version of a row.
@@ -18,7 +16,7 @@ use crate::row::Row;
 pub struct ScanEntry {
     /// The row.
     pub row: Row,
-    /// Its record with every value emptied, so it must never be stored. `None`: the row is corrupt.
+    /// Its record. The values may have been emptied, so it must never be stored. `None`: the row is corrupt.
     pub record: Option<Arc<Record>>,
     /// For a hint, the reap epoch before it was read.
     pub hint_stamped: Option<u64>,
@@ -27,7 +25,7 @@ pub struct ScanEntry {
 /// The result of one short read.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ScanChunk {
-    /// The bucket's rows, in token order.
+    /// The rows, in token order.
     pub entries: Vec<ScanEntry>,
     /// The last token that was covered.
     pub until: Token,
@@ -40,7 +38,6 @@ pub struct ScanChunk {
 /// Reads at most `limit` objects from ascending ranges.
 pub(super) fn objects<S: StoreView + ?Sized>(
     store: &S,
-    bucket: BucketId,
     ranges: &[TokenRange],
     limit: usize,
 ) -> Result<ScanChunk, Damaged> {
@@ -52,9 +49,7 @@ pub(super) fn objects<S: StoreView + ?Sized>(
             chunk.until = row.token();
             chunk.rows += 1;
             chunk.bytes += bytes;
-            if row.bucket() == bucket {
-                chunk.entries.push(ScanEntry { row, record: record.map(without_values), hint_stamped: None });
-            }
+            chunk.entries.push(ScanEntry { row, record, hint_stamped: None });
         }
         if chunk.rows >= limit {
             break;
@@ -67,7 +62,6 @@ pub(super) fn objects<S: StoreView + ?Sized>(
 /// Reads at most `limit` hints for each owner.
 pub(super) fn hints<S: StoreView + ?Sized>(
     store: &S,
-    bucket: BucketId,
     range: TokenRange,
     partitions: Partitions,
     limit: usize,
@@ -83,13 +77,13 @@ pub(super) fn hints<S: StoreView + ?Sized>(
             if let Some(HintBody::Full(record)) = &body {
                 chunk.bytes += record.value_bytes() as u64;
             }
-            if row.bucket() != bucket || row.token() > chunk.until || body == Some(HintBody::Mark) {
+            if row.token() > chunk.until || body == Some(HintBody::Mark) {
                 continue;
             }
             // A stamp may be too old, never too new, so the hint is read again after the epoch.
             let hint_stamped = Some(store.epoch(partitions.of(row.token())).raised);
             let record = match store.hint(owner, &row) {
-                Ok(Some(HintBody::Full(record))) => Some(without_values(record)),
+                Ok(Some(HintBody::Full(record))) => Some(record),
                 Ok(_) => continue,
                 Err(_) => None,
             };
@@ -99,14 +93,4 @@ pub(super) fn hints<S: StoreView + ?Sized>(
     chunk.entries.retain(|entry| entry.row.token() <= chunk.until);
     chunk.entries.order_by_key(|entry| entry.row.token());
     Ok(chunk)
-}
-
-/// Merging never looks into a value, so these records merge like the stored ones.
-fn without_values(mut record: Arc<Record>) -> Arc<Record> {
-    for sibling in Arc::make_mut(&mut record).siblings.values_mut() {
-        if let Content::Value(value) = &mut sibling.content {
-            *value = Value::default();
-        }
-    }
-    record
 }

@@ -1,19 +1,19 @@
 //! Rule P16: a listing is complete or it fails.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_core::config::Config;
-use dynamo_core::message::Body;
+use dynamo_core::message::{Body, ScanDetail};
 use shared::error::Failure;
 use shared::key::Key;
 use shared::quorum::Quorum;
-use shared::token::PartitionId;
-use shared::wire::client::Listing;
+use shared::token::{PartitionId, Partitions};
+use shared::wire::client::{Got, Listing};
 use shared::wire::cluster::Program;
 use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::Scan;
+use shared::wire::scan::{Digest, RecordScan, Scan};
 
-use crate::fixture::Fixture;
+use crate::fixture::{Fixture, How};
 
 type Keys = BTreeSet<String>;
 
@@ -35,6 +35,34 @@ fn list(fixture: &mut Fixture, node: u64, r: Option<u8>) -> Result<Keys, Failure
         next = scan.following(&page);
     }
     Ok(keys)
+}
+
+/// Reads all records, in pages of at most `limit`.
+fn pages(fixture: &mut Fixture, node: u64, limit: u32) -> Result<Vec<Vec<(String, Got)>>, Failure> {
+    let (mut pages, mut scan) = (Vec::new(), RecordScan::new(vec![fixture.bucket()]));
+    scan.limit = limit;
+    loop {
+        let Answer::Records(page) = fixture.ask_within(4_000, node, None, Verb::Records(scan.clone()))?
+        else {
+            panic!("no page")
+        };
+        pages.push(
+            page.records.into_iter().map(|record| (record.key.to_string(), record.got.unwrap())).collect(),
+        );
+        let Some(next) = page.next else { return Ok(pages) };
+        scan.first = next;
+    }
+}
+
+fn is_only(got: &Got, value: &str) -> bool {
+    matches!(&got.siblings[..], [only] if only.value == Some(value.to_owned().into()))
+}
+
+fn digests(fixture: &mut Fixture, node: u64) -> BTreeMap<PartitionId, Digest> {
+    let asked = Verb::Digests(RecordScan::new(vec![fixture.bucket()]));
+    let Ok(Answer::Digests(page)) = fixture.ask_within(4_000, node, None, asked) else { panic!("no page") };
+    assert_eq!(page.next, None);
+    page.digests.into_iter().map(|digest| (digest.partition, digest)).collect()
 }
 
 /// Loses whatever would bring a replica up to date.
@@ -130,6 +158,10 @@ fn a_write_that_only_fallbacks_hold_is_listed() {
     fixture.heal();
     fixture.pass(3_000);
     (1..=5).for_each(|node| assert_eq!(list(&mut fixture, node, None).unwrap(), keys));
+    let records = pages(&mut fixture, owners[0], 7).unwrap().concat();
+    assert!(records.len() == keys.len() && records.iter().all(|(_, got)| is_only(got, "milk")));
+    let partition = Partitions::try_from(16).unwrap().of(fixture.row("key-0").token());
+    assert!(!digests(&mut fixture, 1).contains_key(&partition), "its owners agree, but a hint is waiting");
     assert!(owners.iter().all(|&owner| fixture.object(owner, "key-0").is_none()));
 }
 
@@ -143,6 +175,7 @@ fn a_corrupt_row_is_never_taken_for_absent() {
     fixture.store_mut(2).damaged.insert(row);
     let failure = list(&mut fixture, 3, None).unwrap_err();
     assert!(failure.to_string().contains("key-7 is corrupt"), "{failure}");
+    assert_eq!(pages(&mut fixture, 3, 7), Err(failure));
     let failure = list(&mut fixture, 3, Some(1)).unwrap_err();
     assert!(failure.to_string().contains("key-7 is corrupt"), "it may be a tombstone: {failure}");
     fixture.start(1);
@@ -159,6 +192,7 @@ fn owners_of_the_first_release_count_towards_the_quorum() {
     fixture.pass(5_000);
     let keys = without_node_3(&mut fixture, |fixture| write(fixture, 1, "key"));
     assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
+    assert!(matches!(pages(&mut fixture, 3, 7), Err(Failure::Refused { .. })));
     assert_eq!(fixture.heard_of(|body| matches!(body, Body::Scan(_))), 0);
 }
 
@@ -170,4 +204,58 @@ fn a_thousand_partitions_take_three_round_trips() {
     let Ok(Answer::Scanned(page)) = fixture.ask_within(4_000, 1, None, asked) else { panic!("no page") };
     assert_eq!((page.keys.len(), page.next), (keys.len(), None));
     assert_eq!(fixture.heard_of(|body| matches!(body, Body::Scan(_))), 3 * 2);
+}
+
+#[test]
+fn records_equal_quorum_gets_even_if_the_coordinator_is_stale() {
+    let mut fixture = Fixture::of(3);
+    write(&mut fixture, 1, "old");
+    without_node_3(&mut fixture, |fixture| {
+        fixture.delete(1, "old-0");
+        fixture.update(1, "old-1", "eggs");
+        fixture.put(1, "old-2", "sibling");
+        fixture.put(1, "old-3", "");
+        write(fixture, 1, "new")
+    });
+    let scans =
+        [(3, 3), (3, 4_096), (1, 7)].map(|(node, limit)| pages(&mut fixture, node, limit).unwrap().concat());
+    for records in scans {
+        assert_eq!(records.len(), 79);
+        for (key, scanned) in records {
+            let got = fixture.get_with(1, &key, &How::default()).unwrap();
+            assert_eq!(Got { replicas: got.replicas, ..scanned }, got, "{key}");
+        }
+    }
+}
+
+#[test]
+fn pages_are_bounded_in_bytes_and_owners_that_agree_send_no_values() {
+    let (mut fixture, value) = (Fixture::of(3), "v".repeat(300_000));
+    (0..20).for_each(|n| _ = fixture.put(1, &format!("key-{n}"), &value));
+    let pages = pages(&mut fixture, 1, 4_096).unwrap();
+    assert!(pages.iter().all(|page| page.len() <= 4));
+    assert_eq!(pages.concat().iter().filter(|(_, got)| is_only(got, &value)).count(), 20);
+    assert_eq!(
+        fixture.heard_of(|body| matches!(body, Body::Scan(read) if read.detail == ScanDetail::Values)),
+        0
+    );
+}
+
+#[test]
+fn a_digest_changes_with_a_write_and_needs_every_owner_to_agree() {
+    let mut fixture = Fixture::of(3);
+    write(&mut fixture, 1, "key");
+    let before = digests(&mut fixture, 1);
+    assert_eq!((before.len(), &digests(&mut fixture, 2)), (16, &before));
+    fixture.delete(1, "key-0");
+    let after = digests(&mut fixture, 1);
+    assert_eq!(after.values().filter(|digest| digest.root != before[&digest.partition].root).count(), 1);
+
+    without_node_3(&mut fixture, |fixture| {
+        fixture.delete(1, "key-1");
+        Keys::new()
+    });
+    assert_eq!(digests(&mut fixture, 3).len(), 15);
+    fixture.stop(3);
+    assert_eq!(digests(&mut fixture, 1).len(), 0);
 }

@@ -4,7 +4,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use shared::error::Failure;
-use shared::token::PartitionId;
+use shared::token::{PartitionId, Token};
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{Scan, ScanPage};
 use tokio::time::{Instant, sleep};
@@ -29,6 +29,12 @@ pub(crate) struct ScanMemory {
     legacy: Recent,
 }
 
+impl ScanMemory {
+    pub(super) fn has_only_old_nodes(&self) -> bool {
+        self.legacy.holds()
+    }
+}
+
 #[derive(Debug, Default)]
 struct Recent(Mutex<Option<Instant>>);
 
@@ -47,17 +53,25 @@ impl Recent {
 }
 
 impl Client {
-    /// Retries start within the first half of the timeout, so that the last one has time for a real answer.
     pub(super) async fn scan_page(
         &self,
         scan: &Scan,
         timeout: Option<Duration>,
     ) -> Result<ScanPage, ClientError> {
+        self.retry_page(timeout, |deadline| self.try_page(scan, deadline, timeout)).await
+    }
+
+    /// Retries start within the first half of the timeout, so that the last one has time for a real answer.
+    pub(super) async fn retry_page<T, F: Future<Output = Result<T, ClientError>>>(
+        &self,
+        timeout: Option<Duration>,
+        request: impl Fn(Instant) -> F,
+    ) -> Result<T, ClientError> {
         let (messenger, deadline) = (self.messenger(), self.deadline(timeout));
         let retries_end = deadline - (deadline - Instant::now()) / 2;
         let mut attempt = 1;
         loop {
-            let error = match self.try_page(scan, deadline, timeout).await {
+            let error = match request(deadline).await {
                 Err(error) if is_transient(&error) => error,
                 ended => return ended,
             };
@@ -80,18 +94,11 @@ impl Client {
         deadline: Instant,
         timeout: Option<Duration>,
     ) -> Result<ScanPage, ClientError> {
-        let (map, legacy) = (self.map(), &self.messenger().scans.legacy);
+        let legacy = &self.messenger().scans.legacy;
         if legacy.holds() {
             return self.legacy_page(scan, deadline).await;
         }
-        let partition = map.partitions.of(scan.first);
-        let mut nodes = self.worth_asking(route::owners_and_others(&map, partition), partition)?;
-        // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
-        let is_healthy = |node: &Candidate| !self.messenger().memory.doubts(node.address);
-        if self.messenger().scans.outage.holds() && nodes.iter().any(is_healthy) {
-            nodes.retain(is_healthy);
-        }
-        match self.ask_any(nodes, Verb::Scan(scan.clone()), deadline).await {
+        match self.ask_any(self.coordinators(scan.first)?, Verb::Scan(scan.clone()), deadline).await {
             // A page that makes no progress would be requested for ever.
             Ok(Brought { answer: Answer::Scanned(page), .. })
                 if page.next.is_none_or(|next| next > scan.first) =>
@@ -105,6 +112,19 @@ impl Client {
             }
             Err(error) => Err(error),
         }
+    }
+
+    /// Whom to ask for a page that starts at a token.
+    pub(super) fn coordinators(&self, first: Token) -> Result<Vec<Candidate>, ClientError> {
+        let map = self.map();
+        let partition = map.partitions.of(first);
+        let mut nodes = self.worth_asking(route::owners_and_others(&map, partition), partition)?;
+        // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
+        let is_healthy = |node: &Candidate| !self.messenger().memory.doubts(node.address);
+        if self.messenger().scans.outage.holds() && nodes.iter().any(is_healthy) {
+            nodes.retain(is_healthy);
+        }
+        Ok(nodes)
     }
 
     /// During an outage, leaves out the nodes that a listing has just waited for in vain.
@@ -136,8 +156,8 @@ pub(super) fn is_transient(error: &ClientError) -> bool {
     }
 }
 
-/// A scan is refused only where the link's protocol cannot carry it.
-fn met_old_node(error: &ClientError) -> bool {
+/// A scan is refused only where a node is too old for it.
+pub(super) fn met_old_node(error: &ClientError) -> bool {
     let ClientError::Failed { attempts, .. } = error else { return false };
     attempts.0.iter().any(|attempt| matches!(attempt.trouble, Trouble::Failure(Failure::Refused { .. })))
 }

@@ -64,6 +64,8 @@ pub(super) enum Content {
 /// Records as they come.
 pub(super) struct Input {
     records: mpsc::Receiver<io::Result<Numbered>>,
+    /// Taken from the channel together, so that the reading thread is not woken for each. The next one is last.
+    taken: Vec<io::Result<Numbered>>,
     /// What the numbers count.
     pub(super) noun: &'static str,
     /// What the file was taken for, where that is worth a word.
@@ -103,12 +105,16 @@ impl Input {
             io::ErrorKind::InvalidData => not_known(path, &error),
             _ => Problem::file("read", path, &error),
         })?;
-        Ok(Self { records, noun, taken_for, read_bytes, bytes })
+        Ok(Self { records, taken: Vec::new(), noun, taken_for, read_bytes, bytes })
     }
 
     /// The next record; `None`: that was all.
     pub(super) async fn next(&mut self) -> Option<io::Result<Numbered>> {
-        self.records.recv().await
+        if self.taken.is_empty() {
+            self.records.recv_many(&mut self.taken, WAITING_MAX).await;
+            self.taken.reverse();
+        }
+        self.taken.pop()
     }
 
     /// How many bytes were read of how many; `None`: nobody knows where the end is.

@@ -8,6 +8,7 @@ use shared::wire::client::{KEYS_PAGE_MAX, Keys};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::scan::Scan;
 
+use super::page::Form;
 use super::round::Reply;
 use crate::context::Context;
 use crate::ids::OpId;
@@ -23,6 +24,21 @@ const TIMEOUT_MS: u32 = 10_000;
 pub(super) fn is_needed(cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool {
     let theirs = view.members.programs.get(&node).map_or(Protocol::FIRST, |program| program.speaks);
     node != cx.me.node && theirs.min(cx.me.program.speaks).max(view.state().protocol) < Protocol::numbered(3)
+}
+
+/// Whether any member is like that.
+pub(super) fn is_any_needed(cx: &Context<'_>, view: View<'_>) -> bool {
+    view.state().members.keys().any(|&node| is_needed(cx, view, node))
+}
+
+/// Older members can only list keys. The client falls back to that when it is refused.
+pub(super) fn check(cx: &Context<'_>, view: View<'_>, form: Form) -> Result<(), Failure> {
+    if matches!(form, Form::Records | Form::Digests) && is_any_needed(cx, view) {
+        return Err(Failure::Refused {
+            reason: "a member runs a release before 0.3, which cannot scan records".to_owned(),
+        });
+    }
+    Ok(())
 }
 
 /// Pages through one partition until a page reaches the scan's first token.

@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
+use shared::wire::scan::Digest;
+use smallvec::SmallVec;
 
 use super::round::{Reply, Round};
 use crate::message::{ReplicaStatus, Standing};
-use crate::record::Record;
+use crate::record::{Content, Record, Sibling};
 use crate::row::Row;
 use crate::store::{ScanEntry, TokenRange};
 use crate::time::Timestamp;
@@ -20,6 +22,8 @@ pub(super) type Hints = Vec<(NodeId, Vec<ScanEntry>)>;
 #[derive(Debug, Default)]
 pub(super) struct Versions {
     record: Option<Arc<Record>>,
+    /// The records that came with their values.
+    whole: SmallVec<[Arc<Record>; 1]>,
     /// An owner before protocol 3 has listed the key.
     is_listed: bool,
     /// A node whose copy is corrupt.
@@ -29,7 +33,21 @@ pub(super) struct Versions {
 }
 
 impl Versions {
-    fn add(&mut self, node: NodeId, entry: &ScanEntry, counts: bool) {
+    /// The merged record with its values; `None` if one of them was not sent.
+    pub(super) fn with_values(&self) -> Option<Record> {
+        let mut record = Record::clone(self.record.as_ref()?);
+        for (dot, sibling) in self.record.as_ref()?.siblings.iter() {
+            if matches!(sibling.content, Content::Value(_)) {
+                let mut sent = self.whole.iter().filter_map(|whole| whole.siblings.get(dot));
+                let sent = sent.find(|sent| matches!(sent.content, Content::Value(_)))?;
+                record.siblings.insert(*dot, Sibling { content: sent.content.clone(), ..sibling.clone() });
+            }
+        }
+        Some(record)
+    }
+
+    fn add(&mut self, node: NodeId, entry: &ScanEntry, counts: bool, has_values: bool) {
+        self.whole.extend(entry.record.as_ref().filter(|_| has_values).cloned());
         match (&mut self.record, &entry.record) {
             (_, None) => {
                 self.corrupt_at = Some(node);
@@ -85,8 +103,9 @@ impl<'a> Merged<'a> {
                         || (status.standing == Standing::Uncompared && has_everything);
                     merged.counted.extend(counts.then_some(node));
                     merged.uncompared += u8::from(!counts);
+                    let has_values = round.value_sources.contains(&node);
                     for entry in within(&batch.entries, range, token_of) {
-                        merged.rows.entry(&entry.row).or_default().add(node, entry, counts);
+                        merged.rows.entry(&entry.row).or_default().add(node, entry, counts, has_values);
                     }
                 }
                 (Some(Reply::Keys { rows, .. }), _) => {
@@ -101,9 +120,18 @@ impl<'a> Merged<'a> {
             }
         }
         for (node, entry) in hinted().filter(|(_, entry)| entry.hint_stamped.is_some_and(is_current)) {
-            merged.rows.entry(&entry.row).or_default().add(node, entry, false);
+            // A scan of records reads every hint with its values.
+            merged.rows.entry(&entry.row).or_default().add(node, entry, false, true);
         }
         merged
+    }
+
+    /// The partition's digest, if every owner counts and has the same root, and no hint was reported.
+    pub(super) fn digest(&self, round: &Round, owners: &[NodeId], partition: PartitionId) -> Option<Digest> {
+        let statuses = || owners.iter().filter_map(|node| status(round.replies.get(node)?, partition));
+        let (root, reap_epoch) = (statuses().next()?.root?, statuses().map(|status| status.stamped).max()?);
+        let agree = self.counted == owners && statuses().all(|status| status.root == Some(root));
+        (agree && self.rows.is_empty()).then(|| Digest::new(partition, root, reap_epoch))
     }
 
     /// Whether a row has a live value, by `needed` owners. The error names a node whose corrupt copy leaves that open.

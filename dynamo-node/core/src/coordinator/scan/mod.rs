@@ -1,4 +1,4 @@
-//! Scan: one page of a bucket's keys, merged from at least R owners of every partition (rule P16).
+//! Scan: one page of keys, records or digests, merged from at least R owners of every partition (rule P16).
 //!
 //! A page takes a few rounds. Hints are read before objects, so that a write which is handed off meanwhile is found in one place or the
 //! other. The page ends before the first token that lacks a quorum, and a page that starts there fails.
@@ -16,6 +16,7 @@ use shared::token::{PartitionId, Token};
 use shared::wire::client::KEYS_PAGE_MAX;
 use shared::wire::rpc::{Answer, Verb};
 
+use super::get::got_of;
 use super::settings::{Own, Settings};
 use super::{Charge, Event, Step};
 use crate::context::{Caller, Context};
@@ -51,6 +52,8 @@ pub(super) struct Scan {
     spare: usize,
     /// A forwarded `Keys` reads only this node's store. It may come from another scan, which must not start a third.
     is_local: bool,
+    /// One owner sends a partition's values, until it turns out to lack one.
+    wants_all_values: bool,
     window: usize,
     hints: Hints,
     /// The last token that `hints` covers; `None` before they are read.
@@ -77,16 +80,22 @@ impl Scan {
         let (Charge { caller, deadline, reads_at, .. }, state, now) =
             (charge, view.state(), cx.now.monotonic);
         let page = Page::new(state.partitions, verb)?;
-        let quorum = Settings::of(state, page.rest.bucket, Own { r: page.rest.r, ..Own::default() })?.quorum;
+        legacy::check(cx, view, page.form)?;
+        let (mut r, mut spare) = (1, usize::MAX);
+        for &bucket in &page.filter.buckets {
+            let quorum = Settings::of(state, bucket, Own { r: page.rest.r, ..Own::default() })?.quorum;
+            r = r.max(quorum.r());
+            spare = spare.min(usize::from((quorum.w() - 1).max(quorum.n() - quorum.r())));
+        }
         let is_local = page.form == Form::Keys && matches!(caller, Caller::Node(..));
-        let has_fallbacks = state.members.len() > usize::from(quorum.n()) || !state.left.is_empty();
-        let spare = usize::from((quorum.w() - 1).max(quorum.n() - quorum.r()));
+        let has_fallbacks = state.members.len() > usize::from(state.quorum.n()) || !state.left.is_empty();
         let mut scan = Box::new(Self {
             caller: *caller,
             round: Round::new(op, page.rest.clone(), *reads_at),
-            r: quorum.r(),
-            spare: if page.rest.r == Some(1) || page.form != Form::Scan { usize::MAX } else { spare },
+            r,
+            spare: if page.rest.r == Some(1) || page.form.is_legacy() { usize::MAX } else { spare },
             is_local,
+            wants_all_values: false,
             window: WINDOW_FIRST,
             hints: Hints::new(),
             hints_until: (is_local || !has_fallbacks).then_some(page.rest.last),
@@ -167,19 +176,29 @@ impl Scan {
             self.round = Round::new(op, scan, self.reads_at);
             self.round.want_hints(cx, view);
         }
+        match self.page.form {
+            Form::Records if self.wants_all_values || self.round.window.is_empty() => {
+                self.round.want_all_values();
+            }
+            Form::Records => self.round.want_values_once(view, cx.me.node),
+            _ => {}
+        }
         (self.round_began, self.resend_after_ms) = (cx.now.monotonic, cx.config.forward_after_ms.max(1));
         self.send(cx, view);
     }
 
     fn send(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        self.round.ask(cx, view);
+        self.round.ask(cx, view, &self.page.filter, self.page.form.detail());
         self.resend_at = cx.now.monotonic.plus_ms(self.resend_after_ms);
     }
 
     /// Uses the round's answers if there are enough, and then answers the client or starts the next round.
     fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
-        if !view.state().buckets.contains_key(&self.page.rest.bucket) {
+        if !self.page.filter.buckets.iter().all(|bucket| view.state().buckets.contains_key(bucket)) {
             return self.answer(cx, view, Err(Failure::UnknownBucket));
+        }
+        if let Err(failure) = legacy::check(cx, view, self.page.form) {
+            return self.end(cx, view, failure);
         }
         let now = cx.now.monotonic;
         let mut is_round_over = !self.page.is_full() && self.has_heard_enough(cx, view);
@@ -192,8 +211,9 @@ impl Scan {
             }
             is_round_over = false;
         }
-        if self.page.is_full() || (self.page.has_progress() && now >= self.began.plus_ms(PAGE_MS)) {
-            return self.answer(cx, view, Ok(self.page.answer()));
+        if self.page.is_enough() || (self.page.has_progress() && now >= self.began.plus_ms(PAGE_MS)) {
+            let answer = self.page.take_answer();
+            return self.answer(cx, view, Ok(answer));
         }
         if now >= self.deadline {
             return self.end(cx, view, self.timed_out(view));
@@ -218,7 +238,7 @@ impl Scan {
         let missing = self.unheard.len() + self.round.awaited().filter(is_new).count();
         let is_late = cx.now.monotonic >= self.round_began.plus_ms(STRAGGLER_MS);
         // A client that cannot choose R gets the answer of every member that is up.
-        let is_late = is_late && (self.page.form == Form::Scan || missing <= 1);
+        let is_late = is_late && (!self.page.form.is_legacy() || missing <= 1);
         self.silent(view)
             .all(|node| missing <= self.spare && (is_late || !is_new(&node) || !view.members.is_up(node)))
     }
@@ -239,8 +259,7 @@ impl Scan {
     /// Adds to the page what the round covers. An error says in which partition that stopped, and why.
     fn take_objects(&mut self, cx: &Context<'_>, view: View<'_>) -> Result<(), (PartitionId, Failure)> {
         let until = self.round.covered().last;
-        let has_all_hints = self.unheard.is_empty()
-            && !view.state().members.keys().any(|&node| legacy::is_needed(cx, view, node));
+        let has_all_hints = self.unheard.is_empty() && !legacy::is_any_needed(cx, view);
         for &(partition, _) in &self.round.window {
             if self.page.ahead.front() != Some(&partition) {
                 continue;
@@ -251,11 +270,19 @@ impl Scan {
                 return Ok(());
             }
             let owners = view.state().placed(partition).readers();
-            let merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
+            let mut merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
             let needed =
                 self.quorum(cx, &merged, partition, owners).map_err(|failure| (partition, failure))?;
+            if self.page.form == Form::Digests {
+                if has_all_hints && range == view.arc(partition) {
+                    self.page.digests.extend(merged.digest(&self.round, owners, partition));
+                }
+                merged.rows.clear();
+            }
+            let replicas = u8::try_from(merged.counted.len()).unwrap_or(u8::MAX);
             for (row, versions) in &merged.rows {
-                let is_live = match merged.is_live(versions, needed, self.reads_at) {
+                let verdict = merged.is_live(versions, needed, self.reads_at);
+                let is_live = match verdict {
                     Ok(is_live) => is_live,
                     // No other owner can repair it. The rest stays within reach, and reading this key reports the corruption.
                     Err(_) if owners.len() == 1 => true,
@@ -267,7 +294,18 @@ impl Scan {
                         return Err((partition, store_failed(view, node, reason)));
                     }
                 };
-                self.page.pass_row(row, is_live);
+                if is_live && self.page.form == Form::Records {
+                    let record = versions.with_values().filter(|_| verdict.is_ok());
+                    if record.is_none() && !self.wants_all_values {
+                        self.wants_all_values = true;
+                        return Ok(());
+                    }
+                    let got = record
+                        .and_then(|record| got_of(cx, view, row, &record, self.reads_at, replicas).ok());
+                    self.page.pass_record(row, got);
+                } else {
+                    self.page.pass_row(row, is_live);
+                }
                 if self.page.is_full() {
                     return Ok(());
                 }
@@ -293,7 +331,7 @@ impl Scan {
         if reached >= self.r {
             return Ok(usize::from(self.r));
         }
-        if self.page.form != Form::Scan {
+        if self.page.form.is_legacy() {
             // Clients before protocol 3 cannot ask for R=1, and rely on a compared owner listing alone.
             let is_compared = merged.counted.contains(&cx.me.node);
             return if is_compared {
@@ -333,8 +371,9 @@ impl Scan {
     }
 
     /// Answers with what is complete so far, or else with the failure.
-    fn end(&self, cx: &mut Context<'_>, view: View<'_>, failure: Failure) -> Step {
-        self.answer(cx, view, if self.page.has_progress() { Ok(self.page.answer()) } else { Err(failure) })
+    fn end(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: Failure) -> Step {
+        let result = if self.page.has_progress() { Ok(self.page.take_answer()) } else { Err(failure) };
+        self.answer(cx, view, result)
     }
 
     fn answer(&self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {

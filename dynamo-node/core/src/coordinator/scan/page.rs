@@ -1,20 +1,29 @@
 //! The page that a scan fills: what was requested, how far it has come, and the form of the answer.
 
 use std::collections::VecDeque;
+use std::mem::take;
 
 use shared::error::Failure;
 use shared::id::BucketId;
-use shared::key::Key;
+use shared::key::{Key, Value};
 use shared::token::{PartitionId, Partitions, Token};
-use shared::wire::client::{KEYS_PAGE_MAX, KeysPage, LISTING_PARTITIONS_MAX, Listed};
+use shared::wire::client::{Got, KEYS_PAGE_MAX, KeysPage, LISTING_PARTITIONS_MAX, Listed};
 use shared::wire::rpc::{Answer, Verb};
-use shared::wire::scan::{Scan, ScanPage};
+use shared::wire::scan::{Digest, DigestPage, RecordPage, RecordScan, Scan, ScanPage, ScannedRecord};
 
+use crate::message::{ScanDetail, ScanFilter};
 use crate::row::Row;
 use crate::store::TokenRange;
 
 /// A page ends with the key that reaches so many bytes.
 const BYTES_MAX: usize = 1 << 20;
+
+/// A page of records ends with the record that reaches the first size, or with the round that reaches the second.
+const RECORDS_BYTES_MAX: usize = 4 << 20;
+const RECORDS_BYTES_ENOUGH: usize = 256 << 10;
+
+/// About what a sibling or a clock entry adds to a page, apart from its value.
+const VERSION_BYTES: usize = 64;
 
 /// The verb that asked. `Keys` and `Listing` come from clients before protocol 3, which resume after a key instead of at a token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,18 +31,39 @@ pub(super) enum Form {
     Scan,
     Keys,
     Listing,
+    Records,
+    Digests,
+}
+
+impl Form {
+    /// Whether the client speaks a protocol before 3.
+    pub(super) fn is_legacy(self) -> bool {
+        matches!(self, Self::Keys | Self::Listing)
+    }
+
+    /// What a member sends unless it is asked for values.
+    pub(super) fn detail(self) -> ScanDetail {
+        match self {
+            Self::Scan | Self::Keys | Self::Listing => ScanDetail::Keys,
+            Self::Records => ScanDetail::Versions,
+            Self::Digests => ScanDetail::Roots,
+        }
+    }
 }
 
 /// A page under construction.
 #[derive(Debug)]
 pub(super) struct Page {
     pub(super) form: Form,
+    pub(super) filter: ScanFilter,
     /// The part of the request that is still to be listed. Its `seek` is the last row passed, live or not.
     pub(super) rest: Scan,
     /// The partitions that this page may still cover.
     pub(super) ahead: VecDeque<PartitionId>,
     partitions: Partitions,
     rows: Vec<Row>,
+    records: Vec<ScannedRecord>,
+    pub(super) digests: Vec<Digest>,
     bytes: usize,
     is_at_end: bool,
     has_progress: bool,
@@ -42,11 +72,19 @@ pub(super) struct Page {
 impl Page {
     /// An empty page for a listing request of any protocol.
     pub(super) fn new(partitions: Partitions, verb: Verb) -> Result<Self, Failure> {
-        let (form, (mut rest, mut ahead)) = match verb {
-            Verb::Scan(scan) => {
-                let covered = partitions.of(scan.first).0..=partitions.of(scan.last).0;
-                (Form::Scan, (scan, covered.take(LISTING_PARTITIONS_MAX as usize).map(PartitionId).collect()))
+        let filter = match &verb {
+            Verb::Records(asked) | Verb::Digests(asked) => {
+                let mut buckets = asked.buckets.clone();
+                buckets.sort_unstable();
+                buckets.dedup();
+                Some(ScanFilter { buckets, prefix: asked.prefix.clone() })
             }
+            _ => None,
+        };
+        let (form, (mut rest, mut ahead)) = match verb {
+            Verb::Scan(scan) => (Form::Scan, of_range(partitions, scan)),
+            Verb::Records(asked) => (Form::Records, of_range(partitions, range_of(&asked)?)),
+            Verb::Digests(asked) => (Form::Digests, of_range(partitions, range_of(&asked)?)),
             Verb::Keys(asked) => (
                 Form::Keys,
                 of_list(partitions, asked.bucket, vec![asked.partition], asked.after, asked.limit)?,
@@ -60,7 +98,21 @@ impl Page {
         rest.limit = rest.limit.clamp(1, KEYS_PAGE_MAX);
         ahead.retain(|&partition| rest.first <= rest.last.min(partitions.last_token(partition)));
         let is_at_end = ahead.is_empty();
-        Ok(Self { form, rest, ahead, partitions, rows: Vec::new(), bytes: 0, is_at_end, has_progress: false })
+        let filter = filter.unwrap_or_else(|| ScanFilter { buckets: vec![rest.bucket], prefix: Vec::new() });
+        let (rows, records, digests) = Default::default();
+        Ok(Self {
+            form,
+            filter,
+            rest,
+            ahead,
+            partitions,
+            rows,
+            records,
+            digests,
+            bytes: 0,
+            is_at_end,
+            has_progress: false,
+        })
     }
 
     /// The tokens still to be listed in a partition.
@@ -83,20 +135,38 @@ impl Page {
         }
     }
 
+    /// Moves past a live row, and adds its record.
+    pub(super) fn pass_record(&mut self, row: &Row, got: Option<Got>) {
+        self.pass(row.token());
+        self.rest.limit -= 1;
+        self.bytes += row.key().as_bytes().len();
+        if let Some(Got { siblings, clock, .. }) = &got {
+            self.bytes += siblings.iter().flat_map(|sibling| &sibling.value).map(Value::len).sum::<usize>();
+            self.bytes += (siblings.len() + clock.len()) * VERSION_BYTES;
+        }
+        self.records.push(ScannedRecord::new(row.bucket(), row.key().clone(), got));
+    }
+
     /// Records that the listing is complete up to a token, included.
     pub(super) fn pass(&mut self, token: Token) {
         while self.ahead.front().is_some_and(|&partition| self.range_of(partition).last <= token) {
             self.ahead.pop_front();
             self.has_progress = true;
         }
-        self.has_progress |= self.form == Form::Scan;
+        self.has_progress |= !self.form.is_legacy();
         self.is_at_end = token >= self.rest.last;
         self.rest.first = Token(token.0.saturating_add(1));
     }
 
     /// Whether nothing more can be added.
     pub(super) fn is_full(&self) -> bool {
-        self.ahead.is_empty() || self.rest.limit == 0 || self.bytes >= BYTES_MAX
+        let bytes_max = if self.form == Form::Records { RECORDS_BYTES_MAX } else { BYTES_MAX };
+        self.ahead.is_empty() || self.rest.limit == 0 || self.bytes >= bytes_max
+    }
+
+    /// Whether the page should be sent instead of starting another round.
+    pub(super) fn is_enough(&self) -> bool {
+        self.is_full() || (self.form == Form::Records && self.bytes >= RECORDS_BYTES_ENOUGH)
     }
 
     /// Whether the client's next request would start further on.
@@ -105,17 +175,18 @@ impl Page {
     }
 
     /// The answer to the verb that asked.
-    pub(super) fn answer(&self) -> Answer {
+    pub(super) fn take_answer(&mut self) -> Answer {
         let keys = |rows: &[Row]| rows.iter().map(|row| row.key().clone()).collect::<Vec<_>>();
         let partition_of = |row: &Row| self.partitions.of(row.token());
         let next = self.ahead.front().map(|&partition| {
             let is_within = |key: &Key| self.partitions.of(Token::of(self.rest.bucket, key)) == partition;
             (partition, self.rest.seek.clone().filter(is_within))
         });
+        let token = (!self.is_at_end).then_some(self.rest.first);
         match self.form {
-            Form::Scan => {
-                Answer::Scanned(ScanPage::new(keys(&self.rows), (!self.is_at_end).then_some(self.rest.first)))
-            }
+            Form::Scan => Answer::Scanned(ScanPage::new(keys(&self.rows), token)),
+            Form::Records => Answer::Records(RecordPage::new(take(&mut self.records), token)),
+            Form::Digests => Answer::Digests(DigestPage::new(take(&mut self.digests), token)),
             Form::Keys => {
                 Answer::Keys(KeysPage { keys: keys(&self.rows), next: next.and_then(|(_, key)| key) })
             }
@@ -127,6 +198,21 @@ impl Page {
             }
         }
     }
+}
+
+fn of_range(partitions: Partitions, scan: Scan) -> (Scan, VecDeque<PartitionId>) {
+    let covered = partitions.of(scan.first).0..=partitions.of(scan.last).0;
+    (scan, covered.take(LISTING_PARTITIONS_MAX as usize).map(PartitionId).collect())
+}
+
+/// The range, limit and R of a request. The page's filter has its buckets.
+fn range_of(asked: &RecordScan) -> Result<Scan, Failure> {
+    let Some(&bucket) = asked.buckets.first() else {
+        return Err(Failure::Malformed { reason: "a scan needs at least one bucket".to_owned() });
+    };
+    let mut scan = Scan::new(bucket);
+    (scan.first, scan.last, scan.limit, scan.r) = (asked.first, asked.last, asked.limit, asked.r);
+    Ok(scan)
 }
 
 /// Translates a request that names its partitions.

@@ -1,6 +1,6 @@
 //! One round trip of a scan: whom it asks for which range, and what they have answered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::error::Failure;
 use shared::id::NodeId;
@@ -11,7 +11,7 @@ use shared::wire::scan::Scan;
 use super::legacy::{self, LegacyRead};
 use crate::context::Context;
 use crate::ids::OpId;
-use crate::message::{Body, ScanBatch, ScanRead, ScanSource};
+use crate::message::{Body, ScanBatch, ScanDetail, ScanFilter, ScanRead, ScanSource};
 use crate::row::Row;
 use crate::store::TokenRange;
 use crate::time::Timestamp;
@@ -46,6 +46,8 @@ pub(super) struct Round {
     pub(super) window: Vec<(PartitionId, u64)>,
     pub(super) replies: BTreeMap<NodeId, Reply>,
     awaited: BTreeMap<NodeId, Awaited>,
+    /// The members that are asked for values.
+    pub(super) value_sources: BTreeSet<NodeId>,
     scan: Scan,
     reads_at: Timestamp,
 }
@@ -53,7 +55,15 @@ pub(super) struct Round {
 impl Round {
     /// A round that asks nobody yet.
     pub(super) fn new(op: OpId, scan: Scan, reads_at: Timestamp) -> Self {
-        Self { op, window: Vec::new(), replies: BTreeMap::new(), awaited: BTreeMap::new(), scan, reads_at }
+        Self {
+            op,
+            window: Vec::new(),
+            replies: BTreeMap::new(),
+            awaited: BTreeMap::new(),
+            value_sources: BTreeSet::new(),
+            scan,
+            reads_at,
+        }
     }
 
     /// Plans to ask every member for its hints. Members before protocol 3 cannot list theirs.
@@ -75,9 +85,31 @@ impl Round {
         }
     }
 
+    /// Plans to get the values of each partition from one owner, preferably this node.
+    pub(super) fn want_values_once(&mut self, view: View<'_>, me: NodeId) {
+        for &(partition, _) in &self.window {
+            let owners = view.state().placed(partition).readers().iter().copied();
+            let cost =
+                |&node: &NodeId| (node != me, !self.value_sources.contains(&node), !view.members.is_up(node));
+            let source = owners.min_by_key(cost);
+            self.value_sources.extend(source);
+        }
+    }
+
+    /// Plans to get values from every member that is asked.
+    pub(super) fn want_all_values(&mut self) {
+        self.value_sources.extend(self.awaited.keys());
+    }
+
     /// Sends the request to everybody who has not answered and is not down.
-    pub(super) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>) {
-        let (op, Scan { bucket, first, last, limit, .. }) = (self.op, &self.scan);
+    pub(super) fn ask(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        filter: &ScanFilter,
+        detail: ScanDetail,
+    ) {
+        let (op, &Scan { first, last, limit, .. }) = (self.op, &self.scan);
         for (&node, awaited) in self.awaited.iter_mut().filter(|(node, _)| view.members.is_not_down(**node)) {
             let body = match awaited.source.partitions().first() {
                 Some(&(partition, _)) if legacy::is_needed(cx, view, node) => {
@@ -86,9 +118,9 @@ impl Round {
                     read.request(op, self.reads_at)
                 }
                 _ => {
-                    let (bucket, first, last, limit, source) =
-                        (*bucket, *first, *last, *limit, awaited.source.clone());
-                    Body::Scan(Box::new(ScanRead { op, bucket, first, last, source, limit }))
+                    let detail = if self.value_sources.contains(&node) { ScanDetail::Values } else { detail };
+                    let (filter, source) = (filter.clone(), awaited.source.clone());
+                    Body::Scan(Box::new(ScanRead { op, filter, detail, first, last, source, limit }))
                 }
             };
             cx.send(node, body);

@@ -1,0 +1,65 @@
+//! Splits a batch into ordinary requests for the shards, and joins their answers.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use dynamo_core::effect::Reply;
+use dynamo_transport::Responder;
+use shared::key::Value;
+use shared::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};
+use tokio::sync::oneshot;
+
+use super::Reception;
+use crate::inbox::{ClientAsk, Intake, ReplyTo, answer};
+
+/// The most bytes of values in a response. The client repeats the gets that do not fit.
+const VALUE_BYTES_MAX: usize = 8 << 20;
+
+/// Adds a request for each item to `asks`, and answers once all have ended.
+pub(super) fn split(reception: &Reception, batch: Request, responder: Responder, asks: &mut Vec<ClientAsk>) {
+    let Request { id, sent_ms, timeout_ms, verb: Verb::Batch(items), .. } = batch else { return };
+    let mut replies = Vec::with_capacity(items.len());
+    for item in items {
+        let (sender, reply) = oneshot::channel();
+        replies.push(reply);
+        let (id, options, verb) = match item {
+            BatchItem::Get(get) => (id, Options::default(), Verb::Get(get)),
+            BatchItem::Put(id, stamping, put) => (id, stamping.into(), Verb::Put(put)),
+            _ => continue,
+        };
+        let mut request = Request::new(id, sent_ms, timeout_ms, verb);
+        request.options = options;
+        // A batch is a queue by design. The overload limit would refuse most of it, and other clients along with it.
+        asks.push(ClientAsk { request, intake: Intake::Unlimited, to: ReplyTo::Gateway(sender) });
+    }
+    let state_version = reception.state_version.load(Relaxed);
+    tokio::spawn(async move { answer(responder, &join(state_version, replies).await) });
+}
+
+async fn join(state_version: u64, replies: Vec<oneshot::Receiver<Reply>>) -> Response {
+    let (mut outcomes, mut bytes) = (Vec::with_capacity(replies.len()), 0);
+    let (mut is_draining, mut wall_ms) = (false, None);
+    // The last item tends to end last, so this order wakes the task least often.
+    for reply in replies.into_iter().rev() {
+        let Ok(Reply::Client(response)) = reply.await else {
+            outcomes.push(BatchOutcome::Unknown);
+            continue;
+        };
+        is_draining |= response.is_draining;
+        wall_ms = wall_ms.max(response.wall_ms);
+        outcomes.push(match response.result {
+            Ok(Answer::Got(got)) => {
+                bytes +=
+                    got.siblings.iter().flat_map(|sibling| &sibling.value).map(Value::len).sum::<usize>();
+                if bytes <= VALUE_BYTES_MAX { BatchOutcome::Got(got) } else { BatchOutcome::Unknown }
+            }
+            Ok(Answer::Written(written)) => BatchOutcome::Written(written),
+            Ok(Answer::Outranked(rank)) => BatchOutcome::Outranked(rank),
+            Ok(_) => BatchOutcome::Unknown,
+            Err(failure) => BatchOutcome::Failed(failure),
+        });
+    }
+    outcomes.reverse();
+    let mut response = Response::new(state_version, Ok(Answer::Batch(outcomes)));
+    (response.is_draining, response.wall_ms) = (is_draining, wall_ms);
+    response
+}

@@ -1,0 +1,230 @@
+//! Many reads or writes in few requests.
+//!
+//! A batch is only the first attempt. An item that fails in it is retried alone under the same request id, so it has the guarantees
+//! and the errors of a single request. Nodes before release 0.3 get every item that way.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use shared::error::Outcome;
+use shared::id::{Name, RequestId};
+use shared::key::{Key, Value};
+use shared::map::ClusterMap;
+use shared::token::Token;
+use shared::wire::client::{Got, Put, Written};
+use shared::wire::rpc::{Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Origin, Stamping, Verb};
+use tokio::time::Instant;
+
+use crate::call::{Brought, Call};
+use crate::client::{Client, outcome_unknown, request_id};
+use crate::clock::now_ms;
+use crate::error::ClientError;
+use crate::options::{GetOptions, PutOptions};
+use crate::route;
+
+/// A request ends with the value that reaches so many bytes.
+const VALUE_BYTES_MAX: usize = 1 << 20;
+
+/// One write of [`Client::write_batch`].
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct BatchWrite {
+    /// The bucket.
+    pub bucket: Name,
+    /// The key.
+    pub key: Key,
+    /// The value; `None` deletes what the context saw.
+    pub value: Option<Value>,
+    /// As for [`Client::put`]. The shortest timeout applies to the whole batch.
+    pub options: PutOptions,
+    /// Set it to write an existing version again, as [`Client::put_backdated`] does.
+    pub origin: Option<Origin>,
+    /// Prefer the key's first owner as coordinator, as a single put does. Otherwise a write with a context may go to any owner.
+    pub needs_first_owner: bool,
+}
+
+impl BatchWrite {
+    /// A put, or a delete if there is no value.
+    pub fn new(bucket: Name, key: Key, value: Option<Value>, options: PutOptions) -> Self {
+        Self { bucket, key, value, options, origin: None, needs_first_owner: false }
+    }
+}
+
+/// An item with what decides on its coordinator.
+struct Routed {
+    token: Token,
+    suits_any_owner: bool,
+    item: BatchItem,
+}
+
+/// The result of an item's attempt in a batch.
+#[derive(Default)]
+struct Attempted {
+    outcome: Option<BatchOutcome>,
+    maybe_done: bool,
+}
+
+/// The items of one request, with their positions in the caller's list.
+struct Group {
+    token: Token,
+    positions: Vec<usize>,
+    items: Vec<BatchItem>,
+    bytes: usize,
+}
+
+/// What the items of one call share.
+struct Batch<'a> {
+    client: &'a Client,
+    map: &'a ClusterMap,
+    sent_ms: u64,
+    deadline: Instant,
+}
+
+impl Client {
+    /// Reads keys concurrently, and returns what [`Client::get`] would for each, in the same order.
+    ///
+    /// All are in flight at once, so pass a few hundred at a time.
+    pub async fn get_batch(
+        &self,
+        keys: &[(Name, Key)],
+        options: &GetOptions,
+    ) -> Vec<Result<Got, ClientError>> {
+        let (mut gets, mut items) = (Vec::new(), Vec::new());
+        for (bucket, key) in keys {
+            let get = self.get_of(bucket, key, options).await.map(|(_, get)| get);
+            items.push(get.as_ref().ok().map(|get| Routed {
+                token: Token::of(get.bucket, key),
+                suits_any_owner: true,
+                item: BatchItem::Get(get.clone()),
+            }));
+            gets.push(get);
+        }
+        let map = self.map();
+        let batch = &Batch::new(self, &map, options.timeout);
+        let attempts = batch.attempt(items).await;
+        join_all(gets.into_iter().zip(attempts).map(|(get, attempted)| async move {
+            match attempted.outcome {
+                Some(BatchOutcome::Got(got)) => Ok(got),
+                _ => Box::pin(self.send_get(batch.map, get?, batch.deadline)).await,
+            }
+        }))
+        .await
+    }
+
+    /// Writes and deletes keys concurrently, and returns the outcome of each, in the same order.
+    ///
+    /// The batch is not atomic, and two writes of one key are concurrent. All are in flight at once, so pass a few hundred at a time.
+    pub async fn write_batch(&self, writes: Vec<BatchWrite>) -> Vec<Result<Written, ClientError>> {
+        let default = self.messenger().settings.timeout;
+        let timeout = writes.iter().map(|write| write.options.timeout.unwrap_or(default)).min();
+        let (mut puts, mut items) = (Vec::new(), Vec::new());
+        for BatchWrite { bucket, key, value, options, origin, needs_first_owner } in writes {
+            // A put without a context replaces a deletion only if its coordinator has seen it, as the first owner has.
+            let suits_any_owner = options.context.is_some() && !needs_first_owner;
+            let put = self.put_of(&bucket, &key, value, &options).await;
+            let put = put.and_then(|(_, put)| Ok((request_id()?, self.stamping(origin), put)));
+            items.push(put.as_ref().ok().map(|(id, stamping, put)| Routed {
+                token: Token::of(put.bucket, &key),
+                suits_any_owner,
+                item: BatchItem::Put(*id, *stamping, put.clone()),
+            }));
+            puts.push(put);
+        }
+        let map = self.map();
+        let batch = &Batch::new(self, &map, timeout);
+        let attempts = batch.attempt(items).await;
+        join_all(puts.into_iter().zip(attempts).map(|(put, attempted)| async move {
+            match attempted.outcome {
+                Some(BatchOutcome::Written(written)) => Ok(written),
+                _ => Box::pin(batch.retry(put?, attempted)).await,
+            }
+        }))
+        .await
+    }
+}
+
+impl<'a> Batch<'a> {
+    fn new(client: &'a Client, map: &'a ClusterMap, timeout: Option<Duration>) -> Self {
+        Self { client, map, sent_ms: now_ms(), deadline: client.deadline(timeout) }
+    }
+
+    /// Sends the items to their owners. `None` keeps the place of an invalid item.
+    async fn attempt(&self, items: Vec<Option<Routed>>) -> Vec<Attempted> {
+        let mut attempts: Vec<_> = items.iter().map(|_| Attempted::default()).collect();
+        let sent = join_all(self.groups(items).into_iter().map(|group| self.send(group))).await;
+        for (position, attempted) in sent.into_iter().flatten() {
+            if let Some(slot) = attempts.get_mut(position) {
+                *slot = attempted;
+            }
+        }
+        attempts
+    }
+
+    /// Uses few coordinators, because the writes of one share packets and syncs.
+    fn groups(&self, items: Vec<Option<Routed>>) -> Vec<Group> {
+        let (mut open, mut full) = (BTreeMap::new(), Vec::new());
+        for (position, item) in items.into_iter().enumerate() {
+            let Some(Routed { token, suits_any_owner, item }) = item else { continue };
+            let owners = self.map.owners(self.map.partitions.of(token));
+            let in_use = owners.iter().find(|&&owner| suits_any_owner && open.contains_key(&Some(owner)));
+            let coordinator = in_use.or(owners.first()).copied();
+            let group = open.entry(coordinator).or_insert_with(|| Group {
+                token,
+                positions: Vec::new(),
+                items: Vec::new(),
+                bytes: 0,
+            });
+            if let BatchItem::Put(_, _, Put { value: Some(value), .. }) = &item {
+                group.bytes += value.len();
+            }
+            group.positions.push(position);
+            group.items.push(item);
+            if group.items.len() >= BATCH_ITEMS_MAX || group.bytes >= VALUE_BYTES_MAX {
+                full.extend(open.remove(&coordinator));
+            }
+        }
+        full.extend(open.into_values());
+        full
+    }
+
+    async fn send(&self, group: Group) -> Vec<(usize, Attempted)> {
+        // The coordinator is the first owner of the group's first key.
+        let nodes = route::owners_and_others(self.map, self.map.partitions.of(group.token));
+        // Half of the time is left for retries.
+        let deadline = self.deadline - (self.deadline - Instant::now()) / 2;
+        let call = Call::new(RequestId(0), self.sent_ms, Verb::Batch(group.items));
+        let (outcomes, maybe_done) = match self.client.run(call, nodes, deadline).await {
+            Ok(Brought { answer: Answer::Batch(outcomes), maybe_done_elsewhere, .. })
+                if outcomes.len() == group.positions.len() =>
+            {
+                (outcomes, maybe_done_elsewhere)
+            }
+            Ok(_) | Err(ClientError::OutcomeUnknown { .. }) => (Vec::new(), true),
+            Err(_) => (Vec::new(), false),
+        };
+        let mut outcomes = outcomes.into_iter();
+        group
+            .positions
+            .into_iter()
+            .map(|position| (position, Attempted { outcome: outcomes.next(), maybe_done }))
+            .collect()
+    }
+
+    async fn retry(
+        &self,
+        (id, stamping, put): (RequestId, Stamping, Put),
+        first: Attempted,
+    ) -> Result<Written, ClientError> {
+        let (stamping, maybe_done) = match first.outcome {
+            None => (stamping, false),
+            Some(BatchOutcome::Failed(failure)) => (stamping, failure.outcome() == Outcome::Unknown),
+            Some(BatchOutcome::Outranked(rank)) => (Stamping::Above(rank), true),
+            Some(_) => (stamping, true),
+        };
+        let token = Token::of(put.bucket, &put.key);
+        let call = Call { options: stamping.into(), ..Call::new(id, self.sent_ms, Verb::Put(put)) };
+        let written = self.client.send_put(self.map, token, call, self.deadline).await;
+        if maybe_done || first.maybe_done { written.map_err(outcome_unknown) } else { written }
+    }
+}

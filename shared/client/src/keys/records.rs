@@ -1,0 +1,175 @@
+//! Reads whole records in pages, and the digests that tell whether a partition has changed.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use futures_util::future::{join_all, try_join_all};
+use shared::id::BucketId;
+use shared::key::Key;
+use shared::token::Token;
+use shared::wire::client::{Get, Got};
+use shared::wire::rpc::{Answer, Verb};
+use shared::wire::scan::{Digest, RecordPage, RecordScan, Scan, ScannedRecord};
+use tokio::time::Instant;
+
+use super::page::met_old_node;
+use crate::call::Brought;
+use crate::client::{Client, strange};
+use crate::error::ClientError;
+use crate::options::GetOptions;
+
+/// Concurrent listings or gets, where nodes cannot scan records.
+const FALLBACK_REQUESTS_MAX: usize = 32;
+
+/// A key that had a value when the scan passed it.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Record {
+    /// The bucket.
+    pub bucket: BucketId,
+    /// The key.
+    pub key: Key,
+    /// What [`Client::get`] would return.
+    pub got: Result<Got, ClientError>,
+}
+
+/// A position in a scan of records.
+#[derive(Debug)]
+pub struct RecordCursor {
+    client: Client,
+    scan: RecordScan,
+    options: GetOptions,
+    fetched: VecDeque<ScannedRecord>,
+    next: Option<Token>,
+}
+
+impl RecordCursor {
+    /// The first token that was not returned yet; `None` at the end.
+    pub fn position(&self) -> Option<Token> {
+        self.fetched.front().map(|record| Token::of(record.bucket, &record.key)).or(self.next)
+    }
+
+    /// The next records in token order; there may be none. An error leaves the position unchanged.
+    pub async fn next_page(&mut self) -> Result<Vec<Record>, ClientError> {
+        if let Some(first) = self.next.filter(|_| self.fetched.is_empty()) {
+            self.scan.first = first;
+            let page = self.fetch().await?;
+            (self.fetched, self.next) = (page.records.into(), page.next);
+        }
+        let mut unread = self.fetched.iter().enumerate().filter(|(_, record)| record.got.is_none());
+        let end = unread.nth(self.requests_max()).map_or(self.fetched.len(), |(index, _)| index);
+        let unread = self.fetched.range(..end).filter(|record| record.got.is_none());
+        let gets: Vec<_> = unread.map(|record| self.get(record)).collect();
+        let mut read = join_all(gets).await.into_iter();
+        let records = self.fetched.drain(..end).filter_map(|ScannedRecord { bucket, key, got, .. }| {
+            Some(Record { bucket, key, got: got.map(Ok).or_else(|| read.next())? })
+        });
+        Ok(records.collect())
+    }
+
+    fn requests_max(&self) -> usize {
+        (self.scan.limit as usize).clamp(1, FALLBACK_REQUESTS_MAX)
+    }
+
+    async fn get(&self, record: &ScannedRecord) -> Result<Got, ClientError> {
+        let get = Get {
+            bucket: record.bucket,
+            key: record.key.clone(),
+            r: self.scan.r,
+            strict: self.options.strict,
+        };
+        self.client.send_get(&self.client.map(), get, self.client.deadline(self.options.timeout)).await
+    }
+
+    async fn fetch(&self) -> Result<RecordPage, ClientError> {
+        match self.client.retry_page(self.options.timeout, |deadline| self.try_fetch(deadline)).await? {
+            Some(page) => Ok(page),
+            None => self.list_partition().await,
+        }
+    }
+
+    /// `None`: a node is too old.
+    async fn try_fetch(&self, deadline: Instant) -> Result<Option<RecordPage>, ClientError> {
+        let Self { client, scan, .. } = self;
+        if client.messenger().scans.has_only_old_nodes() {
+            return Ok(None);
+        }
+        match client.ask_any(client.coordinators(scan.first)?, Verb::Records(scan.clone()), deadline).await {
+            Ok(Brought { answer: Answer::Records(page), .. })
+                if page.next.is_none_or(|next| next > scan.first) =>
+            {
+                Ok(Some(page))
+            }
+            Ok(other) => Err(strange(&other)),
+            Err(error) if met_old_node(&error) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The keys in the rest of the current partition, without their records.
+    async fn list_partition(&self) -> Result<RecordPage, ClientError> {
+        let partitions = self.client.map().partitions;
+        let last = self.scan.last.min(partitions.last_token(partitions.of(self.scan.first)));
+        let mut records = Vec::new();
+        for buckets in self.scan.buckets.chunks(self.requests_max()) {
+            let listings: Vec<_> = buckets.iter().map(|&bucket| self.list(bucket, last)).collect();
+            records.extend(try_join_all(listings).await?.into_iter().flatten());
+        }
+        records.sort_by_cached_key(|record| Token::of(record.bucket, &record.key));
+        Ok(RecordPage::new(records, (last < self.scan.last).then(|| Token(last.0 + 1))))
+    }
+
+    async fn list(&self, bucket: BucketId, last: Token) -> Result<Vec<ScannedRecord>, ClientError> {
+        let mut scan = Scan::new(bucket);
+        (scan.first, scan.last, scan.r) = (self.scan.first, last, self.scan.r);
+        let (mut next, mut records) = (Some(scan), Vec::new());
+        while let Some(scan) = next {
+            let page = self.client.scan_page(&scan, self.options.timeout).await?;
+            next = scan.following(&page);
+            let is_wanted = |key: &Key| key.as_bytes().starts_with(&self.scan.prefix);
+            records.extend(
+                page.keys.into_iter().filter(is_wanted).map(|key| ScannedRecord::new(bucket, key, None)),
+            );
+        }
+        Ok(records)
+    }
+}
+
+impl Client {
+    /// Reads the live records of a token range, each merged from at least R owners and from hints.
+    ///
+    /// The options apply to each page; their R overrides that of the scan. While a member runs a release before 0.3, the cursor lists
+    /// the keys and reads each with a get.
+    pub fn records(&self, mut scan: RecordScan, options: &GetOptions) -> RecordCursor {
+        scan.r = options.r.or(scan.r);
+        let next = (!scan.buckets.is_empty() && scan.first <= scan.last).then_some(scan.first);
+        RecordCursor { client: self.clone(), scan, options: options.clone(), fetched: VecDeque::new(), next }
+    }
+
+    /// The digests of the partitions in a range, without those whose state is in doubt. It is not retried.
+    ///
+    /// If a partition has the same digest before and after a scan, the scan's result stays current for as long as the root does, except
+    /// for expiry. While a member runs a release before 0.3 there are no digests.
+    pub async fn digests(
+        &self,
+        mut scan: RecordScan,
+        timeout: Option<Duration>,
+    ) -> Result<Vec<Digest>, ClientError> {
+        let (mut digests, deadline) = (Vec::new(), self.deadline(timeout));
+        while !self.messenger().scans.has_only_old_nodes() {
+            let page = match self
+                .ask_any(self.coordinators(scan.first)?, Verb::Digests(scan.clone()), deadline)
+                .await
+            {
+                Ok(Brought { answer: Answer::Digests(page), .. }) => page,
+                Ok(other) => return Err(strange(&other)),
+                Err(error) if met_old_node(&error) => break,
+                Err(error) => return Err(error),
+            };
+            digests.extend(page.digests);
+            let Some(next) = page.next.filter(|&next| next > scan.first) else { break };
+            scan.first = next;
+        }
+        Ok(digests)
+    }
+}
