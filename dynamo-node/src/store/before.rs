@@ -101,7 +101,7 @@ fn try_mend(database: &Path, config: &StoreConfig) -> fjall::Result<Option<LostB
 
 /// The damaged blocks of a keyspace that would be met first.
 fn damaged(engine: &Engine, space: Space) -> fjall::Result<Doubtful> {
-    let tree = engine.tree(space);
+    let tree = &*engine.tree(space);
     let suspect = met_first(tree, space == Space::Objects);
     let damage = match space {
         Space::Objects => blocks::look_around(tree, &suspect, losing::read_around)?,

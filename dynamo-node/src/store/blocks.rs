@@ -16,20 +16,18 @@ use std::ops::Bound;
 use std::os::unix::fs::FileExt;
 
 use fjall::{AbstractTree, LsmError, SeqNo, Slice};
+use lsm_tree::table::block::BlockType;
 use lsm_tree::table::block::decoder::ParsedItem;
-use lsm_tree::table::block::{BlockType, Header};
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::table::{Block, BlockHandle, DataBlock, IndexBlock, KeyedBlockHandle};
-use lsm_tree::{AnyTree, CompressionType, InternalValue, Table, TableId, ValueType};
+use lsm_tree::{AnyTree, CompressionType, Table, TableId};
 
 use super::engine::{Engine, Rows};
+use super::filler::filler;
 use super::layout::Space;
 
 /// Keys have up to 4 KiB.
 const REMOVALS_A_BATCH: usize = 1_024;
-
-/// After how many keys one is written in full; the engine reads from a block which it was.
-const RESTART_INTERVAL: u8 = 16;
 
 /// Where damage may lie.
 #[derive(Debug, Clone)]
@@ -129,7 +127,7 @@ fn look_at(table: &Table, suspect: &Suspect, damage: &mut Damage) -> Result<(), 
     let file = File::open(&**table.path)?;
     let filter = table.regions.filter.filter(|_| table.regions.filter_tli.is_none());
     let is_filter_whole = match filter {
-        Some(filter) => is_whole(&file, filter, BlockType::Filter)?,
+        Some(filter) => is_whole(&file, filter, BlockType::Filter, CompressionType::None)?,
         None => true,
     };
     let blocks = blocks(table, &file);
@@ -148,7 +146,7 @@ fn look_at(table: &Table, suspect: &Suspect, damage: &mut Damage) -> Result<(), 
             Suspect::Tables(_) => true,
         };
         let handle = block.into_inner();
-        if is_meant && !is_whole(&file, handle, BlockType::Data)? {
+        if is_meant && !is_whole(&file, handle, BlockType::Data, table.metadata.data_block_compression)? {
             damage.blocks.push(Unreadable { table: table.clone(), handle, after, last: last.clone() });
         }
         after = Some(last);
@@ -157,8 +155,13 @@ fn look_at(table: &Table, suspect: &Suspect, damage: &mut Damage) -> Result<(), 
 }
 
 /// Whether a block can be read. An error says nothing about the block.
-fn is_whole(file: &File, handle: BlockHandle, kind: BlockType) -> Result<bool, LsmError> {
-    match Block::from_file(file, handle, CompressionType::None) {
+fn is_whole(
+    file: &File,
+    handle: BlockHandle,
+    kind: BlockType,
+    compression: CompressionType,
+) -> Result<bool, LsmError> {
+    match Block::from_file(file, handle, compression) {
         Ok(block) => Ok(block.header.block_type == kind),
         Err(LsmError::Io(error)) if !is_unreadable(&error) => Err(error.into()),
         Err(_) => Ok(false),
@@ -253,7 +256,7 @@ impl Unreadable {
             if is_apart {
                 continue;
             }
-            match Block::from_file(&file, block.into_inner(), CompressionType::None) {
+            match Block::from_file(&file, block.into_inner(), table.metadata.data_block_compression) {
                 Ok(block) => {
                     let rows = DataBlock::new(block);
                     let found = rows.iter().map(|row| row.materialize(rows.as_slice()).key.user_key);
@@ -275,8 +278,9 @@ impl Unreadable {
         doubtful: &[Slice],
         commit: &dyn Fn(Rows) -> fjall::Result<()>,
     ) -> fjall::Result<()> {
-        let tree = engine.tree(space);
-        let filler = filler(self.handle.size() as usize, &self.last).ok_or_else(|| {
+        let tree = &*engine.tree(space);
+        let compression = self.table.metadata.data_block_compression;
+        let filler = filler(self.handle.size() as usize, &self.last, compression).ok_or_else(|| {
             io::Error::other(format!("no block fits in the place of the one in {}", self.path()))
         })?;
         for keys in doubtful.chunks(REMOVALS_A_BATCH) {
@@ -298,54 +302,8 @@ impl Unreadable {
         let file = OpenOptions::new().write(true).open(&**self.table.path)?;
         file.write_all_at(bytes, *self.handle.offset())?;
         file.sync_data()?;
-        let block = Block::from_reader(&mut &*bytes, CompressionType::None)?;
+        let block = Block::from_reader(&mut &*bytes, self.table.metadata.data_block_compression)?;
         self.table.cache.insert_block((tree.id(), self.table.id()).into(), self.handle.offset(), block);
         Ok(())
-    }
-}
-
-/// A block of a given length that ends with this key, as the table's index says.
-///
-/// Its rows are the oldest of that key: nobody reads them, and a merge drops them. Since lengths are written in a byte or more, some
-/// totals are missed by one; then a further row makes up for it.
-fn filler(block_bytes: usize, last: &Slice) -> Option<Vec<u8>> {
-    let wanted = block_bytes.checked_sub(Header::serialized_len())?;
-    let zeros = |bytes| InternalValue::from_components(last.clone(), vec![0; bytes], 0, ValueType::Value);
-    let encode = |rows: &[InternalValue]| DataBlock::encode_into_vec(rows, RESTART_INTERVAL, 0.0).ok();
-    let filled = |before: &[InternalValue]| {
-        let mut zero_bytes = 0;
-        for _ in 0..4 {
-            let data = encode(&[before, &[zeros(zero_bytes)]].concat())?;
-            if data.len() == wanted {
-                return Some(data);
-            }
-            zero_bytes = (zero_bytes + wanted).checked_sub(data.len())?;
-        }
-        None
-    };
-    let rows = [InternalValue::new_tombstone(last.clone(), 0), zeros(0), zeros(0)];
-    let data = [&rows[..1], &rows[..2], &rows[..], &[]].into_iter().find_map(filled);
-    let data = data.or_else(|| encode(&rows[..1]).filter(|data| data.len() == wanted))?;
-    let mut block = Vec::with_capacity(block_bytes);
-    Block::write_into(&mut block, &data, BlockType::Data, CompressionType::None).ok()?;
-    Some(block)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_filler_has_the_length_of_any_block() {
-        for key_bytes in [1, 30, 127, 128, 4_200] {
-            let last = Slice::from(vec![9; key_bytes]);
-            let removal = [InternalValue::new_tombstone(last.clone(), 0)];
-            let shortest = DataBlock::encode_into_vec(&removal, RESTART_INTERVAL, 0.0).unwrap().len();
-            // Around the lengths from which on a length takes a further byte.
-            for more in (0..300).chain(16_300..16_500).chain([1_048_700, 2_097_160]) {
-                let length = Header::serialized_len() + shortest + more;
-                assert_eq!(filler(length, &last).map(|block| block.len()), Some(length), "{key_bytes}");
-            }
-        }
     }
 }

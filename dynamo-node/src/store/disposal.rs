@@ -69,7 +69,7 @@ impl Disposal {
             if let Some(memtable) = self.take_memtable() {
                 let is_behind = || lock(&self.memtables).len() > MEMTABLES_MAX;
                 memtable.items.into_iter().for_each(|_| work.make_way_unless(is_behind));
-            } else if needs_room() || !pace.has_foreground() {
+            } else if needs_room() {
                 let files = std::mem::take(&mut *lock(&self.files));
                 return drop(files);
             } else if self.close_a_deleted_file() {

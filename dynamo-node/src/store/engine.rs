@@ -10,36 +10,36 @@ use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Instant;
 
 use fjall::compaction::Leveled;
-use fjall::{
-    AbstractTree, Database, Keyspace, KeyspaceCreateOptions, OwnedWriteBatch, PersistMode, SeqNo, Slice,
-};
+use fjall::{AbstractTree, Keyspace, OwnedWriteBatch, PersistMode, SeqNo, Slice};
 use lsm_tree::compaction::{Choice, CompactionStrategy};
 use lsm_tree::{AnyTree, Table, TableId};
 use shared::order::InsertAll;
+use shared::wire::Protocol;
 use shared::wire::look::CompactionStatus;
 use smallvec::SmallVec;
 
 use super::before::{self, LostBefore};
 use super::config::StoreConfig;
+use super::database::{Database, Handle};
 use super::disposal::{Disposal, Held};
 use super::layout::Space;
-use super::pace::{Pace, Pacer};
-use super::unflushed::{KeyHash, Unflushed};
+use super::pace::Pace;
+use super::unflushed::KeyHash;
 use super::watermarks::Watermarks;
 use super::writeback::TableFiles;
-use super::{files, heard};
+use super::{compression, heard};
 
 /// How many threads flush and compact. With one, or two on two cores, the pool was seen to halt.
 const WORKERS: usize = 4;
 
-/// How many sealed memtables of a keyspace may wait to be flushed; at four, a commit blocks until one is.
-const SEALED_MAX: usize = 3;
+/// How many sealed memtables of a keyspace may wait to be flushed. This bounds memory when the disk lags.
+const SEALED_MAX: usize = 2;
 
 /// What takes the place of a damaged block lies in the cache until everything that follows from it is on the disk.
 const CACHE_BYTES_MIN: u64 = 16 * 1024 * 1024;
@@ -55,11 +55,11 @@ pub(super) const LEVEL0_TABLES_MAX: u8 = 3;
 
 /// The database and its keyspaces.
 pub(super) struct Engine {
-    database: Database,
-    /// In the order of [`Space::ALL`].
-    keyspaces: [Keyspace; 3],
-    /// Of objects.
-    unflushed: Unflushed,
+    /// `None` after a failed reopen, which is fatal.
+    database: RwLock<Option<Database>>,
+    path: PathBuf,
+    /// Whether compression is on, or an attempt to turn it on has failed since the start.
+    compression_tried: AtomicBool,
     merges: Merges,
     pub(super) pace: Arc<Pace>,
     pub(super) disposal: Disposal,
@@ -142,40 +142,67 @@ impl Engine {
     /// Opens it with so many workers; without any nothing is written but the journal.
     pub(super) fn try_open(path: &Path, config: &StoreConfig, workers: usize) -> fjall::Result<Self> {
         let pace = Arc::<Pace>::default();
-        let pacers = Space::ALL.map(|_| Arc::new(Pacer { pace: Arc::clone(&pace), files: OnceLock::new() }));
-        let named = Space::ALL.into_iter().zip(pacers.clone());
-        let pacer_of = move |name: &str| Some(named.clone().find(|(space, _)| space.name() == name)?.1 as _);
-        let builder = Database::builder(path)
-            .with_compaction_filter_factories(Arc::new(pacer_of))
-            .cache_size((config.cache_bytes - config.recent_bytes()).max(CACHE_BYTES_MIN))
-            .worker_threads_unchecked(workers);
-        let database = builder.max_cached_files(Some(files::cached_max())).open()?;
-        let options = || KeyspaceCreateOptions::default().max_memtable_size(u64::MAX);
-        let [objects, hints, index] = Space::ALL.map(|space| database.keyspace(space.name(), options));
-        let keyspaces = [objects?, hints?, index?];
-        let [objects, ..] = &keyspaces;
-        let unflushed = Unflushed::of(&objects.tree);
-        for (pacer, keyspace) in pacers.iter().zip(&keyspaces) {
-            pacer.files.get_or_init(|| TableFiles::of(&keyspace.tree));
+        let cache_bytes = (config.cache_bytes - config.recent_bytes()).max(CACHE_BYTES_MIN);
+        let database = Database::open(path, cache_bytes, workers, &pace)?;
+        Ok(Self {
+            watermarks: Watermarks::new(database.fjall.seqno()),
+            compression_tried: compression::is_enabled(&database).into(),
+            database: RwLock::new(Some(database)),
+            path: path.to_owned(),
+            merges: Merges::default(),
+            pace,
+            disposal: Disposal::default(),
+            lost_before: None,
+        })
+    }
+
+    /// Reopens the database with compression, if the store's format allows it. Call it after every commit: it does
+    /// nothing while another thread uses the database, or while memtables hold more than `replay_bytes_max`.
+    pub(super) fn enable_compression(&self, format: Protocol, replay_bytes_max: u64) -> fjall::Result<()> {
+        if format.number() < compression::PROTOCOL || self.compression_tried.load(Relaxed) {
+            return Ok(());
         }
-        let (merges, disposal) = Default::default();
-        let watermarks = Watermarks::new(database.seqno());
-        Ok(Self { keyspaces, database, unflushed, merges, pace, disposal, watermarks, lost_before: None })
+        let Ok(mut slot) = self.database.try_write() else { return Ok(()) };
+        // With empty memtables the last batch may be gone, and its sequence number would be used again.
+        let is_ready =
+            |open: &&Database| !open.is_busy() && (1..=replay_bytes_max).contains(&open.memtable_bytes());
+        let Some(database) = slot.as_ref().filter(is_ready) else { return Ok(()) };
+        database.fjall.persist(PersistMode::SyncData)?;
+        let (ids, cache_bytes) =
+            (compression::SPACES.map(|space| database.space(space).id()), database.fjall.cache_capacity());
+        self.compression_tried.store(true, Relaxed);
+        // Opening deletes these tables, and their ids may then be used again.
+        self.merges.leftovers.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        *slot = None;
+        if let Err(error) = compression::rewrite_options(&self.path, &ids) {
+            tracing::warn!(%error, "cannot enable compression; will retry at the next start");
+        }
+        let reopened = Database::open(&self.path, cache_bytes, WORKERS, &self.pace);
+        *slot = Some(reopened.inspect_err(|error| tracing::error!(%error, "cannot reopen the database"))?);
+        Ok(())
+    }
+
+    #[cfg(test)]
+    pub(super) fn is_compressing(&self) -> bool {
+        compression::is_enabled(&self.db())
+    }
+
+    fn handle<T>(&self, space: Space, part: fn(&Database, Space) -> &T) -> Handle<'_, T> {
+        Handle { guard: self.database.read().unwrap_or_else(PoisonError::into_inner), space, part }
+    }
+
+    pub(super) fn db(&self) -> Handle<'_, Database> {
+        self.handle(Space::Objects, |database, _| database)
     }
 
     /// A keyspace.
-    pub(super) fn space(&self, space: Space) -> &Keyspace {
-        let [objects, hints, index] = &self.keyspaces;
-        match space {
-            Space::Objects => objects,
-            Space::Hints => hints,
-            Space::Index => index,
-        }
+    pub(super) fn space(&self, space: Space) -> Handle<'_, Keyspace> {
+        self.handle(space, Database::space)
     }
 
     /// The tables of a keyspace.
-    pub(super) fn tree(&self, space: Space) -> &AnyTree {
-        &self.space(space).tree
+    pub(super) fn tree(&self, space: Space) -> Handle<'_, AnyTree> {
+        self.handle(space, |database, space| &database.space(space).tree)
     }
 
     /// What was lost because of damage that was found when the store was opened.
@@ -185,8 +212,9 @@ impl Engine {
 
     /// What is committed under a key.
     pub(super) fn get(&self, space: Space, key: &[u8]) -> fjall::Result<Option<Slice>> {
+        let db = self.db();
         match space {
-            Space::Objects => Ok(self.unflushed.get(self.tree(space), key)?),
+            Space::Objects => Ok(db.unflushed.get(&db.space(space).tree, key)?),
             Space::Hints | Space::Index => self.space(space).get(key),
         }
     }
@@ -202,60 +230,61 @@ impl Engine {
         rows: &mut dyn ExactSizeIterator<Item = RowWrite>,
         mode: PersistMode,
     ) -> fjall::Result<()> {
-        let count = rows.len();
-        let mut batch = OwnedWriteBatch::with_capacity(self.database.clone(), count).durability(Some(mode));
+        let (db, count) = (self.db(), rows.len());
+        let mut batch = OwnedWriteBatch::with_capacity(db.fjall.clone(), count).durability(Some(mode));
         let mut objects = Vec::with_capacity(count);
-        let (next, mut spaces) = (self.database.seqno(), SmallVec::<[Space; 3]>::new());
+        let (next, mut spaces) = (db.fjall.seqno(), SmallVec::<[Space; 3]>::new());
         for ((space, key), value) in rows {
             if !spaces.contains(&space) {
                 spaces.push(space);
             }
             objects.extend((space == Space::Objects).then(|| KeyHash::of(&key)));
             match value {
-                Some(value) => batch.insert(self.space(space), key, value),
-                None => batch.remove(self.space(space), key),
+                Some(value) => batch.insert(db.space(space), key, value),
+                None => batch.remove(db.space(space), key),
             }
         }
         let committed = batch.commit();
-        self.unflushed.note(self.tree(Space::Objects), &objects);
+        db.unflushed.note(&db.space(Space::Objects).tree, &objects);
         self.watermarks.committed(&spaces, next);
         committed
     }
 
     /// Makes sure that a coming flush lets the engine delete its old journals: see [`watermarks`](super::watermarks).
     pub(super) fn check_journals(&self) {
-        if self.database.journal_count() > 1 {
+        if self.db().fjall.journal_count() > 1 {
             self.watermarks.check(|space| self.tree(space).get_highest_seqno());
         }
     }
 
     /// Brings everything committed so far to the disk.
     pub(super) fn sync(&self) -> fjall::Result<()> {
-        self.database.persist(PersistMode::SyncData)
+        self.db().fjall.persist(PersistMode::SyncData)
     }
 
     /// Whether the engine still takes writes; it says so only when asked to write.
     pub(super) fn check(&self) -> fjall::Result<()> {
-        self.database.persist(PersistMode::Buffer)
+        self.db().fjall.persist(PersistMode::Buffer)
     }
 
     /// What it takes on the disk, in bytes.
     pub(super) fn disk_bytes(&self) -> fjall::Result<u64> {
-        self.database.disk_space()
+        let database = self.database.read().unwrap_or_else(PoisonError::into_inner);
+        database.as_ref().ok_or(fjall::Error::Poisoned)?.fjall.disk_space()
     }
 
     /// How much lies in memtables that are being written to, in bytes.
     pub(super) fn memtable_bytes(&self) -> u64 {
-        self.keyspaces.iter().map(|keyspace| keyspace.tree.active_memtable().size()).sum()
+        self.db().memtable_bytes()
     }
 
     /// Seals every memtable, so that the workers flush them; a keyspace whose memtable stayed behind would keep the
     /// oldest journal from ever being removed. `false`: too many wait already, ask again later.
     pub(super) fn seal_memtables(&self) -> fjall::Result<bool> {
-        if self.keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() >= SEALED_MAX) {
+        if self.db().keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() >= SEALED_MAX) {
             return Ok(false);
         }
-        for keyspace in &self.keyspaces {
+        for keyspace in &self.db().keyspaces {
             keyspace.rotate_memtable()?;
         }
         Ok(true)
@@ -266,6 +295,14 @@ impl Engine {
         self.space(Space::Objects).tree.tombstone_count()
     }
 
+    /// All hint tables, if their tombstones cover a good part of the other rows.
+    pub(super) fn delivered_hints(&self) -> Option<Due> {
+        let tree = self.tree(Space::Hints);
+        let tables = tree.current_version().iter_tables().map(Table::id).collect();
+        (tree.tombstone_count() * 4 > tree.approximate_len() as u64)
+            .then(|| Due { tables, bytes: tree.disk_space() })
+    }
+
     /// How many tables lie at the top, those included that sealed memtables become.
     pub(super) fn level0_tables(&self, space: Space) -> usize {
         let keyspace = self.space(space);
@@ -274,7 +311,7 @@ impl Engine {
 
     /// The next merge that a keyspace wants with so many tables at the top; moving a table costs nothing.
     pub(super) fn due(&self, space: Space, level0_tables_max: u8) -> Option<Due> {
-        due(self.tree(space), &strategy(level0_tables_max))
+        due(&self.tree(space), &strategy(level0_tables_max))
     }
 
     /// Does it, if nobody else is about to; `false`: nothing has changed. Blocks until it is done.
@@ -303,7 +340,7 @@ impl Engine {
 
     /// What [`Self::merge_some_down`] would take.
     pub(super) fn due_down(&self) -> Option<Due> {
-        due(self.tree(Space::Objects), &strategy(0))
+        due(&self.tree(Space::Objects), &strategy(0))
     }
 
     /// Merges objects where there are many: a few tables only, the smallest first, by the engine's own strategy, told that no
@@ -322,9 +359,9 @@ impl Engine {
         due: Option<Due>,
         merge: impl FnOnce(&AnyTree) -> Result<(), fjall::LsmError>,
     ) -> fjall::Result<bool> {
-        let (tree, begun, merges) = (self.tree(space), Instant::now(), &self.merges);
+        let (tree, begun, merges) = (&*self.tree(space), Instant::now(), &self.merges);
         let (before, files) = (tree.current_version().id(), TableFiles::of(tree));
-        let taken = due.filter(|_| self.pace.has_foreground()).into_iter().flat_map(|due| due.tables);
+        let taken = due.into_iter().flat_map(|due| due.tables);
         let taken: Vec<_> = taken.filter_map(|table| Some((table, Held::open(files.path(table))?))).collect();
         merges.running.fetch_add(1, Relaxed);
         let merged = self.write_tables(space, || Ok(merge(tree)?));
@@ -362,7 +399,8 @@ impl Engine {
     /// Lets go of whatever takes room on the disk and is of no use: tables that were merged away, and those that a merge had begun to
     /// write which failed. The engine does the first when a memtable is sealed, and the second at the next start.
     pub(super) fn let_go(&self) -> fjall::Result<()> {
-        for keyspace in &self.keyspaces {
+        let db = self.db();
+        for keyspace in &db.keyspaces {
             if keyspace.tree.version_free_list_len() > 0 {
                 keyspace.tree.get_version_history_lock().maintenance(keyspace.path(), SeqNo::MAX)?;
             }
@@ -388,28 +426,28 @@ impl Engine {
 
     /// Whether a memtable or a merge is on its way to the disk.
     fn is_writing_tables(&self) -> bool {
-        self.merges.running.load(Relaxed) > 0
-            || self.database.active_compactions() > 0
-            || self.keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() > 0)
+        self.merges.running.load(Relaxed) > 0 || self.db().is_busy()
     }
 
     /// What goes on behind the writes.
     pub(super) fn compaction(&self) -> CompactionStatus {
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-        let of = &self.database;
+        // The event loop calls this, and must not wait for a reopen.
+        let guard = self.database.try_read().ok();
+        let of = guard.as_deref().and_then(Option::as_ref).map(|database| &database.fjall);
         CompactionStatus {
             running: count(self.merges.running.load(Relaxed)),
             ended: self.merges.ended.load(Relaxed),
             ended_ms: self.merges.ended_us.load(Relaxed) / 1000,
-            flushes_waiting: count(of.outstanding_flushes()),
-            journals: count(of.journal_count()),
+            flushes_waiting: count(of.map_or(0, fjall::Database::outstanding_flushes)),
+            journals: count(of.map_or(1, fjall::Database::journal_count)),
         }
     }
 
     /// How many sealed memtables wait to be flushed, and how many tables there are: what flushing changes.
     pub(super) fn flush_progress(&self) -> (usize, usize) {
-        let waiting = self.keyspaces.iter().map(Keyspace::sealed_memtable_count).sum();
-        (waiting, self.keyspaces.iter().map(Keyspace::table_count).sum())
+        let waiting = self.db().keyspaces.iter().map(Keyspace::sealed_memtable_count).sum();
+        (waiting, self.db().keyspaces.iter().map(Keyspace::table_count).sum())
     }
 }
 
@@ -443,7 +481,7 @@ fn due(tree: &AnyTree, strategy: &Leveled) -> Option<Due> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::AtomicBool;
+
     use std::time::{Duration, Instant};
 
     use super::*;

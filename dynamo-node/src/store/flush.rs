@@ -10,6 +10,7 @@ use std::thread::{Builder, Scope, ScopedJoinHandle};
 use lsm_tree::{AbstractTree, InternalValue, Memtable};
 
 use super::Inner;
+use super::database::Database;
 use super::engine::Engine;
 use super::layout::Space;
 use super::pace::PacedWork;
@@ -36,10 +37,8 @@ impl<'scope, 'env> Flusher<'scope, 'env> {
         if engine.flush_progress().0 > 0 || self.last.as_ref().is_some_and(|last| !last.is_finished()) {
             return engine.seal_memtables();
         }
-        if engine.pace.has_foreground() {
-            engine.disposal.add_journals(&self.inner.directory.database());
-        }
-        let flush = move || match Flush::seal(engine) {
+        engine.disposal.add_journals(&self.inner.directory.database());
+        let flush = move || match Flush::seal(engine, &engine.db()) {
             Ok(flush) => {
                 _ = tell.send(Ok(true));
                 flush.write();
@@ -59,10 +58,10 @@ struct Flush<'a> {
 
 impl<'a> Flush<'a> {
     /// Seals every memtable. Waits for a flush that is under way.
-    fn seal(engine: &'a Engine) -> fjall::Result<Self> {
+    fn seal(engine: &'a Engine, database: &'a Database) -> fjall::Result<Self> {
         let mut sealed = Vec::new();
         for space in Space::ALL {
-            let keyspace = engine.space(space);
+            let keyspace = database.space(space);
             let (lock, memtable) = (keyspace.tree.get_flush_lock(), keyspace.tree.active_memtable());
             // Tables have to come in the order of their memtables.
             let is_oldest = keyspace.sealed_memtable_count() == 0;
@@ -95,7 +94,7 @@ impl Progress<'_> {
         let (engine, tree) = (self.engine, self.engine.tree(space));
         // After a crash a table must not have rows of a batch whose other rows the journal lacks.
         engine.sync()?;
-        let mut work = PacedWork::writing(&engine.pace, TableFiles::of(tree));
+        let mut work = PacedWork::writing(&engine.pace, TableFiles::of(&tree));
         let rows = newest(memtable).map(|row| {
             let row_bytes = row.key.user_key.len() + row.value.len();
             // As a memtable counts.

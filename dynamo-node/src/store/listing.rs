@@ -112,13 +112,25 @@ impl Inner {
         stretch: &Stretch<'_>,
         overlaid: Overlaid<B>,
         limit: usize,
-        decode: impl Fn(&Row, &[u8]) -> Result<B, Damaged>,
+        decode: impl Fn(&Row, &Slice) -> Result<B, Damaged>,
+    ) -> Result<Vec<(Row, B)>, Damaged> {
+        self.list_page(stretch, overlaid, (limit, usize::MAX), |_| 0, decode)
+    }
+
+    /// Like [`Self::list`], but also stops after the row that brings the total `size` to `bytes_max`.
+    pub(super) fn list_page<B>(
+        &self,
+        stretch: &Stretch<'_>,
+        overlaid: Overlaid<B>,
+        (limit, bytes_max): (usize, usize),
+        size: impl Fn(&B) -> usize,
+        decode: impl Fn(&Row, &Slice) -> Result<B, Damaged>,
     ) -> Result<Vec<(Row, B)>, Damaged> {
         let Some(keys) = stretch.keys() else { return Ok(Vec::new()) };
         let suspect = keys.clone();
-        let mut found: BTreeMap<Row, B> = BTreeMap::new();
+        let (mut found, mut bytes) = (Vec::new(), 0);
         for guard in self.engine.space(stretch.space).range(keys) {
-            if found.len() >= limit {
+            if found.len() >= limit || bytes >= bytes_max {
                 break;
             }
             let (key, value) = guard.into_inner().map_err(|error| {
@@ -140,11 +152,22 @@ impl Inner {
                 Err(damaged) => Err(damaged),
             };
             match read {
-                Ok(read) => found.extend([read]),
+                Ok((row, body)) => {
+                    bytes += size(&body);
+                    found.push((row, body));
+                }
                 Err(damaged) => _ = self.count_damaged(stretch.space.name(), &Slice::from(&*key), &damaged),
             }
         }
         found.extend(overlaid.into_iter().filter_map(|(row, last)| Some((row, last.into_option()?))));
-        Ok(found.into_iter().take(limit).collect())
+        found.sort_by(|(left, _), (right, _)| left.cmp(right));
+        // Cut again, so that no uncommitted row comes from beyond the committed ones that were read.
+        let mut bytes = 0;
+        let fits = |(_, body): &(Row, B)| {
+            let fits = bytes < bytes_max;
+            bytes += size(body);
+            fits
+        };
+        Ok(found.into_iter().take(limit).take_while(fits).collect())
     }
 }

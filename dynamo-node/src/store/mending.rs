@@ -223,7 +223,7 @@ impl Inner {
 
     /// Takes out what is damaged. `worn` collects the keyspaces whose tables should be written anew, without fillers and other damage.
     fn look_at(&self, space: Space, suspect: &Suspect, worn: &mut BTreeSet<Space>) -> fjall::Result<()> {
-        let tree = self.engine.tree(space);
+        let tree = &*self.engine.tree(space);
         let damage = match space {
             Space::Objects => blocks::look_around(tree, suspect, losing::read_around)?,
             Space::Hints | Space::Index => blocks::look(tree, suspect)?,

@@ -210,8 +210,8 @@ impl Inner {
     /// Reads back what is to be merged, and has mended what is damaged: a merge that fails leaves its tables to the engine's workers for a
     /// moment.
     fn is_damaged(&self, space: Space, unread: &BTreeSet<TableId>) -> bool {
-        let (version, mut work) =
-            (self.engine.tree(space).current_version(), PacedWork::begin(&self.engine.pace));
+        let tree = self.engine.tree(space);
+        let (version, mut work) = (tree.current_version(), PacedWork::begin(&self.engine.pace));
         let doubtful = version.iter_tables().filter(|table| {
             unread.contains(&table.id())
                 && !tables::is_whole(&table.path, table.checksum().into_u128(), &mut || work.make_way())
@@ -221,7 +221,7 @@ impl Inner {
         drop((work, version));
         // A table that is gone was merged meanwhile.
         let is_damaged =
-            blocks::look(self.engine.tree(space), &suspect).is_ok_and(|damage| !damage.blocks.is_empty());
+            blocks::look(&self.engine.tree(space), &suspect).is_ok_and(|damage| !damage.blocks.is_empty());
         if is_damaged {
             self.mending.suspect(space, suspect);
             self.mending.await_looks();

@@ -15,16 +15,19 @@ mod backlog;
 mod before;
 mod blocks;
 mod completion;
+mod compression;
 mod config;
 mod contents;
 mod copied;
 mod damaged;
+mod database;
 mod directory;
 mod disposal;
 mod engine;
 mod epochs;
 mod error;
 pub(crate) mod files;
+mod filler;
 mod flush;
 mod form;
 mod glance;
@@ -107,7 +110,7 @@ use tree::Leaves;
 use writer::Job;
 
 /// How many times their limit memtables may grow to while the disk is behind.
-const MEMTABLES_MAX: u64 = 3;
+const MEMTABLES_MAX: u64 = 2;
 
 /// A store that was opened, and what it knew.
 #[derive(Debug)]
@@ -253,11 +256,6 @@ impl Store {
         self.inner.engine.pace.grant(percent);
     }
 
-    /// Whether tables are being flushed or merged.
-    pub fn is_merging(&self) -> bool {
-        self.inner.engine.pace.is_working()
-    }
-
     /// How many rows could not be read since the start.
     pub fn damaged_records(&self) -> u64 {
         self.inner.tally.damaged.load(Relaxed)
@@ -385,9 +383,7 @@ fn first_token(query: &Query) -> Token {
         Query::Lacking { rows } | Query::Agreed { rows, .. } => {
             rows.first().map_or(start, |(row, _)| row.token())
         }
-        Query::Sums { spans } | Query::Listed { spans, .. } => {
-            spans.first().map_or(start, |span| span.ends().0)
-        }
+
         Query::Scan { ranges, .. } => ranges.first().map_or(start, |range| range.first),
         Query::ScanHints { range: arc, .. }
         | Query::Hashes { arc, .. }
@@ -398,6 +394,6 @@ fn first_token(query: &Query) -> Token {
         Query::Conflicts { after, .. } | Query::Quarantined { after, .. } => {
             after.as_ref().map_or(start, Row::token)
         }
-        Query::Hints { .. } | Query::HintedOwners | Query::Epochs { .. } => start,
+        other => other.first_token().unwrap_or(start),
     }
 }

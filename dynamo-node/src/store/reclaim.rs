@@ -6,8 +6,8 @@
 //! nothing has to be remembered across a restart.
 //!
 //! It rests for a multiple of the time that each merge takes, so that it never has more than a part of the disk; and while few
-//! are removed beside what there is, as deleted keys are reaped all the time, it does not begin for each of them. Beside requests it
-//! also waits while more are being removed.
+//! are removed beside what there is, as deleted keys are reaped all the time, it does not begin for each of them. While more
+//! are being removed it waits until there are half as many removals as records, which bounds the wasted space.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -15,6 +15,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use super::Inner;
+use super::engine::Due;
 use super::layout::Space;
 use super::sizes::RangeSize;
 
@@ -27,6 +28,12 @@ const REST_TIMES: u32 = 3;
 
 /// Up to one removal in so many records is few: what they hide is a small part of the disk.
 const FEW: u64 = 16;
+
+/// More than one removal in this many records is compacted even while removals continue.
+const MANY: u64 = 2;
+
+/// Smaller hint tables are not worth a compaction of their own.
+const HINT_BYTES_MIN: u64 = 1024 * 1024;
 
 /// For how long removals may wait for more.
 const PATIENCE: Duration = Duration::from_mins(10);
@@ -50,15 +57,15 @@ struct Seen {
     records: u64,
     /// Since when tables have held some.
     waited: Duration,
-    /// More are being removed beside requests. The same tables would be merged again for those.
+    /// More are being removed. The same tables would be merged again for those.
     awaits_more: bool,
     is_disk_full: bool,
 }
 
 impl Seen {
     fn is_due(self) -> bool {
-        let are_few = self.removals.saturating_mul(FEW) <= self.records;
-        let is_worth_it = !self.awaits_more && !are_few;
+        let one_in = if self.awaits_more { MANY } else { FEW };
+        let is_worth_it = self.removals.saturating_mul(one_in) > self.records;
         self.removals > 0 && (self.is_disk_full || is_worth_it || self.waited >= PATIENCE)
     }
 }
@@ -78,12 +85,31 @@ impl Reclaim {
                 removals,
                 records: RangeSize::sum(&self.inner.sizes.by_range()).records,
                 waited: none_since.elapsed(),
-                awaits_more: removed_bytes != before && self.inner.engine.pace.has_foreground(),
+                awaits_more: removed_bytes != before,
                 is_disk_full: self.inner.tally.is_disk_full.load(Relaxed),
             };
-            let is_wanted = seen.is_due() && self.inner.has_room() && self.inner.poison.reason().is_none();
-            rest = if is_wanted { self.bring_back() } else { INTERVAL };
+            rest = if !self.inner.has_room() || self.inner.poison.reason().is_some() {
+                INTERVAL
+            } else if seen.is_due() {
+                self.reclaim_hints().max(self.bring_back())
+            } else {
+                self.reclaim_hints()
+            };
         }
+    }
+
+    /// Compacts the hints after a handoff, since no further writes may come to trigger that. Returns how long to pause.
+    fn reclaim_hints(&self) -> Duration {
+        let inner = &*self.inner;
+        let is_worth_it = |due: &Due| due.bytes >= HINT_BYTES_MIN && inner.tally.hint_rows() == 0;
+        if let Some(due) = inner.engine.delivered_hints().filter(is_worth_it)
+            && let Some(_claim) = inner.claim_room(due.bytes)
+            && let Err(error) = inner.engine.merge_whole(Space::Hints)
+        {
+            inner.merge_failed(Space::Hints, due, &error);
+            return RETRY;
+        }
+        INTERVAL
     }
 
     /// Merges once; says how long to rest.
@@ -109,13 +135,14 @@ impl Reclaim {
     fn merge_down(&self) -> fjall::Result<bool> {
         let (inner, engine) = (&*self.inner, &self.inner.engine);
         // No other merge can run beside a merge of all, so beside requests it is left for last. It speeds up when others are due.
-        let makes_way = engine.pace.has_foreground() && !inner.tally.is_disk_full.load(Relaxed);
+        let is_disk_full = inner.tally.is_disk_full.load(Relaxed);
+        let makes_way = engine.pace.is_throttled() && !is_disk_full;
         let is_whole_wanted = !makes_way || engine.due_down().is_none();
         let (due, merged) = if let Some(due) = engine.whole(Space::Objects).filter(|_| is_whole_wanted)
             && let Some(_claim) = inner.claim_room(due.bytes)
         {
             let merge = || inner.merge_whole().map(|()| true);
-            (due, if makes_way { merge() } else { engine.pace.hurry(merge) })
+            (due, if is_disk_full { engine.pace.hurry(merge) } else { merge() })
         } else {
             let Some(due) = engine.due_down() else { return Ok(false) };
             let Some(_claim) = inner.claim_room(due.bytes) else { return Ok(false) };
@@ -136,6 +163,7 @@ mod tests {
         let many =
             Seen { removals: 500, records: 1_000, waited: INTERVAL, awaits_more: false, is_disk_full: false };
         assert!(many.is_due());
+        assert!(Seen { removals: 501, awaits_more: true, ..many }.is_due(), "removals may never end");
         for waiting in [Seen { awaits_more: true, ..many }, Seen { removals: 5, ..many }] {
             assert!(!waiting.is_due());
             assert!(Seen { waited: PATIENCE, ..waiting }.is_due());

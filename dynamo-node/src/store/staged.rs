@@ -36,8 +36,10 @@ pub(super) struct Staged {
 
 impl Inner {
     /// Makes changes visible, and turns them into rows for the writer; `met` is what the operation has seen.
-    pub(super) fn stage(&self, staged: &mut Staged, changes: Vec<Change>, met: &Met) {
+    pub(super) fn stage(&self, staged: &mut Staged, mut changes: Vec<Change>, met: &Met) {
         let Some(overlay) = self.overlays.get(staged.lane) else { return };
+        // A reader that has seen a Merkle sum must see every row in it.
+        changes.sort_by_key(|change| matches!(change, Change::Leaf { .. }));
         for change in changes {
             self.stage_change(staged, overlay, change, met);
         }
@@ -101,6 +103,7 @@ impl Inner {
                 let bytes = body.as_ref().map(form::encode_hint);
                 let length = bytes.as_ref().map(|bytes| bytes.len() as u64);
                 self.tally.hint(owner, before, length);
+                self.tally.removed_bytes.fetch_add(before.filter(|_| body.is_none()).unwrap_or(0), Relaxed);
                 staged.put(Space::Hints, layout::hint_key(owner, &row), bytes);
                 let hint = body.zip(length).map(|(body, bytes)| LaidHint { body, bytes });
                 overlay().hints.put(generation, (owner, row), Last::new(hint));

@@ -133,6 +133,7 @@ pub(super) fn arc_of_range(range: u8) -> TokenRange {
 
 /// How many rows of a kind the index has.
 pub(super) fn count_kind(engine: &Engine, kind: &[u8]) -> fjall::Result<u64> {
-    let rows = engine.space(Space::Index).range(layout::keys_of(kind));
+    let index = engine.space(Space::Index);
+    let rows = index.range(layout::keys_of(kind));
     rows.map(|guard| guard.key().map(|_| 1)).sum()
 }

@@ -14,7 +14,7 @@ pub(super) struct Tally {
     pub(super) conflicts: AtomicU64,
     /// Records that were set aside.
     pub(super) quarantined: AtomicU64,
-    /// How many bytes of objects were removed since memtables were last sealed.
+    /// How many bytes of objects and hints were removed since memtables were last sealed.
     pub(super) removed_bytes: AtomicU64,
     /// Rows that could not be read since the start.
     pub(super) damaged: AtomicU64,

@@ -150,7 +150,7 @@ mod tests {
             let open = || Engine::try_open(dir.path(), &StoreConfig::default(), 0).unwrap();
             let (mut engine, mut written) = (open(), BTreeMap::new());
             for step in steps {
-                let tree = engine.tree(Space::Objects);
+
                 match step {
                     Step::Write(key, value) => {
                         let value = value.map(|value| Slice::from([value]));
@@ -159,7 +159,7 @@ mod tests {
                         engine.commit(rows, PersistMode::Buffer).unwrap();
                     }
                     Step::Seal => drop(engine.seal_memtables().unwrap()),
-                    Step::Flush => drop(tree.flush(&tree.get_flush_lock(), 0).unwrap()),
+                    Step::Flush => { let tree = engine.tree(Space::Objects); tree.flush(&tree.get_flush_lock(), 0).unwrap(); }
                     Step::Merge => engine.merge_whole(Space::Objects).unwrap(),
                     Step::Reopen => {
                         drop(engine);

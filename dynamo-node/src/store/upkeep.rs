@@ -99,7 +99,7 @@ impl Upkeep {
 
     /// How long after one table for removals the next may be written.
     fn rest_after_wanted(&self) -> Duration {
-        let can_wait = self.inner.engine.pace.has_foreground() && !self.inner.needs_room();
+        let can_wait = self.inner.engine.pace.is_throttled() && !self.inner.needs_room();
         if can_wait { WANTED_REST } else { Duration::ZERO }
     }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError, RwLockReadGuard};
 
-use dynamo_core::record::{Garbage, Record, RecordHash};
+use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
 use dynamo_core::row::Row;
 use dynamo_core::store::{Damaged, HintBody, Hinted, QuarantineEntry, ReapEpoch, Span, StoreView, Stored};
 use fjall::Slice;
@@ -260,6 +260,25 @@ impl StoreView for LaneView<'_> {
             Ok((form::record_bytes(value.len()), record))
         })?;
         Ok(rows.into_iter().map(|(row, (bytes, record))| Stored { row, bytes, record }).collect())
+    }
+
+    fn encoded(
+        &self,
+        first: Token,
+        last: Token,
+        after: Option<&Row>,
+        limit: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<(Row, Option<Encoded>)>, Damaged> {
+        let stretch = Stretch::objects(first, last, after);
+        let overlaid = self.inner.overlaid(&stretch, |overlay| &overlay.objects).into_iter();
+        let overlaid =
+            overlaid.map(|(row, last)| (row, last.map(|object| Some(Encoded::of(&object.record)))));
+        let size = |encoded: &Option<Encoded>| encoded.as_ref().map_or(0, |encoded| encoded.bytes().len());
+        self.inner.list_page(&stretch, overlaid.collect(), (limit, bytes_max), size, |row, value| {
+            let verified = form::decode_hashed(value).map_err(|damaged| self.damaged(row, &damaged));
+            Ok(verified.ok().map(|_| Encoded::from_row(value.clone().into())))
+        })
     }
 
     fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Damaged> {

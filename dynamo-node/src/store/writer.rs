@@ -45,6 +45,9 @@ const DELAY_MAX: Duration = Duration::from_millis(2);
 /// How soon it is looked again whether the disk has caught up.
 const FLUSH_WAIT: Duration = Duration::from_millis(2);
 
+/// Requests wait while the database is reopened for compression, so that is done when memtables are this small.
+const REPLAY_BYTES_MAX: u64 = 24 * 1024 * 1024;
+
 /// What the writer is given.
 pub(super) enum Job {
     Write(Staged),
@@ -191,6 +194,9 @@ impl Writer {
                 if wants_sync { None } else { self.unsynced_since.or(Some(Instant::now())) };
         } else if wants_sync {
             self.sync()?;
+        }
+        if !self.inner.tally.is_disk_full.load(Relaxed) {
+            self.inner.engine.enable_compression(self.inner.directory.protocol(), REPLAY_BYTES_MAX)?;
         }
         self.tell(&batch.waiting);
         self.settle(batch.generations);

@@ -5,7 +5,7 @@ use dynamo_core::record::RecordHash;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{MemoryStore, Outcome, Query, Span, StoreFailure, answer};
 use dynamo_core::time::Timestamp;
-use shared::id::{Boot, BucketId};
+use shared::id::Boot;
 use shared::token::{PartitionId, Token};
 use shared::wire::Protocol;
 
@@ -40,8 +40,8 @@ fn query(script: &mut Script) -> Query {
             partition,
             limit: limit / 2 + 1,
         },
-        2 if after.is_some() => Query::Scan { bucket: BucketId(1), ranges: vec![arc], limit },
-        2 => Query::ScanHints { bucket: BucketId(1), range: arc, partitions: partitions(), limit },
+        2 if after.is_some() => Query::Scan { ranges: vec![arc], limit },
+        2 => Query::ScanHints { range: arc, partitions: partitions(), limit },
         3 => Query::Hints { owner: script.owner(), after, limit, partitions: partitions() },
         4 => Query::HintedOwners,
         5 => Query::Roots { partitions: vec![(partition, narrow)] },

@@ -22,7 +22,13 @@ const MIB: u64 = 1024 * 1024;
 const ROWS: u16 = 1_024;
 
 fn open_beside_requests(dir: &Path) -> Fixture {
-    let fixture = open(dir, StoreConfig { memtable_bytes: 4 * MIB, ..roomy() }).unwrap();
+    // Uncompressed, so that tables are as large as their rows.
+    let fixture = super::open_in(
+        shared::wire::Protocol::numbered(2),
+        dir,
+        StoreConfig { memtable_bytes: 4 * MIB, ..roomy() },
+    )
+    .unwrap();
     fixture.store.pace_merges(90);
     fixture
 }

@@ -38,6 +38,14 @@ impl Layers {
         }
     }
 
+    fn enable_compression(&mut self) {
+        self.write(1);
+        await_condition("compression", || {
+            self.engine.enable_compression(shared::wire::Protocol::NEWEST, u64::MAX).unwrap();
+            self.engine.is_compressing()
+        });
+    }
+
     fn write_table(&mut self, count: u64) {
         self.write(count);
         assert!(self.engine.seal_memtables().unwrap());
@@ -72,7 +80,7 @@ impl Layers {
 
 /// Takes every damaged block of objects out, and says between which keys each lay.
 pub(super) fn take_damage_out(engine: &Engine) -> Vec<RangeInclusive<Slice>> {
-    let tree = engine.tree(Space::Objects);
+    let tree = &*engine.tree(Space::Objects);
     let damage = blocks::look(tree, &Suspect::Keys(Vec::new(), None)).unwrap();
     let doubtful = blocks::doubtful(tree, damage.blocks).unwrap();
     blocks::take_out(engine, Space::Objects, &doubtful, &|rows| engine.commit(rows, PersistMode::Buffer))
@@ -84,8 +92,15 @@ fn check(seed: u64) {
     let dir = fresh_dir();
     let engine = Engine::open(dir.path(), &roomy()).unwrap();
     let mut layers = Layers { engine, script: Script::new(seed), newest: BTreeMap::new() };
+    // Compression starts before the oldest table, after it, or never.
+    if seed.is_multiple_of(3) {
+        layers.enable_compression();
+    }
     layers.write_table(KEYS);
     layers.engine.merge_whole(Space::Objects).unwrap();
+    if seed % 3 == 1 {
+        layers.enable_compression();
+    }
     for _ in 0..LEVEL0_TABLES_MAX {
         let count = [1, 1, 3, 30, 200][usize::try_from(layers.script.draw() % 5).unwrap()];
         layers.write_table(count);

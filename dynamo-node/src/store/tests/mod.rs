@@ -1,6 +1,7 @@
 //! Tests of the store, and their fixture: a directory, a store in it, and everything it said.
 
 mod against_model;
+mod compression;
 mod crash;
 mod damage;
 mod decoders;
@@ -92,6 +93,12 @@ fn open_in(protocol: Protocol, dir: &Path, config: StoreConfig) -> Result<Fixtur
     let complete = one_by_one(move |completion| _ = sender.send(completion));
     let Opened { store, durable } = Store::open(dir, CLUSTER, NODE, config, complete)?;
     store.inner.directory.raise_format(protocol).unwrap();
+    if durable.recovery == dynamo_core::durable::Recovery::Fresh && protocol == Protocol::NEWEST {
+        await_condition("compression", || {
+            store.inner.engine.enable_compression(protocol, u64::MAX).unwrap();
+            store.inner.engine.is_compressing()
+        });
+    }
     Ok(Fixture::of(store, durable, completions))
 }
 

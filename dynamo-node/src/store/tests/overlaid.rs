@@ -71,6 +71,12 @@ fn check_listings(fixture: &Fixture, script: &mut Script) {
     assert_eq!(view.quarantined(after, limit), store.quarantined(after, limit));
     assert_eq!(view.hashes(first, last, after, limit), store.hashes(first, last, after, limit));
     assert_eq!(view.stored(first, last, after, limit), store.stored(first, last, after, limit));
+    for bytes in [1, 300, usize::MAX] {
+        assert_eq!(
+            view.encoded(first, last, after, limit, bytes),
+            store.encoded(first, last, after, limit, bytes)
+        );
+    }
     for (owner, _) in view.hinted_owners() {
         assert_eq!(view.hints_within(owner, first, last), store.hints_within(owner, first, last));
     }

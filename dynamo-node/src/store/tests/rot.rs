@@ -94,7 +94,7 @@ fn fill_calmly(fixture: &mut Fixture, rows: &[Row]) {
 /// Whether every block of every table can be read.
 fn is_whole(fixture: &Fixture) -> bool {
     let all = Suspect::Keys(Vec::new(), None);
-    Space::ALL.iter().all(|&space| look(fixture.store.inner.engine.tree(space), &all).unwrap().is_none())
+    Space::ALL.iter().all(|&space| look(&fixture.store.inner.engine.tree(space), &all).unwrap().is_none())
 }
 
 /// What is missing is little, lies where the store says that it lost something, and nothing else has changed.

@@ -63,7 +63,7 @@ fn rows_of_a_leaf(count: usize) -> Vec<Row> {
     unreachable!("there is no end of keys")
 }
 
-fn write(request: u128, value: Vec<u8>) -> Write {
+pub(super) fn write(request: u128, value: Vec<u8>) -> Write {
     Write {
         request: RequestId(request),
         past: Past::default(),
@@ -87,7 +87,7 @@ fn record(requests: u128) -> Arc<Record> {
     Arc::new(record)
 }
 
-fn op(row: &Row, kind: OpKind) -> LaneOp {
+pub(super) fn op(row: &Row, kind: OpKind) -> LaneOp {
     let (partition, arc) = arc_of(row);
     LaneOp { row: row.clone(), partition, arc, durability: Durability::Synced, kind }
 }
@@ -385,4 +385,34 @@ fn the_space_of_what_was_dropped_one_by_one_comes_back_while_nothing_else_is_wri
     await_condition("the space is back", || table_bytes(&dir.path().join("db")) < MIB);
     assert_eq!(fixture.rows(), expected);
     fixture.check_derived();
+}
+
+#[test]
+fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
+    let dir = fresh_dir();
+    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..roomy() }).unwrap();
+    fixture.store.pace_merges(1);
+    let (rows, mut expired) = (rows(6_000, true), [].as_slice());
+    for live in rows.chunks(100) {
+        fill(&mut fixture, live);
+        for row in std::mem::replace(&mut expired, live) {
+            fixture.submit(StoreOp::Lane(op(row, OpKind::Drop)));
+        }
+    }
+    // Of 47 MiB written, less than one is live.
+    await_condition("the space is back", || table_bytes(&dir.path().join("db")) < 8 * MIB);
+}
+
+#[test]
+fn the_space_of_delivered_hints_comes_back() {
+    let dir = fresh_dir();
+    let fixture = super::open_in(shared::wire::Protocol::FIRST, dir.path(), roomy()).unwrap();
+    let engine = &fixture.store.inner.engine;
+    for value in [Some(fjall::Slice::from([7; 16 * 1024])), None] {
+        let rows = (0..=u8::MAX).map(|key| ((super::Space::Hints, [key; 32].into()), value.clone()));
+        engine.commit(rows.collect(), fjall::PersistMode::Buffer).unwrap();
+        assert!(engine.seal_memtables().unwrap());
+        await_condition("a flush", || engine.flush_progress().0 == 0);
+    }
+    await_condition("the space is back", || table_bytes(&dir.path().join("db")) < MIB);
 }

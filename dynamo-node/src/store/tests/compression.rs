@@ -1,0 +1,90 @@
+//! Compression starts with format 6, without a restart, and never earlier.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use dynamo_core::durable::Recovery;
+use dynamo_core::record::{Bounds, Record};
+use dynamo_core::store::{OpKind, StoreOp};
+use dynamo_core::version::{Actor, actor::Minter};
+use shared::wire::Protocol;
+
+use super::script::Script;
+use super::sweeping::{op, write};
+use super::{Fixture, await_condition, fresh_dir, journal, open_in, roomy, row};
+use crate::store::layout::Space;
+
+/// Writes shopping carts in JSON, at about 80 bytes an item.
+fn write_carts(fixture: &mut Fixture, numbers: Range<u64>, items: usize) {
+    let (mut script, mut tickets) = (Script::new(numbers.start), Vec::new());
+    for number in numbers {
+        let item = |_| {
+            let [sku, quantity, price] = [1_000_000, 5, 9_999].map(|limit| script.draw() % limit);
+            format!(
+                r#"{{"sku": "SKU-{sku:06}", "quantity": {quantity}, "price_cents": {price}, "currency": "EUR"}}"#
+            )
+        };
+        let items: Vec<_> = (0..items).map(item).collect();
+        let cart = format!(r#"{{"user": {number}, "items": [{}]}}"#, items.join(", "));
+        let (mut record, write) = (Record::default(), write(script.draw().into(), cart.into_bytes()));
+        record.mint(write, &mut Minter::new(Actor(script.draw())), Actor(0), &Bounds::NONE).unwrap();
+        let merge = OpKind::Merge { record: Arc::new(record), stamped: 0 };
+        tickets.push(fixture.submit(StoreOp::Lane(op(&row(&format!("cart:{number}")), merge))));
+    }
+    tickets.into_iter().for_each(|ticket| _ = fixture.synced(ticket));
+}
+
+/// Flushes, and returns the size of the object tables.
+fn flush(fixture: &Fixture) -> u64 {
+    let engine = &fixture.store.inner.engine;
+    assert!(engine.seal_memtables().unwrap());
+    await_condition("a flush", || engine.flush_progress().0 == 0);
+    engine.space(Space::Objects).disk_space()
+}
+
+#[test]
+fn json_takes_less_than_half_its_size_from_the_first_flush() {
+    for items in [6, 12] {
+        let dir = fresh_dir();
+        let mut fixture = open_in(Protocol::NEWEST, dir.path(), roomy()).unwrap();
+        write_carts(&mut fixture, 0..1_000, items);
+        let (on_disk, stored) = (flush(&fixture), fixture.store.status().stored_bytes);
+        assert!(on_disk * 2 < stored, "{on_disk} of {stored} bytes");
+    }
+}
+
+#[test]
+fn an_old_store_is_compressed_only_after_its_format_is_raised() {
+    for protocol in [Protocol::FIRST, Protocol::numbered(2)] {
+        let dir = fresh_dir();
+        let mut fixture = open_in(protocol, dir.path(), roomy()).unwrap();
+        // Large enough for fjall's default journal compression.
+        write_carts(&mut fixture, 0..100, 100);
+        let (inner, stored) = (Arc::clone(&fixture.store.inner), fixture.store.status().stored_bytes);
+        let mut tail = [0; 64];
+        let journal = std::fs::File::open(journal(dir.path())).unwrap();
+        std::os::unix::fs::FileExt::read_exact_at(&journal, &mut tail, stored).unwrap();
+        assert_ne!(tail, [0; 64], "the journal is shorter than its records");
+        assert!(flush(&fixture) > stored);
+        inner.engine.merge_whole(Space::Objects).unwrap();
+        assert!(flush(&fixture) > stored);
+
+        inner.directory.raise_format(Protocol::NEWEST).unwrap();
+        let mut written = 100;
+        await_condition("compression", || {
+            written += 20;
+            write_carts(&mut fixture, written - 20..written, 6);
+            inner.engine.is_compressing()
+        });
+        let rows = fixture.rows();
+        assert_eq!(rows.objects.len() as u64, written);
+        inner.engine.merge_whole(Space::Objects).unwrap();
+        assert!(flush(&fixture) * 2 < fixture.store.status().stored_bytes);
+        drop((inner, fixture));
+
+        let fixture = open_in(protocol, dir.path(), roomy()).unwrap();
+        assert_eq!((fixture.durable.recovery, fixture.rows()), (Recovery::Intact, rows));
+        assert!(fixture.store.inner.engine.is_compressing());
+        fixture.check_derived();
+    }
+}
