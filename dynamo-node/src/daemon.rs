@@ -440,6 +440,7 @@ fn assemble(
         recorder: Recorder::new(now),
         archiver,
         transfers: Vec::new(),
+        background: None,
         auditor: reception.auditor.clone(),
         audited: HashMap::new(),
         load_at: Instant::default(),

@@ -14,7 +14,7 @@ use dynamo_core::message::Envelope;
 use dynamo_transport::{Connection, Responder};
 use serde::Serialize;
 use shared::id::NodeId;
-use shared::wire::admin::Admin;
+use shared::wire::control::{AdminRequest, Query};
 use shared::wire::look::Look;
 use shared::wire::plan::Author;
 use shared::wire::protocol::encode_for;
@@ -124,8 +124,9 @@ pub(crate) fn answer<T: Serialize>(responder: Responder, answer: &T) {
 #[derive(Debug)]
 pub(crate) enum Ask {
     Look(Look),
+    Query(Query),
     /// It is written down already.
-    Admin(Box<(Author, Admin, Asked)>),
+    Admin(Box<(Author, AdminRequest, Asked)>),
 }
 
 /// The three queues of an inbox, from outside.

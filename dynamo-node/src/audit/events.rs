@@ -1,8 +1,9 @@
 //! What stands in a line: requests, answers, refusals and notes, made into events.
 
 use shared::error::Failure;
-use shared::wire::admin::{Admin, AdminResult, Done};
+use shared::wire::admin::{AdminResult, Done};
 use shared::wire::audit::AuditKind;
+use shared::wire::control::{AdminRequest, Received};
 
 use super::{Asked, Caller, Event, Refusal, words};
 
@@ -40,12 +41,15 @@ pub(super) fn note(words: String) -> Event {
 }
 
 /// An administrator's request.
-pub(super) fn asked(caller: &Caller, admin: &Admin, state_before: u64) -> Event {
-    let what = clipped(words::words(admin));
+pub(super) fn asked(caller: &Caller, admin: &AdminRequest, state_before: u64) -> Event {
+    let (what, request) = match admin {
+        Received::Base(admin) => (words::words(admin), words::json(admin)),
+        Received::Extension(command) => words::command(command),
+    };
     Event {
-        request: Some(words::json(admin)).filter(|request| request.to_string().len() <= REQUEST_BYTES_MAX),
+        request: Some(request).filter(|request| request.to_string().len() <= REQUEST_BYTES_MAX),
         state_before: Some(state_before),
-        ..of_caller(AuditKind::Asked, what, caller)
+        ..of_caller(AuditKind::Asked, clipped(what), caller)
     }
 }
 

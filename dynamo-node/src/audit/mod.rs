@@ -33,8 +33,9 @@ use std::sync::mpsc::{self, Sender};
 use std::thread::JoinHandle;
 
 use dynamo_transport::Identity;
-use shared::wire::admin::{Admin, AdminResult};
+use shared::wire::admin::AdminResult;
 use shared::wire::audit::{AuditEvent, AuditLine};
+use shared::wire::control::AdminRequest;
 use tokio::sync::oneshot;
 
 use files::Files;
@@ -151,7 +152,7 @@ impl Auditor {
     pub(crate) async fn asked(
         &self,
         caller: &Caller,
-        admin: &Admin,
+        admin: &AdminRequest,
         state_before: u64,
     ) -> Result<Asked, Unwritten> {
         let event = events::asked(caller, admin, state_before);

@@ -3,6 +3,7 @@
 use serde_json::{Map, Value, json};
 use shared::map::ClusterSettings;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Commit, Init, RevokedCertificate};
+use shared::wire::control::Command;
 use shared::wire::plan::Change;
 use shared::wire::repair::Scope;
 
@@ -60,11 +61,7 @@ pub(super) fn words(admin: &Admin) -> String {
             format!("forget the hints for the node {owner}, accepting that writes are lost")
         }
         Admin::SetCluster { before, version, after } => {
-            let (before, after) = (cluster_in_json(*before), cluster_in_json(*after));
-            let changed = after.iter().filter(|(name, value)| before.get(*name) != Some(*value));
-            let changed = listed(changed.map(|(name, value)| format!("{name} {value}")));
-            let read = version.map_or_else(String::new, |version| format!(", of version {version}"));
-            format!("change the cluster's settings{read}: {changed}")
+            settings_change(&cluster_in_json(*before), *version, &cluster_in_json(*after))
         }
         Admin::Revoke { certificates } => {
             let certificate = |revoked: &RevokedCertificate| match &revoked.holder {
@@ -79,6 +76,29 @@ pub(super) fn words(admin: &Admin) -> String {
         Admin::Drain { drain: true } => "have this node leave its work to others".to_owned(),
         Admin::Drain { drain: false } => "have this node do its share again".to_owned(),
     }
+}
+
+/// A command in words and in JSON.
+pub(super) fn command(command: &Command) -> (String, Value) {
+    let &Command::Configure { version, before, after } = command else {
+        return (format!("{command:?}"), json!(command));
+    };
+    let [before, after] = [before, after].map(|(settings, tuning)| {
+        let (mut all, background) = (cluster_in_json(settings), tuning.background);
+        all.insert("latency_objective_ms".into(), background.latency_objective_ms.into());
+        all.insert("background_min_percent".into(), background.min_percent.into());
+        all.insert("background_max_percent".into(), background.max_percent.into());
+        all
+    });
+    let request = json!({ "set_cluster": { "before": before, "version": version, "after": after } });
+    (settings_change(&before, version, &after), request)
+}
+
+fn settings_change(before: &Map<String, Value>, version: Option<u64>, after: &Map<String, Value>) -> String {
+    let changed = after.iter().filter(|(name, value)| before.get(*name) != Some(*value));
+    let changed = listed(changed.map(|(name, value)| format!("{name} {value}")));
+    let read = version.map_or_else(String::new, |version| format!(", of version {version}"));
+    format!("change the cluster's settings{read}: {changed}")
 }
 
 fn scope_in_words(scope: &Scope) -> String {

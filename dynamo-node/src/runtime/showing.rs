@@ -4,10 +4,14 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::effect::Notice;
 use dynamo_transport::Responder;
+use shared::error::Failure;
+use shared::wire::control::{Query, QueryResult, Report};
 use shared::wire::look::{Liveness, LookResult, NodeStatus, Seen};
+use shared::wire::plan::Plan;
 use shared::wire::telemetry::StoredRange;
 
 use super::Runtime;
+use super::estimate::receive_ms;
 use crate::inbox::answer;
 use crate::server;
 use crate::store::RangeSize;
@@ -31,9 +35,34 @@ impl Runtime {
                 }
             }
             Ok(Seen::Repair(status)) => status.quarantined = self.store.status().quarantined,
+            Ok(Seen::Plan(plan)) => self.estimate(plan),
+            Ok(Seen::Proposals(proposals)) => {
+                proposals.iter_mut().for_each(|one| self.estimate(&mut one.plan));
+            }
             Ok(_) | Err(_) => {}
         }
         answer(responder, &result);
+    }
+
+    pub(super) fn report(&self, query: &Query) -> QueryResult {
+        let report = match query {
+            Query::Tuning => self.node.declared().map(|declared| Report::Tuning(declared.state.tuning)),
+            Query::Background => self.background.clone().map(Report::Background),
+            _ => return Err(Failure::Malformed { reason: "unsupported query".to_owned() }),
+        };
+        let node = self.reception.name.to_string();
+        if self.node.has_left() {
+            Err(Failure::Left { node })
+        } else {
+            report.ok_or(Failure::Waiting { node })
+        }
+    }
+
+    fn estimate(&self, plan: &mut Plan) {
+        let max_percent =
+            self.node.declared().map_or(100, |declared| declared.state.tuning.background.max_percent);
+        let bytes = plan.shares.iter().map(|share| share.bytes_in).max().unwrap_or(0);
+        plan.time_ms = plan.time_ms.max(Some(receive_ms(bytes, &self.store.status(), max_percent)));
     }
 
     fn fill_in(&self, status: &mut NodeStatus) {
@@ -56,6 +85,9 @@ impl Runtime {
 
     /// Completes the last second's sample with how things stand; `None`: there is no cluster yet.
     pub(super) fn observe(&mut self, status: Option<NodeStatus>) {
+        self.background =
+            status.as_ref().and_then(|status| self.node.sample_background(self.clocks.now(), status));
+        self.archiver.set_background(self.background.clone());
         let observed = status.map(|mut status| {
             self.fill_in(&mut status);
             self.reception.lifecycle.set_replica(&status);

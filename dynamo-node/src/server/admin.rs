@@ -3,14 +3,15 @@
 
 use dynamo_transport::Connection;
 use shared::error::Failure;
-use shared::wire::admin::{Admin, AdminResult};
+use shared::wire::admin::AdminResult;
+use shared::wire::control::AdminRequest;
 use shared::wire::plan::Author;
 
 use super::{Reception, Wanted, converse};
 
 pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     let (caller, remote) = (connection.identity(), connection.remote_addr());
-    let into_wanted = |admin: Admin| {
+    let into_wanted = |admin: AdminRequest| {
         tracing::info!(%caller, serial = caller.serial, %remote, ?admin, "an administrator asks");
         let author = Author { name: caller.to_string(), serial: caller.serial.clone() };
         Ok(Wanted::Change(author, admin))

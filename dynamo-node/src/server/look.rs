@@ -5,6 +5,7 @@
 
 use dynamo_transport::{Connection, Responder, Role};
 use shared::error::Failure;
+use shared::wire::control::{Query, Received};
 use shared::wire::look::{Look, LookResult, Seen};
 
 use super::{Reception, Wanted, answer, converse};
@@ -13,13 +14,21 @@ use crate::inbox::Ask;
 
 pub(super) async fn serve(connection: &Connection, reception: &Reception) {
     let role = connection.identity().role;
-    let into_wanted = |look: Look| match look {
+    let of_look = |look: Look| match look {
         Look::Status if role == Role::Client => Err(not_for_clients("status")),
         Look::Telemetry(_) if role == Role::Client => Err(not_for_clients("telemetry")),
         Look::Tokens(()) if role == Role::Client => Err(not_for_clients("the list of tokens")),
         Look::Audit { after, limit } => may_audit(role).map(|()| Wanted::Audit { after, limit }),
         look => Ok(Wanted::Ask(Ask::Look(look))),
     };
+    let into_wanted = |request| match request {
+        Received::Base(look) => of_look(look),
+        Received::Extension(query) if role == Role::Client && query != Query::Tuning => {
+            Err(not_for_clients("status"))
+        }
+        Received::Extension(query) => Ok(Wanted::Ask(Ask::Query(query))),
+    };
+    // A failure has the same encoding in a `QueryResult`.
     let refusal = |failure: Failure| LookResult::Err(failure);
     converse(connection, reception, "look", into_wanted, refusal).await;
 }

@@ -5,6 +5,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 
 use dynamo_core::time::Instant;
 use dynamo_transport::Responder;
+use shared::wire::background::BackgroundStatus;
 use shared::wire::look::{LookResult, Seen};
 use shared::wire::telemetry::Since;
 use tokio::sync::oneshot;
@@ -12,6 +13,7 @@ use tokio::sync::oneshot;
 use crate::inbox::answer;
 
 use super::archive::Archive;
+use super::exposition;
 use super::recorder::Second;
 use super::state::{Observed, resident_bytes};
 
@@ -25,6 +27,8 @@ pub(crate) enum ArchiveInput {
     Over(Box<Second>),
     /// How things stand.
     Stands(Instant, Option<Box<Observed>>),
+    /// The latest progress of background work, which only metrics show.
+    Background(Option<BackgroundStatus>),
     /// Somebody wants a page.
     Asked(Since, Responder),
     /// Somebody wants all sums, as text.
@@ -65,6 +69,10 @@ impl Archiver {
         self.tell(ArchiveInput::Stands(now, observed.map(Box::new)));
     }
 
+    pub(crate) fn set_background(&self, status: Option<BackgroundStatus>) {
+        self.tell(ArchiveInput::Background(status));
+    }
+
     /// Answers an onlooker.
     pub(crate) fn answer(&self, since: Since, responder: Responder) {
         self.tell(ArchiveInput::Asked(since, responder));
@@ -82,11 +90,16 @@ impl Archiver {
 }
 
 fn keep(mut archive: Archive, told: &Receiver<ArchiveInput>) {
+    let mut background = None;
     for told in told {
         match told {
+            ArchiveInput::Background(status) => background = status,
             ArchiveInput::Over(second) => archive.add(*second),
             // Whoever asked may have gone meanwhile.
-            ArchiveInput::Exposed(answer) => drop(answer.send(archive.exposition())),
+            ArchiveInput::Exposed(answer) => {
+                let more = background.as_ref().map(exposition::background).unwrap_or_default();
+                drop(answer.send(archive.exposition() + &more));
+            }
             ArchiveInput::Stands(now, observed) => {
                 let observed =
                     observed.map(|observed| Observed { resident_bytes: resident_bytes(), ..*observed });

@@ -5,6 +5,7 @@
 use std::fmt::{Display, Write};
 
 use shared::id::{Boot, NodeId};
+use shared::wire::background::{BackgroundStatus, Job};
 use shared::wire::look::Liveness;
 
 use super::totals::{Answers, Operations, Peer, STEPS_US, Times, Totals};
@@ -207,6 +208,38 @@ fn behind(page: &mut Page, totals: &Totals) {
     page.single(name, "counter", help, &compaction.ended);
     let (name, help) = ("dynamo_compaction_seconds_total", "How long these took together.");
     page.single(name, "counter", help, &seconds(compaction.ended_ms.saturating_mul(1_000)));
+}
+
+/// The pacing and progress of background work. The label is `work`, because Prometheus reserves `job`.
+pub(super) fn background(status: &BackgroundStatus) -> String {
+    let mut page = Page::default();
+    let share = f64::from(status.percent) / 100.0;
+    page.single("dynamo_background_share_ratio", "gauge", "Share of time for background work.", &share);
+    let name = "dynamo_foreground_p99_seconds";
+    page.family(name, "gauge", "The request latency that is compared with the latency objective.");
+    status.p99_us.into_iter().for_each(|us| page.line(name, &[], &seconds(us)));
+    let name = "dynamo_background_limit";
+    page.family(name, "gauge", "What limits each kind of work here; `send` is data served to peers.");
+    let limits = status.jobs.iter().map(|job| (job.kind.code(), &job.limit));
+    for (work, limit) in limits.chain([("send", &status.limit)]) {
+        page.line(name, &[("work", &work), ("limit", &limit.code())], &1);
+    }
+    let mut gauge = |name: &str, help: &str, read: fn(&Job) -> Option<u64>| {
+        let name = format!("dynamo_background_{name}");
+        page.family(&name, "gauge", help);
+        for job in &status.jobs {
+            if let Some(value) = read(job) {
+                page.line(&name, &[("work", &job.kind.code())], &value);
+            }
+        }
+    };
+    gauge("remaining", "Partitions, hints or comparisons left.", |job| Some(job.remaining));
+    gauge("remaining_seconds", "Estimated time to completion.", |job| {
+        Some(job.remaining_ms?.div_ceil(1_000))
+    });
+    gauge("records_per_second", "Recent rate in records.", |job| job.records_per_second);
+    gauge("bytes_per_second", "Recent rate in bytes.", |job| job.bytes_per_second);
+    page.0
 }
 
 #[cfg(test)]

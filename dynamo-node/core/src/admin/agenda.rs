@@ -10,10 +10,11 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::admin::{Admin, Commit, Done};
+use shared::wire::control::{AdminRequest, Received};
 use shared::wire::plan::{Author, Change, Staged};
 
 use super::draft::{self, Drafted};
-use super::{buckets, certificates, cluster, upgrade};
+use super::{buckets, certificates, cluster, command, upgrade};
 use crate::context::Context;
 use crate::effect::{Notice, Reply};
 use crate::ids::CallId;
@@ -41,7 +42,7 @@ enum Wish {
     Admin {
         call: CallId,
         author: Author,
-        admin: Admin,
+        admin: AdminRequest,
         tried: Vec<Tried>,
     },
     /// A step of the transition, or what this node wants itself; and what it means if too few agree.
@@ -93,7 +94,7 @@ pub(crate) type Decision = Arc<Declared>;
 
 impl Agenda {
     /// An administrator wants a change.
-    pub(crate) fn ask(&mut self, cx: &mut Context<'_>, call: CallId, author: Author, admin: Admin) {
+    pub(crate) fn ask(&mut self, cx: &mut Context<'_>, call: CallId, author: Author, admin: AdminRequest) {
         if self.wishes.len() >= WISHES_MAX {
             let node = cx.name();
             return cx.reply(call, Reply::Admin(Err(Failure::Busy { node })));
@@ -177,7 +178,11 @@ impl Agenda {
         if let Some(came_true) = tried.iter().find(has_come_true) {
             return cx.reply(*call, Reply::Admin(Ok(came_true.done.clone())));
         }
-        let drafted = match draft::draft(cx, view, author, admin) {
+        let drafted = match admin {
+            Received::Base(admin) => draft::draft(cx, view, author, admin),
+            Received::Extension(command) => command::draft(view, command),
+        };
+        let drafted = match drafted {
             Ok(drafted) => drafted,
             Err(failure) => return cx.reply(*call, Reply::Admin(Err(failure))),
         };
@@ -187,7 +192,7 @@ impl Agenda {
             return cx.reply(*call, Reply::Admin(Err(upgrade::unfinished(needs, next.protocol))));
         }
         let mut electorate = Electorate::of(view.state());
-        if let Admin::Commit(Commit { without_majority: Some(_), .. }) = admin {
+        if let Received::Base(Admin::Commit(Commit { without_majority: Some(_), .. })) = admin {
             // Whoever can be reached has to agree, all of them: a majority of those left would be no majority of anything.
             let voters = &mut electorate.voters;
             voters.retain(|&voter| view.members.is_up(voter) && next.members.contains_key(&voter));
@@ -259,8 +264,21 @@ impl Agenda {
 
     /// Whether a version that was put to the vote was decided after all, by somebody else: it was in force here, or what is in
     /// force follows it, or shows what it did.
-    fn has_come_true(&self, state: &ClusterState, author: &Author, admin: &Admin, tried: &Tried) -> bool {
-        let shows_it = match (&tried.done, admin) {
+    fn has_come_true(
+        &self,
+        state: &ClusterState,
+        author: &Author,
+        admin: &AdminRequest,
+        tried: &Tried,
+    ) -> bool {
+        if state.parent == tried.version.hash || self.past.contains(&tried.version) {
+            return true;
+        }
+        let admin = match admin {
+            Received::Base(admin) => admin,
+            Received::Extension(command) => return command::is_applied(state, command),
+        };
+        match (&tried.done, admin) {
             (Done::Committed { operation, .. }, _) => {
                 state.history.iter().any(|change| change.operation == Some(*operation))
                     || state.operations.iter().any(|ended| ended.id == *operation)
@@ -288,8 +306,7 @@ impl Agenda {
                 state.retired.contains_key(bucket)
             }
             _ => false,
-        };
-        shows_it || state.parent == tried.version.hash || self.past.contains(&tried.version)
+        }
     }
 }
 

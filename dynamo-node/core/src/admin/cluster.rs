@@ -7,6 +7,7 @@ use shared::error::Failure;
 use shared::key::VALUE_BYTES_MAX;
 use shared::map::{ClusterSettings, SIBLINGS_MAX_MOST};
 use shared::wire::admin::Done;
+use shared::wire::control::Tuning;
 
 use crate::state::ClusterState;
 
@@ -37,9 +38,7 @@ pub(super) fn set(
         return Err(Failure::Conflict { reason });
     }
     if settings(next) != before {
-        let reason = "the cluster's settings were changed meanwhile; nothing was changed: look at them again"
-            .to_owned();
-        return Err(Failure::Conflict { reason });
+        return Err(changed_meanwhile());
     }
     check(next, after)?;
     next.quorum = next.quorum.with(Some(after.r), Some(after.w))?;
@@ -48,6 +47,22 @@ pub(super) fn set(
     next.value_bytes_max = after.value_bytes_max;
     next.siblings_max = after.siblings_max;
     Ok(Done::Set { version: next.version })
+}
+
+/// The same for the settings of protocol 3 and later.
+pub(super) fn tune(next: &mut ClusterState, before: Tuning, after: Tuning) -> Result<(), Failure> {
+    if next.tuning != before {
+        return Err(changed_meanwhile());
+    }
+    let refuse = |reason| Failure::Refused { reason: format!("{reason}; nothing was changed") };
+    after.background.validate().map_err(refuse)?;
+    next.tuning = after;
+    Ok(())
+}
+
+fn changed_meanwhile() -> Failure {
+    let reason = "the cluster's settings were changed meanwhile; nothing was changed: look at them again";
+    Failure::Conflict { reason: reason.to_owned() }
 }
 
 fn check(state: &ClusterState, after: ClusterSettings) -> Result<(), Failure> {

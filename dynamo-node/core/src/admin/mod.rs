@@ -9,6 +9,7 @@ pub(crate) mod agenda;
 mod buckets;
 mod certificates;
 mod cluster;
+mod command;
 pub(crate) mod conductor;
 pub(crate) mod draft;
 pub(crate) mod founding;

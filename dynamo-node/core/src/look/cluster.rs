@@ -55,6 +55,10 @@ pub(super) fn bytes_per_partition(view: View<'_>) -> u64 {
     let state = view.state();
     let mut replicas: SmallMap<NodeId, u64> = SmallMap::new();
     state.ring.lists().iter().flatten().for_each(|&node| *replicas.get_or_default(node) += 1);
+    if view.members.caught_up.lacks_data() || state.is_joining(view.members.me) {
+        // A store that is being filled says nothing about the size of a partition.
+        replicas.remove(&view.members.me);
+    }
     let known = view.members.loads.iter().filter_map(|(node, load)| {
         let held = replicas.get(node).copied().filter(|&held| held > 0)?;
         Some((load.stored_bytes, held))

@@ -1,6 +1,8 @@
 //! What a node says of itself and of the cluster to an onlooker. Changes nothing.
 
+pub(crate) mod background;
 mod cluster;
+pub(crate) mod meter;
 pub(crate) mod pages;
 
 use shared::error::Failure;

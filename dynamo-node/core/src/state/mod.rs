@@ -25,6 +25,7 @@ use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::access::{AccessToken, SecretHash};
 use shared::wire::cluster::{Phase, Revoked, RingChange, TransferLimits};
+use shared::wire::control::Tuning;
 use shared::wire::operation::Operation;
 use shared::wire::plan::Staged;
 use shared::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
@@ -145,6 +146,9 @@ pub struct ClusterState {
     /// Who is let in over HTTP and the Redis protocol without a certificate.
     #[serde(with = "DemandSince::<2>")]
     pub access_tokens: SmallMap<SecretHash, AccessToken>,
+    /// Further cluster-wide settings.
+    #[serde(with = "DemandSince::<3>")]
+    pub tuning: Tuning,
 }
 
 /// How many ended operations the document keeps: enough to look back at a busy week, and few bytes.
@@ -218,6 +222,7 @@ impl From<First> for ClusterState {
             buckets: first.buckets,
             revoked: BTreeMap::new(),
             access_tokens: SmallMap::new(),
+            tuning: Tuning::default(),
             retired: SmallMap::new(),
             staged: Vec::new(),
             staged_ever: 0,

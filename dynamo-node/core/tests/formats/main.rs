@@ -22,6 +22,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use shared::wire::admin::{Admin, AdminResult};
 use shared::wire::conflict::ConflictNote;
+use shared::wire::control::{Command, Query, QueryResult};
 use shared::wire::look::{Look, LookResult};
 use shared::wire::protocol::{Protocol, decode_from, encode_for, speaking};
 use shared::wire::rpc::{Request, Response};
@@ -32,6 +33,10 @@ const RELEASED: u16 = 2;
 
 /// What is done with every type that crosses a link or lies in a store.
 trait Visit {
+    fn protocol(&self) -> Protocol {
+        Protocol::spoken()
+    }
+
     fn visit<T: Serialize + DeserializeOwned + PartialEq + Debug>(&mut self, what: &'static str);
 }
 
@@ -42,6 +47,11 @@ fn visit_all(visit: &mut impl Visit) {
     visit.visit::<LookResult>("look-answer");
     visit.visit::<Admin>("admin-request");
     visit.visit::<AdminResult>("admin-answer");
+    if visit.protocol().number() >= 3 {
+        visit.visit::<Query>("query-request");
+        visit.visit::<QueryResult>("query-answer");
+        visit.visit::<Command>("command-request");
+    }
     visit.visit::<Envelope>("peer-message");
     visit.visit::<Kept>("stored-notes");
     visit_plain(visit);
@@ -132,6 +142,10 @@ struct Reading<'a> {
 }
 
 impl Visit for Reading<'_> {
+    fn protocol(&self) -> Protocol {
+        self.protocol
+    }
+
     fn visit<T: Serialize + DeserializeOwned + PartialEq + Debug>(&mut self, what: &'static str) {
         let of_this = |line: &&str| line.split_once(' ').is_some_and(|(of, _)| of == what);
         let mut count = 0;

@@ -1,0 +1,127 @@
+//! The extensible requests of the look and admin planes, from protocol 3 on.
+//!
+//! [`Look`](super::look::Look) and [`Admin`] are released and cannot grow. A new request is a variant of [`Query`] or [`Command`], sent
+//! as an [`Extension`] on the same connection, with the same authorisation and audit. Its first byte is a variant index that the
+//! released enums never use, so they keep their encoding.
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::NotAMessage;
+use super::admin::Admin;
+use super::background::{BackgroundSettings, BackgroundStatus};
+use super::protocol::{MessageSince, Protocol, decode_from};
+use crate::error::Failure;
+use crate::map::ClusterSettings;
+
+/// The first byte of an [`Extension`].
+const MARKER: u8 = 0x7f;
+
+/// A [`Query`] or [`Command`] as it is sent.
+#[derive(Debug, Serialize)]
+pub struct Extension<T: Serialize>(u8, #[serde(with = "MessageSince::<3>")] T);
+
+impl<T: Serialize> Extension<T> {
+    /// Wraps a request.
+    pub fn new(request: T) -> Self {
+        Self(MARKER, request)
+    }
+}
+
+/// A request as it is received.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Received<B, E> {
+    /// One of the released enum.
+    Base(B),
+    /// An [`Extension`].
+    Extension(E),
+}
+
+impl<B: DeserializeOwned, E: DeserializeOwned> Received<B, E> {
+    /// Decodes either form.
+    pub fn decode(protocol: Protocol, what: &'static str, bytes: &[u8]) -> Result<Self, NotAMessage> {
+        match bytes {
+            [MARKER, rest @ ..] if protocol.number() >= 3 => {
+                decode_from(protocol, what, rest).map(Self::Extension)
+            }
+            _ => decode_from(protocol, what, bytes).map(Self::Base),
+        }
+    }
+}
+
+/// Any request of the admin plane.
+pub type AdminRequest = Received<Admin, Command>;
+
+impl From<Admin> for AdminRequest {
+    fn from(admin: Admin) -> Self {
+        Self::Base(admin)
+    }
+}
+
+/// A read-only request. The answer is a [`QueryResult`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Query {
+    /// The cluster-wide settings that [`ClusterSettings`] lacks.
+    Tuning,
+    /// The node's background work.
+    Background,
+}
+
+/// The result of a [`Query`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Report {
+    /// To [`Query::Tuning`].
+    Tuning(Tuning),
+    /// To [`Query::Background`].
+    Background(BackgroundStatus),
+}
+
+/// The answer to a [`Query`].
+pub type QueryResult = Result<Report, Failure>;
+
+/// A change. The answer is an [`AdminResult`](super::admin::AdminResult).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Command {
+    /// Changes cluster-wide settings, all or none.
+    Configure {
+        /// A conflict unless the cluster metadata has this version. `None`: any.
+        version: Option<u64>,
+        /// The settings that were read; a conflict if they have changed since.
+        before: (ClusterSettings, Tuning),
+        /// The new settings.
+        after: (ClusterSettings, Tuning),
+    },
+}
+
+/// The cluster-wide settings added since [`ClusterSettings`] was released. Part of the cluster metadata.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Tuning {
+    /// The pacing of background work.
+    pub background: BackgroundSettings,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::look::Look;
+    use super::super::protocol::encode_for;
+    use super::*;
+
+    #[test]
+    fn extensions_share_a_plane_with_released_requests_from_protocol_3_on() {
+        let decode = |protocol, bytes: &[u8]| Received::<Look, Query>::decode(protocol, "look", bytes);
+        for protocol in Protocol::all() {
+            let status = encode_for(protocol, &Look::Status).unwrap();
+            assert_eq!(decode(protocol, &status), Ok(Received::Base(Look::Status)));
+        }
+        let (query, old) = (Extension::new(Query::Background), Protocol::numbered(2));
+        let bytes = encode_for(Protocol::NEWEST, &query).unwrap();
+        assert_eq!(decode(Protocol::NEWEST, &bytes), Ok(Received::Extension(Query::Background)));
+        assert!(encode_for(old, &query).is_err());
+        assert!(decode(old, &bytes).is_err());
+        assert!(decode(Protocol::NEWEST, &[MARKER]).is_err());
+    }
+}
