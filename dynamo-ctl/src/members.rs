@@ -3,16 +3,19 @@
 //! Any member will do, and any may be gone: whoever answered with the newest state is asked first, then the addresses of
 //! the profile, then every other member.
 
+mod queries;
+
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::{Answers, ClientError, Observer, census};
+use dynamo_client::{Administrator, Answers, ClientError, Observer, census};
 use futures_util::future::join_all;
 use shared::id::{Name, NodeId, OperationId};
 use shared::map::ClusterMap;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
+use shared::wire::control::Command;
 use shared::wire::look::{Liveness, NodeStatus, Whoami};
 use shared::wire::operation::{Operation, Transfer};
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
@@ -127,21 +130,19 @@ impl Members {
 
     /// Has a member make a change. A change whose answer was lost is not asked for again.
     pub async fn change(&self, app: &mut App, change: &Admin) -> Result<Done, Stop> {
+        let asked = self.administrator(app).await?.ask_first_of(&self.order, change).await;
+        asked.map_err(|error| change_failed(error, where_to_look(change)))
+    }
+
+    /// The same for a command.
+    pub async fn command(&self, app: &mut App, command: &Command) -> Result<Done, Stop> {
+        let asked = self.administrator(app).await?.command(&self.order, command).await;
+        asked.map_err(|error| change_failed(error, "`dynamo-ctl cluster show`"))
+    }
+
+    async fn administrator(&self, app: &mut App) -> Result<Administrator, Stop> {
         let addresses: Vec<String> = self.order.iter().map(SocketAddr::to_string).collect();
-        let administrator = app.administrator_at(&addresses).await?;
-        let asked = administrator.with_timeout(app.timeout()).ask_first_of(&self.order, change).await;
-        asked.map_err(|error| {
-            let mut problem = what_to_try_apart(Problem::from(error));
-            if problem.outcome == StateAfter::Unknown {
-                let told = std::mem::replace(
-                    &mut problem.error,
-                    "outcome unknown: the change may or may not have been made".to_owned(),
-                );
-                problem.cause = problem.cause_in_words().map(|who| format!("{told}; {who}"));
-                problem.hint = Some(format!("look before asking again: {}", where_to_look(change)));
-            }
-            problem.into()
-        })
+        Ok(app.administrator_at(&addresses).await?.with_timeout(app.timeout()))
     }
 
     /// Has each of these nodes do something of its own, all at the same time.
@@ -240,6 +241,19 @@ impl Members {
     pub fn name_of(&self, node: NodeId) -> String {
         name_of(&self.view, node)
     }
+}
+
+fn change_failed(error: ClientError, where_to_look: &str) -> Stop {
+    let mut problem = what_to_try_apart(Problem::from(error));
+    if problem.outcome == StateAfter::Unknown {
+        let told = std::mem::replace(
+            &mut problem.error,
+            "outcome unknown: the change may or may not have been made".to_owned(),
+        );
+        problem.cause = problem.cause_in_words().map(|who| format!("{told}; {who}"));
+        problem.hint = Some(format!("look before asking again: {where_to_look}"));
+    }
+    problem.into()
 }
 
 /// Where it shows whether a change was made.

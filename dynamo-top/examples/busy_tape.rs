@@ -44,10 +44,10 @@ fn main() -> Result<(), Failure> {
         for (node, from) in (1..).zip(&addresses) {
             let at_ms = BEGAN_MS + (second + 1) * 1_000 + node;
             let page = page(node, nodes, second)?;
-            recorder.write(&Heard { at_ms, from: *from, answer: Ok(Seen::Telemetry(Box::new(page))) })?;
+            recorder.write(&Heard::new(at_ms, *from, Ok(Seen::Telemetry(Box::new(page)))))?;
             if second == 0 {
                 let answer = Ok(Seen::Map(Box::new(map.clone())));
-                recorder.write(&Heard { at_ms, from: *from, answer })?;
+                recorder.write(&Heard::new(at_ms, *from, answer))?;
             }
         }
     }

@@ -104,6 +104,7 @@ impl App {
         match event {
             Event::Heard(heard) => {
                 self.judge.hear(&heard);
+                self.world.background.hear(&heard, |address| self.world.sources.contains_key(address));
                 self.world.hear(heard.at_ms, heard.from, heard.answer);
                 // What is declared is often told before the first samples are.
                 if self.world.newest_ms > 0 {

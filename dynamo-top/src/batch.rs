@@ -168,7 +168,7 @@ impl Batch {
         }
         for from in self.input.owing() {
             let answer = Err(format!("no answer within {} s", limit.as_secs()));
-            self.hear(Heard { at_ms: self.input.now_ms(), from, answer });
+            self.hear(Heard::new(self.input.now_ms(), from, answer));
         }
         self.app.update(Event::Ticked { now_ms: self.input.now_ms() });
         if let Some(error) = self.recorder.as_mut().and_then(|recorder| recorder.flush().err()) {

@@ -16,6 +16,7 @@ use dynamo_client::{ClientError, Observer, Profile, Settings};
 use shared::error::Failure;
 use shared::order::InsertAll;
 use shared::wire::Plane;
+use shared::wire::control::{Query, Report};
 use shared::wire::look::{Look, Seen};
 use tokio::task::JoinSet;
 
@@ -34,7 +35,18 @@ pub struct Heard {
     pub from: SocketAddr,
     /// What.
     pub answer: Result<Seen, String>,
+    /// What came with a status; older nodes send none.
+    pub reports: Vec<Report>,
 }
+
+impl Heard {
+    /// An answer without reports.
+    pub fn new(at_ms: u64, from: SocketAddr, answer: Result<Seen, String>) -> Self {
+        Self { at_ms, from, answer, reports: Vec::new() }
+    }
+}
+
+type Answered = (SocketAddr, Topic, Result<Seen, ClientError>, Vec<Report>);
 
 /// Questions under way.
 #[derive(Debug)]
@@ -42,7 +54,7 @@ pub struct Feed {
     observer: Observer,
     wall: WallClock,
     schedule: Schedule,
-    asked: JoinSet<(SocketAddr, Topic, Result<Seen, ClientError>)>,
+    asked: JoinSet<Answered>,
 }
 
 impl Feed {
@@ -97,7 +109,7 @@ impl Feed {
     /// The next answer; `None` when nobody owes one. Safe to give up and to call again.
     pub async fn next(&mut self) -> Option<Heard> {
         loop {
-            let Ok((from, topic, answer)) = self.asked.join_next().await? else {
+            let Ok((from, topic, answer, reports)) = self.asked.join_next().await? else {
                 // A question that broke off is not owed any more; which one it was is not known.
                 self.schedule.forget_owed();
                 continue;
@@ -114,7 +126,7 @@ impl Feed {
                 }
                 Err(_) => continue,
             };
-            return Some(Heard { at_ms: self.now_ms(), from, answer });
+            return Some(Heard { at_ms: self.now_ms(), from, answer, reports });
         }
     }
 
@@ -136,7 +148,11 @@ impl Feed {
                 }
                 answer => answer,
             };
-            (address, topic, answer)
+            let mut reports = Vec::new();
+            if matches!(answer, Ok(Seen::Status(_))) {
+                reports.extend(observer.query(address, &Query::Background).await);
+            }
+            (address, topic, answer, reports)
         });
     }
 }

@@ -195,7 +195,7 @@ mod tests {
         let from = "127.0.0.1:1".parse().unwrap();
         let mut text = Header::new("prod".into(), 10_000, vec![from]).write() + "\n";
         for second in seconds {
-            text += &tape::write(&Heard { at_ms: second * 1_000, from, answer: Err("gone".into()) });
+            text += &tape::write(&Heard::new(second * 1_000, from, Err("gone".into())));
             text.push('\n');
         }
         Player::new(Replay::read(Path::new("some.jsonl"), Cursor::new(text.into_bytes())).unwrap(), 1e-9)

@@ -41,6 +41,7 @@
 
 pub mod answers;
 pub mod app;
+pub mod background;
 pub mod baseline;
 pub mod batch;
 pub mod buckets;

@@ -169,7 +169,7 @@ mod tests {
         let mut text = Header::new("prod".into(), 100, Vec::new()).write() + "\n";
         for at_ms in 1..=answers {
             let from = "127.0.0.1:1".parse().unwrap();
-            text += &tape::write(&Heard { at_ms, from, answer: Err("gone".into()) });
+            text += &tape::write(&Heard::new(at_ms, from, Err("gone".into())));
             text.push('\n');
         }
         text

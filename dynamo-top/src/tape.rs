@@ -17,6 +17,7 @@
 //! | `began_ms`, `at_ms` | milliseconds since 1970, by the clock of who recorded; never smaller than in the line before |
 //! | `from` | the address of the node that answered, or did not |
 //! | `seen` | its answer on the look plane ([`Seen`]), encoded as it travels, in base64 |
+//! | `reports` | beside a status: a list of [`Report`](shared::wire::control::Report)s, encoded like `seen`; may be missing |
 //! | `silent` | instead of `seen`: why it did not answer |
 //!
 //! A recording that was cut off is good up to its last whole line.
@@ -83,6 +84,8 @@ struct TapeLine<'a> {
     seen: Cow<'a, str>,
     #[serde(skip_serializing_if = "Option::is_none", default)]
     silent: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    reports: Option<String>,
 }
 
 impl Header {
@@ -137,7 +140,8 @@ pub fn write(heard: &Heard) -> String {
         Ok(seen) => (STANDARD.encode(wire::encode(seen)), None),
         Err(trouble) => (String::new(), Some(trouble.clone())),
     };
-    json(&TapeLine { at_ms: heard.at_ms, from: heard.from, seen: seen.into(), silent })
+    let reports = (!heard.reports.is_empty()).then(|| STANDARD.encode(wire::encode(&heard.reports)));
+    json(&TapeLine { at_ms: heard.at_ms, from: heard.from, seen: seen.into(), silent, reports })
 }
 
 /// The answer that a line is, of a recording in this protocol.
@@ -151,7 +155,13 @@ pub fn read(protocol: Protocol, line: &str) -> Result<Heard, NotALine> {
         ([], Some(silent)) => Err(silent),
         _ => return Err(NotALine::Malformed("neither `seen` nor `silent`, or both".to_owned())),
     };
-    Ok(Heard { at_ms: line.at_ms, from: line.from, answer })
+    let reports = match line.reports {
+        Some(text) => {
+            decode_from(protocol, "reports", &STANDARD.decode(text).map_err(malformed)?).map_err(malformed)?
+        }
+        None => Vec::new(),
+    };
+    Ok(Heard { at_ms: line.at_ms, from: line.from, answer, reports })
 }
 
 fn wire_name() -> String {
@@ -182,7 +192,7 @@ mod tests {
         let header = Header::new("prod".into(), 7, vec![from()]);
         assert_eq!(Header::read(&header.write()), Ok(header));
         for answer in [Ok(Seen::Transfers(Vec::new())), Err("no answer".to_owned())] {
-            let heard = Heard { at_ms: 9, from: from(), answer };
+            let heard = Heard::new(9, from(), answer);
             assert_eq!(read(Protocol::NEWEST, &write(&heard)), Ok(heard));
         }
     }
@@ -226,7 +236,7 @@ mod tests {
 
         #[test]
         fn whatever_a_line_says_it_is_an_answer_or_none(at in 0_usize..400, with: char, text: String) {
-            let heard = Heard { at_ms: 9, from: from(), answer: Ok(Seen::Transfers(Vec::new())) };
+            let heard = Heard::new(9, from(), Ok(Seen::Transfers(Vec::new())));
             for line in [write(&heard), Header::new("prod".into(), 7, vec![from()]).write()] {
                 let mut changed: Vec<char> = line.chars().collect();
                 let at = at % changed.len();

@@ -12,6 +12,7 @@ use shared::wire::look::Seen;
 use shared::wire::telemetry::{Page, Resolution, Sample};
 
 use crate::answers::{Answered, Times};
+use crate::background::Background;
 use crate::event_log::EventLog;
 use crate::history::{History, Taken};
 use crate::op_kind::OpKind;
@@ -37,6 +38,8 @@ pub struct World {
     pub sources: BTreeMap<SocketAddr, Source>,
     /// Who was asked once and is no member any more, with its address: the past has it.
     pub departed: BTreeMap<NodeId, (SocketAddr, Source)>,
+    /// Rebuilds, hinted handoff, transfers and repairs.
+    pub background: Background,
     /// What was measured.
     pub history: History,
     /// What happened.

@@ -102,7 +102,7 @@ fn a_cluster_that_is_down_is_shown_as_down() {
     let mut app = empty();
     for n in 1..=3 {
         let answer = Err("connection refused".to_owned());
-        app.update(Event::Heard(Heard { at_ms: BEGAN_MS, from: address(n), answer }));
+        app.update(Event::Heard(Heard::new(BEGAN_MS, address(n), answer)));
     }
     let screen = screen_of(&app, 80, 24);
     assert!(screen.contains("DOWN") && screen.contains("3 down"), "{screen}");
@@ -211,7 +211,7 @@ fn nothing_is_said_before_something_is_known() {
     assert!(screen_of(&app, 80, 24).contains("..."));
     // The declared state comes before the first samples, and is of no moment.
     let answer = Ok(Seen::Map(Box::new(fixture::map())));
-    app.update(Event::Heard(Heard { at_ms: BEGAN_MS, from: address(1), answer }));
+    app.update(Event::Heard(Heard::new(BEGAN_MS, address(1), answer)));
     act(&mut app, &[Action::Baseline]);
     assert!(app.baseline.is_none() && app.ui.message.is_some());
     fixture::play(&mut app, 0);
@@ -385,7 +385,7 @@ fn the_past_knows_who_was_down_and_not_who_owned() {
     let mut view = fixture::cluster();
     (view.version, view.ring_version) = (9, 6);
     let answer = Ok(Seen::Cluster(Box::new(view)));
-    app.update(Event::Heard(Heard { at_ms: BEGAN_MS + 60_100, from: address(1), answer }));
+    app.update(Event::Heard(Heard::new(BEGAN_MS + 60_100, address(1), answer)));
     act(&mut app, &[Action::StepBack]);
     let past = model(&app);
     assert_eq!(past.nodes.rows[2].state, "D?");
@@ -409,7 +409,7 @@ fn what_was_under_way_stands_with_everything_else() {
         let ring = RingView { ring_version: 5, partitions: vec![partition; 64] };
         for seen in [Seen::Cluster(Box::new(view)), Seen::Ring(Box::new(ring))] {
             let at_ms = BEGAN_MS + second * 1_000 + 50;
-            app.update(Event::Heard(Heard { at_ms, from: address(1), answer: Ok(seen) }));
+            app.update(Event::Heard(Heard::new(at_ms, address(1), Ok(seen))));
         }
     };
     tell(&mut app, 40, true, Some(1));
@@ -440,7 +440,7 @@ fn nodes_are_sorted_by_what_is_shown_and_the_worst_comes_first() {
 /// What one node says of the cluster in a second.
 fn tell(app: &mut App, second: u64, seen: Seen) {
     let at_ms = BEGAN_MS + second * 1_000 + 50;
-    app.update(Event::Heard(Heard { at_ms, from: address(1), answer: Ok(seen) }));
+    app.update(Event::Heard(Heard::new(at_ms, address(1), Ok(seen))));
 }
 
 #[test]
@@ -565,12 +565,35 @@ fn what_happened_is_told_with_the_node_however_narrow() {
 fn slow_writes_miss_the_objective() {
     let mut app = one_died();
     for heard in fixture::heard(60) {
-        let Heard { at_ms, from, answer: Ok(Seen::Telemetry(mut page)) } = heard else { continue };
+        let Heard { at_ms, from, answer: Ok(Seen::Telemetry(mut page)), .. } = heard else { continue };
         let mut sample = page.unpack().unwrap().remove(0);
         sample.puts.latencies = Histogram::new(vec![(2_100_000, 1_000)]).unwrap();
         page.samples = vec![Packed::new(&sample)];
-        app.update(Event::Heard(Heard { at_ms, from, answer: Ok(Seen::Telemetry(page)) }));
+        app.update(Event::Heard(Heard::new(at_ms, from, Ok(Seen::Telemetry(page)))));
     }
     let texts: Vec<String> = model(&app).findings.into_iter().map(|finding| finding.text).collect();
     assert!(texts.contains(&"writes p99 2100.0ms, objective 1000ms".to_owned()), "{texts:?}");
+}
+
+#[test]
+fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
+    use shared::wire::background::{BackgroundStatus, Job, JobKind, Limit};
+
+    let mut job = Job::new(JobKind::Rebuild, 12);
+    (job.records_per_second, job.remaining_ms) = (Some(900), Some(61_000));
+    job.limit = Limit::Maximum { percent: 40 };
+    let mut status = BackgroundStatus::new(NodeId(1), "node-1".parse().unwrap());
+    status.jobs.push(job);
+    let mut heard =
+        fixture::heard(0).into_iter().find(|heard| matches!(heard.answer, Ok(Seen::Status(_)))).unwrap();
+    heard.reports.push(shared::wire::control::Report::Background(status));
+    let mut app = empty();
+    fixture::play(&mut app, 0);
+    let line = dynamo_top::tape::write(&heard);
+    app.update(Event::Heard(dynamo_top::tape::read(shared::wire::Protocol::NEWEST, &line).unwrap()));
+    let screen = screen_of(&app, 80, 24);
+    assert!(screen.contains("rebuild on node-1: 12 partitions left, 900 records/s, ETA 1m1s"), "{screen}");
+    assert!(screen.contains("maximum background share of 40%"), "{screen}");
+    app.update(Event::Heard(Heard::new(heard.at_ms, heard.from, Err("no answer".into()))));
+    assert!(!screen_of(&app, 80, 24).contains("rebuild on"));
 }

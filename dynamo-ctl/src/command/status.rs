@@ -5,6 +5,7 @@ mod profile;
 mod waiting;
 
 use dynamo_client::ClientError;
+use dynamo_client::findings::background::Activity;
 use dynamo_client::findings::{Code, Finding};
 use dynamo_client::health::PartitionHealth;
 use shared::wire::cluster::{ClusterView, NodeView, Status as Standing};
@@ -20,7 +21,8 @@ use crate::units::percent;
 
 /// Show which nodes are up, how much they hold, and any problems.
 ///
-/// This asks all members at once, and does not wait for one that the others see as down.
+/// This asks all members at once, and does not wait for one that the others see as down. A running rebuild, hinted
+/// handoff, ring change or repair is shown with its rate, its time remaining (ETA) and what limits the rate.
 ///
 /// The first letter is liveness: U up, D down (it does not answer, or the other members do not hear it). The second is N
 /// normal, J joining, L leaving, D draining or drained, X given up for lost, or W waiting with an empty store.
@@ -68,8 +70,11 @@ impl Verb for Status {
         if let Some(from) = &self.from {
             return from::run(app, &members, from, within).await;
         }
-        let (survey, more) = tokio::join!(Survey::take(app, &members), profile::outdated(app, &members));
+        let (survey, more, background) =
+            tokio::join!(Survey::take(app, &members), profile::outdated(app, &members), members.activities());
         let mut document = document(&survey?, &members.view);
+        document.lines.extend(background.iter().flat_map(Activity::lines));
+        document.head.background = background;
         document.lines.extend(more.iter().map(|line| format!("! {line}")));
         document.head.notices.extend(more);
         app.output.document(&document)?;
@@ -96,6 +101,8 @@ struct StatusHead {
     operation: Option<OperationForm>,
     /// Changes that wait to be committed.
     staged: Vec<String>,
+    /// Rebuilds, hinted handoff, transfers and repairs.
+    background: Vec<Activity>,
 }
 
 impl StatusHead {
@@ -258,6 +265,7 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
         notices,
         operation,
         staged,
+        background: Vec::new(),
     };
     Document { kind: "status", head, lines, items }
 }

@@ -3,6 +3,7 @@
 use serde::Serialize;
 use shared::level::Durability;
 use shared::map::ClusterSettings;
+use shared::wire::background::BackgroundSettings;
 
 use crate::text::{aligned, becomes};
 use crate::units::bytes_for_people;
@@ -20,13 +21,25 @@ pub struct SettingsForm {
     pub durability: Durability,
     pub value_bytes_max: u64,
     pub siblings_max: u32,
+    /// Null until the upgrade to protocol 3 is finished.
+    pub background: Option<BackgroundSettings>,
 }
 
 impl SettingsForm {
     /// In a cluster with this N.
-    pub fn new(n: u8, settings: ClusterSettings) -> Self {
+    pub fn new(n: u8, settings: ClusterSettings, background: Option<BackgroundSettings>) -> Self {
         let ClusterSettings { r, w, strict, durability, value_bytes_max, siblings_max } = settings;
-        Self { n, r, w, overlaps: r.saturating_add(w) > n, strict, durability, value_bytes_max, siblings_max }
+        Self {
+            n,
+            r,
+            w,
+            overlaps: r.saturating_add(w) > n,
+            strict,
+            durability,
+            value_bytes_max,
+            siblings_max,
+            background,
+        }
     }
 
     /// What whoever chose these should know; `None`: nothing.
@@ -36,15 +49,23 @@ impl SettingsForm {
         })
     }
 
-    fn settings(&self) -> [(&'static str, String); 6] {
-        [
+    fn settings(&self) -> Vec<(&'static str, String)> {
+        let mut settings = vec![
             ("r", self.r.to_string()),
             ("w", self.w.to_string()),
             ("quorum", if self.strict { "strict" } else { "sloppy" }.to_owned()),
             ("durability", self.durability.to_string()),
             ("value-max", bytes_for_people(self.value_bytes_max)),
             ("siblings-max", self.siblings_max.to_string()),
-        ]
+        ];
+        if let Some(background) = self.background {
+            settings.extend([
+                ("latency-objective", format!("{}ms", background.latency_objective_ms)),
+                ("background-min", format!("{}%", background.min_percent)),
+                ("background-max", format!("{}%", background.max_percent)),
+            ]);
+        }
+        settings
     }
 
     /// One setting a line, with what it was before where it was something else.

@@ -42,7 +42,7 @@ pub struct PlanForm {
     /// Bytes to copy, as far as is known.
     #[serde(default)]
     pub bytes: u64,
-    /// How long it takes at the limits in force; null: there is no limit.
+    /// The estimated time to copy the data. Nodes before release 0.3 estimate it only under a transfer limit.
     #[serde(default)]
     pub time_ms: Option<u64>,
     /// The least live replicas that any partition has on the way.

@@ -15,12 +15,13 @@ pub(super) struct Bars {
     whole: Option<ProgressBar>,
     parts: BTreeMap<String, ProgressBar>,
     more: Option<ProgressBar>,
+    footer: Vec<ProgressBar>,
 }
 
 impl Bars {
     /// On this screen.
     pub(super) fn on(screen: MultiProgress) -> Self {
-        Self { screen, whole: None, parts: BTreeMap::new(), more: None }
+        Self { screen, whole: None, parts: BTreeMap::new(), more: None, footer: Vec::new() }
     }
 
     /// Draws a report.
@@ -34,7 +35,7 @@ impl Bars {
         for part in shown {
             let bar_of_part = self.parts.entry(part.name.clone()).or_insert_with(|| {
                 // Above the line that tells of more, if there is one.
-                match &self.more {
+                match self.more.as_ref().or(self.footer.first()) {
                     Some(more) => self.screen.insert_before(more, bar()),
                     None => self.screen.add(bar()),
                 }
@@ -42,6 +43,16 @@ impl Bars {
             draw(bar_of_part, part, width);
         }
         self.tell_of_more(parts.len() - shown.len(), P::PARTS);
+    }
+
+    /// Replaces the lines below the bars.
+    pub(super) fn set_footer(&mut self, lines: Vec<String>) {
+        for line in self.footer.iter().skip(lines.len()) {
+            line.finish_and_clear();
+            self.screen.remove(line);
+        }
+        self.footer.resize_with(lines.len(), || self.screen.add(ProgressBar::new(1).with_style(plain())));
+        self.footer.iter().zip(lines).for_each(|(line, text)| line.set_message(text));
     }
 
     /// Does something while they are off the screen.
@@ -53,7 +64,13 @@ impl Bars {
     pub(super) fn clear(self) {
         // From the last to the first: each that goes has those that are left drawn anew.
         let parts = self.parts.values().rev();
-        self.more.iter().chain(parts).chain(&self.whole).for_each(ProgressBar::finish_and_clear);
+        self.footer
+            .iter()
+            .rev()
+            .chain(&self.more)
+            .chain(parts)
+            .chain(&self.whole)
+            .for_each(ProgressBar::finish_and_clear);
         // Where the terminal is gone, so are they.
         let _ = self.screen.clear();
     }
@@ -76,7 +93,9 @@ impl Bars {
             }
             return;
         }
-        let line = self.more.get_or_insert_with(|| self.screen.add(ProgressBar::new(1).with_style(plain())));
+        let line = self.more.get_or_insert_with(|| {
+            self.screen.insert_from_back(self.footer.len(), ProgressBar::new(1).with_style(plain()))
+        });
         line.set_message(format!("and {more} more {parts}"));
     }
 }

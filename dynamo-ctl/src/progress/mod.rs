@@ -20,6 +20,7 @@ use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum;
+use dynamo_client::findings::background::Activity;
 use indicatif::MultiProgress;
 use serde::Serialize;
 
@@ -97,6 +98,14 @@ impl Mode {
     }
 }
 
+#[derive(Serialize)]
+struct WithActivity<'a, P> {
+    #[serde(flatten)]
+    report: &'a P,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    background: Option<[&'a Activity; 1]>,
+}
+
 /// Shows reports as they come.
 pub struct Display {
     mode: Mode,
@@ -114,8 +123,21 @@ impl Display {
 
     /// Shows how far it is now. Lines are told only now and then, and at the end.
     pub fn show(&mut self, report: &impl Progress, output: &mut Output) -> io::Result<()> {
+        self.show_with(report, None, output)
+    }
+
+    /// The same, followed by the rate and the limit that the nodes report.
+    pub fn show_with(
+        &mut self,
+        report: &impl Progress,
+        activity: Option<&Activity>,
+        output: &mut Output,
+    ) -> io::Result<()> {
+        let activity = activity.filter(|_| !report.is_over());
+        let footer: Vec<String> = activity.into_iter().flat_map(Activity::lines).collect();
         if let Some(bars) = &mut self.bars {
             bars.show(report);
+            bars.set_footer(footer);
             return Ok(());
         }
         let is_due = self.told.is_none_or(|told| told.elapsed() >= BETWEEN_LINES);
@@ -124,16 +146,12 @@ impl Display {
         }
         self.told = Some(Instant::now());
         match self.mode {
-            Mode::Plain => output.tell(&report.lines()),
-            Mode::Json => output.tell_json("progress", report)?,
+            Mode::Plain => output.tell(&[report.lines(), footer].concat()),
+            Mode::Json => output
+                .tell_json("progress", &WithActivity { report, background: activity.map(|one| [one]) })?,
             Mode::None | Mode::Auto | Mode::Bar => {}
         }
         Ok(())
-    }
-
-    /// Whether people read it, and not a program or nobody.
-    pub fn is_for_people(&self) -> bool {
-        matches!(self.mode, Mode::Bar | Mode::Plain)
     }
 
     /// Lines above the bars, where there are any.

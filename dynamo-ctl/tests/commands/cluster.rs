@@ -224,3 +224,25 @@ fn the_packager_gets_pages_and_scripts() {
     }
     assert_eq!(expect(&lab, 0, &["--version"]).text(), format!("dynamo-ctl {}\n", env!("CARGO_PKG_VERSION")));
 }
+
+#[test]
+fn background_settings_change_atomically_are_audited_and_survive_a_restart() {
+    let lab = Lab::new();
+    let mut cluster = lab.dev(&["--partitions", "16"]);
+    expect(
+        &lab,
+        0,
+        &["cluster", "set", "--latency-objective", "80ms", "--background-max", "60%", "--w", "3"],
+    );
+    for (flag, value) in
+        [("--background-min", "61"), ("--background-max", "0"), ("--latency-objective", "2h")]
+    {
+        expect(&lab, 2, &["cluster", "set", "--w", "1", flag, value]);
+    }
+    assert!(expect(&lab, 0, &["audit", "list", "-o", "json"]).text().contains("latency_objective_ms 80"));
+    (1..=3).for_each(|node| cluster.kill9(node));
+    (1..=3).for_each(|node| cluster.restart(node));
+    let shown = json(&expect(&lab, 0, &["cluster", "show", "-o", "json"]));
+    let expected = serde_json::json!({ "latency_objective_ms": 80, "min_percent": 25, "max_percent": 60 });
+    assert_eq!((&shown["background"], shown["w"].as_u64()), (&expected, Some(3)));
+}

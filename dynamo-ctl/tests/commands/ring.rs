@@ -211,23 +211,26 @@ impl Waiting {
 }
 
 #[test]
-fn whoever_waits_beside_requests_is_told_why_it_takes_long() {
+fn a_slow_ring_change_names_what_limits_it() {
     let lab = Lab::new();
     let _cluster = with_a_node_that_waits(&lab);
+    lab.bash("seq 400 | jq -c '{key: tostring, value: (tostring * 50)}' | dynamo-ctl import").expect_code(0);
     expect(&lab, 0, &["transfer", "pause"]);
     expect(&lab, 0, &["node", "join", "node-4"]);
+    assert!(free_plan(&lab)["time_ms"].is_u64(), "there is an estimate without a transfer limit");
+    expect(&lab, 0, &["transfer", "limit", "--bytes-per-second", "1", "--partitions", "1"]);
     commit(&lab);
-    let is_told = |progress| {
-        let waited = expect(&lab, 8, &["op", "wait", "--timeout", "1s", "--progress", progress]);
-        waited.stderr.contains("note: requests come first")
+    let says = |line: &[&str], text: &str| {
+        let has_text = |output: Output| output.stderr.contains(text) || output.text().contains(text);
+        assert!(await_until(PATIENCE, || has_text(lab.ctl(line))), "{text}: {:?}", lab.ctl(line));
     };
-    assert!(!is_told("plain"), "there are no requests");
-    let is_told_after_requests = |progress| {
-        lab.ctl(&["bench", "--keys", "10", "--count", "2000", "--warm-up", "0s"]);
-        is_told(progress)
-    };
-    assert!(await_until(PATIENCE, || is_told_after_requests("plain")));
-    assert!(!is_told_after_requests("json"), "a program reads that");
+    says(&["op", "wait", "--timeout", "1s", "--progress", "json"], r#""limit":"paused""#);
+    expect(&lab, 0, &["transfer", "resume"]);
+    for line in
+        [&["status"][..], &["transfer", "list"], &["plan", "show"], &["op", "wait", "--timeout", "1s"]]
+    {
+        says(line, "limited by the transfer limit of 1B/s");
+    }
 }
 
 #[test]

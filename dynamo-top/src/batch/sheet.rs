@@ -252,9 +252,20 @@ fn moves(model: &Model) -> Sheet {
             words(transfer.reason.clone().unwrap_or_default()),
         ]
     });
+    let background = model.moves.background.iter().map(|activity| {
+        let [what, _] = activity.lines();
+        vec![
+            words("background"),
+            words(what),
+            words(activity.limit.clone()),
+            Value::Share(None),
+            Value::Count(None),
+            words(activity.reason.clone()),
+        ]
+    });
     Sheet {
         columns: vec!["kind", "what", "state", "done", "bytes", "why"],
-        rows: staged.chain(operations).chain(transfers).collect(),
+        rows: staged.chain(operations).chain(background).chain(transfers).collect(),
     }
 }
 

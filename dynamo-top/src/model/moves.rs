@@ -1,7 +1,9 @@
 //! Moves: what is staged, the operation under way, and its transfers.
 
+use dynamo_client::findings::background::Activity;
 use serde::Serialize;
 use shared::order::Order;
+use shared::wire::background::JobKind;
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 
 use crate::event_log::changes;
@@ -29,6 +31,8 @@ pub struct Moves {
     pub partitions_at_once: Option<u32>,
     /// Whether transfers are paused.
     pub is_paused: bool,
+    /// Rebuilds, hinted handoff, transfers and repairs.
+    pub background: Vec<Activity>,
 }
 
 /// An operation.
@@ -101,6 +105,8 @@ impl Moves {
             .live()
             .map(|sample| per_second(sample.counters.transferred_bytes, sample.seconds))
             .collect();
+        let background = scene.background();
+        let measured = background.iter().find(|activity| activity.work == JobKind::Transfer.code());
         Self {
             staged: view
                 .iter()
@@ -111,7 +117,7 @@ impl Moves {
                 .iter()
                 .flat_map(|view| &view.operations)
                 .filter(|operation| operation.started_ms <= scene.at_ms.saturating_add(1_000))
-                .map(|operation| OperationRow::of(operation, scene.at_ms))
+                .map(|operation| OperationRow::of(operation, scene.at_ms, measured))
                 .collect(),
             transfers,
             transfers_total: states().map(|state| u64::from(state.transfers_total)).sum(),
@@ -120,6 +126,7 @@ impl Moves {
             background_percent: background_percent(scene),
             partitions_at_once: view.map(|view| view.limits.partitions_at_once),
             is_paused: view.is_some_and(|view| view.limits.is_paused),
+            background,
         }
     }
 
@@ -145,7 +152,7 @@ fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
 
 impl OperationRow {
     /// At a moment, milliseconds since 1970.
-    fn of(operation: &Operation, at_ms: u64) -> Self {
+    fn of(operation: &Operation, at_ms: u64, measured: Option<&Activity>) -> Self {
         let ran_ms = at_ms.saturating_sub(operation.started_ms);
         let done_share = share(operation.done_permille().unwrap_or(0), 1000);
         let is_over = operation.state.is_over();
@@ -175,7 +182,7 @@ impl OperationRow {
             handed_over: operation.handed_over,
             settled: operation.settled,
             done_share: if is_over { 1.0 } else { done_share },
-            left_ms,
+            left_ms: measured.filter(|_| !is_over).map_or(left_ms, |activity| activity.time_left_ms),
             stalled: operation.stalled.clone(),
         }
     }

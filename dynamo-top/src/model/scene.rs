@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use dynamo_client::findings::Finding;
+use dynamo_client::findings::background::Activity;
 use dynamo_client::health::is_cut_off;
 use shared::id::NodeId;
 use shared::order::InsertAll;
@@ -144,6 +145,12 @@ impl<'a> Scene<'a> {
     /// What a node says of itself, where now is shown: of the past only its samples are kept.
     pub fn status<'b>(&self, source: &'b Source) -> Option<&'b NodeStatus> {
         source.status.as_deref().filter(|_| self.app.clock.mode() == Mode::Live)
+    }
+
+    /// The background work that was running then.
+    pub fn background(&self) -> Vec<Activity> {
+        let is_live = self.app.clock.mode() == Mode::Live;
+        self.app.world.background.at(if is_live { u64::MAX } else { heard_ms(self.app) })
     }
 
     /// Whether it is known who owned what then: it was told then, or has not changed since.

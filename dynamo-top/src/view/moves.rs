@@ -1,5 +1,6 @@
 //! Moves: what is staged, the operation under way and how far it is, and its transfers.
 
+use dynamo_client::findings::background::Activity;
 use ratatui::layout::Rect;
 
 use super::canvas::Canvas;
@@ -67,9 +68,10 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let mut rest = canvas.title(area, Pane::Moves, "TRANSFERS AND PLAN", says.trim_start(), "");
     if moves.partitions_at_once.is_none() {
         rest = canvas.line(rest, " what was staged, and what was under way, is not known", Role::Dim);
-    } else if moves.staged.is_empty() && moves.operations.is_empty() {
+    } else if moves.staged.is_empty() && moves.operations.is_empty() && moves.background.is_empty() {
         rest = canvas.line(rest, " nothing is staged, and nothing moves", Role::Dim);
     }
+    rest = background(canvas, rest);
     for change in &moves.staged {
         rest = canvas.line(rest, &format!(" staged: {change}"), Role::Transfer);
     }
@@ -86,6 +88,12 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
         Hit::Row(row) => Some(Target::Line(row)),
         Hit::Heading(_) => None,
     });
+}
+
+/// Draws the rate, time remaining and limit of background work; returns the area below.
+pub fn background(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+    let lines = canvas.model.moves.background.iter().flat_map(Activity::lines);
+    lines.fold(area, |rest, line| canvas.line(rest, &format!(" {line}"), Role::Transfer))
 }
 
 fn draw_operation(canvas: &mut Canvas<'_>, area: Rect, operation: &OperationRow) -> Rect {

@@ -24,6 +24,8 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     if area.width >= TWO_COLUMNS_WIDTH && area.height >= TWO_COLUMNS_HEIGHT {
         return beside(canvas, area);
     }
+    let spare = area.height.saturating_sub(rows(2 * canvas.model.moves.background.len()));
+    let area = if spare >= HEIGHT_OF_THREE { moves::background(canvas, area) } else { area };
     // A title, a line of headings, the nodes.
     let wanted = rows(canvas.model.nodes.rows.len()).saturating_add(2);
     if area.height < HEIGHT_OF_TWO {

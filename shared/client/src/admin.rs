@@ -4,9 +4,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use dynamo_transport::Credentials;
+use serde::Serialize;
 use shared::error::Failure;
 use shared::wire::Plane;
 use shared::wire::admin::{Admin, Done, Init};
+use shared::wire::control::{Command, Extension};
 
 use crate::channel::{Channel, Wrong};
 use crate::error::{Attempt, ClientError, Trouble};
@@ -72,6 +74,15 @@ impl Administrator {
     /// Asks these nodes for a change, one after the other, until one of them took the question up. The next is asked only
     /// where the one before cannot have changed anything: it was not reached, or it has no cluster, is busy or stops.
     pub async fn ask_first_of(&self, addresses: &[SocketAddr], change: &Admin) -> Result<Done, ClientError> {
+        self.first_of(addresses, change).await
+    }
+
+    /// The same for a [`Command`], which needs nodes of release 0.3 or later.
+    pub async fn command(&self, addresses: &[SocketAddr], command: &Command) -> Result<Done, ClientError> {
+        self.first_of(addresses, &Extension::new(command)).await
+    }
+
+    async fn first_of(&self, addresses: &[SocketAddr], change: &impl Serialize) -> Result<Done, ClientError> {
         let mut in_vain = Vec::new();
         for address in addresses {
             match self.channel.ask(*address, change, self.channel.timeout).await {

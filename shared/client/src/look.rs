@@ -13,6 +13,7 @@ use shared::map::ClusterMap;
 use shared::order::Order;
 use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
+use shared::wire::control::{Extension, Query, Report};
 use shared::wire::look::{Liveness, Look, NodeStatus, Seen, Whoami};
 use shared::wire::operation::Transfer;
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
@@ -113,6 +114,12 @@ impl Observer {
     /// What a node answers to any question.
     pub async fn ask(&self, address: SocketAddr, look: Look) -> Result<Seen, ClientError> {
         self.look(address, look).await.1.map_err(|wrong| wrong.into_error(false))
+    }
+
+    /// What a node answers to a query. Nodes before release 0.3 are not asked, and the result is an error.
+    pub async fn query(&self, address: SocketAddr, query: &Query) -> Result<Report, ClientError> {
+        let answer = self.channel.ask(address, &Extension::new(query), self.channel.timeout).await;
+        answer.map_err(|wrong| wrong.into_error(false))
     }
 
     /// What all of these answer to the same question, asked at the same time.

@@ -3,6 +3,7 @@
 mod init;
 mod set;
 mod show;
+mod tuning;
 
 use crate::verb::{Entry, group, verb};
 

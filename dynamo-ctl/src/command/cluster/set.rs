@@ -4,7 +4,9 @@ use shared::key::VALUE_BYTES_MAX;
 use shared::level::Durability;
 use shared::map::{ClusterSettings, SIBLINGS_MAX_MOST};
 use shared::wire::admin::{Admin, Done};
+use shared::wire::control::Command;
 
+use super::tuning::TuningArgs;
 use crate::form::cluster::SettingsForm;
 use crate::members::{strange, until_known};
 use crate::prelude::*;
@@ -17,6 +19,9 @@ use crate::units::size;
 ///
 /// R+W<=N is allowed with a warning. A new R or W is not retroactive: a write acknowledged at a smaller W may stay on that
 /// few replicas until they are compared. N and Q cannot be changed. `transfer limit` sets the limits of transfers.
+///
+/// Background work speeds up while requests meet --latency-objective, and slows down to --background-min while they do not.
+/// Changes take effect at once. `background_percent_min` in node.toml raises the minimum of one node.
 #[derive(Debug, Args)]
 pub(super) struct ClusterSet {
     /// Answers that a get waits for, from 1 to N.
@@ -40,6 +45,8 @@ pub(super) struct ClusterSet {
     /// Most siblings that a key may have.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(SIBLINGS_MAX_MOST)), allow_negative_numbers = true)]
     siblings_max: Option<u32>,
+    #[command(flatten)]
+    tuning: TuningArgs,
     /// Only if the declared state still has this version, as `cluster show` told it.
     #[arg(long, value_name = "VERSION")]
     if_version: Option<u64>,
@@ -53,6 +60,7 @@ impl Verb for ClusterSet {
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl cluster set --r 2 --w 2",
         "dynamo-ctl cluster set --durability buffered --dry-run",
+        "dynamo-ctl cluster set --latency-objective 50ms --background-min 40%",
         "dynamo-ctl cluster set --siblings-max 16 --if-version 42",
     ];
 
@@ -68,17 +76,26 @@ impl Verb for ClusterSet {
         }
         self.refuse_stale(&map)?;
         check(after, &map)?;
+        let tuning = self.tuning.resolve(&members).await?;
+        let retuned = tuning.filter(|(old, new)| old != new);
         let n = map.quorum.n();
         let mut change = SettingsChange {
             dry_run: self.dry_run,
-            changed: before != after,
+            changed: before != after || retuned.is_some(),
             version: None,
-            before: SettingsForm::new(n, before),
-            after: SettingsForm::new(n, after),
+            before: SettingsForm::new(n, before, tuning.map(|(old, _)| old.background)),
+            after: SettingsForm::new(n, after, tuning.map(|(_, new)| new.background)),
         };
         if change.changed && !self.dry_run {
-            let set = Admin::SetCluster { before, version: self.if_version, after };
-            let Done::Set { version } = members.change(app, &set).await? else {
+            let version = self.if_version;
+            let done = if let Some((old, new)) = retuned {
+                members
+                    .command(app, &Command::Configure { version, before: (before, old), after: (after, new) })
+                    .await?
+            } else {
+                members.change(app, &Admin::SetCluster { before, version, after }).await?
+            };
+            let Done::Set { version } = done else {
                 return Err(strange().into());
             };
             change.version = Some(version);
@@ -94,7 +111,8 @@ impl Verb for ClusterSet {
 impl ClusterSet {
     fn says_nothing(&self) -> bool {
         let Self { r, w, strict, sloppy, durability, value_max, siblings_max, .. } = self;
-        !strict
+        self.tuning.is_empty()
+            && !strict
             && !sloppy
             && (r, w, durability, value_max, siblings_max) == (&None, &None, &None, &None, &None)
     }
@@ -186,6 +204,15 @@ fn warn(output: &mut Output, before: ClusterSettings, after: ClusterSettings, ch
 mod tests {
     use super::*;
     use crate::fake::FakeCluster;
+
+    #[tokio::test]
+    async fn background_settings_are_refused_until_the_upgrade_is_finished() {
+        let stage = FakeCluster::new();
+        stage.with(|fake| fake.view.protocol = shared::wire::Protocol::numbered(2));
+        let refused = stage.run("cluster set --w 3 --latency-objective 50ms").await;
+        assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");
+        assert!(stage.with(|fake| fake.told.is_empty()));
+    }
 
     #[tokio::test]
     async fn what_is_named_is_set_against_what_was_read_and_a_stale_version_changes_nothing() {

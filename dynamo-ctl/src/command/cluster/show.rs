@@ -2,6 +2,7 @@
 
 use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
+use shared::wire::background::BackgroundSettings;
 use shared::wire::cluster::ClusterView;
 
 use crate::command::cert::revoke::RevokedForm;
@@ -22,7 +23,8 @@ impl Verb for ClusterShow {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let map = members.map().await?;
-        app.output.document(&document(&map, &members.view))?;
+        let background = members.tuning_if_supported().await.map(|tuning| tuning.background);
+        app.output.document(&document(&map, &members.view, background))?;
         Ok(Exit::Ok)
     }
 }
@@ -44,6 +46,8 @@ struct Declared {
     partitions: u32,
     /// How fast transfers may go; zero bytes a second: no limit.
     transfer_limits: Limits,
+    /// Null until the upgrade to protocol 3 is finished.
+    background: Option<BackgroundSettings>,
     buckets: Vec<DeclaredBucket>,
     /// Certificates that are believed no more.
     revoked: Vec<RevokedForm>,
@@ -83,7 +87,11 @@ struct MemberRow {
     partitions_owned: usize,
 }
 
-fn document(map: &ClusterMap, view: &ClusterView) -> Document<Declared, MemberRow> {
+fn document(
+    map: &ClusterMap,
+    view: &ClusterView,
+    background: Option<BackgroundSettings>,
+) -> Document<Declared, MemberRow> {
     let buckets: Vec<DeclaredBucket> = map
         .buckets
         .iter()
@@ -116,6 +124,12 @@ fn document(map: &ClusterMap, view: &ClusterView) -> Document<Declared, MemberRo
         ),
         format!("transfers: {}", limits_in_words(view.limits)),
     ];
+    lines.extend(background.map(|settings| {
+        format!(
+            "background work: {}% to {}% of the time, latency objective {}ms (p99)",
+            settings.min_percent, settings.max_percent, settings.latency_objective_ms
+        )
+    }));
     if !view.revoked.is_empty() {
         let revoked = count(view.revoked.len() as u64, "certificate");
         lines.push(format!("{revoked} revoked: `dynamo-ctl cert list-revoked` names them"));
@@ -151,6 +165,7 @@ fn document(map: &ClusterMap, view: &ClusterView) -> Document<Declared, MemberRo
             partitions_at_once: view.limits.partitions_at_once,
             is_paused: view.limits.is_paused,
         },
+        background,
         buckets,
         revoked: view.revoked.iter().map(RevokedForm::new).collect(),
     };

@@ -7,6 +7,7 @@ use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, fo
 use crate::command::hint::read::{Kept, standing};
 use crate::consent::Confirm;
 use crate::prelude::*;
+use crate::progress::Mode;
 
 /// Drop the hints for an absent owner.
 ///
@@ -100,7 +101,7 @@ impl HintDrop {
         let change = Admin::DropHints { owner: owner.node, accepts_loss: self.accept_loss };
         let keepers = kept.keepers(Some(owner.node));
         begin(app, members, &keepers, &change, lines).await?;
-        follow(app, members, &keepers, lines, |line, view| {
+        follow(app, members, &keepers, lines, Mode::None, |line, view| {
             // A node forgets what it was asked when it is started again: then nothing is under way there.
             let Some(drop) = view.drops.iter().find(|drop| drop.owner == line.owner_id) else {
                 line.outcome = Outcome::Stays;
@@ -113,7 +114,7 @@ impl HintDrop {
                 line.why.clone_from(&drop.reason);
             }
         })
-        .await;
+        .await?;
         Ok(())
     }
 }

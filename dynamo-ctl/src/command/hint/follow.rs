@@ -1,6 +1,7 @@
 //! Waits while nodes deliver or drop hints, and reports the outcome for each.
 
 use shared::wire::admin::{Admin, Done};
+use shared::wire::background::JobKind;
 use shared::wire::cluster::NodeView;
 use shared::wire::hint::HintsView;
 
@@ -8,6 +9,7 @@ use crate::command::hint::read::Kept;
 use crate::members::strange;
 use crate::poll::Poller;
 use crate::prelude::*;
+use crate::progress::{Display, Gauge, Mode, Progress};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -107,11 +109,13 @@ pub(super) async fn follow(
     members: &Members,
     nodes: &[NodeView],
     lines: &mut [DeliveryRow],
+    progress: Mode,
     judge: impl Fn(&mut DeliveryRow, &HintsView),
-) {
+) -> Result<(), Stop> {
     app.if_interrupted =
         Some("it goes on in the nodes; `dynamo-ctl hint list` tells how far it is".to_owned());
     let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
+    let mut display = Display::new(progress, &app.output);
     loop {
         let kept = Kept::of(members, nodes.to_vec()).await;
         for (node, view) in &kept.told {
@@ -124,11 +128,17 @@ pub(super) async fn follow(
             }
         }
         let is_over = lines.iter().all(|line| line.outcome != Outcome::Begun);
+        if progress != Mode::None {
+            let activity = members.activity(JobKind::Handoff).await;
+            display.show_with(&DeliveryHead::of(lines, false), activity.as_ref(), &mut app.output)?;
+        }
         if is_over || !poller.again().await {
             break;
         }
     }
+    display.clear();
     app.if_interrupted = None;
+    Ok(())
 }
 
 /// Whether everything was done that was asked for.
@@ -175,6 +185,18 @@ impl DeliveryHead {
     pub(super) fn of(lines: &[DeliveryRow], dry_run: bool) -> Self {
         let sum = |read: fn(&DeliveryRow) -> u64| lines.iter().map(read).sum();
         Self { dry_run, before: sum(|line| line.before), left: sum(|line| line.left) }
+    }
+}
+
+impl Progress for DeliveryHead {
+    fn is_over(&self) -> bool {
+        self.left == 0
+    }
+
+    fn whole(&self) -> Gauge {
+        let done = self.before.saturating_sub(self.left);
+        let text = format!("{done} of {} delivered", self.before);
+        Gauge { name: "hints".to_owned(), permille: (done * 1000).checked_div(self.before), text }
     }
 }
 

@@ -1,5 +1,7 @@
 //! `hint list`: what nodes keep for absent owners.
 
+use dynamo_client::findings::background::Activity;
+use shared::wire::background::JobKind;
 use shared::wire::cluster::NodeView;
 use shared::wire::hint::HintsKept;
 
@@ -41,9 +43,18 @@ impl Verb for HintList {
         if items.is_empty() {
             app.output.note("nothing is kept for others");
         }
+        let is_all = owner.is_none() && self.from.is_none() && !items.is_empty();
+        let background = Vec::from_iter(if is_all { members.activity(JobKind::Handoff).await } else { None });
+        // On standard error, so that the table still starts with its header.
+        if app.output.format().is_table() {
+            for activity in &background {
+                app.output.tell(&activity.lines());
+            }
+        }
         let head = HintsHead {
             hints: items.iter().map(|line| line.hints).sum(),
             silent: kept.silent.iter().map(|(node, _)| node.name.to_string()).collect(),
+            background,
         };
         app.output.list("hints", head, items)?;
         kept.missing().map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
@@ -56,6 +67,8 @@ struct HintsHead {
     hints: u64,
     /// Who did not answer.
     silent: Vec<String>,
+    /// The handoff of the whole cluster; empty if the list is filtered.
+    background: Vec<Activity>,
 }
 
 /// What is kept for one owner.

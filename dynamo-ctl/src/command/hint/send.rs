@@ -7,6 +7,7 @@ use shared::wire::look::Liveness;
 use crate::command::hint::follow::{DeliveryHead, DeliveryRow, Outcome, begin, follow, verdict};
 use crate::command::hint::read::{Kept, standing};
 use crate::prelude::*;
+use crate::progress::Mode;
 
 /// Deliver hints now, and wait until they arrive.
 ///
@@ -21,6 +22,9 @@ pub(super) struct HintSend {
     /// Only hints that this node holds.
     #[arg(long, value_name = "NODE")]
     from: Option<Name>,
+    /// How progress is shown; `auto` shows it only on a terminal.
+    #[arg(long, value_name = "HOW", default_value = "auto")]
+    progress: Mode,
     /// Only say what would be sent.
     #[arg(short = 'n', long)]
     dry_run: bool,
@@ -54,14 +58,14 @@ impl Verb for HintSend {
                 };
                 node.filter(is_away).map(|node| format!("{} is {}", node.name, standing(Some(node))))
             };
-            follow(app, &members, &keepers, &mut lines, |line, _| {
+            follow(app, &members, &keepers, &mut lines, self.progress.quiet_off_a_terminal(), |line, _| {
                 if line.left == 0 {
                     line.outcome = Outcome::Done;
                 } else if let Some(why) = away(line) {
                     (line.outcome, line.why) = (Outcome::Stays, Some(why));
                 }
             })
-            .await;
+            .await?;
         }
         let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "are still on their way") };
         let head = DeliveryHead::of(&lines, self.dry_run);

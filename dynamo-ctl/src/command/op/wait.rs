@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use shared::id::OperationId;
+use shared::wire::background::JobKind;
 use shared::wire::cluster::NodeView;
 use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState, Transfer};
@@ -26,17 +27,11 @@ const TRANSFERS_MAX: Duration = Duration::from_millis(700);
 /// For so long nobody may answer, or nobody know the operation, before this ends. The operation does not.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
 
-/// Why a change takes minutes that takes seconds on an idle cluster.
-const REQUESTS_FIRST: [&str; 2] = [
-    "note: requests come first, so data moves slowly and steps are seconds apart",
-    "      `man dynamo-operations` says how to give this more of the time",
-];
-
 /// Wait for an operation to end, and show its progress.
 ///
 /// This asks any member that answers, so it survives the loss of a node. Progress goes to standard error: on a terminal a
-/// bar for each pair of nodes, with rate and time left, and plain lines elsewhere. Ctrl-C stops the waiting, not the
-/// operation.
+/// bar for each pair of nodes, with rate and time left, and plain lines elsewhere. The last line says what limits the rate.
+/// Ctrl-C stops the waiting, not the operation.
 ///
 /// Exits 0 when the operation is done, 14 if it was cancelled, and 8 if it still runs after --timeout, which here limits the
 /// whole wait.
@@ -91,18 +86,21 @@ pub(crate) async fn wait(
     let mut display = Display::new(how.progress, &app.output);
     let poller = Poller::new(POLL_INTERVAL, wait_max);
     let mut watch = Watch::new(id, members.with_timeout(look_max));
-    let mut may_explain = display.is_for_people();
     loop {
         watch.look().await.map_err(|problem| problem.try_this(&come_back))?;
         if let Some(operation) = watch.operation.clone() {
-            let report = watch.report(&operation);
-            display.show(&report, &mut app.output)?;
+            let mut report = watch.report(&operation);
+            let activity =
+                if report.is_over { None } else { watch.members.activity(JobKind::Transfer).await };
+            if let Some(activity) = &activity {
+                // Polling misses partitions that move between two polls; the nodes count them all.
+                report.bytes_per_second = activity.bytes_per_second.or(report.bytes_per_second);
+                report.time_left_ms = activity.time_left_ms;
+            }
+            display.show_with(&report, activity.as_ref(), &mut app.output)?;
             if operation.state.is_over() {
                 display.clear();
                 return over(app, &operation, &watch.members);
-            }
-            if std::mem::take(&mut may_explain) && watch.is_beside_requests().await {
-                display.above(&mut app.output, &REQUESTS_FIRST.map(String::from));
             }
         }
         if !poller.again().await {
@@ -168,16 +166,6 @@ impl Watch {
         }
         self.operation = Some(operation);
         Ok(())
-    }
-
-    /// Whether some member holds background work back for requests.
-    async fn is_beside_requests(&self) -> bool {
-        let is_there = |node: &NodeView| node.liveness != Some(Liveness::Down);
-        let statuses = self.members.statuses_of(TRANSFERS_MAX, is_there).await;
-        statuses
-            .into_iter()
-            .filter_map(|(_, status)| status.ok()?.background_percent)
-            .any(|share| share < 100)
     }
 
     /// Nobody tells of it any more: if it is in the history of the ring, it is over; else it may not have been told yet.

@@ -1,8 +1,14 @@
 //! `plan show`: what committing would do.
 
+use dynamo_client::findings::background::describe;
+use shared::id::OperationId;
+use shared::wire::background::{BackgroundSettings, JobKind, Limit};
+
 use crate::command::plan::file;
 use crate::command::plan::report::print;
 use crate::command::plan::staging::of_what_is_staged;
+use crate::form::operation::OperationForm;
+use crate::form::plan::PlanFile;
 use crate::prelude::*;
 
 /// Show what the staged changes would do.
@@ -13,6 +19,9 @@ use crate::prelude::*;
 /// The report also lists the transfers between nodes, their duration at the current limits, the fewest live replicas of any
 /// partition on the way, and anything that blocks a commit. Nothing changes until `plan commit`. Exits 4 if nothing is
 /// staged.
+///
+/// The estimate assumes that a node receives 25,000 records/s or 30MiB/s, whichever is slower. During a ring change, its
+/// measured rate, time remaining and limit go to standard error.
 #[derive(Debug, Args)]
 pub(super) struct PlanShow {
     /// Show the plan in this file, as it was when it was written, without asking anybody; `-` for standard input.
@@ -36,9 +45,20 @@ impl Verb for PlanShow {
             return Ok(Exit::Ok);
         }
         let members = Members::find(app).await?;
-        let plan = of_what_is_staged(&members).await?;
+        let running = show_running(app, &members).await;
+        let plan = of_what_is_staged(&members).await.map_err(|problem| match running {
+            Some(id) if problem.exit == Exit::NotFound => {
+                problem.try_this(format!("`dynamo-ctl op wait {id}` follows the running change"))
+            }
+            _ => problem,
+        })?;
+        let tuning = members.tuning_if_supported().await.filter(|_| app.output.format().is_table());
+        let notes = tuning.and_then(|tuning| {
+            explain_estimate(&plan, members.view.limits.bytes_per_second, tuning.background)
+        });
         let (id, is_free) = (plan.plan.plan.clone().unwrap_or_default(), plan.plan.blockers.is_empty());
         print(&mut app.output, plan, None)?;
+        notes.iter().flatten().for_each(|note| app.output.note(note));
         if is_free {
             app.output
                 .note(&format!("`dynamo-ctl plan commit {id}` does it; `dynamo-ctl plan clear` forgets it"));
@@ -47,4 +67,39 @@ impl Verb for PlanShow {
         }
         Ok(Exit::Ok)
     }
+}
+
+/// Shows the progress of the running ring change, and returns its id.
+async fn show_running(app: &mut App, members: &Members) -> Option<OperationId> {
+    let operation = members.view.operations.iter().find(|operation| !operation.state.is_over())?;
+    if app.output.format().is_table() {
+        app.output.tell(&[OperationForm::new(operation, &members.view).line()]);
+        if let Some(activity) = members.activity(JobKind::Transfer).await {
+            app.output.tell(&activity.lines());
+        }
+    }
+    Some(operation.id)
+}
+
+/// The rate behind a plan's estimate, what limits it, and the time under load.
+fn explain_estimate(
+    plan: &PlanFile,
+    bytes_per_second: u64,
+    settings: BackgroundSettings,
+) -> Option<Vec<String>> {
+    let (ms, bytes) = (plan.plan.time_ms?, plan.items.iter().map(|share| share.bytes_in).max()?);
+    let rate = bytes.saturating_mul(1_000).checked_div(ms)?;
+    if bytes_per_second > 0 && bytes.saturating_mul(1_000).div_ceil(bytes_per_second) >= ms {
+        return Some(vec![describe(&Limit::TransferRate { bytes_per_second })]);
+    }
+    let BackgroundSettings { latency_objective_ms, min_percent, max_percent, .. } = settings;
+    let limit = if max_percent < 100 { Limit::Maximum { percent: max_percent } } else { Limit::Hardware };
+    let mut notes = vec![format!("assumes {}/s per node, {}", bytes_for_people(rate), describe(&limit))];
+    let loaded_ms = ms.saturating_mul(max_percent.into()).checked_div(min_percent.into())?;
+    if loaded_ms.saturating_sub(ms) >= 2_000 {
+        let time = duration_for_people(loaded_ms);
+        notes
+            .push(format!("about {time} if requests miss the latency objective of {latency_objective_ms}ms"));
+    }
+    Some(notes)
 }

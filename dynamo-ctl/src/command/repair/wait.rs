@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use shared::wire::background::JobKind;
 use shared::wire::cluster::NodeView;
 use shared::wire::repair::{RepairStatus, Scope, Task, TaskKind};
 
@@ -43,7 +44,9 @@ pub(super) async fn wait(
     let members = members.with_timeout(look_max);
     let ended = loop {
         watch.look(&members).await;
-        display.show(&watch.report(), &mut app.output)?;
+        let is_repairing = kind == TaskKind::Repair && !watch.is_over();
+        let activity = if is_repairing { members.activity(JobKind::Repair).await } else { None };
+        display.show_with(&watch.report(), activity.as_ref(), &mut app.output)?;
         if watch.is_over() {
             break Ok(());
         }

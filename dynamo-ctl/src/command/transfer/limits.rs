@@ -8,14 +8,14 @@ use crate::prelude::*;
 use crate::units::size;
 
 /// Set the cluster's transfer limits with immediate effect, or show them.
+///
+/// They apply to ring changes. `cluster set` sets the latency objective and the share of time for all background work.
 #[derive(Debug, Args)]
 pub(super) struct TransferLimit {
     /// Bytes a second that each node may take in; `none`: no limit.
     #[arg(long, value_name = "SIZE", value_parser = size_or_none)]
     bytes_per_second: Option<u64>,
     /// Partitions that may be on the move at once, in the whole cluster; at least 1.
-    ///
-    /// Beside requests the steps of a change are up to 8 seconds apart, and a partition takes two. So more at once end it sooner.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
     partitions: Option<u32>,
     /// Only say what the limits would be.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_client::findings::background::Activity;
 use shared::wire::cluster::{ClusterView, NodeView};
 use shared::wire::operation::{Transfer, TransferStage};
 
@@ -15,8 +16,10 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// List the running transfers, by pair of nodes.
 ///
-/// BYTES shows the amount copied, and the total that the other owners report. TIME is the share of its time that the
-/// receiving store has left for transfers after serving requests. -o wide and machine output list each partition. Exits 3 if
+/// The first lines give the rate, time remaining and limit of each running ring change, rebuild, hinted handoff and repair.
+///
+/// BYTES shows the amount copied, and the total that the other owners report. TIME is the share of time that the
+/// receiving node allows for background work. -o wide and machine output list each partition. Exits 3 if
 /// a member does not answer.
 #[derive(Debug, Args)]
 pub(super) struct TransferList {}
@@ -40,12 +43,13 @@ impl Verb for TransferList {
         }
         transfers.order_by_key(|transfer| (transfer.target, transfer.partition));
         let is_busy = |node: &NodeView| transfers.iter().any(|transfer| transfer.target == node.node);
-        let statuses = members.statuses_of(PATIENCE, is_busy).await;
+        let (statuses, background) =
+            tokio::join!(members.statuses_of(PATIENCE, is_busy), members.activities());
         let shares = statuses.into_iter().filter_map(|(_, status)| {
             let status = status.ok()?;
             Some((status.whoami.node, status.background_percent?))
         });
-        print(&mut app.output, &members.view, &transfers, &shares.insert_all())?;
+        print(&mut app.output, &members.view, &transfers, &shares.insert_all(), background)?;
         match silent.first() {
             None => Ok(Exit::Ok),
             Some(first) => {
@@ -65,14 +69,17 @@ fn print(
     view: &ClusterView,
     transfers: &[Transfer],
     shares: &Shares,
+    background: Vec<Activity>,
 ) -> Result<(), Stop> {
     let form = |one: &Transfer| TransferForm::new(one, view, shares.get(&one.target).copied());
     let items: Vec<TransferForm> = transfers.iter().map(form).collect();
     let mut lines = vec![line(view.limits)];
-    if items.is_empty() {
+    lines.extend(background.iter().flat_map(Activity::lines));
+    if items.is_empty() && background.is_empty() {
         lines.push("nothing moves".to_owned());
     }
-    let whole = Document { kind: "transfers", head: LimitsForm::from(view.limits), lines, items };
+    let head = TransfersHead { limits: view.limits.into(), background };
+    let whole = Document { kind: "transfers", head, lines, items };
     if output.format() == Format::Table {
         output.judged_by(&whole)?;
         let (head, items, lines) = ((), by_pair(&whole.items), whole.lines);
@@ -81,6 +88,13 @@ fn print(
         output.document(&whole)?;
     }
     Ok(())
+}
+
+#[derive(Debug, Serialize)]
+struct TransfersHead {
+    #[serde(flatten)]
+    limits: LimitsForm,
+    background: Vec<Activity>,
 }
 
 /// One partition.
@@ -246,7 +260,7 @@ mod tests {
         };
         let (mut output, out, _) = captured(Some(format), false);
         let shares = Shares::from([(sample::transfer(0).target, 35)]);
-        print(&mut output, &sample::view(), &[sample::transfer(600), stalled], &shares).unwrap();
+        print(&mut output, &sample::view(), &[sample::transfer(600), stalled], &shares, Vec::new()).unwrap();
         out.text()
     }
 

@@ -23,6 +23,7 @@
 
 pub mod absence;
 pub mod authorities;
+pub mod background;
 mod causes;
 mod certificates;
 mod clock_skew;

@@ -237,7 +237,7 @@ fn refill(node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
         format!("{name} {}, and is being refilled: {percent}%", loss.map_or("lacks data", Loss::words));
     let finding = Finding::new(Severity::Warning, Code::Refill, what, "repair status")
         .shown_by(format!("its answers do not count yet in {}", count(lacking, "partition")))
-        .advise("the other owners refill it; keep them running until then");
+        .advise("keep the other owners running; `status` shows the rate and time remaining");
     Some(finding.of(name).since(loss.and_then(|loss| told.began_ms(EpisodeKind::Refill(loss)))))
 }
 
