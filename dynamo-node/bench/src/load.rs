@@ -129,15 +129,15 @@ async fn take_turn(
     turn: u32,
     gap: Option<Duration>,
 ) -> Result<Turn, Problem> {
-    let value = system::value(usize::try_from(cell.value_bytes)?);
+    let noise = system::value(usize::try_from(cell.value_bytes)? + OFFSETS);
     let hands = system.take_hands(if gap.is_some() { WORKERS_AT_A_RATE } else { cell.in_flight }).await?;
     let (duration, start) = (options.duration, Arc::new(SetOnce::new()));
     let workers = (0..).zip(hands).map(|(number, hand)| {
-        let (worker, value, start) = (Worker::new(cell, turn, number), value.clone(), Arc::clone(&start));
+        let (worker, noise, start) = (Worker::new(cell, turn, number), noise.clone(), Arc::clone(&start));
         tokio::spawn(async move {
             let start: Instant = *start.wait().await;
             let schedule = gap.map(|gap| (start + gap * number, gap * WORKERS_AT_A_RATE));
-            work(hand, worker, value, Window::after(start, duration), schedule).await
+            work(hand, worker, noise, Window::after(start, duration), schedule).await
         })
     });
     let workers: Vec<_> = workers.collect();
@@ -163,10 +163,13 @@ async fn take_turn(
     Ok(Turn { done, took, used: Cost { memory_bytes, ..used } })
 }
 
+/// Each value starts at another offset of a random buffer: equal values would compress to nothing in a table.
+const OFFSETS: usize = 1 << 20;
+
 async fn work(
     mut hand: Hand,
     mut worker: Worker,
-    value: Bytes,
+    noise: Bytes,
     window: Window,
     mut schedule: Schedule,
 ) -> (Hand, Done) {
@@ -181,6 +184,8 @@ async fn work(
             *due += *every;
         }
         let operation = worker.next();
+        let offset = ((window.to - began).subsec_nanos() as usize).wrapping_mul(7_919) % OFFSETS;
+        let value = noise.slice(offset..offset + noise.len() - OFFSETS);
         let ended = timeout(PATIENCE, hand.operate(&operation, &value)).await;
         let now = Instant::now();
         if matches!(ended, Ok(Ok(()))) {

@@ -39,8 +39,6 @@ pub(super) struct Load {
     pub(super) seed: u64,
     pub(super) get: GetOptions,
     pub(super) put: PutOptions,
-    /// As much of it as a value needs is its value.
-    pub(super) filling: Bytes,
     /// What was last seen of each key that may be written in place of.
     pub(super) seen: Mutex<BTreeMap<u64, Context>>,
     /// Writes that left siblings behind: two wrote the same key at the same time.
@@ -129,8 +127,8 @@ impl Load {
     }
 
     fn value(&self, dice: &mut Rng) -> Value {
-        let length = usize::try_from(dice.length(&self.sizes)).unwrap_or(usize::MAX).min(self.filling.len());
-        Value::from(self.filling.slice(..length))
+        let length = usize::try_from(dice.length(&self.sizes)).unwrap_or(usize::MAX);
+        Value::from(own::value(length, dice))
     }
 
     async fn read(&self, number: u64) -> Result<(), Problem> {

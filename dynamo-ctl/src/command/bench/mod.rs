@@ -289,7 +289,6 @@ impl Bench {
             }
             None => Bytes::from(format!("bench:{:08x}:", random()?)),
         };
-        let longest = usize::try_from(*self.value_size.0.end()).unwrap_or(usize::MAX);
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
         let load = Load {
             client,
@@ -307,7 +306,6 @@ impl Bench {
                 timeout,
                 ..PutOptions::default()
             },
-            filling: own::filling(longest),
             seen: std::sync::Mutex::default(),
             siblings: AtomicU64::new(0),
             read_first: AtomicU64::new(0),

@@ -1,9 +1,10 @@
-//! Whose values the keys have. A bench writes the alphabet over and over, which nobody else does: so it recognises what an
-//! earlier one has left, and what it must neither write over nor delete.
+//! The values that `bench` writes. They begin with the repeated alphabet, so that it recognises those of an earlier run and never
+//! overwrites or deletes anybody else's.
 
 use bytes::Bytes;
 use shared::wire::client::Got;
 
+use super::random::Rng;
 use crate::prelude::*;
 
 /// A value that is shorter may be the alphabet by chance, unless values are to be as short.
@@ -12,9 +13,17 @@ const TELLING_BYTES: usize = 8;
 /// A value that begins so long as a bench's is one.
 const COMPARED_BYTES: usize = 64;
 
-/// So many bytes of what every bench writes.
-pub(super) fn filling(bytes: usize) -> Bytes {
-    letters().take(bytes).collect()
+/// A value of this length. The rest after the alphabet is random text, so that compression does not flatter the results.
+pub(super) fn value(bytes: usize, rng: &mut Rng) -> Bytes {
+    let mut value = Vec::with_capacity(bytes + size_of::<u64>());
+    value.extend(letters().take(bytes.min(COMPARED_BYTES)));
+    while value.len() < bytes {
+        // Eight characters from `0` to `o`.
+        value
+            .extend_from_slice(&((rng.roll() & 0x3f3f_3f3f_3f3f_3f3f) + 0x3030_3030_3030_3030).to_le_bytes());
+    }
+    value.truncate(bytes);
+    value.into()
 }
 
 fn letters() -> impl Iterator<Item = u8> {
