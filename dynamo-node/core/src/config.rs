@@ -46,15 +46,15 @@ pub struct Config {
     ///
     /// Default 2,000.
     pub retry_after_ms: u64,
-    /// How many hints are delivered at once to one owner.
+    /// How many hints one page of hinted handoff has. Four pages are in flight to each owner.
     ///
-    /// Default 64: fills a group commit at the other end without crowding out its clients.
+    /// Default 128: fills a group commit at the receiver without crowding out its clients.
     pub handoff_window: usize,
     /// How many partitions are compared at once.
     ///
     /// Default 16: a start with 1,024 partitions is compared in some tens of round trips.
     pub compare_window: usize,
-    /// How many rows one page of a comparison looks at.
+    /// How many rows one page of anti-entropy or of a streamed partition has.
     ///
     /// Default 256: a page of hashes is about 16 KiB.
     pub compare_page_rows: usize,
@@ -76,11 +76,9 @@ pub struct Config {
     ///
     /// Default 2,000: below it the time that is saved is worth less than read repair at every get.
     pub lean_from_gets_per_second: u64,
-    /// The least share of the time that hand-off, transfers, comparisons and verification have beside requests, in percent; more than 100
-    /// are taken for 100.
+    /// The least share of time that background work gets on this node while requests miss the latency objective, in percent.
     ///
-    /// Default 1: that is about 100 records a second. Raise it on the nodes that send, where a refill or a join matters more than the
-    /// latency of requests. Raise it on all nodes, to 4 or more, to bring the steps of a change of the ring closer together.
+    /// Default 1, which leaves the minimum to the cluster's settings. The cluster's maximum still applies.
     pub background_percent_min: u8,
     /// Longest time that a request is worked on, whatever its client says, in milliseconds.
     ///
@@ -95,9 +93,9 @@ pub struct Config {
     /// Default 32: small clusters probe everybody at every interval; large ones go round, and who is not probed is known
     /// by the answers to requests.
     pub probes_max: usize,
-    /// How many partitions a node takes in at once.
+    /// How many partitions a node receives at once in a ring change or a rebuild.
     ///
-    /// Default 4: a round trip of one is filled by the others, and no more lies in memory than that.
+    /// Default 16, which hides round trips and syncs. Their pages share 8 MiB.
     pub fills_at_once: usize,
     /// How many rows one step of the deletion of an old copy takes.
     ///
@@ -148,7 +146,7 @@ impl Default for Config {
             repair_linger_ms: 1_000,
             forward_after_ms: 400,
             retry_after_ms: 2_000,
-            handoff_window: 64,
+            handoff_window: 128,
             compare_window: 16,
             compare_page_rows: 256,
             operations_max: 16_384,
@@ -159,7 +157,7 @@ impl Default for Config {
             request_timeout_max_ms: 60_000,
             skew_max_ms: 5_000,
             probes_max: 32,
-            fills_at_once: 4,
+            fills_at_once: 16,
             sweep_rows: 512,
             clock_entries_max: 64,
             clock_entry_age_min_ms: 86_400_000,

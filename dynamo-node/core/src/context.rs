@@ -7,20 +7,19 @@ use shared::id::{Boot, NodeId};
 use shared::wire::look::Counters;
 use shared::wire::rpc::{Answer, Response};
 
-use crate::admission::Admission;
+use crate::admission::{Admission, Priority, Throttle};
 use crate::config::Config;
 use crate::durable::Me;
 use crate::effect::{Effect, Effects, Notice, Reply};
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, OpId};
-use crate::lull;
 use crate::measure::Measure;
 use crate::message::{Body, Envelope};
 use crate::pending::{Pending, PendingTable, ReapStep};
 use crate::row::Row;
 use crate::state::Edition;
 use crate::store::{LaneOp, Query, Raise, StoreOp, Ticket};
-use crate::time::{Instant, Now, Timestamp};
+use crate::time::{Now, Timestamp};
 
 /// Who asked for an operation, and is to be answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,9 +96,13 @@ impl Context<'_> {
         let is_short = matches!(query, Query::Roots { .. } | Query::Sums { .. } | Query::HintedOwners);
         match &mut self.background {
             Background::Admitted(admission) if pending.is_background() && !is_short => {
+                let priority = match pending {
+                    Pending::Sweep(_) | Pending::Repair(_) | Pending::Retire(_) => Priority::Maintenance,
+                    _ => Priority::Redundancy,
+                };
                 let ticket = self.ids.ticket();
                 self.pending.insert(ticket, pending, self.now.monotonic, 0);
-                admission.ask(self.now.monotonic, ticket, query);
+                admission.ask(self.now.monotonic, ticket, query, priority);
             }
             _ => self.store(StoreOp::Query(query), pending),
         }
@@ -118,31 +121,17 @@ impl Context<'_> {
         ticket
     }
 
-    /// How much of the time background work may have, in percent. A shard does none.
+    /// The state of admission control. Shards do no background work.
+    pub(crate) fn throttle(&self) -> Throttle {
+        match &self.background {
+            Background::Admitted(admission) => admission.throttle(),
+            Background::HandedOver(_) => Throttle::NONE,
+        }
+    }
+
+    /// The share of time that background work may use, in percent.
     pub(crate) fn background_percent(&self) -> u8 {
-        match &self.background {
-            Background::Admitted(admission) => admission.percent(),
-            Background::HandedOver(_) => 0,
-        }
-    }
-
-    /// Whether there are requests to make way for.
-    pub(crate) fn has_foreground(&self) -> bool {
-        self.background_percent() < 100
-    }
-
-    /// How long work that waits for no turn pauses after so much of it, in milliseconds.
-    pub(crate) fn pause_ms(&self, worked_us: u64) -> u64 {
-        match &self.background {
-            Background::Admitted(admission) => admission.pause_us(worked_us) / 1_000,
-            Background::HandedOver(_) => 0,
-        }
-    }
-
-    /// When background work may go on, if it has to rest now.
-    pub(crate) fn lull_until(&self) -> Option<Instant> {
-        let left_ms = lull::left_ms(self.now.wall, self.background_percent())?;
-        Some(self.now.monotonic.plus_ms(left_ms))
+        self.throttle().percent
     }
 
     /// How many records background work may read at once, of so many that it wants.

@@ -10,7 +10,7 @@
 //! | 4.7 permanent failures: replica synchronisation | `anti_entropy`, [`store::change`] |
 //! | 4.8 membership and failure detection | [`state`], `membership`, `admin` |
 //! | 6.1 durability against performance | [`store`]: two completions |
-//! | 6.5 foreground and background | `admission`, `lull` |
+//! | 6.5 foreground and background | `admission` |
 //!
 //! Invariants of the crate: no input or output, no clock, no randomness of its own, no threads, ordered containers only;
 //! so the same inputs give the same effects, always, and a run can be played again from its seed. Nothing here panics on
@@ -35,7 +35,6 @@ pub mod ids;
 mod in_flight;
 pub mod input;
 mod look;
-pub mod lull;
 pub mod measure;
 pub mod membership;
 pub mod message;

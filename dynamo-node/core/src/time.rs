@@ -21,7 +21,7 @@ impl Instant {
 
 /// A wall clock's reading, in milliseconds since 1970. It may jump either way.
 ///
-/// Used for last-writer-wins stamps, for expiry, for what people read, and for the lulls of background work; for nothing else.
+/// Used for last-writer-wins stamps, for expiry, and for what people read; for nothing else.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Timestamp(pub u64);
 

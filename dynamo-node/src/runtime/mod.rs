@@ -6,6 +6,7 @@
 //!
 //! Deliberately absent: any decision of the protocol. What is decided here is only order and patience.
 
+mod estimate;
 mod showing;
 mod worker;
 
@@ -17,7 +18,6 @@ use std::time::Duration;
 use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
-use dynamo_core::lull;
 use dynamo_core::measure::Measure;
 use dynamo_core::membership::load::Load;
 use dynamo_core::message::{Body, Envelope};
@@ -27,6 +27,8 @@ use dynamo_transport::Endpoint;
 use shared::id::NodeId;
 use shared::order::InsertAll;
 use shared::wire::admin::{Admin, AdminResult};
+use shared::wire::background::BackgroundStatus;
+use shared::wire::control::Received;
 use shared::wire::look::{Look, Seen};
 use shared::wire::operation::Transfer;
 use shared::wire::plan::Author;
@@ -36,7 +38,7 @@ use tokio::task::JoinSet;
 
 use crate::audit::{Asked, Auditor};
 use crate::clocks::{Alarm, Clocks};
-use crate::inbox::{Ask, BATCH_MAX, Happened, Inbox, Inboxes, ReplyTo};
+use crate::inbox::{Ask, BATCH_MAX, Happened, Inbox, Inboxes, ReplyTo, answer};
 use crate::peers::Peers;
 use crate::server::Reception;
 use crate::store::Store;
@@ -88,6 +90,7 @@ pub(crate) struct Runtime {
     pub(crate) archiver: Archiver,
     /// As they were at the end of the last second.
     pub(crate) transfers: Vec<Transfer>,
+    pub(crate) background: Option<BackgroundStatus>,
     pub(crate) auditor: Auditor,
     /// Calls of administrators under way, as they stand in the audit.
     pub(crate) audited: HashMap<CallId, Asked>,
@@ -175,14 +178,11 @@ impl Runtime {
         self.monitor.awake(now);
         self.note_loss(now);
         self.store.pace_merges(self.node.background_percent());
-        self.node.handle(now, Input::Merging(self.store.is_merging()), &mut self.effects);
         if let Some(mut second) = self.recorder.roll(now) {
             let workers = self.workers.iter_mut().map(worker_of);
             workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
             let (percent, conflicts) = (self.node.background_percent(), self.store.status().conflicts);
-            if lull::left_ms(now.wall, percent).is_none()
-                && let Some(asked) = self.monitor.crowding.next(conflicts, percent < 100, now.monotonic)
-            {
+            if let Some(asked) = self.monitor.crowding.next(conflicts, percent < 100, now.monotonic) {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
             }
             self.archiver.add(second);
@@ -274,15 +274,24 @@ impl Runtime {
     }
 
     fn ask(&mut self, now: time::Now, ask: Ask, responder: ReplyTo) {
-        match (ask, responder) {
+        let input = match (ask, responder) {
             (Ask::Look(Look::Telemetry(since)), ReplyTo::Link(responder)) => {
-                self.archiver.answer(since, responder);
+                return self.archiver.answer(since, responder);
             }
-            (ask, responder) => {
-                let input = self.call(ask, responder);
-                self.node.handle(now, input, &mut self.effects);
+            (Ask::Query(query), ReplyTo::Link(responder)) => return answer(responder, &self.report(&query)),
+            // The gateway sends none.
+            (Ask::Query(_), ReplyTo::Gateway(_)) => return,
+            (Ask::Look(look), to) => Input::Look(self.call(to), look),
+            (Ask::Admin(change), to) => {
+                let (call, (author, request, asked)) = (self.call(to), *change);
+                self.audited.insert(call, asked);
+                match request {
+                    Received::Base(admin) => Input::Admin(call, author, admin),
+                    Received::Extension(command) => Input::Command(call, author, command),
+                }
             }
-        }
+        };
+        self.node.handle(now, input, &mut self.effects);
     }
 
     /// A refill may be over within a second, so this is looked at more often.
@@ -307,18 +316,11 @@ impl Runtime {
         self.peers.offer(&Envelope { from, boot, to, edition: None, is_draining: false, body });
     }
 
-    fn call(&mut self, ask: Ask, responder: ReplyTo) -> Input {
+    fn call(&mut self, responder: ReplyTo) -> CallId {
         self.calls += 1;
         let call = CallId(self.calls);
         self.waiting.insert(call, responder);
-        match ask {
-            Ask::Look(look) => Input::Look(call, look),
-            Ask::Admin(change) => {
-                let (author, admin, asked) = *change;
-                self.audited.insert(call, asked);
-                Input::Admin(call, author, admin)
-            }
-        }
+        call
     }
 
     /// Does what the core asked for. What the store can tell at once the core hears at once, and what it asks for then is done, too.

@@ -10,10 +10,10 @@ use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictsAsked, Confl
 
 const KEYS_MAX: usize = 5;
 
-/// How long a page is beside requests: they wait while it is read.
+/// The length of a page while background work is throttled: requests wait while it is read.
 const SHORT_PAGE: u32 = 128;
 
-/// Beside requests the walk rests so many times as long as a page took. Even a short one is slow where many conflicts were resolved, until
+/// A throttled walk pauses so many times as long as a page took. Even a short one is slow where many conflicts were resolved, until
 /// the index is merged.
 const REST_TIMES: u64 = 500;
 const REST_MS_MAX: u64 = 30_000;
@@ -34,18 +34,18 @@ impl Crowding {
     pub(crate) fn next(
         &mut self,
         conflicts: u64,
-        has_foreground: bool,
+        is_throttled: bool,
         now: Instant,
     ) -> Option<ConflictsAsked> {
         if conflicts == 0 {
             *self = Self { reading_since: self.reading_since, ..Self::default() };
             return None;
         }
-        if self.reading_since.is_some() || (has_foreground && now < self.rests_until) {
+        if self.reading_since.is_some() || (is_throttled && now < self.rests_until) {
             return None;
         }
         self.reading_since = Some(now);
-        let limit = if has_foreground { SHORT_PAGE } else { CONFLICTS_PAGE_MAX };
+        let limit = if is_throttled { SHORT_PAGE } else { CONFLICTS_PAGE_MAX };
         Some(ConflictsAsked { after: self.after.clone(), limit, ..ConflictsAsked::all() })
     }
 
@@ -75,11 +75,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn beside_requests_pages_are_short_and_a_slow_one_is_followed_by_a_rest() {
+    fn throttled_pages_are_short_and_a_slow_one_is_followed_by_a_rest() {
         let (mut crowding, at) = (Crowding::default(), |ms| Instant::default().plus_ms(ms));
-        let limit = |crowding: &mut Crowding, has_foreground, ms| {
-            Some(crowding.next(9, has_foreground, at(ms))?.limit)
-        };
+        let limit =
+            |crowding: &mut Crowding, is_throttled, ms| Some(crowding.next(9, is_throttled, at(ms))?.limit);
         assert_eq!(limit(&mut crowding, true, 0), Some(SHORT_PAGE));
         crowding.read(None, at(20));
         assert_eq!(limit(&mut crowding, true, 9_000), None);

@@ -19,22 +19,18 @@ use crate::state::{ClusterState, Status};
 use crate::time::Instant;
 use crate::view::View;
 
-/// How often those that take part are asked how far they are, in milliseconds.
-const ASK_MS: u64 = 250;
-
-/// How often a step is looked for, in milliseconds: what is done within it goes into one version.
-const STEP_MS: u64 = 100;
-
-/// By how much a step waits longer at most, to make way for requests, in milliseconds.
-const YIELD_MS_MAX: u64 = 8_000;
+/// Bounds of the interval between two polls, in milliseconds. It doubles while nothing advances.
+const POLL_MS_MIN: u64 = 10;
+const POLL_MS_MAX: u64 = 250;
 
 /// What the others said.
 #[derive(Debug, Default)]
 pub(crate) struct Conductor {
     /// With the version that they had stored when they said it.
     reports: SmallMap<NodeId, (u64, Progress)>,
-    asked: Option<Instant>,
-    next_step: Option<Instant>,
+    polled: Option<Instant>,
+    /// Polls since the last step or new report.
+    idle_polls: u32,
 }
 
 impl Conductor {
@@ -55,7 +51,11 @@ impl Conductor {
                 .is_some_and(|(known, last)| *known <= version && last.memory.is_some());
             progress.memory = progress.memory.filter(|_| is_newest);
         }
-        self.reports.insert(from, (version, progress));
+        let report = (version, progress);
+        if self.reports.get(&from) != Some(&report) {
+            self.idle_polls = 0;
+        }
+        self.reports.insert(from, report);
     }
 
     /// What stands still and why, as far as this node was told.
@@ -76,36 +76,28 @@ impl Conductor {
         let state = view.state();
         if state.transition.is_none() || !Self::is_first(view, cx.me.node) {
             self.reports.clear();
-            self.next_step = None;
+            (self.polled, self.idle_polls) = (None, 0);
             return None;
         }
         let now = cx.now.monotonic;
-        if self.asked.is_none_or(|asked| now >= asked.plus_ms(ASK_MS)) {
-            self.asked = Some(now);
-            for node in taking_part(state).into_iter().filter(|&node| node != cx.me.node) {
-                cx.send(node, Body::Transfer(Transfer::Ask));
-            }
-        }
-        if self.next_step.is_some_and(|next_step| now < next_step) {
+        if self.deadline(state).is_some_and(|due| now < due) {
             return None;
         }
-        if let Some(until) = cx.lull_until() {
-            self.next_step = Some(until);
-            return None;
+        self.polled = Some(now);
+        for node in taking_part(state).into_iter().filter(|&node| node != cx.me.node) {
+            cx.send(node, Body::Transfer(Transfer::Ask));
         }
-        // Requests mostly wait for a version before the core sees them, so the share that they seem to allow is no guide. But while a
-        // member is away, the change may be what restores its copies.
-        let keeps_to_least = cx.has_foreground() && view.are_all_up();
-        let percent = if keeps_to_least { cx.config.background_percent_min } else { cx.background_percent() };
-        self.next_step = Some(now.plus_ms(step_after_ms(state.pause_ms(), percent)));
         self.reports.insert(cx.me.node, (state.version, own()));
-        self.step(cx, view)
+        let next = self.step(cx, view);
+        self.idle_polls = if next.is_some() { 0 } else { self.idle_polls.saturating_add(1) };
+        next
     }
 
-    /// When this room next wants to look.
+    /// When to poll next. Steps follow each other as fast as members can store a version.
     pub(crate) fn deadline(&self, state: &ClusterState) -> Option<Instant> {
         state.transition.as_ref()?;
-        self.next_step
+        let backoff_ms = POLL_MS_MIN.saturating_mul(2_u64.saturating_pow(self.idle_polls)).min(POLL_MS_MAX);
+        Some(self.polled?.plus_ms(backoff_ms.max(state.pause_ms())))
     }
 
     fn step(&self, cx: &Context<'_>, view: View<'_>) -> Option<ClusterState> {
@@ -151,14 +143,6 @@ impl Conductor {
         }
         Some(next)
     }
-}
-
-/// How long after one step the next is looked for, where a version takes so long and background work has this share of the time.
-fn step_after_ms(version_ms: u64, percent: u8) -> u64 {
-    // A version holds up every request that meets it, at all members at once. So versions have a tenth of the share.
-    let percent = u64::from(percent.clamp(1, 100));
-    let yields_ms = 10 * version_ms * (100 - percent) / percent;
-    STEP_MS.max(version_ms + yields_ms.min(YIELD_MS_MAX))
 }
 
 /// Whoever has something to report: new owners that are filling, and nodes with copies to give up.

@@ -1,4 +1,4 @@
-//! Latencies: how long requests took in one window of time, as exactly as a percentile needs it.
+//! A histogram of the request latencies of one window.
 
 /// How many buckets a doubling is cut into: a bucket is 4 % wide.
 const PARTS: u64 = 16;
@@ -30,18 +30,19 @@ impl Latencies {
         }
     }
 
-    pub(super) fn count(&self) -> u32 {
-        self.count
-    }
-
-    /// The time that at most so many took longer than.
-    pub(super) fn exceeded_by(&self, mut slower: u32) -> u64 {
+    /// Returns the 99th percentile, if there are samples, and clears them.
+    pub(super) fn take_p99(&mut self) -> Option<u64> {
+        if self.count == 0 {
+            return None;
+        }
+        let mut slower = std::mem::take(&mut self.count) / 100;
         let at = self.counts.iter().rposition(|&count| {
             let is_it = count > slower;
             slower = slower.saturating_sub(count);
             is_it
         });
-        at.map_or(0, first_of)
+        self.counts.fill(0);
+        at.map(first_of)
     }
 }
 
@@ -72,9 +73,12 @@ mod tests {
     }
 
     #[test]
-    fn so_many_took_longer_than_the_time_that_is_given() {
+    fn the_p99_ignores_one_slow_request_in_a_hundred() {
         let mut latencies = Latencies::default();
-        (0..200).for_each(|number| latencies.add(if number < 3 { 49_152 } else { 100 }));
-        assert_eq!([0, 2, 3, 199].map(|slower| latencies.exceeded_by(slower)), [49_152, 49_152, 100, 100]);
+        for (slow, p99) in [(3, 49_152), (2, 100)] {
+            (0..200).for_each(|number| latencies.add(if number < slow { 49_152 } else { 100 }));
+            assert_eq!(latencies.take_p99(), Some(p99));
+        }
+        assert_eq!(latencies.take_p99(), None);
     }
 }

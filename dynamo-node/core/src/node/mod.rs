@@ -7,6 +7,7 @@ mod catching_up;
 mod completing;
 mod entering;
 mod hearing;
+mod operating;
 mod shard;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::{Boot, NodeId};
 use shared::wire::admin::{Admin, Done};
+use shared::wire::control::Received;
 use shared::wire::look::Counters;
 
 use crate::admin::agenda::{Agenda, base_of};
@@ -95,6 +97,7 @@ pub struct Node {
     retirement: Retirement,
     repairs: Repairs,
     transfers: Transfers,
+    meter: look::meter::Meter,
 }
 
 /// Borrows, of distinct fields, the context and the view that rooms are given, and what gossip speaks of.
@@ -196,6 +199,7 @@ impl Node {
             retirement: Retirement::default(),
             repairs: Repairs::default(),
             transfers: Transfers::default(),
+            meter: look::meter::Meter::default(),
         };
         if let Some(kept) =
             durable.kept.filter(|kept| !matches!(kept.farewell, Some(Farewell::Dismissed { .. })))
@@ -245,7 +249,7 @@ impl Node {
 
     /// How much of the time background work may have, in percent.
     pub fn background_percent(&self) -> u8 {
-        self.admission.percent()
+        self.admission.throttle().percent
     }
 
     /// When the node next wants to be told the time: always later than it was told last.
@@ -306,27 +310,9 @@ impl Node {
             // A shard never hands these back.
             Input::Client(..) | Input::Relay(..) | Input::Unlimited(..) => {}
             Input::Look(call, asked) => self.look(now, call, &asked, effects),
-            Input::Admin(call, author, admin) => {
-                match (admin, self.declared.is_some()) {
-                    (Admin::Init(init), _) => {
-                        let belongs_to = self.declared.as_ref().map(|declared| &declared.state.name);
-                        let mut cx = cx!(self, now, effects);
-                        self.founding.init(&mut cx, &mut self.durable_state, call, &init, belongs_to);
-                    }
-                    (_, false) => {
-                        let failure = Failure::Waiting { node: self.me.name.to_string() };
-                        cx!(self, now, effects).reply(call, Reply::Admin(Err(failure)));
-                    }
-                    (_, true) if self.has_left => {
-                        let failure = Failure::Left { node: self.me.name.to_string() };
-                        cx!(self, now, effects).reply(call, Reply::Admin(Err(failure)));
-                    }
-                    (admin, true) if Repairs::is_asked_for(&admin) => self.repair(now, call, admin, effects),
-                    (Admin::Drain { drain }, true) => self.drain(now, call, drain, effects),
-                    (admin, true) if Hints::is_asked_for(&admin) => self.hints(now, call, &admin, effects),
-                    (admin, true) => self.agenda.ask(&mut cx!(self, now, effects), call, author, admin),
-                }
-                self.put_to_the_vote(now, effects);
+            Input::Admin(call, author, admin) => self.administer(now, call, author, admin.into(), effects),
+            Input::Command(call, author, command) => {
+                self.administer(now, call, author, Received::Extension(command), effects);
             }
             Input::Peer(envelope) => self.peer(now, envelope, effects),
             Input::Applied(ticket, outcome) => self.applied(now, ticket, outcome, effects),
@@ -350,7 +336,6 @@ impl Node {
             Input::Load(load) => {
                 self.members.loads.insert(self.me.node, load);
             }
-            Input::Merging(is_merging) => self.admission.note_merging(is_merging),
             Input::Tick => {
                 self.tick(now, effects);
                 self.admit(now, effects);
@@ -361,10 +346,10 @@ impl Node {
 
     /// Lets background work go on whose turn it is.
     fn admit(&mut self, now: Now, effects: &mut Effects) {
-        if self.declared.as_ref().is_some_and(|declared| declared.state.transition.is_some()) {
-            self.admission.job_goes_on(now.monotonic);
+        if let Some(declared) = &self.declared {
+            self.admission.configure(declared.state.tuning.background);
         }
-        self.admission.admit(now, self.longest_wait_ms(), effects);
+        self.admission.admit(now.monotonic, self.longest_wait_ms(), effects);
     }
 
     /// For how long background work may be kept from reading a page: not at all while this node's own answers do not count yet, and

@@ -12,7 +12,6 @@ use shared::wire::look::Counters;
 use shared::wire::rpc::Request;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
-use crate::admission::Took;
 use crate::context::{Background, HandedOver};
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
@@ -46,8 +45,8 @@ struct Report {
     handed_over: HandedOver,
     /// When each member was last heard.
     heard: SmallMap<NodeId, Instant>,
-    /// How long requests took, and the store for each.
-    latencies: Vec<Took>,
+    /// How long requests took, and the store for each, in microseconds.
+    latencies: Vec<u64>,
     /// Whether a put may have left a hint that the last count missed.
     recounts_hints: bool,
 }
@@ -248,7 +247,7 @@ impl Turn<'_> {
 
     /// Notes how long a request has taken, or the store for one.
     fn took(&mut self, took_us: u64) {
-        self.shard.report.latencies.push(Took::until(self.now.wall, took_us));
+        self.shard.report.latencies.push(took_us);
     }
 }
 

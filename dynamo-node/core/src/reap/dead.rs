@@ -1,86 +1,88 @@
-//! Dead: what of one partition could go, since when it has been seen so, and where to look on.
+//! Tracks how long the dead records of one partition have been dead.
 //!
-//! The index of what could go also names what will only expire, be it years from now. A look passes over so many entries and no
-//! more, and the next one begins where it ended: what is dead is found, however much lives beside it, and goes, however much
-//! beside it does not, since an owner's clock is behind, say. Of so many rows it is remembered since when they are dead, and no
-//! more: then the looks begin again, and what was seen first has ripened meanwhile.
-//!
-//! Deliberately absent: who has to agree. That is `lead`'s.
+//! The garbage index is read in passes, page by page. A record may be purged once a pass finds it unchanged after the grace
+//! period. The index also lists records that have yet to expire, so a pass may span several rounds.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
-
-use crate::record::RecordHash;
 use crate::row::Row;
 use crate::store::{Reapable, Reaped};
 use crate::time::Instant;
-use shared::order::InsertAll;
 
-/// What is known of a partition.
+/// A backlog of this many records is read again only a few times per grace period.
+const LARGE_BACKLOG: usize = 64;
+const PASSES_PER_GRACE_PERIOD: u64 = 4;
+
+/// A digest of a record and its key, and when it was first seen dead.
+type Sighting = (u64, Instant);
+
+/// The dead records of a partition.
 #[derive(Debug, Default)]
 pub(super) struct Dead {
-    /// Since when a record has been seen dead, as it is.
-    since: BTreeMap<Row, (RecordHash, Instant)>,
-    /// The earliest of these.
+    /// What the last complete pass found, sorted.
+    previous: Vec<Sighting>,
+    previous_ended: Instant,
+    /// What the running pass has found.
+    current: Vec<Sighting>,
     oldest: Option<Instant>,
-    /// The next look begins after this row.
+    /// The running pass continues after this row.
     after: Option<Row>,
 }
 
-/// What a look has found.
+/// A page of the garbage index.
 #[derive(Debug)]
 pub(super) struct Looked {
-    /// What could go, in the order of the ring.
+    /// Candidates, in ring order.
     pub(super) rows: Vec<Reapable>,
-    /// The last row looked at; `None`: there is nothing behind it.
+    /// The last row that was read; `None` at the end of the partition.
     pub(super) next: Option<Row>,
-    /// How many rows of a partition a round looks at.
-    pub(super) limit: usize,
+    /// The pass ends early once it tracks this many records.
+    pub(super) tracked_max: usize,
 }
 
-/// So many rounds' rows are remembered: with a round each half minute, they are looked at again after some minutes.
-const LOOKS_REMEMBERED: usize = 16;
-
 impl Dead {
-    /// After which row to look.
     pub(super) fn after(&self) -> Option<Row> {
         self.after.clone()
     }
 
-    /// How much waits, as far as it was seen.
+    /// How many records are known to wait.
     pub(super) fn count(&self) -> u64 {
-        self.since.len() as u64
+        self.previous.len().max(self.current.len()) as u64
     }
 
-    /// Since when what has waited longest has been seen dead.
+    /// When the oldest of them was first seen.
     pub(super) fn oldest(&self) -> Option<Instant> {
         self.oldest
     }
 
-    /// Takes in a look; gives what has been dead for so long, and parts of records, which need not wait: a retry is known by what is
-    /// left, or has expired with what it repeats.
-    pub(super) fn looked(&mut self, looked: Looked, now: Instant, for_ms: u64) -> Vec<Reapable> {
-        let Looked { rows, next, limit } = looked;
-        let is_looked_at = |row: &Row| {
-            let is_behind = self.after.as_ref().is_none_or(|after| row > after);
-            is_behind && next.as_ref().is_none_or(|next| row <= next)
-        };
-        let mut before: BTreeMap<Row, (RecordHash, Instant)> =
-            self.since.extract_if(.., |row, _| is_looked_at(row)).insert_all();
-        let mut ripe = Vec::new();
-        for reapable in rows {
-            let seen = match before.entry(reapable.row.clone()) {
-                Entry::Occupied(seen) if seen.get().0 == reapable.hash => seen.remove().1,
-                _ => now,
-            };
-            self.since.insert(reapable.row.clone(), (reapable.hash, seen));
-            if now >= seen.plus_ms(for_ms) || reapable.what != Reaped::Record {
-                ripe.push(reapable);
-            }
+    /// Whether this round should read the partition.
+    pub(super) fn is_due(&self, now: Instant, grace_ms: u64) -> bool {
+        self.previous.len() < LARGE_BACKLOG
+            || now >= self.previous_ended.plus_ms(grace_ms / PASSES_PER_GRACE_PERIOD)
+    }
+
+    /// Returns what may be purged of a page. Parts of records need no grace period: a retry is recognised by what is left, or has
+    /// expired with what it repeats.
+    pub(super) fn looked(&mut self, looked: Looked, now: Instant, grace_ms: u64) -> Vec<Reapable> {
+        let Looked { mut rows, next, tracked_max } = looked;
+        rows.retain(|reapable| {
+            let hash = ((reapable.hash.0 ^ reapable.row.token().0) >> 64) as u64;
+            let at = self.previous.binary_search_by_key(&hash, |&(hash, _)| hash).ok();
+            let seen = at.and_then(|at| self.previous.get(at)).map_or(now, |&(_, seen)| seen);
+            self.current.push((hash, seen));
+            self.oldest.get_or_insert(seen);
+            now >= seen.plus_ms(grace_ms) || reapable.what != Reaped::Record
+        });
+        self.after = next.filter(|_| self.current.len() < tracked_max);
+        if self.after.is_none() {
+            self.end_pass(now);
         }
-        self.oldest = self.since.values().map(|&(_, seen)| seen).min();
-        let has_room = self.since.len() < limit.saturating_mul(LOOKS_REMEMBERED);
-        self.after = next.filter(|_| has_room);
-        ripe
+        rows
+    }
+
+    fn end_pass(&mut self, now: Instant) {
+        self.previous = std::mem::take(&mut self.current);
+        self.previous.sort_unstable();
+        self.previous.shrink_to_fit();
+        self.previous_ended = now;
+        self.oldest = self.previous.iter().map(|&(_, seen)| seen).min();
     }
 }

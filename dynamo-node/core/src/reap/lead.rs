@@ -54,8 +54,6 @@ enum LeadState {
 /// What came of one look.
 #[derive(Debug)]
 pub(super) struct Page {
-    /// How many rows could go, ripe or not.
-    pub(super) rows: usize,
     pub(super) ripe: Vec<Reapable>,
     /// Whether it was full, and more may follow.
     pub(super) has_more: bool,
@@ -70,8 +68,8 @@ pub(super) struct Lead {
     /// The epoch of the partition's placement.
     placement: u64,
     rows: Vec<Reapable>,
-    /// How many rows its pages had, ripe or not.
-    found: usize,
+    /// Whether more garbage follows its last page.
+    has_more: bool,
     /// Who has still to answer.
     awaited: BTreeSet<NodeId>,
     /// Where members stand, as far as they have said.
@@ -91,7 +89,7 @@ impl Lead {
             op: cx.ids.operation(),
             placement: view.state().placed(partition).epoch,
             rows: Vec::new(),
-            found: 0,
+            has_more: false,
             awaited: BTreeSet::new(),
             stands: SmallMap::new(),
             asked_at: cx.now.monotonic,
@@ -106,10 +104,20 @@ impl Lead {
         self.stage == LeadState::Paused
     }
 
+    /// Whether the store is reading a page for it.
+    pub(super) fn is_reading(&self) -> bool {
+        self.stage == LeadState::Find
+    }
+
+    /// Whether the partition has more garbage than this batch.
+    pub(super) fn has_more(&self) -> bool {
+        self.has_more
+    }
+
     /// Looks up so many rows that could go, from that row on.
     pub(super) fn look(&mut self, cx: &mut Context<'_>, view: View<'_>, after: Option<Row>, limit: usize) {
         let partition = self.partition;
-        let limit = limit.min(cx.config.reap_rows.saturating_sub(self.found));
+        let limit = limit.min(cx.config.reap_rows.saturating_sub(self.rows.len()));
         let query = Query::Garbage { arc: view.arc(partition), after, limit, wall: cx.now.wall };
         cx.query(query, Pending::Reap(ReapStep::Garbage { partition, limit }));
         (self.stage, self.asked, self.asked_at) = (LeadState::Find, 0, cx.now.monotonic);
@@ -118,8 +126,8 @@ impl Lead {
     /// Takes a page in. After the last page it begins; with nothing, it is over.
     pub(super) fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, page: Page) {
         self.rows.extend(page.ripe);
-        self.found += page.rows;
-        if page.has_more && self.found < cx.config.reap_rows {
+        self.has_more = page.has_more;
+        if page.has_more && self.rows.len() < cx.config.reap_rows {
             self.stage = LeadState::Paused;
             return;
         }

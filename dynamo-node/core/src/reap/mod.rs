@@ -22,7 +22,6 @@ use shared::token::PartitionId;
 use shared::wire::repair::{HeldUp, Reaping};
 
 use crate::context::Context;
-use crate::lull;
 use crate::message::Reap;
 use crate::pending::{Pending, ReapStep};
 use crate::small::SmallMap;
@@ -43,10 +42,8 @@ pub(crate) struct Reaper {
     ahead: Vec<PartitionId>,
     /// When the next round begins.
     next_round: Option<Instant>,
-    /// When the next page may be looked up.
-    next_look: Instant,
-    /// The pause between two pages that spreads this round over its interval, in milliseconds.
-    pause_ms: u64,
+    /// How many partitions this node leads.
+    partitions_led: usize,
     /// What waits in each partition that this node leads.
     dead: BTreeMap<PartitionId, Dead>,
     held_up: SmallMap<Option<NodeId>, String>,
@@ -54,21 +51,16 @@ pub(crate) struct Reaper {
     quarantining: Quarantining,
 }
 
-/// How many partitions are reaped at once: a round trip of one is filled by the others.
+/// How many partitions are purged at once, at a full background share and at the least. Collection never pauses: it has to keep up
+/// with deletes, and its batches grow when it falls behind.
 const LEADS_MAX: usize = 16;
+const LEADS_MIN: usize = 2;
 
-/// Beside requests, pages are looked up one at a time, evenly over the interval: writes wait while the store looks. An interval has time
-/// for so many, at least and at most.
-const PAGES_MIN: u64 = 300;
-const PAGES_MAX: u64 = 1_500;
+/// Pages are short and are read one at a time, because writes wait behind them.
+const PAGE_ROWS: usize = 128;
 
-/// Such a page has so many rows; or this part of what waits in its partition, so that a reaping that is behind catches up.
-const PAGE_ROWS_MIN: usize = 64;
-const PAGE_PART: u64 = 8;
-
-/// About what the round trips and syncs of one reaping take, on all nodes together. Its rows are not counted: they have to go as fast as
-/// they are deleted.
-const REAPING_US: u64 = 5_000;
+/// How many dead records a node tracks, at 16 bytes each.
+const TRACKED_MAX: usize = 8 << 20;
 
 impl Reaper {
     /// Leads what can be led, asks again what was not answered, and begins a round when the last one is over.
@@ -94,15 +86,16 @@ impl Reaper {
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
         let leads = self.leads.values().map(|lead| lead.asked_at().plus_ms(retry_after_ms));
         let next_round = self.next_round.filter(|_| self.is_between_rounds());
-        leads.chain(next_round).chain(self.wants_look().then_some(self.next_look)).min()
+        leads.chain(next_round).chain(self.wants_look(LEADS_MIN).then_some(Instant::default())).min()
     }
 
     fn is_between_rounds(&self) -> bool {
         self.leads.is_empty() && self.ahead.is_empty()
     }
 
-    fn wants_look(&self) -> bool {
-        self.leads.values().any(Lead::is_paused) || (self.leads.len() < LEADS_MAX && !self.ahead.is_empty())
+    fn wants_look(&self, leads_max: usize) -> bool {
+        let may_begin = self.leads.len() < leads_max && !self.ahead.is_empty();
+        !self.leads.values().any(Lead::is_reading) && (may_begin || self.leads.values().any(Lead::is_paused))
     }
 
     /// Another version of the declared state is in force: what was agreed on under another is not gone on with.
@@ -160,7 +153,8 @@ impl Reaper {
             }
             (ReapStep::Garbage { partition, limit }, Outcome::Query(Found::Garbage { rows, next })) => {
                 let is_full = rows.len() >= limit;
-                self.found(cx, view, partition, Looked { rows, next, limit: cx.config.reap_rows }, is_full);
+                let tracked_max = TRACKED_MAX / self.partitions_led.max(1);
+                self.found(cx, view, partition, Looked { rows, next, tracked_max }, is_full);
             }
             (ReapStep::Agree { to, op, partition }, Outcome::Query(Found::Agreed { rows, epoch })) => {
                 member::agreed(cx, view, ReapStep::AgreeSynced { to, op, partition, rows, epoch });
@@ -243,11 +237,14 @@ impl Reaper {
         self.dead.retain(|partition, _| leads(view, *partition, me));
         self.held_back.retain(|partition| leads(view, partition, me));
         let now = cx.now.monotonic;
-        let may_go =
-            |partition: &PartitionId| leads(view, *partition, me) && !self.held_back.waits(*partition, now);
-        self.ahead = state.partitions.iter().filter(may_go).collect();
+        self.ahead = state.partitions.iter().filter(|&partition| leads(view, partition, me)).collect();
+        self.partitions_led = self.ahead.len();
+        self.ahead.retain(|partition| {
+            let is_due =
+                self.dead.get(partition).is_none_or(|dead| dead.is_due(now, cx.config.reap_after_ms));
+            is_due && !self.held_back.waits(*partition, now)
+        });
         self.ahead.reverse();
-        self.pause_ms = cx.config.reap_interval_ms / (self.ahead.len() as u64).clamp(PAGES_MIN, PAGES_MAX);
     }
 
     /// Looks at the next partitions, and forgets those that are done.
@@ -256,21 +253,21 @@ impl Reaper {
             self.leads.iter().filter(|(_, lead)| lead.is_over()).map(|(&partition, _)| partition).collect();
         for partition in ended {
             let Some(lead) = self.leads.remove(&partition) else { continue };
-            let met_leftovers = lead.met_leftovers();
+            let (met_leftovers, has_more) = (lead.met_leftovers(), lead.has_more());
             match lead.into_obstacle(view) {
                 Some(obstacle) if met_leftovers => {
                     let interval_ms = cx.config.reap_interval_ms;
                     self.held_back.met(partition, cx.now.monotonic, interval_ms, obstacle);
                 }
                 Some((node, reason)) => _ = self.held_up.insert(node, reason),
-                None => self.held_back.met_nothing(partition),
+                None => {
+                    self.held_back.met_nothing(partition);
+                    self.ahead.extend(has_more.then_some(partition));
+                }
             }
         }
-        while self.wants_look() && cx.now.monotonic >= self.next_look {
-            match cx.lull_until() {
-                Some(until) => self.next_look = until,
-                None => self.look(cx, view),
-            }
+        if self.wants_look((LEADS_MAX * usize::from(cx.background_percent()) / 100).max(LEADS_MIN)) {
+            self.look(cx, view);
         }
     }
 
@@ -284,15 +281,7 @@ impl Reaper {
         let Some((partition, lead)) = self.leads.iter_mut().find(|(_, lead)| lead.is_paused()) else {
             return;
         };
-        let dead = self.dead.get(partition);
-        let mut limit = usize::MAX;
-        if cx.has_foreground() {
-            let part = dead.map_or(0, Dead::count) / PAGE_PART;
-            limit = usize::try_from(part).unwrap_or(limit).max(PAGE_ROWS_MIN);
-            let pause_us = lull::shorten_pause_us(self.pause_ms * 1_000, 0, cx.background_percent());
-            self.next_look = cx.now.monotonic.plus_ms(pause_us / 1_000);
-        }
-        lead.look(cx, view, dead.and_then(Dead::after), limit);
+        lead.look(cx, view, self.dead.get(partition).and_then(Dead::after), PAGE_ROWS);
     }
 
     /// What could go of a partition: what has been dead for long enough goes, if nobody is in the way.
@@ -304,16 +293,14 @@ impl Reaper {
         looked: Looked,
         is_full: bool,
     ) {
-        let (dead, rows) = (self.dead.entry(partition).or_default(), looked.rows.len());
+        let dead = self.dead.entry(partition).or_default();
         let mut ripe = dead.looked(looked, cx.now.monotonic, cx.config.reap_after_ms);
         if !self.held_up.is_empty() && !cx.config.flaws.reaps_on_a_timer {
             ripe.clear();
         }
-        if let Some(lead) = self.leads.get_mut(&partition) {
-            lead.found(cx, view, Page { rows, ripe, has_more: is_full && dead.after().is_some() });
-            if !lead.is_paused() && !lead.is_over() {
-                self.next_look = self.next_look.plus_ms(cx.pause_ms(REAPING_US));
-            }
+        // A page of an abandoned batch must not add rows to one that the owners have agreed on.
+        if let Some(lead) = self.leads.get_mut(&partition).filter(|lead| lead.is_reading()) {
+            lead.found(cx, view, Page { ripe, has_more: is_full && dead.after().is_some() });
         }
         self.sweep(cx, view);
     }
