@@ -21,7 +21,8 @@ pub struct Background {
 impl Background {
     /// Takes in an answer. A node that is silent, or no longer polled, has no work.
     pub fn hear(&mut self, heard: &Heard, is_polled: impl Fn(&SocketAddr) -> bool) {
-        if !matches!(heard.answer, Err(_) | Ok(Seen::Status(_) | Seen::Whoami(_))) {
+        if heard.reports.is_empty() && !matches!(heard.answer, Err(_) | Ok(Seen::Status(_) | Seen::Whoami(_)))
+        {
             return;
         }
         self.latest.retain(|address, _| *address != heard.from && is_polled(address));

@@ -584,8 +584,7 @@ fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
     job.limit = Limit::Maximum { percent: 40 };
     let mut status = BackgroundStatus::new(NodeId(1), "node-1".parse().unwrap());
     status.jobs.push(job);
-    let mut heard =
-        fixture::heard(0).into_iter().find(|heard| matches!(heard.answer, Ok(Seen::Status(_)))).unwrap();
+    let mut heard = fixture::heard(0).remove(0);
     heard.reports.push(shared::wire::control::Report::Background(status));
     let mut app = empty();
     fixture::play(&mut app, 0);

@@ -121,6 +121,12 @@ fn pipes(lab: &Lab, book: &mut Book) {
     book.note(lab, "bench", 0, &line.split(' ').collect::<Vec<_>>());
 }
 
+/// Nodes sample background work once a second.
+fn await_background(lab: &Lab, work: &str) {
+    let is_reported = || lab.ctl(&["status", "--jq", ".background[].work"]).text().contains(work);
+    assert!(await_until(PATIENCE, is_reported), "{:?}", lab.ctl(&["status"]));
+}
+
 fn looking(lab: &Lab, book: &mut Book) {
     book.note(lab, "status", 0, &["status"]);
     book.note(lab, "status --from", 0, &["status", "--from", "all"]);
@@ -202,6 +208,7 @@ fn changes(lab: &Lab, book: &mut Book) {
     assert!(found.contains(&"paused".to_owned()), "{found:?}");
     book.note(lab, "op list", 0, &["op", "list"]);
     book.note(lab, "op show", 0, &["op", "show", &operation(lab)]);
+    await_background(lab, "transfer");
     book.note(lab, "transfer list", 0, &["transfer", "list"]);
     book.note(lab, "op cancel", 0, &["op", "cancel", &operation(lab)]);
     expect(lab, 14, &["op", "wait", "--timeout", OVER, "--progress", "none"]);
@@ -269,6 +276,8 @@ fn hints(lab: &Lab, book: &mut Book) {
         told.text().trim() == "true"
     };
     assert!(await_until(PATIENCE, kept), "{:?}", lab.ctl(&["hint", "list"]));
+    await_background(lab, "handoff");
+    book.note(lab, "status", 10, &["status"]);
     let listed = book.note(lab, "hint list", 3, &["hint", "list"]);
     assert_eq!((&listed["items"][0]["owner"], &listed["silent"][0]), (&"node-3".into(), &"node-3".into()));
     book.note(lab, "hint send --dry-run", 0, &["hint", "send", "--from", "node-1", "--dry-run"]);

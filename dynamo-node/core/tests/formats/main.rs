@@ -78,6 +78,11 @@ fn forms(protocol: Protocol, visit: impl FnOnce(&mut Forms)) -> String {
     forms.to_string()
 }
 
+/// A change to the unreleased protocol must not hide one to a released protocol.
+fn oldest_first() -> impl Iterator<Item = Protocol> {
+    (1..).map_while(Protocol::known)
+}
+
 fn file(protocol: Protocol, ending: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("formats/protocol-{protocol}.{ending}"))
 }
@@ -94,7 +99,7 @@ fn recorded(protocol: Protocol, ending: &str, today: impl FnOnce() -> String) ->
 
 #[test]
 fn everything_that_is_written_has_the_form_that_its_protocol_says() {
-    for protocol in Protocol::all() {
+    for protocol in oldest_first() {
         let today = forms(protocol, visit_all);
         let recorded = recorded(protocol, "txt", || today.clone());
         let (today, recorded): (BTreeSet<_>, BTreeSet<_>) =
@@ -164,7 +169,7 @@ impl Visit for Reading<'_> {
 
 #[test]
 fn what_every_release_has_written_is_read_and_written_the_same() {
-    for protocol in Protocol::all() {
+    for protocol in oldest_first() {
         let samples = recorded(protocol, "samples", || {
             let mut sampling = Sampling(String::new());
             visit_all(&mut sampling);
