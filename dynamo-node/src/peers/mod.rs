@@ -67,8 +67,19 @@ struct Peer {
     is_member: bool,
     // The newest start that was heard of; a newer one makes the link worthless.
     boot: Boot,
-    // Whether the link was made after the node was last heard.
-    is_link_fresh: bool,
+    staleness: Staleness,
+}
+
+/// The signs that a link leads to an earlier process. It takes both, and they may be seen in either order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Staleness {
+    /// The link was made after the node was last heard, so no sign counts yet.
+    Fresh,
+    NoSign,
+    /// The node has spoken on a new connection.
+    NewConnection,
+    /// Its start number has risen. A wiped node raises it without restarting (invariant M4).
+    NewBoot,
 }
 
 #[derive(Debug)]
@@ -80,6 +91,15 @@ enum Link {
 }
 
 impl Peer {
+    fn suspect_link(&mut self, sign: Staleness) {
+        match (self.staleness, &self.link) {
+            (Staleness::Fresh, _) => {}
+            (Staleness::NoSign, _) => self.staleness = sign,
+            (seen, Link::Up(connection)) if seen != sign => connection.close("you have restarted"),
+            _ => {}
+        }
+    }
+
     fn is_up(&self) -> bool {
         matches!(self.link, Link::Up(_))
     }
@@ -235,7 +255,7 @@ impl Peers {
                 *self.dropped.get_mut() += u64::from(!tell(&self.overflow, &connection, &envelope));
             }
         }
-        (peer.link, peer.is_link_fresh) = (Link::Up(connection), true);
+        (peer.link, peer.staleness) = (Link::Up(connection), Staleness::Fresh);
         self.seeds.linked(node);
         true
     }
@@ -259,6 +279,9 @@ impl Peers {
 
     /// A node speaks on a connection that it has dialled. Release 0.1 does not listen there.
     pub(crate) fn speaks(&mut self, node: NodeId, connection: Connection) {
+        if let Some(peer) = self.table.get_mut(&node) {
+            peer.suspect_link(Staleness::NewConnection);
+        }
         self.theirs.retain(|_, theirs| theirs.is_open());
         if node < self.me && connection.protocol() > Protocol::FIRST {
             self.theirs.insert(node, connection);
@@ -269,16 +292,16 @@ impl Peers {
     /// seconds to notice. A fresh one was made while it started, and carries the answers to its first requests.
     pub(crate) fn heard(&mut self, node: NodeId, boot: Boot) {
         let Some(peer) = self.table.get_mut(&node) else { return };
-        let is_link_fresh = std::mem::take(&mut peer.is_link_fresh);
-        if boot <= peer.boot {
-            return;
+        if boot > peer.boot {
+            let is_restart = std::mem::replace(&mut peer.boot, boot) != Boot::default();
+            if !peer.is_up() {
+                peer.nudge.notify_one();
+            } else if is_restart {
+                peer.suspect_link(Staleness::NewBoot);
+            }
         }
-        let is_restart = peer.boot != Boot::default();
-        peer.boot = boot;
-        match &peer.link {
-            Link::Up(connection) if is_restart && !is_link_fresh => connection.close("you have restarted"),
-            Link::Up(_) => {}
-            Link::Early(_) | Link::Lost => peer.nudge.notify_one(),
+        if peer.staleness == Staleness::Fresh {
+            peer.staleness = Staleness::NoSign;
         }
     }
 
@@ -295,7 +318,15 @@ impl Peers {
         };
         let dialer = tokio::spawn(dialer.keep()).abort_handle();
         let link = Link::Early(Mutex::default());
-        Peer { address, nudge, dialer, link, is_member: false, boot: Boot::default(), is_link_fresh: false }
+        Peer {
+            address,
+            nudge,
+            dialer,
+            link,
+            is_member: false,
+            boot: Boot::default(),
+            staleness: Staleness::NoSign,
+        }
     }
 }
 

@@ -95,11 +95,15 @@ impl Pair {
 
 #[tokio::test]
 async fn a_restart_ends_a_link_unless_it_was_made_since_the_node_was_last_heard() {
-    let Pair { mut peers, ours: (connection, _accepted), there: _there, .. } = Pair::new(LOWER, HIGHER).await;
-    peers.heard(HIGHER, Boot(2));
-    assert!(connection.is_open());
-    peers.heard(HIGHER, Boot(3));
-    assert!(!connection.is_open());
+    let mut pair = Pair::new(LOWER, HIGHER).await;
+    let _first = pair.is_called_from(&pair.there.clone()).await;
+    pair.peers.heard(HIGHER, Boot(2));
+    assert!(pair.ours.0.is_open());
+    pair.peers.heard(HIGHER, Boot(3));
+    assert!(pair.ours.0.is_open(), "the same process has raised its start number");
+    let _second = pair.is_called_from(&pair.there.clone()).await;
+    pair.peers.heard(HIGHER, Boot(4));
+    assert!(!pair.ours.0.is_open());
 }
 
 #[tokio::test]
