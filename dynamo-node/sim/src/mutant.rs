@@ -526,6 +526,7 @@ impl Mutant {
                 options.setup.nodes = 3;
                 options.manners.keys = 16;
                 options.manners.blind_per_mille = 100;
+                options.duration_us = 30_000_000;
             }
             Self::ForgetsWhatCameSince => options.setup.delay_max_us = 200_000,
             // Where nobody can stand in for others, who was away is told of what came meanwhile by those who hold it.
