@@ -9,7 +9,6 @@ pub(crate) use serde::Serialize;
 pub(crate) use shared::id::{Name, NodeId};
 pub(crate) use shared::key::Key;
 pub(crate) use shared::map::ClusterMap;
-pub(crate) use shared::order::{InsertAll, Order};
 
 pub(crate) use crate::app::App;
 pub(crate) use crate::exit::Exit;

@@ -10,7 +10,6 @@ use dynamo_client::shell::quoted;
 use dynamo_client::{Answers, ClientError, Observer, census};
 use shared::error::Failure;
 use shared::map::ClusterMap;
-use shared::order::Order;
 use shared::wire::Plane;
 use shared::wire::cluster::NodeView;
 use shared::wire::look::{Liveness, Look, NodeStatus, Seen};
@@ -48,7 +47,7 @@ impl Survey {
     pub(crate) async fn with(app: &App, members: &Members, thresholds: &Thresholds) -> Result<Self, Stop> {
         let (began_ms, within) = (now_ms(), app.global.timeout.unwrap_or(PATIENCE));
         let mut nodes: Vec<NodeView> = members.with_lost().cloned().collect();
-        nodes.order_by(|one, other| one.name.cmp(&other.name));
+        nodes.sort_by(|one, other| one.name.cmp(&other.name));
         let (observer, asked) = (members.observer(), census::each(&nodes, within));
         let (map, ring, mut statuses) =
             tokio::join!(members.map(), members.ring(), observer.status_of_each(&asked));

@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use dynamo_transport::{Endpoint, LinkError};
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::wire::Plane;
 use tokio::net::lookup_host;
 use tokio::sync::mpsc::UnboundedSender;
@@ -84,7 +83,7 @@ impl Seeds {
             found: None,
             complained: String::new(),
         };
-        let distinct: BTreeSet<&Seed> = seeds.iter().insert_all();
+        let distinct: BTreeSet<&Seed> = seeds.iter().collect();
         let seekers = distinct.into_iter().map(|seed| tokio::spawn(seeker(seed).seek()).abort_handle());
         Self { seekers: seekers.collect(), reached }
     }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use dynamo_client::findings::{Thresholds, Viewpoint};
 use jiff::tz::TimeZone;
-use shared::order::Order;
 
 use crate::baseline::Baseline;
 use crate::clock::Clock;
@@ -162,7 +161,7 @@ impl App {
                 (status.and_then(|status| status.whoami.state_version).unwrap_or(0), *address)
             })
             .collect();
-        up.order_by_key(|(version, address)| (std::cmp::Reverse(*version), *address));
+        up.sort_by_key(|(version, address)| (std::cmp::Reverse(*version), *address));
         up.into_iter().map(|(_, address)| address).collect()
     }
 

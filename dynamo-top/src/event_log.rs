@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use shared::id::{Boot, NodeId};
-use shared::order::InsertAll;
 use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
 use shared::wire::cluster::ClusterView;
 use shared::wire::look::Liveness;
@@ -103,9 +102,9 @@ impl EventLog {
             .iter()
             .filter(|other| other.liveness == Liveness::Down)
             .map(|other| (other.node, end_ms.saturating_sub(other.since_ms)))
-            .insert_all();
+            .collect();
         let before =
-            self.down.insert((observer, resolution), down.keys().copied().insert_all()).unwrap_or_default();
+            self.down.insert((observer, resolution), down.keys().copied().collect()).unwrap_or_default();
         for (node, since_ms) in &down {
             if !before.contains(node) {
                 let heard_ms = heard_ms(*node, *since_ms).map(|heard_ms| heard_ms.min(*since_ms));

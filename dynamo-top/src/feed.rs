@@ -14,7 +14,6 @@ use std::time::Duration;
 use dynamo_client::acquaintances::Acquaintances;
 use dynamo_client::{ClientError, Observer, Profile, Settings};
 use shared::error::Failure;
-use shared::order::InsertAll;
 use shared::wire::Plane;
 use shared::wire::control::{Query, Report};
 use shared::wire::look::{Look, Seen};
@@ -97,7 +96,7 @@ impl Feed {
         let owing: BTreeSet<_> = [Topic::Seconds, Topic::Status]
             .into_iter()
             .flat_map(|topic| self.schedule.owing(topic))
-            .insert_all();
+            .collect();
         owing.into_iter().collect()
     }
 

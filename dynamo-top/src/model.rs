@@ -33,7 +33,6 @@ use crate::app::App;
 use crate::baseline::Baseline;
 use crate::op_kind::OpKind;
 use crate::pane::Pane;
-use shared::order::InsertAll;
 
 pub use axis::Axis;
 pub use events::EventRow;
@@ -116,7 +115,7 @@ impl Model {
             reads: percentiles(&self.reads),
             writes: percentiles(&self.writes),
             ranges_per_s: self.ring.ranges.iter().map(|range| range.ops_per_s).collect(),
-            nodes: nodes.insert_all(),
+            nodes: nodes.collect(),
         }
     }
 

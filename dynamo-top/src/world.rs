@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use shared::id::NodeId;
 use shared::map::ClusterMap;
-use shared::order::InsertAll;
 use shared::wire::cluster::{ClusterView, RingView, Status};
 use shared::wire::look::Seen;
 use shared::wire::telemetry::{Page, Resolution, Sample};
@@ -53,7 +52,7 @@ pub struct World {
 impl World {
     /// Nothing is known but whom to ask.
     pub fn new(addresses: &[SocketAddr]) -> Self {
-        let sources = addresses.iter().map(|address| (*address, Source::default())).insert_all();
+        let sources = addresses.iter().map(|address| (*address, Source::default())).collect();
         Self { sources, ..Self::default() }
     }
 
@@ -124,7 +123,7 @@ impl World {
                 source.answered(None);
                 source.siblings.hear(&page);
                 let ranges = self.sources.values().flat_map(|source| source.siblings.ranges());
-                self.siblings.tell(at_ms, &ranges.insert_all());
+                self.siblings.tell(at_ms, &ranges.collect());
             }
             Ok(_) => source.answered(None),
             Err(trouble) => source.is_silent(trouble),
@@ -264,7 +263,7 @@ impl World {
             let heard_ms = self.history.last_heard_ms(*node, at_ms)?;
             Some((*node, at_ms.saturating_sub(heard_ms)))
         };
-        let ages_ms: BTreeMap<NodeId, u64> = self.history.nodes().iter().filter_map(age).insert_all();
+        let ages_ms: BTreeMap<NodeId, u64> = self.history.nodes().iter().filter_map(age).collect();
         let is_up =
             |node: &NodeId| ages_ms.get(node).is_some_and(|age| *age < crate::freshness::DOWN_AFTER_MS);
         let (samples, answered) = sums

@@ -138,7 +138,7 @@ impl Verb for TokenList {
         };
         let mut items: Vec<TokenRow> =
             tokens(&Members::find(app).await?).await?.into_iter().map(row).collect();
-        items.order_by(|one, other| one.name.cmp(&other.name));
+        items.sort_by(|one, other| one.name.cmp(&other.name));
         app.output.list("tokens", (), items)?;
         Ok(Exit::Ok)
     }

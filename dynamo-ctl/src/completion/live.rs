@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use dynamo_client::{Observer, Profile, Settings};
 use shared::map::ClusterMap;
-use shared::order::InsertAll;
 use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::conflict::ConflictsAsked;
@@ -74,7 +73,7 @@ fn names(view: &ClusterView, map: &ClusterMap) -> Names {
         let wanted = view.nodes.iter().filter(|node| is_wanted(node));
         wanted.map(|node| (typed(node), node_in_words(node))).collect()
     };
-    let zones: BTreeSet<String> = view.nodes.iter().map(|node| node.zone.to_string()).insert_all();
+    let zones: BTreeSet<String> = view.nodes.iter().map(|node| node.zone.to_string()).collect();
     let operations = view.operations.iter().map(|operation| {
         let changes: Vec<String> = operation.changes.iter().map(ToString::to_string).collect();
         (operation.id.to_string(), changes.join(", "))

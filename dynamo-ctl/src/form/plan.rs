@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use shared::id::{Name, NodeId};
-use shared::order::InsertAll;
 use shared::wire::plan::{Blocker, Plan, Share};
 
 use crate::form::change::ChangeForm;
@@ -167,8 +166,7 @@ impl PlanFile {
 }
 
 fn form(plan: &Plan, partitions: u32, n: u8) -> PlanForm {
-    let names: BTreeMap<NodeId, &Name> =
-        plan.shares.iter().map(|share| (share.node, &share.name)).insert_all();
+    let names: BTreeMap<NodeId, &Name> = plan.shares.iter().map(|share| (share.node, &share.name)).collect();
     let name = |node: &NodeId| names.get(node).map_or_else(|| node.to_string(), ToString::to_string);
     let all = |nodes: &[NodeId]| nodes.iter().map(name).collect();
     let pairs = plan.pairs.iter().map(|pair| PairForm {

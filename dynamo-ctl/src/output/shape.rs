@@ -10,7 +10,6 @@ use std::io;
 use clap::Args;
 use dynamo_client::near::near_text;
 use serde_json::{Map, Value};
-use shared::order::{InsertAll, Order};
 use shared::quantity;
 
 use super::document::Rows;
@@ -81,7 +80,7 @@ enum Rank {
 impl Shape {
     /// Whether every column that is named is one of these: headings of a table, or fields of what programs read.
     pub fn check(&self, headings: &[&str], fields: &[String], format: Format) -> Result<(), Problem> {
-        let fields = fields.iter().cloned().insert_all();
+        let fields = fields.iter().cloned().collect();
         let shown = if format.is_table() { headings } else { &[] };
         for name in &self.columns {
             column(name, shown, &fields)?;
@@ -136,7 +135,7 @@ impl Shape {
             })
         };
         let ranks: Vec<Rank> = order.iter().map(|number| rank(*number)).collect::<io::Result<_>>()?;
-        order.order_by(|one, other| match (ranks.get(*one), ranks.get(*other)) {
+        order.sort_by(|one, other| match (ranks.get(*one), ranks.get(*other)) {
             (Some(one), Some(other)) => one.compare(other, is_descending),
             _ => Ordering::Equal,
         });

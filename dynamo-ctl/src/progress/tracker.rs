@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use shared::id::{NodeId, OperationId};
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, PartitionView, Phase, RingView, Status};
 use shared::wire::look::Liveness;
@@ -69,7 +68,7 @@ impl Tracker {
         let in_history = view.history.iter().find(|change| change.operation == Some(operation.id));
         let change = in_history.filter(|_| !is_taken_back(operation));
         let before: BTreeMap<PartitionId, &Vec<NodeId>> = change
-            .map(|change| change.before.iter().map(|(partition, list)| (*partition, list)).insert_all())
+            .map(|change| change.before.iter().map(|(partition, list)| (*partition, list)).collect())
             .unwrap_or_default();
         let is_there = |node: &NodeId| {
             let known = view.nodes.iter().find(|known| known.node == *node);

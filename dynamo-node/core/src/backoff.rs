@@ -3,10 +3,11 @@
 //! What takes longer than the first wait, a large record on a slow link above all, would else be begun again for ever, each
 //! time from the front.
 
+use std::collections::BTreeMap;
+
 use shared::id::NodeId;
 
 use crate::config::Config;
-use crate::small::SmallMap;
 
 /// The longest wait is so many doublings of the first: what was lost, and is not only slow, has to be begun again soon enough.
 const DOUBLINGS_MAX: u32 = 4;
@@ -21,12 +22,12 @@ pub(crate) fn transfer_ms(bytes: u64) -> u64 {
 
 /// How often something was given up with each node since it last succeeded.
 #[derive(Debug, Default)]
-pub(crate) struct Backoff(SmallMap<NodeId, u32>);
+pub(crate) struct Backoff(BTreeMap<NodeId, u32>);
 
 impl Backoff {
     /// It was given up.
     pub(crate) fn gave_up(&mut self, node: NodeId) {
-        let times = self.0.get_or_default(node);
+        let times = self.0.entry(node).or_default();
         *times = (*times + 1).min(DOUBLINGS_MAX);
     }
 

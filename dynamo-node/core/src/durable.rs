@@ -1,5 +1,6 @@
 //! What a node knows of itself when it starts: who it is, and what its store kept.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -7,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use shared::id::{Boot, ClusterId, Name, NodeId};
 use shared::wire::cluster::Program;
 
-use crate::small::SmallMap;
 use crate::state::Declared;
 use crate::state::consensus::Vote;
 use crate::version::Actor;
@@ -59,7 +59,7 @@ pub struct Kept {
     pub boot: Boot,
     /// The highest start of every other member that was heard of, and which life that was: whoever comes back with an older store
     /// has to hear of it, even if everybody has been restarted since.
-    pub lives: SmallMap<NodeId, (Boot, u64)>,
+    pub lives: BTreeMap<NodeId, (Boot, u64)>,
 }
 
 /// How a node ceased to be a member.
@@ -85,7 +85,7 @@ impl Kept {
             memory: None,
             farewell: None,
             boot: Boot::default(),
-            lives: SmallMap::new(),
+            lives: BTreeMap::new(),
         }
     }
 }

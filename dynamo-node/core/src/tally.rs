@@ -1,10 +1,11 @@
 //! Tally: pure counting, kept apart from asking. A verdict has three values.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shared::id::NodeId;
 use smallvec::SmallVec;
 
 use crate::ring::Nodes;
-use crate::small::{SmallMap, SmallSet};
 
 /// Whether enough have answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,14 +24,14 @@ pub(crate) enum Verdict {
 #[derive(Debug, Clone)]
 pub(crate) struct Tally {
     needed: u8,
-    awaited: SmallSet<NodeId>,
-    counted: SmallSet<NodeId>,
+    awaited: BTreeSet<NodeId>,
+    counted: BTreeSet<NodeId>,
 }
 
 impl Tally {
     /// Nobody has answered yet, and nobody is awaited.
     pub(crate) fn new(needed: u8) -> Self {
-        Self { needed, awaited: SmallSet::default(), counted: SmallSet::default() }
+        Self { needed, awaited: BTreeSet::default(), counted: BTreeSet::default() }
     }
 
     /// Awaits a node's answer; whoever has answered is not awaited again.
@@ -92,14 +93,14 @@ impl Tally {
 struct OwnerTally {
     needed: u8,
     /// Whose answer is awaited, and for which owner.
-    awaited: SmallMap<NodeId, NodeId, 3>,
+    awaited: BTreeMap<NodeId, NodeId>,
     /// Owners for whom somebody has answered.
-    counted: SmallSet<NodeId>,
+    counted: BTreeSet<NodeId>,
 }
 
 impl OwnerTally {
     fn new(needed: u8) -> Self {
-        Self { needed, awaited: SmallMap::default(), counted: SmallSet::default() }
+        Self { needed, awaited: BTreeMap::default(), counted: BTreeSet::default() }
     }
 
     fn await_node(&mut self, node: NodeId, owner: NodeId) {

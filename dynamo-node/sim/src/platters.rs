@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use dynamo_core::record::{Garbage, Record};
 use dynamo_core::row::Row;
 use shared::id::{Name, RequestId};
-use shared::order::InsertAll;
 
 use crate::machine::Machine;
 use crate::world::World;
@@ -77,7 +76,7 @@ pub fn differences_without(world: &World, away: Option<usize>) -> Option<String>
     let state = world.in_force();
     let away = away.map(|away| world.machine(away).me.node);
     let concerned = || concerned(world).filter(|machine| Some(machine.me.node) != away);
-    let rows: BTreeSet<&Row> = concerned().flat_map(|machine| machine.disk.live.objects.keys()).insert_all();
+    let rows: BTreeSet<&Row> = concerned().flat_map(|machine| machine.disk.live.objects.keys()).collect();
     for machine in concerned() {
         let (name, contents) = (&machine.me.name, &machine.disk.live);
         let hints = contents.hints.iter().filter(|(owner, _)| Some(**owner) != away);

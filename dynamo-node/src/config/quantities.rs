@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use shared::order::Order;
 use shared::quantity;
 use toml::de::{DeTable, DeValue};
 
@@ -13,7 +12,7 @@ pub(super) fn as_numbers(text: &str, document: &Document<'_>) -> Result<String, 
     let Ok(table) = DeTable::parse(text) else { return Ok(text.to_owned()) };
     let mut found = Vec::new();
     collect(table.get_ref(), document, &mut found)?;
-    found.order_by_key(|(span, _)| span.start);
+    found.sort_by_key(|(span, _)| span.start);
     let mut numbers = text.to_owned();
     for (span, number) in found.into_iter().rev() {
         numbers.replace_range(span, &number.to_string());

@@ -9,7 +9,6 @@ use dynamo_client::{Administrator, Answers, ClientError, Observer, Profile, Sett
 use shared::id::{Name, NodeId};
 use shared::key::VALUE_BYTES_MAX_DEFAULT;
 use shared::level::Durability;
-use shared::order::InsertAll;
 use shared::wire::Plane;
 use shared::wire::admin::{Init, InitMember};
 use shared::wire::cluster::Status;
@@ -104,15 +103,14 @@ fn member(whoami: Whoami) -> InitMember {
 
 /// Those of the nodes that are members: one that was added may still wait, and one may have left.
 async fn all_serve(observer: &Observer, nodes: &[NodeFolder]) -> Result<(), DevError> {
-    let ours: BTreeSet<SocketAddr> = nodes.iter().filter_map(NodeFolder::address).insert_all();
+    let ours: BTreeSet<SocketAddr> = nodes.iter().filter_map(NodeFolder::address).collect();
     until(async || {
         let map =
             observer.find_map().await.map_err(|error| error.cause().unwrap_or_else(|| error.to_string()))?;
         let members = map.members.values().map(|member| member.address);
         let members: Vec<_> = members.filter(|address| ours.contains(address)).collect();
         let answers = observer.status_of_all(&members).await;
-        let ours =
-            answers.iter().filter_map(|(_, answer)| Some(answer.as_ref().ok()?.whoami.node)).insert_all();
+        let ours = answers.iter().filter_map(|(_, answer)| Some(answer.as_ref().ok()?.whoami.node)).collect();
         let missing = complaints(&answers, |status| does_not_serve(status, &ours));
         if missing.is_empty() { Ok(()) } else { Err(missing) }
     })
@@ -141,7 +139,7 @@ pub(super) async fn standing(profile: &Profile, addresses: &[SocketAddr]) -> BTr
     let known = observer.with_timeout(ANSWER_LIMIT).newest_cluster(addresses).await;
     known.map_or_else(
         |_| BTreeMap::new(),
-        |(cluster, _)| cluster.nodes.into_iter().map(|node| (node.name, node.status)).insert_all(),
+        |(cluster, _)| cluster.nodes.into_iter().map(|node| (node.name, node.status)).collect(),
     )
 }
 
@@ -169,7 +167,7 @@ fn complaints<T>(answers: &Answers<T>, complaint: impl Fn(&T) -> Option<String>)
             };
             Some(format!("{address} {complaint}"))
         })
-        .insert_all();
+        .collect();
     told.into_iter().collect::<Vec<_>>().join("; ")
 }
 

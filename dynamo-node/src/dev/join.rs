@@ -8,7 +8,6 @@ use std::path::PathBuf;
 
 use dynamo_client::{Profile, Profiles};
 use shared::id::Name;
-use shared::order::InsertAll;
 use shared::wire::cluster::Status;
 
 use super::args::DevArgs;
@@ -212,7 +211,7 @@ fn settle_file(
 ) -> Result<SocketAddr, DevError> {
     if !node.config().exists() {
         let added = layout.nodes()?.into_iter().filter_map(|node| node.address());
-        let known: BTreeSet<u16> = added.chain(kept.addresses()).map(|address| address.port()).insert_all();
+        let known: BTreeSet<u16> = added.chain(kept.addresses()).map(|address| address.port()).collect();
         let listen = SocketAddr::from(([127, 0, 0, 1], kept.another_port(&known)?));
         let seeds = kept.addresses().into_iter().map(Seed::from).collect();
         node_file::write_missing(layout, node, listen, Particulars { seeds, zone: args.zone.clone() })?;

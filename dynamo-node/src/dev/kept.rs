@@ -9,7 +9,6 @@ use std::os::unix::net;
 use dynamo_transport::files;
 use serde::{Deserialize, Serialize};
 use shared::id::Name;
-use shared::order::InsertAll;
 use shared::quorum::Quorum;
 use shared::token::Partitions;
 
@@ -127,7 +126,7 @@ impl Kept {
 
     /// The file may have been edited.
     fn check(&self) -> Result<(), String> {
-        let distinct: BTreeSet<u16> = self.ports.iter().copied().insert_all();
+        let distinct: BTreeSet<u16> = self.ports.iter().copied().collect();
         if self.ports.is_empty() || distinct.len() != self.ports.len() || distinct.contains(&0) {
             return Err("a port for each node is wanted, and no port twice".to_owned());
         }

@@ -21,7 +21,6 @@ use dynamo_client::Pair;
 use dynamo_transport::Role;
 use etcetera::BaseStrategy;
 use shared::id::Name;
-use shared::order::InsertAll;
 
 use super::args::DevArgs;
 use super::error::DevError;
@@ -104,7 +103,7 @@ impl Layout {
     pub(super) fn nodes(&self) -> Result<Vec<NodeFolder>, DevError> {
         let entries = fs::read_dir(&self.directory).map_err(DevError::file("read", &self.directory))?;
         let numbers = entries.flatten().filter_map(|entry| node_number(entry.file_name().to_str()?));
-        let numbers: BTreeSet<usize> = numbers.insert_all();
+        let numbers: BTreeSet<usize> = numbers.collect();
         Ok(numbers.into_iter().map(|number| self.node(number)).collect())
     }
 

@@ -24,7 +24,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use dynamo_core::message::Envelope;
 use dynamo_transport::{Connection, Endpoint};
 use shared::id::{Boot, NodeId};
-use shared::order::InsertAll;
 use shared::wire::Protocol;
 use shared::wire::protocol::encode_for;
 use tokio::sync::{Notify, watch};
@@ -164,7 +163,7 @@ impl Peers {
             peer.is_member = members.contains_key(node);
         }
         let linked = self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node);
-        self.seeds.tell(&Reached { is_member: true, linked: linked.insert_all() });
+        self.seeds.tell(&Reached { is_member: true, linked: linked.collect() });
     }
 
     /// Sends if it can.

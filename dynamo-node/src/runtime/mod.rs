@@ -25,7 +25,6 @@ use dynamo_core::node::Node;
 use dynamo_core::time;
 use dynamo_transport::Endpoint;
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::wire::admin::{Admin, AdminResult};
 use shared::wire::background::BackgroundStatus;
 use shared::wire::control::Received;
@@ -398,7 +397,7 @@ impl Runtime {
         self.reception.state_version.store(declared.state.version, Relaxed);
         self.monitor.adopted(self.clocks.now(), |node| declared.state.members.contains_key(&node));
         self.reception.declared.send_replace(Some(Arc::clone(declared)));
-        self.endpoint.revoke(declared.state.revoked.keys().cloned().insert_all());
+        self.endpoint.revoke(declared.state.revoked.keys().cloned().collect());
         if declared.state.revoked.contains_key(&self.endpoint.serial()) {
             tracing::error!(
                 "the certificate of this node was revoked: nobody speaks to it; give it another one"

@@ -10,7 +10,6 @@ use dynamo_core::durable::Kept;
 use dynamo_core::store::TokenRange;
 use fjall::{AbstractTree, PersistMode};
 use lsm_tree::{AnyTree, Config, SequenceNumberCounter, Table};
-use shared::order::InsertAll;
 
 use super::blocks::{self, Doubtful, Suspect};
 use super::config::StoreConfig;
@@ -67,7 +66,7 @@ fn met_first(tree: &AnyTree, is_objects: bool) -> Suspect {
     Suspect::Tables(if is_objects {
         due()
     } else {
-        tree.current_version().iter_tables().map(Table::id).insert_all()
+        tree.current_version().iter_tables().map(Table::id).collect()
     })
 }
 

@@ -8,7 +8,6 @@
 //! What was in the block is lost by that as it was before, but it looks like an absence now. Whoever has this done sees to it that
 //! nobody takes it for one (`mending`).
 
-use shared::order::InsertAll;
 use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -116,7 +115,7 @@ pub(super) fn look_around(
     let mut seen = 0;
     while let Some(block) = damage.blocks.get(seen) {
         let near = look(tree, &around(block))?.blocks;
-        let known: BTreeSet<_> = damage.blocks.iter().map(Unreadable::place).insert_all();
+        let known: BTreeSet<_> = damage.blocks.iter().map(Unreadable::place).collect();
         damage.blocks.extend(near.into_iter().filter(|block| !known.contains(&block.place())));
         seen += 1;
     }

@@ -19,7 +19,6 @@ use fjall::compaction::Leveled;
 use fjall::{AbstractTree, Keyspace, OwnedWriteBatch, PersistMode, SeqNo, Slice};
 use lsm_tree::compaction::{Choice, CompactionStrategy};
 use lsm_tree::{AnyTree, Table, TableId};
-use shared::order::InsertAll;
 use shared::wire::Protocol;
 use shared::wire::look::CompactionStatus;
 use smallvec::SmallVec;
@@ -327,7 +326,7 @@ impl Engine {
     /// All tables of a keyspace, if they are small enough to be merged at once.
     pub(super) fn whole(&self, space: Space) -> Option<Due> {
         let tree = self.tree(space);
-        let tables = tree.current_version().iter_tables().map(Table::id).insert_all();
+        let tables = tree.current_version().iter_tables().map(Table::id).collect();
         Some(Due { tables, bytes: tree.disk_space() }).filter(|due| due.bytes <= WHOLE_BYTES_MAX)
     }
 
@@ -413,7 +412,7 @@ impl Engine {
             let keyspace = self.space(space);
             let _nobody_writes = keyspace.tree.get_flush_lock();
             let used: BTreeSet<TableId> =
-                keyspace.tree.current_version().iter_tables().map(Table::id).insert_all();
+                keyspace.tree.current_version().iter_tables().map(Table::id).collect();
             for table in tables.filter(|table| !used.contains(table)) {
                 match std::fs::remove_file(TableFiles::of(&keyspace.tree).path(table)) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
@@ -474,7 +473,7 @@ fn due(tree: &AnyTree, strategy: &Leveled) -> Option<Due> {
         Choice::Merge(input) => {
             let taken = version.iter_tables().filter(|table| input.table_ids.contains(&table.id()));
             let bytes = taken.map(|table| table.metadata.file_size).sum();
-            Some(Due { tables: input.table_ids.into_iter().insert_all(), bytes })
+            Some(Due { tables: input.table_ids.into_iter().collect(), bytes })
         }
     }
 }

@@ -22,7 +22,6 @@ use super::error::OpenError;
 use super::layout::Space;
 use super::losses::{Extent, Losses};
 use super::tables::{Shortened, shorten};
-use shared::order::InsertAll;
 
 /// The keyspace in which the engine keeps the names of the others.
 const NAMES: u64 = 0;
@@ -186,7 +185,7 @@ impl<'a> Keyspaces<'a> {
     /// The numbers that have a folder.
     fn folders(&self) -> io::Result<BTreeSet<u64>> {
         let entries = fs::read_dir(&self.folder)?.map(|entry| Ok(number(&entry?.path(), "")));
-        Ok(entries.collect::<io::Result<BTreeSet<_>>>()?.into_iter().flatten().insert_all())
+        Ok(entries.collect::<io::Result<BTreeSet<_>>>()?.into_iter().flatten().collect())
     }
 
     /// The engine expects numbers for names, and gives up where it finds anything else.
@@ -255,7 +254,7 @@ fn open(folder: &Path) -> Result<AnyTree, String> {
 /// The lists of tables that a keyspace has; all but the newest are left over.
 fn lists(folder: &Path) -> io::Result<BTreeSet<u64>> {
     let entries = fs::read_dir(folder)?.map(|entry| Ok(number(&entry?.path(), "v")));
-    Ok(entries.collect::<io::Result<BTreeSet<_>>>()?.into_iter().flatten().insert_all())
+    Ok(entries.collect::<io::Result<BTreeSet<_>>>()?.into_iter().flatten().collect())
 }
 
 /// The names that a keyspace holds; `None`: they cannot be read, or are not all there.

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use bytes::Buf;
 use dynamo_core::store::change::LEAVES;
 use fjall::Slice;
-use shared::order::InsertAll;
 use shared::wire::Protocol;
 use shared::wire::telemetry::RANGES;
 
@@ -142,7 +141,7 @@ impl Ledger {
 
     /// Entries for all places, after which no earlier one is needed.
     pub(super) fn repeat_all(&mut self) -> Rows {
-        (0..PLACES).map(|_| self.entry(std::iter::empty(), std::iter::empty())).insert_all()
+        (0..PLACES).map(|_| self.entry(std::iter::empty(), std::iter::empty())).collect()
     }
 
     /// These leaves and ranges as the rows of format 4 say them. They are true in either format.
@@ -151,7 +150,7 @@ impl Ledger {
         leaves: impl Iterator<Item = u32>,
         ranges: impl Iterator<Item = u8>,
     ) -> Rows {
-        let mut rows: Rows = leaves.map(|leaf| leaf_row(leaf, self.leaf(leaf))).insert_all();
+        let mut rows: Rows = leaves.map(|leaf| leaf_row(leaf, self.leaf(leaf))).collect();
         let ranges: Vec<u8> = ranges.collect();
         for (row, sizes) in (0..).zip(self.sizes.chunks(RANGES_A_ROW)) {
             if ranges.iter().any(|&range| usize::from(range) / RANGES_A_ROW == usize::from(row)) {

@@ -9,7 +9,6 @@ use dynamo_core::durable::Kept;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
 use fjall::Slice;
-use shared::order::InsertAll;
 use shared::wire::telemetry::range_of;
 
 use super::blocks::{self, Doubtful, Suspect, Unreadable};
@@ -73,7 +72,7 @@ pub(super) fn lose(
 fn touched(ledger: &Ledger, blocks: &Doubtful) -> BTreeSet<u32> {
     let arcs = blocks.iter().map(|(block, _)| arc_of(block));
     let leaves = arcs.flat_map(|arc| leaf_of(arc.first)..=leaf_of(arc.last));
-    leaves.filter(|&leaf| ledger.leaves().get(leaf as usize).is_some_and(|&sum| sum != 0)).insert_all()
+    leaves.filter(|&leaf| ledger.leaves().get(leaf as usize).is_some_and(|&sum| sum != 0)).collect()
 }
 
 impl Inner {
@@ -109,7 +108,7 @@ impl Inner {
 
     /// Counts anew how much there is where objects were lost, unless it is too much to be read now, and how many conflicts.
     fn recount(&self, arcs: impl Iterator<Item = TokenRange>) -> fjall::Result<()> {
-        let ranges: BTreeSet<u8> = arcs.flat_map(|arc| range_of(arc.first)..=range_of(arc.last)).insert_all();
+        let ranges: BTreeSet<u8> = arcs.flat_map(|arc| range_of(arc.first)..=range_of(arc.last)).collect();
         if ranges.is_empty() {
             return Ok(());
         }

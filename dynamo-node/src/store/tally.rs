@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{PoisonError, RwLock};
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 
 /// How much there is.
 #[derive(Default)]
@@ -73,7 +72,7 @@ impl Tally {
     /// How many bytes they take, by owner.
     pub(super) fn hint_bytes_by_owner(&self) -> BTreeMap<NodeId, u64> {
         let hints = self.hints.read().unwrap_or_else(PoisonError::into_inner);
-        hints.iter().map(|(&owner, hints)| (owner, hints.bytes)).insert_all()
+        hints.iter().map(|(&owner, hints)| (owner, hints.bytes)).collect()
     }
 
     /// All hints.

@@ -11,7 +11,6 @@ use dynamo_core::row::Row;
 use dynamo_core::store::{Damaged, HintBody, Hinted, QuarantineEntry, ReapEpoch, Span, StoreView, Stored};
 use fjall::Slice;
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
@@ -45,7 +44,7 @@ impl Inner {
         last: Token,
     ) -> impl Iterator<Item = RwLockReadGuard<'_, Overlay>> {
         let lanes = (first.eighth()..=last.eighth()).map(|eighth| usize::from(eighth) % self.overlays.len());
-        let lanes: BTreeSet<usize> = lanes.insert_all();
+        let lanes: BTreeSet<usize> = lanes.collect();
         let overlays = lanes.into_iter().filter_map(|lane| self.overlays.get(lane));
         overlays.map(|overlay| overlay.read().unwrap_or_else(PoisonError::into_inner))
     }
@@ -191,7 +190,7 @@ impl<'a> LaneView<'a> {
 
     fn hints(&self, owner: NodeId, stretch: &Stretch<'_>, limit: usize) -> Result<Hinted, Damaged> {
         let overlaid = self.inner.overlaid_hints(owner, stretch);
-        let overlaid = overlaid.into_iter().map(|(row, last)| (row, last.map(Some))).insert_all();
+        let overlaid = overlaid.into_iter().map(|(row, last)| (row, last.map(Some))).collect();
         // Whoever reads a damaged one by itself counts it.
         self.inner.list(stretch, overlaid, limit, |_, value| Ok(form::decode_hint(value).ok()))
     }
@@ -240,7 +239,7 @@ impl StoreView for LaneView<'_> {
         let stretch = Stretch::objects(first, last, after);
         let overlaid = self.inner.overlaid(&stretch, |overlay| &overlay.objects);
         let records = overlaid.into_iter().map(|(row, last)| (row, last.map(|object| object.record)));
-        self.inner.list(&stretch, records.insert_all(), limit, |_, value| form::decode_record(value))
+        self.inner.list(&stretch, records.collect(), limit, |_, value| form::decode_record(value))
     }
 
     fn stored(
@@ -299,7 +298,7 @@ impl StoreView for LaneView<'_> {
         let stretch = Stretch::objects(first, last, after);
         let overlaid = self.inner.overlaid(&stretch, |overlay| &overlay.objects);
         let hashes = overlaid.into_iter().map(|(row, last)| (row, last.map(|object| object.hash)));
-        self.inner.list(&stretch, hashes.insert_all(), limit, |_, value| form::decode_hash(value))
+        self.inner.list(&stretch, hashes.collect(), limit, |_, value| form::decode_hash(value))
     }
 
     fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged> {

@@ -6,7 +6,6 @@
 //! keyless hash that clients cannot choose, and its bits serve as all four hashes of the sketch.
 
 use shared::id::BucketId;
-use shared::order::Order;
 use shared::token::Token;
 use shared::wire::telemetry::HotKey;
 
@@ -121,7 +120,7 @@ impl Hottest {
     /// The hottest keys, the hottest first.
     pub(super) fn shown(&self) -> Vec<HotKey> {
         let mut kept: Vec<&Kept> = self.kept.iter().collect();
-        kept.order_by(|one, other| other.operations.cmp(&one.operations).then(one.token.cmp(&other.token)));
+        kept.sort_by(|one, other| other.operations.cmp(&one.operations).then(one.token.cmp(&other.token)));
         kept.into_iter().take(SHOWN).map(Kept::to_sample).collect()
     }
 }

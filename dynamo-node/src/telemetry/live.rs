@@ -3,7 +3,6 @@
 use dynamo_core::measure::{Ending, Kind};
 use hdrhistogram::Histogram as Hdr;
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::quorum::Quorum;
 use shared::token::Token;
 use shared::wire::telemetry::{
@@ -239,7 +238,7 @@ impl Live {
         sample.gets = self.gets.into_sample();
         sample.puts = self.puts.into_sample();
         sample.peers = self.peers.into_iter().map(Peer::into_sample).collect();
-        sample.peers.order_by_key(|peer| peer.node);
+        sample.peers.sort_by_key(|peer| peer.node);
         sample.peers_left_out = self.peers_left_out;
         let ranges = (0..=u8::MAX).zip(self.ranges.iter()).filter(|(_, range)| range.gets + range.puts > 0);
         sample.ranges = ranges.map(|(number, range)| range.to_sample(number)).collect();

@@ -19,7 +19,6 @@ use std::cmp::Reverse;
 
 use dynamo_core::measure::Measure;
 use dynamo_core::time::{Instant, Now};
-use shared::order::Order;
 use shared::wire::telemetry::Sample;
 
 use super::hottest::{Hottest, SHOWN};
@@ -109,7 +108,7 @@ impl Second {
         self.live.add(other.live);
         let hottest = &mut self.sample.hottest;
         hottest.extend(other.sample.hottest);
-        hottest.order_by_key(|key| (Reverse(key.per_kilosecond), key.token));
+        hottest.sort_by_key(|key| (Reverse(key.per_kilosecond), key.token));
         hottest.truncate(SHOWN);
     }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use dynamo_core::time::Instant;
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::wire::look::{Counters, Liveness, NodeStatus, PeerStatus};
 use shared::wire::operation::{Transfer, TransferStage};
 use shared::wire::telemetry::{OtherSample, Sample, StateSample, StoredRange};
@@ -102,14 +101,14 @@ impl States {
                 OtherSample { node, liveness, since_ms, hints, hints_ms, state_version }
             })
             .collect();
-        noted.order_by_key(|other| other.node);
+        noted.sort_by_key(|other| other.node);
         noted
     }
 }
 
 /// As many transfers as a sample lists, those that wait for their turn last.
 fn brief(mut transfers: Vec<Transfer>) -> Vec<Transfer> {
-    transfers.order_by_key(|transfer| transfer.stage == TransferStage::Queued);
+    transfers.sort_by_key(|transfer| transfer.stage == TransferStage::Queued);
     transfers.truncate(TRANSFERS_MAX);
     for transfer in &mut transfers {
         if let TransferStage::Stalled { reason } = &mut transfer.stage {

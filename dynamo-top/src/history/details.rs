@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::wire::telemetry::{Histogram, Packed, Resolution, Sample};
 
 use crate::answers::{Answered, Answers};
@@ -150,7 +149,7 @@ fn sums<'a>(samples: impl IntoIterator<Item = &'a (NodeId, Kept)>) -> Sums {
             None => _ = sums.insert(*node, (sample, vec![kept.answers.clone()])),
         }
     }
-    sums.into_iter().map(|(node, (sum, answers))| (node, (sum, Answered::of(answers)))).insert_all()
+    sums.into_iter().map(|(node, (sum, answers))| (node, (sum, Answered::of(answers)))).collect()
 }
 
 impl Kept {

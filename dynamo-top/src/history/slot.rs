@@ -1,7 +1,6 @@
 //! Slot: one second or ten of the whole cluster, as much of it as is drawn over time.
 
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::wire::telemetry::{OperationSample, Sample};
 
 use crate::answers::{Answers, Tally};
@@ -120,7 +119,7 @@ impl Slot {
         }
         let mut tallies: Vec<(u16, [Tally; 2])> =
             answers.tallies().filter_map(|(node, tallies)| Some((index_of(node)?, tallies))).collect();
-        tallies.order_by_key(|(index, _)| *index);
+        tallies.sort_by_key(|(index, _)| *index);
         let [gets, puts] = &mut self.acks;
         gets.take_in(&sample.gets, tallies.iter().map(|(index, [tally, _])| (*index, tally.decided)));
         puts.take_in(&sample.puts, tallies.iter().map(|(index, [_, tally])| (*index, tally.decided)));

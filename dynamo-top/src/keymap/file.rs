@@ -21,7 +21,6 @@ use dynamo_client::near::near;
 use dynamo_transport::files;
 use etcetera::BaseStrategy;
 use shared::id::Name;
-use shared::order::Order;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -187,7 +186,7 @@ impl Reader<'_> {
         let mut bindings = super::defaults::bindings();
         bindings.retain(|binding| !self.replaced.contains(&(binding.context, binding.action)));
         let mut ours = std::mem::take(&mut self.rebound);
-        ours.order_by_key(|rebound| rebound.line);
+        ours.sort_by_key(|rebound| rebound.line);
         for Rebound { binding, line } in ours {
             let taken: Vec<&Binding> = bindings.iter().filter(|other| self.takes(other, &binding)).collect();
             if let Some(first) = taken.first() {
@@ -208,7 +207,7 @@ impl Reader<'_> {
         if self.complaints.is_empty() {
             return Ok(Keymap::new(bindings));
         }
-        self.complaints.order_by_key(|complaint| complaint.line);
+        self.complaints.sort_by_key(|complaint| complaint.line);
         Err(self.complaints)
     }
 

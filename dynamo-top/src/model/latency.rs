@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::wire::telemetry::{Histogram, OperationSample};
 
 use crate::digest::Digest;
@@ -180,7 +179,7 @@ fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
             (decided, replica)
         })
         .collect();
-    replicas.order_by_key(|(decided, _)| Reverse(*decided));
+    replicas.sort_by_key(|(decided, _)| Reverse(*decided));
     replicas.into_iter().map(|(_, replica)| replica).collect()
 }
 

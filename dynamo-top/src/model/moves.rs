@@ -2,7 +2,6 @@
 
 use dynamo_client::findings::background::Activity;
 use serde::Serialize;
-use shared::order::Order;
 use shared::wire::background::JobKind;
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 
@@ -100,7 +99,7 @@ impl Moves {
             .flat_map(|state| &state.transfers)
             .map(|transfer| TransferRow::of(scene, transfer))
             .collect();
-        transfers.order_by_key(|transfer| (transfer.stage == "queued", transfer.partition));
+        transfers.sort_by_key(|transfer| (transfer.stage == "queued", transfer.partition));
         let rates: Vec<f64> = scene
             .live()
             .map(|sample| per_second(sample.counters.transferred_bytes, sample.seconds))

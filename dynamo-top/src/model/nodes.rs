@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::wire::cluster::{NodeView, Status};
 use shared::wire::look::Liveness;
 use shared::wire::telemetry::Sample;
@@ -124,7 +123,7 @@ impl Nodes {
             .iter()
             .map(|(address, source)| (source.node, NodeRow::of(scene, &work, *address, source)))
             .collect();
-        rows.order_by(|(_, a), (_, b)| natural(&a.name).cmp(&natural(&b.name)));
+        rows.sort_by(|(_, a), (_, b)| natural(&a.name).cmp(&natural(&b.name)));
         let ids: Vec<Option<NodeId>> = rows.iter().map(|(node, _)| *node).collect();
         let seen = ids.iter().map(|observer| sees(scene, *observer, &ids)).collect();
         Self { rows: rows.into_iter().map(|(_, row)| row).collect(), skew: work.skew(scene), seen }
@@ -135,7 +134,7 @@ impl Nodes {
         let nodes = scene.nodes.iter();
         let mut named: Vec<(NodeId, String)> =
             nodes.filter_map(|(_, source)| source.node).map(|node| (node, scene.name(node))).collect();
-        named.order_by(|(_, a), (_, b)| natural(a).cmp(&natural(b)));
+        named.sort_by(|(_, a), (_, b)| natural(a).cmp(&natural(b)));
         named
     }
 }

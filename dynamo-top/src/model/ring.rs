@@ -7,7 +7,6 @@ use dynamo_client::shell::is_plain;
 use serde::Serialize;
 use shared::id::NodeId;
 use shared::map::{Bucket, ClusterMap};
-use shared::order::{InsertAll, Order};
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 use shared::wire::telemetry::{self, RANGES, range_of};
@@ -206,7 +205,7 @@ fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
     let is_known = scene.is_ring_known() && !scene.moment.ages_ms.is_empty();
     let Some(map) = scene.app.world.map.as_ref().filter(|_| is_known) else { return Vec::new() };
     let needed = usize::from(map.quorum.w().max(map.quorum.r()));
-    let serving: BTreeSet<NodeId> = scene.members().filter(|node| scene.serves(*node)).insert_all();
+    let serving: BTreeSet<NodeId> = scene.members().filter(|node| scene.serves(*node)).collect();
     let mark = |partition| {
         let owners = scene.owners(partition);
         let live = owners.iter().filter(|node| serving.contains(node)).count();
@@ -247,7 +246,7 @@ fn hottest(ranges: &[RangeCell], thresholds: &Thresholds) -> Option<HotRange> {
 /// The load in the middle of those that are any; zero: there is none.
 pub fn median(loads: impl Iterator<Item = f64>) -> f64 {
     let mut loads: Vec<f64> = loads.filter(|load| *load > 0.0).collect();
-    loads.order_by(f64::total_cmp);
+    loads.sort_by(f64::total_cmp);
     loads.get(loads.len() / 2).copied().unwrap_or(0.0)
 }
 
@@ -264,7 +263,7 @@ fn keys(scene: &Scene<'_>) -> Vec<HotKey> {
             .or_insert_with(|| key.clone());
     }
     let mut keys: Vec<telemetry::HotKey> = keys.into_values().collect();
-    keys.order_by_key(|key| std::cmp::Reverse(key.per_kilosecond));
+    keys.sort_by_key(|key| std::cmp::Reverse(key.per_kilosecond));
     keys.truncate(KEYS_MAX);
     keys.into_iter().map(|key| shown(scene, &key)).collect()
 }

@@ -8,7 +8,6 @@ use dynamo_client::findings::Finding;
 use dynamo_client::findings::background::Activity;
 use dynamo_client::health::is_cut_off;
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, RingView, Status};
 use shared::wire::look::{Liveness, NodeStatus};
@@ -239,7 +238,7 @@ fn siblings(app: &App, moment: &Moment) -> BTreeSet<u8> {
     };
     if app.clock.mode() == Mode::Live {
         let sources = app.world.sources.values().filter(|source| source.node.is_some_and(has_any));
-        return sources.flat_map(|source| source.siblings.ranges()).insert_all();
+        return sources.flat_map(|source| source.siblings.ranges()).collect();
     }
     let had_any = moment.samples.keys().any(|node| has_any(*node));
     had_any.then(|| app.world.siblings.at(heard_ms(app))).flatten().unwrap_or_default()

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use serde::Serialize;
-use shared::order::Order;
 use shared::wire::look::Counters;
 
 use crate::clock::Mode;
@@ -131,7 +130,7 @@ fn hints(scene: &Scene<'_>) -> Vec<HintRow> {
             age_ms: other.hints_ms,
         })
         .collect();
-    rows.order_by_key(|row| Reverse((row.age_ms, row.hints)));
+    rows.sort_by_key(|row| Reverse((row.age_ms, row.hints)));
     rows
 }
 
@@ -155,7 +154,7 @@ fn comparisons(scene: &Scene<'_>) -> Vec<Comparison> {
             })
         })
         .collect();
-    rows.order_by(|a, b| natural(&a.node).cmp(&natural(&b.node)));
+    rows.sort_by(|a, b| natural(&a.node).cmp(&natural(&b.node)));
     rows
 }
 

@@ -18,7 +18,6 @@ use crate::theme::Role;
 use crate::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
 use crate::widget::paint::number;
 use crate::widget::ranks::{Decider, Rank, Ranks};
-use shared::order::Order;
 
 /// Columns between two times on the axis.
 const TICK_COLUMNS: usize = 15;
@@ -103,7 +102,7 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
     let columns: Vec<Option<&[Bucket]>> = buckets.iter().skip(unknown).map(Option::as_deref).collect();
     let mut markers: Vec<&Marker> = canvas.model.axis.markers.iter().collect();
     // Where two share a column the last is seen: that a node is up again says more than that it started.
-    markers.order_by_key(|marker| marker.kind != MarkerKind::Start);
+    markers.sort_by_key(|marker| marker.kind != MarkerKind::Start);
     let mark = |marker: &Marker| {
         let column = marker.column.checked_sub(unknown)?;
         Some(Mark { column, letter: marker.kind.letter(), role: role(marker.kind) })

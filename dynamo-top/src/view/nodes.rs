@@ -14,7 +14,6 @@ use crate::ui::Ui;
 use crate::widget::bullet::{Amounts, Bullet};
 use crate::widget::paint::width;
 use crate::widget::table::{Cell, Column, Content, Hit, order};
-use shared::order::Order;
 
 /// The pane alone: the table, the legend, and everything of the chosen node.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
@@ -61,7 +60,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
 pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     let mut passing: Vec<&NodeRow> = model.nodes.rows.iter().filter(|row| passes(row, ui)).collect();
     let Some(sort) = ui.sort else {
-        passing.order_by_key(|row| row.freshness != Some(Freshness::Down));
+        passing.sort_by_key(|row| row.freshness != Some(Freshness::Down));
         return passing;
     };
     let full = full(model);

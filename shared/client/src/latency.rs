@@ -8,7 +8,6 @@ use foldhash::HashMap;
 use tokio::time::Instant;
 
 use crate::route::Candidate;
-use shared::order::Order;
 
 /// Fewer answers than this say nothing of a node.
 const SAMPLES_MIN: u32 = 32;
@@ -75,7 +74,7 @@ impl Latencies {
             state.of(owner).filter(|known| now < known.at + FRESH).map(|known| known.mean)
         };
         if let Some(fastest) = owners.iter().filter_map(mean).min() {
-            owners.order_by_key(|owner| mean(owner) > Some(fastest * SLOW_TIMES + NOISE));
+            owners.sort_by_key(|owner| mean(owner) > Some(fastest * SLOW_TIMES + NOISE));
         }
     }
 

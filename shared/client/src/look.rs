@@ -10,7 +10,6 @@ use futures_util::future::join_all;
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::map::ClusterMap;
-use shared::order::Order;
 use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
 use shared::wire::control::{Extension, Query, Report};
@@ -206,7 +205,7 @@ impl Observer {
             }
         }
         // Only a member that has heard of a waiting node can admit it.
-        views.order_by_key(|(_, view)| Reverse((view.version, view.nodes.len())));
+        views.sort_by_key(|(_, view)| Reverse((view.version, view.nodes.len())));
         let answered = views.iter().map(|(address, _)| *address).collect();
         let mut views = views.into_iter().map(|(_, view)| view);
         let newest = views.next().map(|newest| views.fold(newest, with_newcomers));

@@ -5,7 +5,6 @@
 
 pub mod access;
 pub mod admin;
-mod append;
 pub mod audit;
 pub mod background;
 pub mod client;

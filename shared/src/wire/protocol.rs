@@ -62,7 +62,6 @@ use bytes::Bytes;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::append::Append;
 use super::{NotAMessage, SCRATCH, SCRATCH_BYTES_MAX};
 
 /// Which messages and rows there are, and what they look like. Every newer one can say all that older ones can.
@@ -180,7 +179,7 @@ pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes
 pub fn encode_onto<T: Serialize>(protocol: Protocol, message: &T, bytes: &mut Vec<u8>) -> Result<(), TooOld> {
     let _before = speak(protocol);
     NEEDED.set(Protocol::FIRST);
-    postcard::serialize_with_flavor(message, Append::to(bytes)).map_err(|error| {
+    postcard::to_io(message, bytes).map(drop).map_err(|error| {
         let needs = NEEDED.get();
         assert!(needs > protocol, "messages hold only sized sequences: {error}");
         TooOld { needs, spoken: protocol }

@@ -110,7 +110,7 @@ impl AuditList {
         let mut items: Vec<AuditRow> = audits.into_iter().flat_map(|audit| self.lines(audit)).collect();
         items.retain(|line| self.is_wanted(line));
         // A damaged line has lost its time: it stays where it stands, behind the line before it.
-        items.order_by_key(|line| line.at_ms);
+        items.sort_by_key(|line| line.at_ms);
         let left_out = if self.limit == 0 { 0 } else { items.len().saturating_sub(self.limit) };
         items.drain(..left_out);
         Document { kind: "audit", head: AuditHead { holds, nodes, left_out }, lines: words, items }
@@ -127,7 +127,7 @@ impl AuditList {
             shown.push(line);
         }
         if !self.all {
-            let answered: BTreeSet<u64> = shown.iter().filter_map(|line| line.of).insert_all();
+            let answered: BTreeSet<u64> = shown.iter().filter_map(|line| line.of).collect();
             shown.retain(|line| !answered.contains(&line.sequence));
         }
         shown

@@ -76,7 +76,7 @@ pub(super) async fn all(observer: &Observer, only: Option<&Name>) -> Result<Vec<
         Audit { node, address, read }
     });
     let mut audits = join_all(asked).await;
-    audits.order_by(|one, other| (&one.node, one.address).cmp(&(&other.node, other.address)));
+    audits.sort_by(|one, other| (&one.node, one.address).cmp(&(&other.node, other.address)));
     Ok(audits)
 }
 
@@ -88,7 +88,7 @@ async fn nodes(observer: &Observer) -> Result<BTreeMap<SocketAddr, (String, Opti
         Err(error) => return Err(error.into()),
     };
     let called = members.iter().map(|(id, member)| (member.address, (member.name.to_string(), Some(*id))));
-    let mut nodes: BTreeMap<SocketAddr, (String, Option<NodeId>)> = called.insert_all();
+    let mut nodes: BTreeMap<SocketAddr, (String, Option<NodeId>)> = called.collect();
     let others: Vec<SocketAddr> =
         observer.addresses().iter().copied().filter(|address| !nodes.contains_key(address)).collect();
     let mut known: Vec<NodeId> = members.into_keys().collect();

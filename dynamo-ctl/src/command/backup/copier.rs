@@ -65,7 +65,7 @@ impl Copier<'_> {
         let in_base = task.partitions.iter().filter(|partition| self.base_roots.contains_key(&partition.0));
         let is_all = changed.is_empty() && in_base.eq(&same);
         let unchanged =
-            Unchanged { ring: map.partitions, partitions: same.iter().copied().insert_all(), is_all };
+            Unchanged { ring: map.partitions, partitions: same.iter().copied().collect(), is_all };
 
         let mut by_quorum = BTreeMap::<_, Vec<_>>::new();
         for (&id, bucket) in task.buckets.iter().filter_map(|id| map.buckets.get_key_value(id)) {

@@ -71,7 +71,7 @@ impl Verb for BackupCreate {
         if self.no_resume && folder.unfinished().is_some() {
             folder.remove("unfinished.json")?;
         }
-        let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().insert_all());
+        let (lineage, buckets) = (members.view.lineage.clone(), self.bucket.iter().cloned().collect());
         let mut manifest = begin(
             &folder,
             &map,

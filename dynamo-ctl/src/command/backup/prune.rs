@@ -63,7 +63,7 @@ impl Rules {
             // 1970 began on a Thursday.
             .chain(last_of_each(self.weekly, |at_ms| ((at_ms / DAY_MS + 3) / 7).to_string()))
             .chain(last_of_each(self.monthly, |at_ms| moment(at_ms).chars().take("2026-12".len()).collect()))
-            .insert_all()
+            .collect()
     }
 }
 
@@ -108,7 +108,7 @@ impl Verb for BackupPrune {
             unlisted.iter().for_each(|name| app.output.detail(&format!("no backup lists layers/{name}")));
         }
         if !self.dry_run {
-            let needed: BTreeSet<_> = staying.iter().flat_map(|backup| backup.layers()).insert_all();
+            let needed: BTreeSet<_> = staying.iter().flat_map(|backup| backup.layers()).collect();
             needed.iter().try_for_each(|layer| folder.check(layer))?;
             let question = format!("remove {what}, and keep {}?", count(staying.len() as u64, "backup"));
             agreed(&mut app.output, self.yes || is_idle, &question).await?;
@@ -149,7 +149,7 @@ fn manifest(folder: &Folder, id: &str) -> Result<Manifest, Problem> {
 /// The layers and temporary files among `names` that none of these backups needs.
 fn unused<'a>(mut names: BTreeSet<String>, backups: impl Iterator<Item = &'a Manifest>) -> BTreeSet<String> {
     let needed: BTreeSet<&str> =
-        backups.flat_map(Manifest::layers).map(|layer| layer.hash.as_str()).insert_all();
+        backups.flat_map(Manifest::layers).map(|layer| layer.hash.as_str()).collect();
     names.retain(|name| {
         name.starts_with(".tmp") || name.strip_suffix(".jsonl.gz").is_some_and(|hash| !needed.contains(hash))
     });

@@ -62,7 +62,7 @@ impl Source<'_> {
             return BTreeMap::new();
         };
         let digests = self.client.digests(scan, Some(DIGEST_TIMEOUT)).await.unwrap_or_default();
-        digests.into_iter().map(|digest| (digest.partition, digest)).insert_all()
+        digests.into_iter().map(|digest| (digest.partition, digest)).collect()
     }
 
     /// The records of adjacent partitions; `None` if there is nothing to read.

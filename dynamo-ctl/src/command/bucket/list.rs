@@ -35,7 +35,7 @@ struct BucketsHead {
 fn document(map: &ClusterMap) -> Document<BucketsHead, BucketForm> {
     let mut items: Vec<BucketForm> =
         map.buckets.iter().map(|(id, bucket)| BucketForm::new(Some(*id), bucket, map)).collect();
-    items.order_by(|one, other| one.bucket.cmp(&other.bucket));
+    items.sort_by(|one, other| one.bucket.cmp(&other.bucket));
     let head = BucketsHead { cluster: map.name.to_string(), version: map.version };
     Document { kind: "buckets", head, lines: Vec::new(), items }
 }

@@ -146,7 +146,7 @@ fn document(
             partitions_owned: map.replicas.iter().filter(|owners| owners.contains(node)).count(),
         })
         .collect();
-    items.order_by(|one, other| one.name.cmp(&other.name));
+    items.sort_by(|one, other| one.name.cmp(&other.name));
     let head = Declared {
         cluster: map.name.to_string(),
         id: map.cluster.to_string(),

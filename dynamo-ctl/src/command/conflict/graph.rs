@@ -7,7 +7,6 @@
 
 use std::collections::BTreeSet;
 
-use shared::order::InsertAll;
 use shared::wire::client::{ClockEntry, Got};
 
 use crate::form::clock::{EntryForm, clock_for_people};
@@ -54,7 +53,7 @@ impl Glyphs {
 /// of the siblings.
 pub(super) fn replaced(got: &Got, form: impl Fn(&ClockEntry) -> EntryForm) -> Vec<EntryForm> {
     let dot = |entry: &ClockEntry| (entry.actor, entry.counter);
-    let dots: BTreeSet<(u64, u64)> = got.siblings.iter().map(|sibling| dot(&sibling.dot)).insert_all();
+    let dots: BTreeSet<(u64, u64)> = got.siblings.iter().map(|sibling| dot(&sibling.dot)).collect();
     got.clock.iter().filter(|entry| !dots.contains(&dot(entry))).map(form).collect()
 }
 

@@ -9,7 +9,6 @@ use dynamo_client::KnownConflict;
 use serde::Serialize;
 use shared::id::{BucketId, NodeId};
 use shared::key::Key;
-use shared::order::Order;
 use shared::token::Token;
 use shared::wire::conflict::ConflictNote;
 
@@ -174,7 +173,7 @@ impl Look<'_> {
                 self.memory.seen.push(old);
             }
         }
-        self.memory.seen.order_by(|one, other| one.order().cmp(&other.order()));
+        self.memory.seen.sort_by(|one, other| one.order().cmp(&other.order()));
         self.memory.has_begun = true;
         self.happened
     }

@@ -46,7 +46,7 @@ fn holdings(events: &[TraceEvent]) -> Holdings {
         TraceStep::Answered { dots, .. } => Some((event.node, dots.iter().map(dot).collect())),
         _ => None,
     });
-    answered.insert_all()
+    answered.collect()
 }
 
 fn dot(entry: &ClockEntry) -> (u64, u64) {

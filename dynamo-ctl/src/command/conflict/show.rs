@@ -182,7 +182,7 @@ fn holdings(map: &ClusterMap, reading: &Reading) -> Option<Vec<Holding>> {
     };
     reading.holdings.as_ref().map(|holdings| {
         let mut holdings: Vec<Holding> = holdings.iter().map(holding).collect();
-        holdings.order_by(|one, other| one.node.cmp(&other.node));
+        holdings.sort_by(|one, other| one.node.cmp(&other.node));
         holdings
     })
 }

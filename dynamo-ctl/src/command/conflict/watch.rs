@@ -172,7 +172,7 @@ struct Company {
 
 impl Company {
     fn note(&mut self, coverage: &Coverage, output: &mut Output) -> Result<(), Problem> {
-        let silent: BTreeSet<String> = coverage.silent_names().into_iter().insert_all();
+        let silent: BTreeSet<String> = coverage.silent_names().into_iter().collect();
         for name in silent.difference(&self.silent) {
             output.note(&format!("{name} cannot be asked; what only it knows of is not seen"));
         }

@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use shared::id::{ClusterId, Name};
 use shared::key::Key;
-use shared::order::InsertAll;
 
 use super::job::Job;
 use crate::dump::line::Header;
@@ -60,7 +59,7 @@ struct Position {
 impl ExportCheckpoint {
     /// At the beginning.
     pub(super) fn new(cluster: ClusterId, header: Header, file: Option<PathBuf>) -> Self {
-        let buckets = header.buckets.iter().map(|bucket| (bucket.clone(), Position::default())).insert_all();
+        let buckets = header.buckets.iter().map(|bucket| (bucket.clone(), Position::default())).collect();
         Self {
             schema: SCHEMA,
             kind: Kind::ExportCheckpoint,
@@ -102,13 +101,8 @@ impl ExportCheckpoint {
 
     /// What is left to be done, of so many partitions.
     pub(super) fn jobs(&self, partitions: u32) -> Vec<Job> {
-        let all: BTreeSet<u32> = self
-            .header
-            .partitions
-            .clone()
-            .unwrap_or_else(|| (0..partitions).collect())
-            .into_iter()
-            .insert_all();
+        let all: BTreeSet<u32> =
+            self.header.partitions.clone().unwrap_or_else(|| (0..partitions).collect()).into_iter().collect();
         let mut jobs = Vec::new();
         for (bucket, position) in &self.buckets {
             let keys: Vec<_> =

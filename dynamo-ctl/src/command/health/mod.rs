@@ -131,7 +131,7 @@ fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
             let lacking = u32::try_from(told.lacking.len()).unwrap_or(u32::MAX);
             node.uncompared =
                 told.partitions_owned.saturating_sub(told.partitions_compared).saturating_sub(lacking);
-            node.lacking = told.lacking.iter().copied().insert_all();
+            node.lacking = told.lacking.iter().copied().collect();
             node.refuses_writes = told.store.refuses_writes.clone().filter(|_| !is_lost);
         }
         node

@@ -150,16 +150,16 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
             .iter()
             .filter(|node| node.uncompared > 0)
             .map(|node| (node.view.name.to_string(), node.uncompared))
-            .insert_all(),
+            .collect(),
         refilling: nodes
             .iter()
             .filter(|node| !node.lacking.is_empty())
             .map(|node| (node.view.name.to_string(), u32::try_from(node.lacking.len()).unwrap_or(u32::MAX)))
-            .insert_all(),
+            .collect(),
         refusing_writes: nodes
             .iter()
             .filter_map(|node| Some((node.view.name.to_string(), node.refuses_writes.clone()?)))
-            .insert_all(),
+            .collect(),
         zones: zones(question, all),
         findings: Vec::new(),
     }
@@ -211,7 +211,7 @@ fn groups(question: &Question, all: &[PartitionHealth]) -> Vec<Group> {
         }
     };
     let mut groups: Vec<Group> = groups.into_iter().map(group).collect();
-    groups.order_by_key(|group| group.live_owners);
+    groups.sort_by_key(|group| group.live_owners);
     groups
 }
 

@@ -39,7 +39,7 @@ impl Verb for HintList {
         let owners = kept.by_owner().into_iter().filter(is_wanted);
         let mut items: Vec<HintRow> =
             owners.map(|(owner, keepers)| HintRow::new(&members, owner, &keepers)).collect();
-        items.order_by(|one, other| one.owner.cmp(&other.owner));
+        items.sort_by(|one, other| one.owner.cmp(&other.owner));
         if items.is_empty() {
             app.output.note("nothing is kept for others");
         }

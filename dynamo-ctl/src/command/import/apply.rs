@@ -213,7 +213,7 @@ pub(crate) async fn apply(client: Client, lines: Vec<Work>, how: ImportOptions) 
         }
     }
     write(&client, planned, &how, &mut results).await;
-    results.order_by_key(|result| result.line);
+    results.sort_by_key(|result| result.line);
     results
 }
 

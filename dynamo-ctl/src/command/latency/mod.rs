@@ -79,7 +79,7 @@ impl Verb for Latency {
             let known = self.node.iter().map(|name| members.member(name).cloned());
             known.collect::<Result<_, Problem>>()?
         };
-        nodes.order_by(|one, other| one.name.cmp(&other.name));
+        nodes.sort_by(|one, other| one.name.cmp(&other.name));
         let resolution = if self.since <= SECONDS_KEPT { Resolution::Second } else { Resolution::Ten };
         let to_ms = now_ms();
         let from_ms = to_ms.saturating_sub(in_ms(self.since));

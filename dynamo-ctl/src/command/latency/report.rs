@@ -195,7 +195,7 @@ fn replicas(memories: &Memories, operation: &Operation, peers: &[PeerSample]) ->
     let answered = peers.iter().map(|peer| (peer.node, (operation.of_peer)(peer)));
     let mut rows: Vec<LatencyRow> =
         answered.filter(|(_, answers)| !answers.latencies.is_empty()).map(row).collect();
-    rows.order_by(|one, other| one.name.cmp(&other.name));
+    rows.sort_by(|one, other| one.name.cmp(&other.name));
     rows
 }
 

@@ -264,7 +264,7 @@ fn is_known(zone: &Name, view: &ClusterView) -> Result<(), Problem> {
         Change::Zone { zone, .. } | Change::Join { zone: Some(zone), .. } => Some(zone),
         _ => None,
     });
-    let known: BTreeSet<&Name> = members.map(|node| &node.zone).chain(staged).insert_all();
+    let known: BTreeSet<&Name> = members.map(|node| &node.zone).chain(staged).collect();
     if known.contains(zone) {
         return Ok(());
     }

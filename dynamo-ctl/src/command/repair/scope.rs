@@ -47,7 +47,7 @@ impl ScopeArgs {
         } else {
             named.into_iter().cloned().collect()
         };
-        nodes.order_by(|one, other| one.name.cmp(&other.name));
+        nodes.sort_by(|one, other| one.name.cmp(&other.name));
         nodes.dedup_by(|one, other| one.node == other.node);
         if let Some(partition) = self.partition {
             let ring = members.ring().await?;

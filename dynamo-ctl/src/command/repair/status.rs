@@ -32,7 +32,7 @@ impl Verb for RepairStatus {
         let members = Members::find_within(app, within).await?;
         let map = members.map().await?;
         let mut nodes: Vec<_> = members.members().cloned().collect();
-        nodes.order_by(|one, other| one.name.cmp(&other.name));
+        nodes.sort_by(|one, other| one.name.cmp(&other.name));
         let answers = members.observer().repair_of_each(&census::each(&nodes, within)).await;
         let (mut items, mut silent) = (Vec::new(), Vec::new());
         for (node, (_, answer)) in nodes.iter().zip(answers) {

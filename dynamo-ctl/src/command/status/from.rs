@@ -18,7 +18,7 @@ pub(super) async fn run(
     within: Duration,
 ) -> Result<Exit, Stop> {
     let mut nodes: Vec<NodeView> = members.with_lost().cloned().collect();
-    nodes.order_by(|one, other| one.name.cmp(&other.name));
+    nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let observers: Vec<NodeView> =
         if from.as_str() == ALL { nodes.clone() } else { vec![members.member(from)?.clone()] };
     let answers = members.observer().status_of_each(&census::each(&observers, within)).await;
@@ -94,7 +94,7 @@ fn document(nodes: &[NodeView], told: &[Observation], view: &ClusterView) -> Doc
             }
         }
     }
-    items.order_by(|one, other| (&one.observer, &one.node).cmp(&(&other.observer, &other.node)));
+    items.sort_by(|one, other| (&one.observer, &one.node).cmp(&(&other.observer, &other.node)));
     let not_up = items.iter().filter(|opinion| opinion.liveness != Liveness::Up).count();
     head.amiss = (not_up + head.silent.len() + head.behind.len()) as u64;
     Document { kind: "opinions", head, lines: Vec::new(), items }

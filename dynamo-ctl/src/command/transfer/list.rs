@@ -41,7 +41,7 @@ impl Verb for TransferList {
                 Err(error) => silent.push(error.cause().unwrap_or_else(|| format!("{address}: {error}"))),
             }
         }
-        transfers.order_by_key(|transfer| (transfer.target, transfer.partition));
+        transfers.sort_by_key(|transfer| (transfer.target, transfer.partition));
         let is_busy = |node: &NodeView| transfers.iter().any(|transfer| transfer.target == node.node);
         let (statuses, background) =
             tokio::join!(members.statuses_of(PATIENCE, is_busy), members.activities());
@@ -49,7 +49,7 @@ impl Verb for TransferList {
             let status = status.ok()?;
             Some((status.whoami.node, status.background_percent?))
         });
-        print(&mut app.output, &members.view, &transfers, &shares.insert_all(), background)?;
+        print(&mut app.output, &members.view, &transfers, &shares.collect(), background)?;
         match silent.first() {
             None => Ok(Exit::Ok),
             Some(first) => {

@@ -1,7 +1,6 @@
 //! Which release each member runs.
 
 use dynamo_client::{ClientError, census};
-use shared::order::Order;
 use shared::wire::Protocol;
 use shared::wire::cluster::{NodeView, Program};
 
@@ -14,7 +13,7 @@ pub(super) type Running = (NodeView, Result<Program, String>);
 /// What every member runs, by name.
 pub(super) async fn releases(app: &App, members: &Members) -> Vec<Running> {
     let mut nodes: Vec<NodeView> = members.members().cloned().collect();
-    nodes.order_by(|one, other| one.name.cmp(&other.name));
+    nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let answers = members.observer().whoami_of_each(&census::each(&nodes, app.timeout())).await;
     let running = nodes.into_iter().zip(answers).map(|(node, (_, answer))| {
         let silent = |error: ClientError| error.cause().unwrap_or_else(|| error.to_string());

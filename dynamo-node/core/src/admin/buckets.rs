@@ -159,7 +159,7 @@ mod tests {
             cluster: ClusterId(1),
             name: name("c"),
             lineage: 1,
-            members: crate::small::SmallMap::new(),
+            members: crate::small::BTreeMap::new(),
             partitions: Partitions::new(8).unwrap(),
             ring: Ring::new(vec![Vec::new(); 8]),
             quorum: Quorum::DEFAULT,

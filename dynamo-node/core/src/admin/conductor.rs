@@ -4,16 +4,14 @@
 //! It asks those that take part how far they are, and puts the steps that are due to the vote. It keeps nothing: if it dies,
 //! the next one asks anew.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 
 use crate::context::Context;
 use crate::message::{Body, Progress, Transfer};
-use crate::small::SmallMap;
 use crate::state::transition::{Facts, Remainder};
 use crate::state::{ClusterState, Status};
 use crate::time::Instant;
@@ -27,7 +25,7 @@ const POLL_MS_MAX: u64 = 250;
 #[derive(Debug, Default)]
 pub(crate) struct Conductor {
     /// With the version that they had stored when they said it.
-    reports: SmallMap<NodeId, (u64, Progress)>,
+    reports: BTreeMap<NodeId, (u64, Progress)>,
     polled: Option<Instant>,
     /// Polls since the last step or new report.
     idle_polls: u32,
@@ -108,7 +106,7 @@ impl Conductor {
             .flat_map(|(&node, (_, progress))| progress.filled.iter().map(move |filled| (node, filled)))
             .filter(|(_, (partition, epoch))| state.placed(*partition).epoch == *epoch)
             .map(|(node, (partition, _))| (node, *partition))
-            .insert_all();
+            .collect();
         let remainder = |node: NodeId, since: u64| {
             let is_leaving = state.is_leaving(node);
             let report = self.reports.get(&node).filter(|(version, _)| *version >= since);
@@ -150,7 +148,7 @@ fn taking_part(state: &ClusterState) -> BTreeSet<NodeId> {
     let Some(transition) = &state.transition else { return BTreeSet::new() };
     let joint = transition.moves.values().filter(|moving| moving.phase == Phase::Joint);
     let filling = joint.flat_map(|moving| moving.next.iter().copied());
-    filling.chain(transition.dropping.keys().copied()).insert_all()
+    filling.chain(transition.dropping.keys().copied()).collect()
 }
 
 /// Those without whom it cannot go on, and who are down.

@@ -1,5 +1,7 @@
 //! Draft: the version that an administrator's wish would make of the one in force, or why it may not.
 
+use std::collections::BTreeMap;
+
 use shared::error::Failure;
 use shared::id::{NodeId, OperationId};
 use shared::wire::admin::{Admin, Commit, Done};
@@ -9,7 +11,6 @@ use shared::wire::plan::{Author, Blocker, Change, Staged};
 use super::plan::{self, Ground, Newcomer, Observed, Target};
 use super::{buckets, certificates, cluster, upgrade};
 use crate::context::Context;
-use crate::small::SmallMap;
 use crate::state::transition::Undertaking;
 use crate::state::{ClusterState, Edition};
 use crate::time::Now;
@@ -202,8 +203,8 @@ fn refuse_blockers(blockers: &[Blocker], insists: bool) -> Result<(), Failure> {
 
 /// What this node sees around it, as plans want it.
 pub(crate) struct Surroundings {
-    waiting: SmallMap<NodeId, Newcomer>,
-    observed: SmallMap<NodeId, Observed>,
+    waiting: BTreeMap<NodeId, Newcomer>,
+    observed: BTreeMap<NodeId, Observed>,
 }
 
 impl Surroundings {
@@ -211,13 +212,13 @@ impl Surroundings {
     pub(crate) fn of(view: View<'_>, me: NodeId, now: Now) -> Self {
         let members = view.members;
         let load = |node| members.loads.get(&node).copied();
-        let mut observed: SmallMap<NodeId, Observed> = members
+        let mut observed: BTreeMap<NodeId, Observed> = members
             .liveness
             .iter()
             .map(|seen| (seen.node, Observed { liveness: seen.liveness, load: load(seen.node) }))
             .collect();
         observed.insert(me, Observed { liveness: Liveness::Up, load: load(me) });
-        let mut waiting = SmallMap::new();
+        let mut waiting = BTreeMap::new();
         for (node, newcomer, _) in members.waiting.iter(now.monotonic) {
             observed.insert(node, Observed { liveness: Liveness::Up, load: newcomer.load });
             let (name, address, zone) = (newcomer.name.clone(), newcomer.address, newcomer.zone.clone());

@@ -13,7 +13,6 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::{BucketId, Name, NodeId};
 use shared::map::Bucket;
-use shared::order::InsertAll;
 use shared::wire::admin::{Done, Init, InitMember};
 use shared::wire::protocol::Protocol;
 
@@ -23,7 +22,6 @@ use crate::ids::{CallId, OpId};
 use crate::message::{Body, Founding as Said};
 use crate::pending::Origin;
 use crate::ring::placement::{Candidate, place};
-use crate::small::SmallMap;
 use crate::state::durable_state::DurableState;
 use crate::state::{Declared, First, Member, Status};
 use crate::time::Instant;
@@ -378,8 +376,8 @@ fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {
 }
 
 /// Every bucket gets random bits for an id; `default` is always there.
-fn buckets(cx: &mut Context<'_>, init: &Init) -> SmallMap<BucketId, Bucket> {
+fn buckets(cx: &mut Context<'_>, init: &Init) -> BTreeMap<BucketId, Bucket> {
     let default: Name = "default".parse().expect("a plain word is a name");
-    let names: BTreeSet<Name> = init.buckets.iter().cloned().chain([default]).insert_all();
+    let names: BTreeSet<Name> = init.buckets.iter().cloned().chain([default]).collect();
     names.into_iter().map(|name| (BucketId(cx.entropy.draw_u64()), Bucket::plain(name))).collect()
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use super::exchange::{Exchange, Plan};
@@ -45,7 +44,7 @@ impl AntiEntropy {
         // Two peers would send the same records side by side. After one of them, the other's root is mostly equal.
         let reserves = |exchange: &&Exchange| exchange.peer == peer || !self.stalled.contains(&exchange.peer);
         let taken: BTreeSet<PartitionId> =
-            self.catching_up().filter(reserves).flat_map(Exchange::left).insert_all();
+            self.catching_up().filter(reserves).flat_map(Exchange::left).collect();
         let free = wanting().filter(|partition| !taken.contains(partition));
         let mut partitions: Vec<PartitionId> = free.take(at_once(cx).saturating_mul(slots)).collect();
         // Batches shrink towards the end, so that all slots stay busy.

@@ -4,7 +4,6 @@
 //! few spans, and what it finds is walked to the end before the next few are opened.
 
 use crate::store::Span;
-use shared::order::Order;
 
 /// How many spans one step opens: 256 sums fill some 5 KiB.
 const OPENED_AT_ONCE: usize = 16;
@@ -63,7 +62,7 @@ impl Descent {
     /// Some of the children of spans that were opened differ. `own`: what lies under each of them here; `places`: which of them.
     pub(super) fn apart(&mut self, under: &[Span], own: &[u128], places: &[u16]) {
         let mut places: Vec<u16> = places.to_vec();
-        places.order();
+        places.sort();
         let mut sums = (0_u16..).zip(own).map(|(place, &own)| (own, places.binary_search(&place).is_ok()));
         let mut found = Vec::new();
         for &parent in under {

@@ -5,7 +5,7 @@
 
 mod stream;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use shared::id::{BucketId, NodeId};
@@ -20,7 +20,6 @@ use crate::message::{Body, Compare};
 use crate::pending::{ExchangeStep, Pending};
 use crate::record::Record;
 use crate::row::Row;
-use crate::small::SmallMap;
 use crate::store::{Found, NextPage, OpKind, Query, Span};
 use crate::time::Instant;
 use crate::view::View;
@@ -60,7 +59,7 @@ pub(super) struct Exchange {
     pub(super) op: OpId,
     stage: ExchangeState,
     /// This node's roots when they were read, and where its partitions stood.
-    own: SmallMap<PartitionId, (u128, u64)>,
+    own: BTreeMap<PartitionId, (u128, u64)>,
     /// Partitions that differ; the first is being compared.
     differing: VecDeque<PartitionId>,
     /// Those that differed, the ended ones among them.
@@ -122,7 +121,7 @@ impl Exchange {
             id,
             op: id,
             stage: ExchangeState::Roots { partitions },
-            own: SmallMap::new(),
+            own: BTreeMap::new(),
             differing: VecDeque::new(),
             differed: Vec::new(),
             descent: Descent::default(),

@@ -16,11 +16,10 @@ mod exchange;
 mod schedule;
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::order::{InsertAll, Order};
 use shared::token::PartitionId;
 use shared::wire::repair::{Comparison, Round};
 
@@ -30,7 +29,6 @@ use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Compare};
 use crate::pending::{ExchangeStep, Pending};
-use crate::small::SmallMap;
 use crate::store::{Outcome, StoreFailure, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
@@ -44,7 +42,7 @@ const STREAM_BYTES_MAX: usize = 8 << 20;
 /// All comparisons under way. With each peer at most one is for repair.
 #[derive(Debug, Default)]
 pub(crate) struct AntiEntropy {
-    exchanges: SmallMap<OpId, Exchange>,
+    exchanges: BTreeMap<OpId, Exchange>,
     schedule: Schedule,
     /// Peers that are not compared with on the schedule at present.
     put_off: BTreeSet<NodeId>,
@@ -59,7 +57,7 @@ pub(crate) struct AntiEntropy {
     /// What was taken in by transfers, and not yet reported.
     taken: Vec<(NodeId, PartitionId, Purpose, Course)>,
     /// What became of demands, and is not yet reported.
-    reports: SmallMap<NodeId, Report>,
+    reports: BTreeMap<NodeId, Report>,
 }
 
 impl AntiEntropy {
@@ -87,7 +85,7 @@ impl AntiEntropy {
         let peers = self.schedule.peers(view, cx.me.node);
         let peers: Vec<NodeId> = peers.filter(|&peer| view.members.is_up(peer)).collect();
         let repairing = self.exchanges.values().filter(|exchange| exchange.purpose.is_repair());
-        let repairing: BTreeSet<NodeId> = repairing.map(|exchange| exchange.peer).insert_all();
+        let repairing: BTreeSet<NodeId> = repairing.map(|exchange| exchange.peer).collect();
         // What is due comes after transfers that are on the move.
         let is_moving =
             self.exchanges.values().any(|exchange| exchange.purpose.is_transfer() && !exchange.is_held());
@@ -110,7 +108,7 @@ impl AntiEntropy {
 
     /// These peers are being sent what they have missed. Until that is done, a round would find them different nearly everywhere.
     pub(crate) fn put_off(&mut self, peers: impl Iterator<Item = NodeId>) {
-        self.put_off = peers.insert_all();
+        self.put_off = peers.collect();
     }
 
     /// Begins a comparison that another room wants, unless it is under way.
@@ -142,7 +140,7 @@ impl AntiEntropy {
     }
 
     /// What became of demands since the last call, by peer.
-    pub(crate) fn reports(&mut self) -> SmallMap<NodeId, Report> {
+    pub(crate) fn reports(&mut self) -> BTreeMap<NodeId, Report> {
         std::mem::take(&mut self.reports)
     }
 
@@ -154,7 +152,7 @@ impl AntiEntropy {
     /// The comparisons that are under way, the oldest first.
     pub(crate) fn under_way(&self, now: Instant) -> Vec<Comparison> {
         let mut all: Vec<Comparison> = self.exchanges.values().map(|exchange| exchange.show(now)).collect();
-        all.order_by_key(|comparison| Reverse(comparison.age_ms));
+        all.sort_by_key(|comparison| Reverse(comparison.age_ms));
         all
     }
 
@@ -335,7 +333,7 @@ impl AntiEntropy {
             let course = exchange.take_course();
             cx.counters.repaired_records += course.records;
             if purpose == Purpose::Demanded {
-                self.reports.get_or_default(peer).note(&compared, course);
+                self.reports.entry(peer).or_default().note(&compared, course);
             } else {
                 self.schedule.went_on(peer, purpose, &compared, course);
             }
@@ -383,7 +381,7 @@ impl AntiEntropy {
             self.stalled.insert(exchange.peer);
         }
         if exchange.purpose == Purpose::Demanded {
-            self.reports.get_or_default(exchange.peer).given_up += 1;
+            self.reports.entry(exchange.peer).or_default().given_up += 1;
         }
     }
 }

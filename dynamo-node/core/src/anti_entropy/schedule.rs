@@ -4,17 +4,15 @@
 //! with a peer that has returned as soon as its hints are home. Partitions that a peer has found to differ go before. Those that
 //! this node is still catching up in wait: it is comparing them anyway.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::repair::Round;
 
 use crate::comparison::{Compared, Course, Purpose, Verdict};
 use crate::context::Context;
 use crate::message::Standing;
-use crate::small::SmallMap;
 use crate::state::Edition;
 use crate::time::Instant;
 use crate::view::View;
@@ -28,9 +26,9 @@ const LOOK_AGAIN_MS: u64 = 500;
 /// Whose turn it is, for each peer.
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
-    turns: SmallMap<NodeId, Turn>,
+    turns: BTreeMap<NodeId, Turn>,
     /// The partitions that this node shares with each peer, of those that have any. In a large cluster most have none.
-    shared: SmallMap<NodeId, Vec<PartitionId>>,
+    shared: BTreeMap<NodeId, Vec<PartitionId>>,
     /// The version of the declared state by which that is so.
     edition: Option<Edition>,
 }
@@ -71,7 +69,7 @@ impl Schedule {
             for (partition, placed) in state.all_placed().filter(|(_, placed)| placed.readers().contains(&me))
             {
                 let others = placed.readers().iter().filter(|&&peer| peer != me);
-                others.for_each(|&peer| self.shared.get_or_default(peer).push(partition));
+                others.for_each(|&peer| self.shared.entry(peer).or_default().push(partition));
             }
             self.turns.retain(|peer, _| self.shared.contains_key(peer));
         }
@@ -80,7 +78,7 @@ impl Schedule {
 
     /// A peer is back: its round is due.
     pub(super) fn hurry(&mut self, peer: NodeId) {
-        let turn = self.turns.get_or_default(peer);
+        let turn = self.turns.entry(peer).or_default();
         turn.next = None;
         turn.not_before = None;
     }
@@ -88,7 +86,7 @@ impl Schedule {
     /// A peer has found these to differ.
     pub(super) fn invite(&mut self, view: View<'_>, me: NodeId, peer: NodeId, partitions: Vec<PartitionId>) {
         let shared = partitions.into_iter().filter(|&partition| is_shared(view, partition, me, peer));
-        self.turns.get_or_default(peer).invited.extend(shared);
+        self.turns.entry(peer).or_default().invited.extend(shared);
     }
 
     /// Whether nothing has to rest.
@@ -106,10 +104,10 @@ impl Schedule {
         most: usize,
     ) -> Option<(Purpose, Vec<PartitionId>)> {
         let (now, me) = (cx.now.monotonic, cx.me.node);
-        let turn = self.turns.get_or_default(peer);
+        let turn = self.turns.entry(peer).or_default();
         if turn.next.is_none_or(|next| now >= next) {
             turn.next = Some(now.plus_ms(jittered(cx)));
-            turn.begin(self.shared.get(&peer).into_iter().flatten().copied().insert_all());
+            turn.begin(self.shared.get(&peer).into_iter().flatten().copied().collect());
         }
         // Each step of catching up comes here, and would walk over all the partitions that it has still to do.
         let is_catching_up = view.members.caught_up.is_waiting();

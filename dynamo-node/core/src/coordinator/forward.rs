@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::wire::client;
 use shared::wire::rpc::{Request, Response, Verb};
 use shared::wire::trace::Traced;
@@ -227,7 +226,7 @@ fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     let members = view.members;
     let mut others: Vec<NodeId> =
         nodes.iter().copied().filter(|&node| node != members.me && members.is_not_down(node)).collect();
-    others.order_by_key(|&node| (!members.is_up(node), members.is_draining(node)));
+    others.sort_by_key(|&node| (!members.is_up(node), members.is_draining(node)));
     others
 }
 

@@ -4,11 +4,11 @@
 mod repair;
 mod spares;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::wire::client::{self, ClockEntry, Got};
 use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
@@ -25,7 +25,6 @@ use crate::pending::Pending;
 use crate::record::{Content, Record, RecordHash, Sibling};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::small::{SmallMap, SmallSet};
 use crate::store::{Found, Outcome, Query, StoreFailure};
 use crate::tally::{Tally, Verdict};
 use crate::time::{Instant, Timestamp};
@@ -60,11 +59,11 @@ pub(super) struct Get {
     /// How many answered and were not allowed to count (rule P7).
     uncompared: u8,
     /// What each replica is known to hold: the hash of its record, or nothing.
-    answers: SmallMap<NodeId, Option<RecordHash>, 3>,
+    answers: BTreeMap<NodeId, Option<RecordHash>>,
     /// Owners that have the row and cannot read it.
-    unreadable: SmallSet<NodeId>,
+    unreadable: BTreeSet<NodeId>,
     /// Owners that lost nothing and have answered, with whatever they hold.
-    witnesses: SmallSet<NodeId>,
+    witnesses: BTreeSet<NodeId>,
     /// What was held here, and is in the merge, when the others were asked.
     known: Option<RecordHash>,
     /// The merge of everything that was answered.
@@ -76,7 +75,7 @@ pub(super) struct Get {
     stopwatch: Stopwatch,
     log: Log,
     /// Who answered that the partition is placed otherwise there, and when they are asked again.
-    misplaced: SmallSet<NodeId>,
+    misplaced: BTreeSet<NodeId>,
     again_at: Option<Instant>,
     /// When the others are asked though this node's own store has not answered; `None`: they were asked.
     hedge_at: Option<Instant>,
@@ -119,16 +118,16 @@ impl Get {
             quick: None,
             tally: Tally::new(settings.quorum.r()),
             uncompared: 0,
-            answers: SmallMap::default(),
-            unreadable: SmallSet::default(),
-            witnesses: SmallSet::default(),
+            answers: BTreeMap::default(),
+            unreadable: BTreeSet::default(),
+            witnesses: BTreeSet::default(),
             known: None,
             merged: None,
             stamped: None,
             newest_stamp: 0,
             stopwatch: Stopwatch::start(cx, Kind::Get),
             log,
-            misplaced: SmallSet::default(),
+            misplaced: BTreeSet::default(),
             again_at: None,
             hedge_at: None,
             remind_at: deadline,
@@ -499,7 +498,7 @@ pub(super) fn got_of(
     let mut siblings: Vec<client::Sibling> =
         live.map(|(&dot, sibling)| shown(sibling, view.entry(dot, sibling.stamp.wall))).collect();
     // Users refer to siblings by number, so a new one goes last.
-    siblings.order_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
+    siblings.sort_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
     let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
     let context = context::seal(&view.declared.secret, row.token(), record.past())
         .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;

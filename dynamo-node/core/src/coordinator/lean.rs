@@ -3,10 +3,11 @@
 //!
 //! For one millisecond in sixteen, gets ask everybody all the same. That shows who is quickest now, and repairs the spares.
 
+use std::collections::BTreeMap;
+
 use shared::id::NodeId;
 
 use crate::config::Config;
-use crate::small::SmallMap;
 use crate::time::Instant;
 
 /// For how long gets are counted, in milliseconds.
@@ -23,7 +24,7 @@ pub(super) struct Lean {
     /// How many there were in the window before.
     gets_per_second: u64,
     /// When each node was last among the first of a get that asked everybody.
-    was_quick: SmallMap<NodeId, Instant>,
+    was_quick: BTreeMap<NodeId, Instant>,
 }
 
 impl Lean {

@@ -1,12 +1,13 @@
 //! Spread: who was sent a write, who has confirmed it, and where its quorum stands; for one list of replicas, or for two
 //! while the partition moves (rule P14). Sends nothing itself.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shared::error::Failure;
 use shared::id::NodeId;
 use smallvec::SmallVec;
 
 use crate::ring::preference::{PreferenceList, Target};
-use crate::small::{SmallMap, SmallSet};
 use crate::tally::{Tallies, Verdict};
 use crate::view::View;
 
@@ -26,15 +27,15 @@ pub(super) struct Spread {
     pub(super) list: PreferenceList,
     tallies: Tallies,
     /// Who was sent the record, and for whom they stand in.
-    asked: SmallMap<NodeId, Option<NodeId>, 3>,
+    asked: BTreeMap<NodeId, Option<NodeId>>,
     /// Who has confirmed, for which owner.
-    confirmed: SmallMap<NodeId, NodeId, 3>,
+    confirmed: BTreeMap<NodeId, NodeId>,
     /// Owners that have the write, or for whom somebody keeps it.
-    covered: SmallSet<NodeId>,
+    covered: BTreeSet<NodeId>,
     /// Who answered that the partition is placed otherwise there.
-    misplaced: SmallSet<NodeId>,
+    misplaced: BTreeSet<NodeId>,
     /// Who did not take it, or could not be asked.
-    refused: SmallSet<NodeId>,
+    refused: BTreeSet<NodeId>,
 }
 
 impl Spread {
@@ -60,11 +61,11 @@ impl Spread {
             tallies: Tallies::new(&list.lists, manner.w, manner.counts_joiners),
             manner,
             list,
-            asked: SmallMap::default(),
-            confirmed: SmallMap::default(),
-            covered: SmallSet::default(),
-            misplaced: SmallSet::default(),
-            refused: SmallSet::default(),
+            asked: BTreeMap::default(),
+            confirmed: BTreeMap::default(),
+            covered: BTreeSet::default(),
+            misplaced: BTreeSet::default(),
+            refused: BTreeSet::default(),
         }
     }
 
@@ -147,7 +148,7 @@ impl Spread {
 
     /// For how many owners only somebody who stands in for them has confirmed.
     pub(super) fn fallbacks(&self) -> usize {
-        let mut owners = SmallSet::default();
+        let mut owners = BTreeSet::default();
         self.confirmed
             .values()
             .filter(|&&owner| !self.confirmed.contains_key(&owner) && owners.insert(owner))

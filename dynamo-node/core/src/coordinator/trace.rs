@@ -8,7 +8,6 @@ use std::fmt;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::order::Order;
 use shared::wire::client::ClockEntry;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep, Traced, TracedAnswer};
@@ -139,7 +138,7 @@ impl Log {
     pub(super) fn silent(&mut self, now: Now) {
         let Some(account) = self.0.as_deref() else { return };
         let mut asked: Vec<NodeId> = account.events.iter().map(|event| event.node).collect();
-        asked.order();
+        asked.sort();
         asked.dedup();
         asked.retain(|&node| account.awaits(node));
         asked.into_iter().for_each(|node| self.failed(now, node, &"it has not answered"));

@@ -21,7 +21,6 @@ use crate::pending::{HandoffStep, Pending};
 use crate::record::{Encoded, RecordHash};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::small::SmallMap;
 use crate::store::{Hint, OpKind, Query};
 use crate::tally::{Tallies, Verdict};
 use crate::time::{Instant, Now};
@@ -41,7 +40,7 @@ struct Delivery {
     bytes: u64,
     tallies: Tallies,
     /// Who was sent it to keep it for another, and for whom.
-    wards: SmallMap<NodeId, NodeId>,
+    wards: BTreeMap<NodeId, NodeId>,
     is_rerouted: bool,
 }
 

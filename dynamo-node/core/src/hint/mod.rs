@@ -8,11 +8,10 @@ mod giving_up;
 mod handoff;
 mod task;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::order::InsertAll;
 
 use crate::backoff::Backoff;
 use crate::context::Context;
@@ -20,7 +19,6 @@ use crate::effect::Notice;
 use crate::ids::OpId;
 use crate::message::Body;
 use crate::pending::{HandoffStep, Pending};
-use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::store::{Found, Outcome, Query};
 use crate::time::{Instant, Now};
@@ -34,7 +32,7 @@ use handoff::Handoff;
 pub(crate) struct Hints {
     /// Owners for whom something is, or may be, kept here.
     owed: BTreeSet<NodeId>,
-    handoffs: SmallMap<NodeId, Handoff>,
+    handoffs: BTreeMap<NodeId, Handoff>,
     /// For how long to wait for each owner to confirm.
     backoff: Backoff,
     /// Owners that have returned, until a delivery to them ends.
@@ -42,12 +40,12 @@ pub(crate) struct Hints {
     /// Members that want to hear when nothing is kept for them any more.
     asked: BTreeSet<NodeId>,
     /// With which ring, and how many deleted buckets, everything kept for an owner was last looked through.
-    looked_through: SmallMap<NodeId, (u64, usize)>,
+    looked_through: BTreeMap<NodeId, (u64, usize)>,
     /// How much is kept here, by a look that was begun after the state in force came into it; `None`: not looked yet, or more was
     /// kept since.
     count: Option<u64>,
     /// How much of what is kept for each owner nobody could take when it was last looked through, if this node is to go.
-    untaken: SmallMap<NodeId, u64>,
+    untaken: BTreeMap<NodeId, u64>,
     /// How many hints this node had ever begun to keep when the look was begun.
     begun_by_then: u64,
     /// Whether the look that is under way was begun before that.
@@ -55,9 +53,9 @@ pub(crate) struct Hints {
     looked_at: Option<Instant>,
     is_looking: bool,
     /// Since when something has been kept for whom, without a break; and whether it was there at the start.
-    kept_since: SmallMap<NodeId, (Instant, bool)>,
+    kept_since: BTreeMap<NodeId, (Instant, bool)>,
     /// What administrators have had given up, for each owner the last time.
-    given_up: SmallMap<NodeId, GivingUp>,
+    given_up: BTreeMap<NodeId, GivingUp>,
     has_looked: bool,
 }
 
@@ -264,7 +262,7 @@ impl Hints {
 
     fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, owners: &[(NodeId, u64)]) {
         self.is_looking = false;
-        self.owed = owners.iter().map(|&(owner, _)| owner).insert_all();
+        self.owed = owners.iter().map(|&(owner, _)| owner).collect();
         self.note_since(cx.now.monotonic);
         self.count = (!self.is_old_look).then(|| owners.iter().map(|&(_, count)| count).sum());
         self.is_old_look = false;

@@ -2,7 +2,6 @@
 
 use shared::error::Failure;
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::hint::{HintsKept, HintsView};
 
@@ -75,7 +74,7 @@ impl Hints {
         let under_way = self.handoffs.values().filter_map(Handoff::giving_up);
         let mut drops: Vec<_> =
             under_way.chain(self.given_up.values()).map(|drop| drop.shown().clone()).collect();
-        drops.order_by_key(|drop| drop.owner);
+        drops.sort_by_key(|drop| drop.owner);
         HintsView { kept: kept.collect(), drops }
     }
 
@@ -84,7 +83,7 @@ impl Hints {
         let is_first = !std::mem::replace(&mut self.has_looked, true);
         self.kept_since.retain(|owner, _| self.owed.contains(owner));
         for &owner in &self.owed {
-            self.kept_since.get_or_insert_with(owner, || (now, is_first));
+            self.kept_since.entry(owner).or_insert_with(|| (now, is_first));
         }
     }
 }

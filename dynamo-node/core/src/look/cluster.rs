@@ -1,7 +1,8 @@
 //! The cluster as one node knows it, put into the operators' words.
 
+use std::collections::BTreeMap;
+
 use shared::id::{Name, NodeId};
-use shared::order::Order;
 use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, RingView, Status as Shown};
 use shared::wire::operation::Operation;
@@ -10,7 +11,6 @@ use crate::admin::conductor::Conductor;
 use crate::context::Context;
 use crate::membership::liveness::Seen;
 use crate::ring::placement::{self, Candidate};
-use crate::small::SmallMap;
 use crate::state::{ClusterState, Member, Status};
 use crate::view::View;
 
@@ -53,8 +53,8 @@ pub(super) fn ring(state: &ClusterState) -> RingView {
 /// What one replica of a partition weighs on average, by what its owners report.
 pub(super) fn bytes_per_partition(view: View<'_>) -> u64 {
     let state = view.state();
-    let mut replicas: SmallMap<NodeId, u64> = SmallMap::new();
-    state.ring.lists().iter().flatten().for_each(|&node| *replicas.get_or_default(node) += 1);
+    let mut replicas: BTreeMap<NodeId, u64> = BTreeMap::new();
+    state.ring.lists().iter().flatten().for_each(|&node| *replicas.entry(node).or_default() += 1);
     if view.members.caught_up.lacks_data() || state.is_joining(view.members.me) {
         // A store that is being filled says nothing about the size of a partition.
         replicas.remove(&view.members.me);
@@ -84,11 +84,11 @@ fn operations(view: View<'_>, conductor: &Conductor) -> Vec<Operation> {
 
 fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
     let state = view.state();
-    let seen: SmallMap<NodeId, Seen> = view.members.liveness.iter().map(|seen| (seen.node, seen)).collect();
-    let mut held: SmallMap<NodeId, (u32, u32)> = SmallMap::new();
+    let seen: BTreeMap<NodeId, Seen> = view.members.liveness.iter().map(|seen| (seen.node, seen)).collect();
+    let mut held: BTreeMap<NodeId, (u32, u32)> = BTreeMap::new();
     for (_, placed) in state.all_placed() {
         for (place, &node) in placed.readers().iter().enumerate() {
-            let (all, first) = held.get_or_default(node);
+            let (all, first) = held.entry(node).or_default();
             *all += 1;
             *first += u32::from(place == 0);
         }
@@ -131,7 +131,7 @@ fn nodes(cx: &Context<'_>, view: View<'_>) -> Vec<NodeView> {
     };
     let mut nodes: Vec<NodeView> = state.members.iter().map(member).collect();
     nodes.extend(strangers(cx, view));
-    nodes.order_by(|one, other| (&one.name, one.node).cmp(&(&other.name, other.node)));
+    nodes.sort_by(|one, other| (&one.name, one.node).cmp(&(&other.name, other.node)));
     nodes
 }
 

@@ -8,13 +8,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use crate::comparison::Course;
 use crate::context::Context;
 use crate::message::{Body, Standing};
-use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -28,7 +26,7 @@ pub(crate) enum Coverage {
 }
 
 /// The owners that a partition was compared with.
-type Comparisons = SmallMap<NodeId, Coverage>;
+type Comparisons = BTreeMap<NodeId, Coverage>;
 
 /// The hints that one member keeps for this node.
 #[derive(Debug, Clone, Copy)]
@@ -70,7 +68,7 @@ pub(crate) struct CaughtUp {
     /// Members that have said, since this start, that they keep no hints for this node.
     hintless: BTreeSet<NodeId>,
     /// What is known of the hints at other members.
-    coming: SmallMap<NodeId, Coming>,
+    coming: BTreeMap<NodeId, Coming>,
     /// When the others were last asked for hints.
     asked: Option<Instant>,
     /// Of the current rebuild. Its partitions are those that count again.
@@ -82,10 +80,10 @@ impl CaughtUp {
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.lost_data = lost_data;
         self.answered = state.answered_by(me).collect();
-        self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).insert_all();
+        self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).collect();
         // The others may say only now that the store is a copy, when part of it is set aside already.
         self.lost.retain(|partition| self.answered.binary_search(partition).is_ok());
-        self.changed = self.waiting.keys().copied().insert_all();
+        self.changed = self.waiting.keys().copied().collect();
         self.hintless.clear();
         self.coming.clear();
         self.asked = None;
@@ -166,7 +164,7 @@ impl CaughtUp {
                 self.lost.extend(may_be_wiped.then_some(partition));
             }
         }
-        self.changed = self.waiting.keys().copied().insert_all();
+        self.changed = self.waiting.keys().copied().collect();
         self.answered = answered;
     }
 
@@ -241,7 +239,7 @@ impl CaughtUp {
     /// A partition was compared with another owner, and everything that came of it is synced.
     pub(crate) fn compared_with(&mut self, partition: PartitionId, peer: NodeId, coverage: Coverage) {
         if let Some(compared) = self.waiting.get_mut(&partition) {
-            let known = compared.get_or_insert_with(peer, || coverage);
+            let known = compared.entry(peer).or_insert_with(|| coverage);
             if *known != Coverage::Whole {
                 *known = coverage;
             }

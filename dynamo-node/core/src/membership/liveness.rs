@@ -5,8 +5,9 @@
 //! needs to be probed all the time. A silence counts only while this node itself was awake: one that was frozen must not
 //! call the others down. A node that flaps has to answer for a while before it is called up again.
 
+use std::collections::BTreeMap;
+
 use shared::id::{Boot, NodeId};
-use shared::order::{InsertAll, Order};
 use shared::wire::look::Liveness;
 
 use super::patience::Patience;
@@ -14,7 +15,6 @@ use crate::config::Config;
 use crate::context::Context;
 use crate::effect::Notice;
 use crate::message::Body;
-use crate::small::SmallMap;
 use crate::state::Edition;
 use crate::time::Instant;
 
@@ -55,7 +55,7 @@ struct Observed {
 /// How this node observes each of the others.
 #[derive(Debug, Default)]
 pub(crate) struct LivenessTable {
-    peers: SmallMap<NodeId, Observed>,
+    peers: BTreeMap<NodeId, Observed>,
     looked: Option<Instant>,
 }
 
@@ -72,10 +72,10 @@ pub(crate) struct Seen {
 impl LivenessTable {
     /// Observes exactly these nodes from now on. A new one is suspect until it is heard.
     pub(crate) fn watch(&mut self, nodes: impl Iterator<Item = NodeId>, now: Instant) {
-        let nodes: std::collections::BTreeSet<NodeId> = nodes.insert_all();
+        let nodes: std::collections::BTreeSet<NodeId> = nodes.collect();
         self.peers.retain(|node, _| nodes.contains(node));
         for node in nodes {
-            self.peers.get_or_insert_with(node, || Observed {
+            self.peers.entry(node).or_insert_with(|| Observed {
                 heard: now,
                 asked: Some(now),
                 pinged: Instant(0),
@@ -225,7 +225,7 @@ impl LivenessTable {
             due.select_nth_unstable(cx.config.probes_max);
             due.truncate(cx.config.probes_max);
         }
-        due.order();
+        due.sort();
         for (_, node) in due {
             if let Some(peer) = self.peers.get_mut(&node) {
                 peer.probe(node, cx);

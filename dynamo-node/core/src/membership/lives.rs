@@ -4,16 +4,17 @@
 //! was acknowledged in the first of the two lives is missing in the second (rule P7), and so are votes (rule P12). It is kept on the
 //! disk: those who know must not have to stay up until the copy is put back.
 
-use crate::small::SmallMap;
+use std::collections::BTreeMap;
+
 use shared::id::{Boot, NodeId};
 
 /// The highest start of each node that was heard of, with the random bits of that life.
 #[derive(Debug, Default)]
-pub(crate) struct Lives(SmallMap<NodeId, (Boot, u64)>);
+pub(crate) struct Lives(BTreeMap<NodeId, (Boot, u64)>);
 
 impl Lives {
     /// Goes on with what was kept at an earlier start.
-    pub(crate) fn new(kept: SmallMap<NodeId, (Boot, u64)>) -> Self {
+    pub(crate) fn new(kept: BTreeMap<NodeId, (Boot, u64)>) -> Self {
         Self(kept)
     }
 
@@ -32,7 +33,7 @@ impl Lives {
     }
 
     /// All of them, to be kept.
-    pub(crate) fn all(&self) -> &SmallMap<NodeId, (Boot, u64)> {
+    pub(crate) fn all(&self) -> &BTreeMap<NodeId, (Boot, u64)> {
         &self.0
     }
 

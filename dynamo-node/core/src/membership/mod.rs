@@ -20,13 +20,14 @@ pub(crate) use unheard::Unheard;
 pub(crate) use waiting::WaitingRoom;
 pub(crate) use whereabouts::Whereabouts;
 
+use std::collections::BTreeMap;
+
 use shared::id::NodeId;
 use shared::wire::cluster::Program;
 
 use load::Load;
 
 use crate::context::Context;
-use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -41,9 +42,9 @@ pub(crate) struct Members {
     pub(crate) unheard: Unheard,
     pub(crate) lives: Lives,
     /// What the others report of their stores, and this node of its own.
-    pub(crate) loads: SmallMap<NodeId, Load>,
+    pub(crate) loads: BTreeMap<NodeId, Load>,
     /// The releases that the others run, as they say.
-    pub(crate) programs: SmallMap<NodeId, Program>,
+    pub(crate) programs: BTreeMap<NodeId, Program>,
     /// Who is somewhere else than declared.
     pub(crate) whereabouts: Whereabouts,
     /// Since when this node has left its work to others; `None`: it does its share.

@@ -7,17 +7,15 @@
 //!
 //! It asks by the first question of a comparison, which any owner answers with its epochs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use super::LivenessTable;
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Compare};
-use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -28,7 +26,7 @@ const PARTITIONS_MAX: usize = 1_024;
 #[derive(Debug, Default)]
 pub(crate) struct Unheard {
     partitions: BTreeSet<PartitionId>,
-    asked: SmallMap<OpId, Vec<PartitionId>>,
+    asked: BTreeMap<OpId, Vec<PartitionId>>,
     asked_at: Option<Instant>,
     /// How often was asked: each time another owner is.
     rounds: usize,
@@ -37,7 +35,7 @@ pub(crate) struct Unheard {
 impl Unheard {
     /// This node has heard of no partition.
     pub(crate) fn begin(&mut self, state: &ClusterState) {
-        *self = Self { partitions: state.partitions.iter().insert_all(), ..Self::default() };
+        *self = Self { partitions: state.partitions.iter().collect(), ..Self::default() };
     }
 
     /// Whether nothing was heard of a partition yet.
@@ -54,12 +52,12 @@ impl Unheard {
         }
         self.asked_at = Some(now);
         self.asked.clear();
-        let mut questions: SmallMap<NodeId, Vec<PartitionId>> = SmallMap::new();
+        let mut questions: BTreeMap<NodeId, Vec<PartitionId>> = BTreeMap::new();
         for &partition in &self.partitions {
             let up = state.placed(partition).readers().iter().filter(|&&owner| liveness.is_up(owner));
             let up: Vec<NodeId> = up.copied().collect();
             if let Some(&owner) = up.get(self.rounds % up.len().max(1)) {
-                questions.get_or_default(owner).push(partition);
+                questions.entry(owner).or_default().push(partition);
             }
         }
         self.rounds += 1;

@@ -3,10 +3,11 @@
 //! They knock at their seeds, and members tell each other by gossip how long ago; one that has not knocked for a while is
 //! forgotten. Knowing of them admits nobody: that is declared.
 
+use std::collections::BTreeMap;
+
 use shared::id::NodeId;
 
 use crate::message::Newcomer;
-use crate::small::SmallMap;
 use crate::time::Instant;
 
 /// After how long a silence a waiting node is not spoken of any more, in milliseconds: some rounds of gossip.
@@ -18,7 +19,7 @@ const WAITING_MAX: usize = 256;
 /// Who waits, and when it last knocked, here or elsewhere.
 #[derive(Debug, Default)]
 pub(crate) struct WaitingRoom {
-    nodes: SmallMap<NodeId, (Newcomer, Instant)>,
+    nodes: BTreeMap<NodeId, (Newcomer, Instant)>,
 }
 
 impl WaitingRoom {

@@ -9,11 +9,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use shared::id::{Boot, Name, NodeId};
-use shared::order::{InsertAll, Order};
 
 use crate::context::Context;
 use crate::effect::{Effect, Notice};
-use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -27,9 +25,9 @@ const SETTLED_AFTER_MS: u64 = 60_000;
 #[derive(Debug, Default)]
 pub(crate) struct Whereabouts {
     /// Where members said that they are, and in which start.
-    told: SmallMap<NodeId, (Boot, SocketAddr)>,
+    told: BTreeMap<NodeId, (Boot, SocketAddr)>,
     /// From where each was heard last, and before.
-    ways: SmallMap<NodeId, Way>,
+    ways: BTreeMap<NodeId, Way>,
 }
 
 /// How a member came to where it is.
@@ -61,7 +59,7 @@ impl Whereabouts {
     fn follow(&mut self, cx: &mut Context<'_>, (from, name): (NodeId, &Name), address: SocketAddr) {
         let now = cx.now.monotonic;
         let new = || Way { here: address, before: None, since: now, returns: 0 };
-        let way = self.ways.get_or_insert_with(from, new);
+        let way = self.ways.entry(from).or_insert_with(new);
         let before = way.here;
         if way.goes_to(address, now) {
             cx.publish(Notice::Warning(format!(
@@ -74,7 +72,7 @@ impl Whereabouts {
     pub(crate) fn machines_of(&self, node: NodeId, now: Instant) -> Option<[SocketAddr; 2]> {
         let way = self.ways.get(&node).filter(|way| way.returns >= RETURNS)?;
         let mut machines = [way.here, way.before.filter(|_| now.since_ms(way.since) < SETTLED_AFTER_MS)?];
-        machines.order();
+        machines.sort();
         Some(machines)
     }
 
@@ -127,7 +125,7 @@ impl Whereabouts {
         let declared = state.members.iter().map(|(&node, member)| (node, member.address));
         declared
             .map(|(node, declared)| (node, self.told.get(&node).map_or(declared, |told| told.1)))
-            .insert_all()
+            .collect()
     }
 
     /// A version is in force that may say where they are.

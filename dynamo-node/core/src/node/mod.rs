@@ -42,7 +42,6 @@ use crate::reap::Reaper;
 use crate::repair::Repairs;
 use crate::retire::Retirement;
 use crate::row::Row;
-use crate::small::SmallMap;
 use crate::state::Declared;
 use crate::state::consensus::memory::Naming;
 use crate::state::consensus::{Base, acceptor};
@@ -161,8 +160,8 @@ impl Node {
             waiting: WaitingRoom::default(),
             unheard: Unheard::default(),
             lives: Lives::new(durable.kept.as_ref().map(|kept| kept.lives.clone()).unwrap_or_default()),
-            loads: SmallMap::new(),
-            programs: SmallMap::new(),
+            loads: BTreeMap::new(),
+            programs: BTreeMap::new(),
             whereabouts: Whereabouts::default(),
             draining_since: None,
         };

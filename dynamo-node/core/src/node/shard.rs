@@ -4,7 +4,7 @@
 //! before it does anything else. So shards that run side by side, between two turns of the node, do what they would do one after the
 //! other.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use shared::id::NodeId;
 use shared::level::Durability;
@@ -20,7 +20,6 @@ use crate::message::{Body, Envelope};
 use crate::pending::{Pending, PendingTable, ReplicaStep};
 use crate::replica;
 use crate::row::Row;
-use crate::small::SmallMap;
 use crate::state::consensus::acceptor;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
@@ -44,7 +43,7 @@ struct Report {
     damaged: Vec<Row>,
     handed_over: HandedOver,
     /// When each member was last heard.
-    heard: SmallMap<NodeId, Instant>,
+    heard: BTreeMap<NodeId, Instant>,
     /// How long requests took, and the store for each, in microseconds.
     latencies: Vec<u64>,
     /// Whether a put may have left a hint that the last count missed.

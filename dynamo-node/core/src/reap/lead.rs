@@ -15,7 +15,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use crate::context::Context;
@@ -23,7 +22,6 @@ use crate::ids::OpId;
 use crate::message::{Body, Reap};
 use crate::pending::{Pending, ReapStep};
 use crate::row::Row;
-use crate::small::SmallMap;
 use crate::store::{Query, Reapable, Reaped};
 use crate::time::Instant;
 use crate::view::View;
@@ -73,7 +71,7 @@ pub(super) struct Lead {
     /// Who has still to answer.
     awaited: BTreeSet<NodeId>,
     /// Where members stand, as far as they have said.
-    stands: SmallMap<NodeId, u64>,
+    stands: BTreeMap<NodeId, u64>,
     asked_at: Instant,
     asked: u32,
     obstacle: Option<(NodeId, &'static str)>,
@@ -91,7 +89,7 @@ impl Lead {
             rows: Vec::new(),
             has_more: false,
             awaited: BTreeSet::new(),
-            stands: SmallMap::new(),
+            stands: BTreeMap::new(),
             asked_at: cx.now.monotonic,
             asked: 0,
             obstacle: None,
@@ -206,7 +204,7 @@ impl Lead {
                     self.stage = LeadState::Over;
                     return;
                 }
-                let mut theirs: BTreeMap<Row, Reaped> = rows.into_iter().insert_all();
+                let mut theirs: BTreeMap<Row, Reaped> = rows.into_iter().collect();
                 let ours = std::mem::take(&mut self.rows).into_iter();
                 self.rows = ours
                     .filter_map(|ours| {
@@ -256,10 +254,10 @@ impl Lead {
         self.awaited = match next {
             LeadState::Paused | LeadState::Find | LeadState::Over => BTreeSet::new(),
             LeadState::Gather(_) | LeadState::Raise(_) | LeadState::Confirm(_) => {
-                state.members.keys().copied().insert_all()
+                state.members.keys().copied().collect()
             }
             LeadState::Agree(_) | LeadState::Go(_) => {
-                state.placed(self.partition).readers().iter().copied().insert_all()
+                state.placed(self.partition).readers().iter().copied().collect()
             }
         };
         self.op = cx.ids.operation();

@@ -17,14 +17,12 @@ mod quarantine;
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::repair::{HeldUp, Reaping};
 
 use crate::context::Context;
 use crate::message::Reap;
 use crate::pending::{Pending, ReapStep};
-use crate::small::SmallMap;
 use crate::store::{Effected, Found, Outcome, Raised, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
@@ -37,7 +35,7 @@ use quarantine::Quarantining;
 /// Everything that this node leads, and what it sets aside.
 #[derive(Debug, Default)]
 pub(crate) struct Reaper {
-    leads: SmallMap<PartitionId, Lead>,
+    leads: BTreeMap<PartitionId, Lead>,
     /// Partitions that are looked at in this round, the next one last.
     ahead: Vec<PartitionId>,
     /// When the next round begins.
@@ -46,7 +44,7 @@ pub(crate) struct Reaper {
     partitions_led: usize,
     /// What waits in each partition that this node leads.
     dead: BTreeMap<PartitionId, Dead>,
-    held_up: SmallMap<Option<NodeId>, String>,
+    held_up: BTreeMap<Option<NodeId>, String>,
     held_back: HeldBack,
     quarantining: Quarantining,
 }
@@ -112,7 +110,7 @@ impl Reaper {
         let oldest = self.dead.values().filter_map(Dead::oldest).min();
         let held_back = self.held_back.obstacles().map(|(node, reason)| (*node, reason));
         let held_up: BTreeMap<Option<NodeId>, &String> =
-            held_back.chain(self.held_up.iter().map(|(&node, reason)| (node, reason))).insert_all();
+            held_back.chain(self.held_up.iter().map(|(&node, reason)| (node, reason))).collect();
         let held_up = held_up.into_iter().filter(|_| waiting > 0);
         Reaping {
             waiting,

@@ -10,7 +10,6 @@ use shared::id::RequestId;
 use shared::map::ConflictPolicy;
 
 use super::{Content, Record, Sibling};
-use crate::small::SmallMap;
 use crate::version::{Dot, VectorClock};
 
 /// What a change lost on the way, to be counted.
@@ -101,6 +100,6 @@ impl Sibling {
 }
 
 /// Whether a side that holds these siblings under this clock leaves a dot of ours alive.
-fn survives(dot: Dot, clock: &VectorClock, siblings: &SmallMap<Dot, Sibling, 1>) -> bool {
+fn survives(dot: Dot, clock: &VectorClock, siblings: &BTreeMap<Dot, Sibling>) -> bool {
     siblings.contains_key(&dot) || !clock.contains(dot)
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use shared::id::RequestId;
 use shared::map::ConflictPolicy;
-use shared::order::{InsertAll, Order};
 use shared::wire::conflict::Circumstances;
 
 use super::superseded::NAMELESS;
@@ -182,10 +181,10 @@ impl Record {
         if excess == 0 || self.siblings.values().any(deletes) {
             return Vec::new();
         }
-        let spare: BTreeSet<Actor> = self.spare_entries().insert_all();
+        let spare: BTreeSet<Actor> = self.spare_entries().collect();
         let may_go = |(dot, at): &(Dot, Timestamp)| spare.contains(&dot.actor) && *at <= bounds.entries_until;
         let mut oldest_first: Vec<(Dot, Timestamp)> = self.clock.entries().filter(may_go).collect();
-        oldest_first.order_by_key(|&(dot, at)| (at, dot));
+        oldest_first.sort_by_key(|&(dot, at)| (at, dot));
         oldest_first.into_iter().take(excess).map(|(dot, _)| dot).collect()
     }
 

@@ -13,17 +13,16 @@ mod merge;
 mod mint;
 mod superseded;
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use shared::id::RequestId;
 use shared::key::Value;
 use shared::map::ConflictPolicy;
-use shared::order::InsertAll;
 use shared::wire::conflict::Circumstances;
 use shared::wire::protocol::{encode_plain, with_plain};
 
-use crate::small::SmallMap;
 use crate::time::Timestamp;
 use crate::version::context::Past;
 use crate::version::{Dot, Stamp, VectorClock};
@@ -103,7 +102,7 @@ pub struct Record {
     /// What has been seen of the key's writes.
     pub clock: VectorClock,
     /// The versions that no write seen here has replaced.
-    pub siblings: SmallMap<Dot, Sibling, 1>,
+    pub siblings: BTreeMap<Dot, Sibling>,
     /// Requests whose writes were replaced, so that a late twin of one is known for what it is.
     pub superseded: Superseded,
     /// The greatest last-writer-wins version that a write which had seen it replaced: nothing at or below it returns.
@@ -150,7 +149,7 @@ impl Record {
         Past {
             clock: self.clock.clone(),
             stamp: siblings().map(|(_, sibling)| sibling.stamp).max(),
-            requests: siblings().map(|(_, sibling)| sibling.request).insert_all(),
+            requests: siblings().map(|(_, sibling)| sibling.request).collect(),
             superseded: self.superseded.clone(),
             lww: siblings()
                 .find(|(_, sibling)| sibling.is_under_lww())

@@ -1,6 +1,6 @@
 //! Comparing: an administrator has this node compare its partitions with their other owners, all of them once.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::error::Failure;
 use shared::id::NodeId;
@@ -10,7 +10,6 @@ use shared::wire::repair::{Scope, Task, TaskKind};
 use super::new_task;
 use crate::comparison::{Demand, Report};
 use crate::context::Context;
-use crate::small::SmallMap;
 use crate::view::View;
 
 /// How many partitions are asked for at once.
@@ -23,20 +22,20 @@ const TRIES_MAX: u32 = 5;
 #[derive(Debug)]
 pub(super) struct Comparing {
     task: Task,
-    ahead: SmallMap<NodeId, BTreeSet<PartitionId>>,
-    tries: SmallMap<NodeId, u32>,
+    ahead: BTreeMap<NodeId, BTreeSet<PartitionId>>,
+    tries: BTreeMap<NodeId, u32>,
 }
 
 impl Comparing {
     /// Begins, if there is anything to compare in that scope.
     pub(super) fn begin(cx: &Context<'_>, view: View<'_>, scope: Scope) -> Result<Self, Failure> {
         let (state, me) = (view.state(), cx.me.node);
-        let mut ahead: SmallMap<NodeId, BTreeSet<PartitionId>> = SmallMap::new();
+        let mut ahead: BTreeMap<NodeId, BTreeSet<PartitionId>> = BTreeMap::new();
         let is_meant = |partition: &PartitionId| scope.partition.is_none_or(|only| only == *partition);
         for partition in state.answered_by(me).filter(is_meant) {
             let others = state.placed(partition).readers().iter().copied().filter(|&peer| peer != me);
             for peer in others.filter(|&peer| scope.peer.is_none_or(|only| only == peer)) {
-                ahead.get_or_default(peer).insert(partition);
+                ahead.entry(peer).or_default().insert(partition);
             }
         }
         if ahead.is_empty() && (scope.partition.is_some() || scope.peer.is_some()) {
@@ -48,7 +47,7 @@ impl Comparing {
         }
         let total = ahead.values().map(BTreeSet::len).sum();
         let task = new_task(TaskKind::Repair, scope, cx.now.wall, total);
-        Ok(Self { task, ahead, tries: SmallMap::new() })
+        Ok(Self { task, ahead, tries: BTreeMap::new() })
     }
 
     /// The task as it stands.
@@ -105,7 +104,7 @@ impl Comparing {
         let compared = compared.iter().filter(|partition| partitions.remove(partition)).count();
         self.task.done += count(compared);
         let absent = absent.iter().filter(|partition| partitions.remove(partition)).count();
-        let tries = self.tries.get_or_default(peer);
+        let tries = self.tries.entry(peer).or_default();
         *tries = if compared + absent > 0 { 0 } else { *tries + given_up };
         if absent > 0 {
             self.miss(view, peer, "has no whole copy", absent);

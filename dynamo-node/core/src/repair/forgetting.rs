@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use shared::error::Failure;
 use shared::id::BucketId;
 use shared::key::Key;
-use shared::order::InsertAll;
 use shared::wire::admin::Done;
 
 use crate::context::Context;
@@ -31,7 +30,7 @@ pub(super) struct Forgetting {
 impl Forgetting {
     /// Begins with the first of them. `None`: there is nothing to forget, and that is said.
     pub(super) fn begin(cx: &mut Context<'_>, call: CallId, keys: Vec<(BucketId, Key)>) -> Option<Self> {
-        let rows: BTreeSet<Row> = keys.into_iter().map(|(bucket, key)| Row::new(bucket, key)).insert_all();
+        let rows: BTreeSet<Row> = keys.into_iter().map(|(bucket, key)| Row::new(bucket, key)).collect();
         let ahead = rows.into_iter().collect();
         let mut forgetting = Self { call, ahead, under_way: 0, forgotten: 0, failure: None };
         for _ in 0..AT_ONCE {

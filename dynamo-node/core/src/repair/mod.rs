@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 
 use shared::error::Failure;
 use shared::id::{NodeId, RequestId};
-use shared::order::Order;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::client::Get;
 use shared::wire::repair::{Scope, Task, TaskKind};
@@ -26,7 +25,6 @@ use crate::effect::Reply;
 use crate::ids::CallId;
 use crate::pending::RepairStep;
 use crate::row::Row;
-use crate::small::SmallMap;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::{Instant, Now, Timestamp};
 use crate::view::View;
@@ -43,7 +41,7 @@ const MET_AGAIN_MS: u64 = 3_000;
 pub(crate) struct Repairs {
     comparing: Option<Comparing>,
     verifying: Option<Verifying>,
-    forgetting: SmallMap<CallId, Forgetting>,
+    forgetting: BTreeMap<CallId, Forgetting>,
     /// Damaged rows that were met by chance, and when their other owners were last asked for them.
     met: BTreeMap<Row, Instant>,
     /// Counts verifications.
@@ -120,7 +118,7 @@ impl Repairs {
         let comparing = self.comparing.as_ref().map(Comparing::task);
         let verifying = self.verifying.as_ref().map(Verifying::task);
         let mut tasks: Vec<Task> = comparing.into_iter().chain(verifying).cloned().collect();
-        tasks.order_by_key(|task| std::cmp::Reverse(task.started_ms));
+        tasks.sort_by_key(|task| std::cmp::Reverse(task.started_ms));
         tasks
     }
 

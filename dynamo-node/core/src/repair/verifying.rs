@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use shared::error::Failure;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::repair::{Scope, Task, TaskKind};
 
@@ -261,7 +260,7 @@ impl Verifying {
         self.damaged = damaged.into_iter().filter(is_wanted).collect();
         self.stage = VerifyState::Mending(Mending {
             leaves: leaves.len(),
-            rows: self.damaged.iter().cloned().insert_all(),
+            rows: self.damaged.iter().cloned().collect(),
             look: now.plus_ms(LOOK_MS),
             until: now.plus_ms(REFILLED_WITHIN_MS),
             more: next.is_some(),

@@ -28,7 +28,8 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use crate::small::SmallMap;
+use std::collections::BTreeMap;
+
 use shared::id::{Name, NodeId};
 use shared::token::Partitions;
 
@@ -77,7 +78,7 @@ pub fn ideal_millireplicas(
     ring: &Ring,
     candidates: &[Candidate],
     n: u8,
-) -> Result<SmallMap<NodeId, u64>, NoPlacement> {
+) -> Result<BTreeMap<NodeId, u64>, NoPlacement> {
     let members = Members::new(candidates, n)?;
     let ideals = Quotas::ideal_millireplicas(&members, ring.lists().len(), usize::from(n));
     Ok(members.nodes().iter().copied().zip(ideals).collect())
@@ -94,9 +95,9 @@ pub struct Placement {
     /// they held before (rule P13).
     pub replicas_moved_least: u32,
     /// The share of Q*N replicas that is each node's by weight, in thousandths of a replica.
-    pub ideal_millireplicas: SmallMap<NodeId, u64>,
+    pub ideal_millireplicas: BTreeMap<NodeId, u64>,
     /// The same in whole replicas: what each node should hold; they add up to Q*N.
-    pub quotas: SmallMap<NodeId, u32>,
+    pub quotas: BTreeMap<NodeId, u32>,
 }
 
 /// Where replicas should lie when the members have become these: moves little from `before`.

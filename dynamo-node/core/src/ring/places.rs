@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use shared::id::NodeId;
-use shared::order::Order;
 
 /// A partition, and a rank in its list.
 type Place = (usize, usize);
@@ -22,7 +21,7 @@ impl Places {
             Some((ahead.is_none(), partition, rank, node))
         };
         let mut nodes: Vec<_> = self.0.get_or_init(|| find(lists)).iter().filter_map(next).collect();
-        nodes.order();
+        nodes.sort();
         nodes.into_iter().map(|(.., node)| node).collect()
     }
 }

@@ -3,6 +3,7 @@
 //! Liveness is not gossiped. The state goes to members only: who waits is noted, who has left is told so. A state of
 //! another line is taken only where that line says that it branched off ours, and where; anything else is told.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use shared::id::NodeId;
@@ -15,7 +16,6 @@ use crate::durable::Me;
 use crate::effect::{Effect, Notice};
 use crate::membership::Members;
 use crate::message::{ActorsKnown, Body, Delta, Digest, Newcomer};
-use crate::small::SmallMap;
 use crate::time::Instant;
 use crate::version::directory::ActorDirectory;
 
@@ -29,11 +29,11 @@ const ASK_AGAIN_MS: u64 = 200;
 pub(crate) struct Gossip {
     last_round: Option<Instant>,
     /// Who was asked for a newer state, and when.
-    asked: SmallMap<NodeId, Instant>,
+    asked: BTreeMap<NodeId, Instant>,
     /// Nobody else is asked for it before then.
     ask_from: Instant,
     /// Whose digest was answered with one, and when.
-    asked_back: SmallMap<NodeId, Instant>,
+    asked_back: BTreeMap<NodeId, Instant>,
 }
 
 /// What another node's state is to ours.
@@ -165,7 +165,7 @@ impl Gossip {
 }
 
 /// Whether a node may be asked again; if so, that is noted.
-fn is_time(asked: &mut SmallMap<NodeId, Instant>, peer: NodeId, now: Instant) -> bool {
+fn is_time(asked: &mut BTreeMap<NodeId, Instant>, peer: NodeId, now: Instant) -> bool {
     if asked.get(&peer).is_some_and(|asked| now < asked.plus_ms(ASK_AGAIN_MS)) {
         return false;
     }

@@ -20,7 +20,6 @@ use serde::{Deserialize, Serialize};
 use shared::id::{BucketId, ClusterId, Name, NodeId};
 use shared::level::Durability;
 use shared::map::{Bucket, ClusterMap, SIBLINGS_MAX};
-use shared::order::InsertAll;
 use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::access::{AccessToken, SecretHash};
@@ -33,7 +32,6 @@ use shared::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
 use crate::ring::Ring;
 use crate::ring::phase::Placed;
 use crate::ring::placement::Candidate;
-use crate::small::SmallMap;
 use crate::version::context::Secret;
 use transition::{Moving, Transition};
 
@@ -97,11 +95,11 @@ pub struct ClusterState {
     /// The lines that this one branched off, with the last version of each that it shares.
     pub ancestors: Vec<Edition>,
     /// Every member.
-    pub members: SmallMap<NodeId, Member>,
+    pub members: BTreeMap<NodeId, Member>,
     /// Which memory of its votes a member has, where that is not its first (`consensus/memory`).
-    pub memories: SmallMap<NodeId, u64>,
+    pub memories: BTreeMap<NodeId, u64>,
     /// Former members. Neither id nor name is used again (invariant M5).
-    pub left: SmallMap<NodeId, Name>,
+    pub left: BTreeMap<NodeId, Name>,
     /// Q, for good.
     pub partitions: Partitions,
     /// Who holds which partition.
@@ -122,11 +120,11 @@ pub struct ClusterState {
     /// Most siblings that a key may have, unless its bucket says otherwise.
     pub siblings_max: u32,
     /// Every bucket by its id.
-    pub buckets: SmallMap<BucketId, Bucket>,
+    pub buckets: BTreeMap<BucketId, Bucket>,
     /// Certificates that are believed no more, by serial number; nodes turn away whoever shows one.
     pub revoked: BTreeMap<String, Revoked>,
     /// Deleted buckets, by what they were called. Their ids are never used again, and what has one of them is nowhere taken in.
-    pub retired: SmallMap<BucketId, Name>,
+    pub retired: BTreeMap<BucketId, Name>,
     /// Changes that wait to be committed, in order.
     pub staged: Vec<Staged>,
     /// How many changes were ever staged.
@@ -145,7 +143,7 @@ pub struct ClusterState {
     pub protocol: Protocol,
     /// Who is let in over HTTP and the Redis protocol without a certificate.
     #[serde(with = "DemandSince::<2>")]
-    pub access_tokens: SmallMap<SecretHash, AccessToken>,
+    pub access_tokens: BTreeMap<SecretHash, AccessToken>,
     /// Further cluster-wide settings.
     #[serde(with = "DemandSince::<3>")]
     pub tuning: Tuning,
@@ -179,7 +177,7 @@ pub struct First {
     /// Random bits: the line that begins here.
     pub lineage: u64,
     /// Every first member.
-    pub members: SmallMap<NodeId, Member>,
+    pub members: BTreeMap<NodeId, Member>,
     /// Q, for good.
     pub partitions: Partitions,
     /// Who holds which partition.
@@ -193,7 +191,7 @@ pub struct First {
     /// Longest value, in bytes.
     pub value_bytes_max: u64,
     /// Every bucket by its id.
-    pub buckets: SmallMap<BucketId, Bucket>,
+    pub buckets: BTreeMap<BucketId, Bucket>,
 }
 
 impl From<First> for ClusterState {
@@ -208,8 +206,8 @@ impl From<First> for ClusterState {
             parent: 0,
             ancestors: Vec::new(),
             members: first.members,
-            memories: SmallMap::new(),
-            left: SmallMap::new(),
+            memories: BTreeMap::new(),
+            left: BTreeMap::new(),
             partitions: first.partitions,
             ring: first.ring,
             ring_version: 1,
@@ -221,9 +219,9 @@ impl From<First> for ClusterState {
             siblings_max: SIBLINGS_MAX,
             buckets: first.buckets,
             revoked: BTreeMap::new(),
-            access_tokens: SmallMap::new(),
+            access_tokens: BTreeMap::new(),
             tuning: Tuning::default(),
-            retired: SmallMap::new(),
+            retired: BTreeMap::new(),
             staged: Vec::new(),
             staged_ever: 0,
             limits: TransferLimits { partitions_at_once, ..FIRST_LIMITS },
@@ -350,7 +348,7 @@ impl ClusterState {
 
     /// Every zone that a member is in.
     pub fn zones(&self) -> BTreeSet<&Name> {
-        self.members.values().map(|member| &member.zone).insert_all()
+        self.members.values().map(|member| &member.zone).collect()
     }
 
     /// What a client may know of it.
@@ -370,9 +368,9 @@ impl ClusterState {
             value_bytes_max: self.value_bytes_max,
             siblings_max: self.siblings_max,
             partitions: self.partitions,
-            members: self.members.iter().map(|(&node, declared)| (node, member(declared))).insert_all(),
+            members: self.members.iter().map(|(&node, declared)| (node, member(declared))).collect(),
             replicas: self.all_placed().map(|(_, placed)| placed.readers().to_vec()).collect(),
-            buckets: self.buckets.clone().into_iter().insert_all(),
+            buckets: self.buckets.clone().into_iter().collect(),
         }
     }
 }

@@ -75,7 +75,7 @@ pub(super) mod tests {
             cluster: ClusterId(1),
             name: "c".parse().unwrap(),
             lineage: 1,
-            members: crate::small::SmallMap::new(),
+            members: crate::small::BTreeMap::new(),
             partitions,
             ring: Ring::new(vec![Vec::new(); 8]),
             quorum: Quorum::new(quorum.0, quorum.1, quorum.2).unwrap(),

@@ -16,7 +16,6 @@ use shared::wire::plan::{Author, Change};
 use super::{CHANGES_KEPT, ClusterState, FORMER_LISTS_KEPT, Member, OPERATIONS_KEPT, Status, packed};
 use crate::ring::Ring;
 use crate::ring::phase::Placed;
-use crate::small::SmallMap;
 
 /// A partition that moves, or waits for its turn.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,9 +40,9 @@ pub struct Transition {
     /// When, by the committing node's wall clock, in milliseconds since 1970.
     pub started_ms: u64,
     /// The members as they were.
-    pub origin: SmallMap<NodeId, Member>,
+    pub origin: BTreeMap<NodeId, Member>,
     /// The members as they are to be.
-    pub target: SmallMap<NodeId, Member>,
+    pub target: BTreeMap<NodeId, Member>,
     /// Whether the operator has accepted that writes which only lost members hold are gone.
     pub accepts_loss: bool,
     /// Whether it is being taken back.
@@ -57,7 +56,7 @@ pub struct Transition {
     /// How many partitions were to move.
     pub partitions: u32,
     /// Nodes with copies to give up, and the version since when.
-    pub dropping: SmallMap<NodeId, u64>,
+    pub dropping: BTreeMap<NodeId, u64>,
 }
 
 /// What is to be carried out.
@@ -74,7 +73,7 @@ pub struct Undertaking {
     /// By the committing node's wall clock, in milliseconds since 1970.
     pub wall_ms: u64,
     /// The members as they are to be.
-    pub target: SmallMap<NodeId, Member>,
+    pub target: BTreeMap<NodeId, Member>,
     /// The ring as it is to be.
     pub ring: Ring,
     /// How many replicas get a new place.
@@ -156,7 +155,7 @@ impl ClusterState {
                 before.push((partition, was.to_vec()));
             }
         }
-        let mut dropping = SmallMap::new();
+        let mut dropping = BTreeMap::new();
         for (&node, member) in &what.target {
             let joins = !origin.contains_key(&node);
             let status = if joins { Status::Joining } else { Status::Active };

@@ -5,7 +5,6 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
 
@@ -15,7 +14,6 @@ use super::types::{QuarantineEntry, ReapEpoch};
 use super::view::{Damaged, HintBody, Hinted, StoreView, Stored};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
-use crate::small::SmallMap;
 
 /// Everything that a store holds but what a node keeps of itself.
 #[derive(Debug, Clone, Default)]
@@ -23,7 +21,7 @@ pub struct MemoryStore {
     /// Objects by row.
     pub objects: BTreeMap<Row, Arc<Record>>,
     /// What is kept for absent owners.
-    pub hints: SmallMap<NodeId, BTreeMap<Row, HintBody>>,
+    pub hints: BTreeMap<NodeId, BTreeMap<Row, HintBody>>,
     /// The conflict index.
     pub conflicts: BTreeMap<Row, ConflictNote>,
     /// The index of what could be reaped.
@@ -92,7 +90,7 @@ impl MemoryStore {
             Change::QuarantineEntry { row, entry } => set(&mut self.quarantined, row, entry.as_ref()),
             Change::Hint { owner, row, body: Some(body), .. } => {
                 self.damaged_hints.remove(&(*owner, row.clone()));
-                self.hints.get_or_default(*owner).insert(row.clone(), body.clone());
+                self.hints.entry(*owner).or_default().insert(row.clone(), body.clone());
             }
             Change::Hint { owner, row, body: None, .. } => self.forget_hint(*owner, row),
         }
@@ -130,7 +128,7 @@ impl MemoryStore {
     /// The leaves that are not zero, as they are kept.
     pub fn leaves(&self) -> BTreeMap<u32, u128> {
         let values = self.leaves.values.iter().filter(|(_, value)| **value != 0);
-        values.map(|(&leaf, &value)| (leaf, value)).insert_all()
+        values.map(|(&leaf, &value)| (leaf, value)).collect()
     }
 
     /// The leaves that are not zero, by looking at every object.
@@ -146,12 +144,12 @@ impl MemoryStore {
     /// The conflict index, by looking at every object.
     pub fn conflicts_by_objects(&self) -> BTreeMap<Row, ConflictNote> {
         let noted = self.objects.iter().filter_map(|(row, record)| Some((row.clone(), record.conflict()?)));
-        noted.insert_all()
+        noted.collect()
     }
 
     /// The index of what could be reaped, by looking at every object.
     pub fn garbage_by_objects(&self) -> BTreeMap<Row, Garbage> {
-        self.objects.iter().filter_map(|(row, record)| Some((row.clone(), record.garbage()?))).insert_all()
+        self.objects.iter().filter_map(|(row, record)| Some((row.clone(), record.garbage()?))).collect()
     }
 
     /// The rows of an arc, damaged ones among them, after a row.

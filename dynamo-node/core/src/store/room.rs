@@ -6,7 +6,6 @@ use super::change::Change;
 use super::view::{HintBody, StoreView};
 use crate::record::{Content, Record};
 use crate::version::Dot;
-use shared::order::InsertAll;
 
 /// Whether changes put a value where there was none, or another in the place of one. Deletions do not, nor does one value in the
 /// place of several siblings; what it comes to is asked rather than who wants it, so that all owners of a key answer alike.
@@ -33,5 +32,5 @@ fn grows(before: &Record, after: &Record) -> bool {
 
 fn values(record: &Record) -> BTreeSet<Dot> {
     let is_value = |content: &Content| matches!(content, Content::Value(_));
-    record.siblings.iter().filter(|(_, sibling)| is_value(&sibling.content)).map(|(&dot, _)| dot).insert_all()
+    record.siblings.iter().filter(|(_, sibling)| is_value(&sibling.content)).map(|(&dot, _)| dot).collect()
 }

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use shared::order::Order;
 use shared::token::{Partitions, Token};
 
 use super::types::TokenRange;
@@ -91,6 +90,6 @@ pub(super) fn hints<S: StoreView + ?Sized>(
         }
     }
     chunk.entries.retain(|entry| entry.row.token() <= chunk.until);
-    chunk.entries.order_by_key(|entry| entry.row.token());
+    chunk.entries.sort_by_key(|entry| entry.row.token());
     Ok(chunk)
 }

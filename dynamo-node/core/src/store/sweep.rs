@@ -8,7 +8,6 @@
 
 use std::collections::BTreeSet;
 
-use shared::order::InsertAll;
 use shared::token::{PartitionId, Token};
 
 use super::change::{Change, leaf_ends, leaf_of};
@@ -130,7 +129,7 @@ fn sweep_leaves<S: StoreView + ?Sized>(
     gone: &[Stored],
     changes: &mut Vec<Change>,
 ) -> Result<bool, StoreFailure> {
-    let gone: BTreeSet<&Row> = gone.iter().map(|stored| &stored.row).insert_all();
+    let gone: BTreeSet<&Row> = gone.iter().map(|stored| &stored.row).collect();
     let is_within = |leaf: u32| {
         let (first, last) = leaf_ends(leaf);
         first >= step.arc.first && last <= step.arc.last

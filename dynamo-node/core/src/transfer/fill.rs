@@ -4,16 +4,14 @@
 //! after enough of them refuse requests of the old phase: a comparison that began before could miss a write that only old
 //! owners were asked for. For the same reason only comparisons with fenced owners count: any other may still take such a write.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::token::PartitionId;
 use shared::wire::operation::TransferStage;
 
 use crate::comparison::{Course, Purpose, Want};
 use crate::ring::phase::Placed;
-use crate::small::SmallMap;
 use crate::time::Instant;
 use crate::view::View;
 
@@ -28,9 +26,9 @@ pub(super) struct Fill {
     compared: BTreeSet<NodeId>,
     /// Old owners that were fenced themselves when their latest comparison began.
     fenced: BTreeSet<NodeId>,
-    tried: SmallMap<NodeId, Instant>,
+    tried: BTreeMap<NodeId, Instant>,
     /// Old owners that did not send all that they list, and how many records of it, when they were last tried.
-    unreadable: SmallMap<NodeId, u64>,
+    unreadable: BTreeMap<NodeId, u64>,
     pub(super) is_whole: bool,
     pub(super) source: Option<NodeId>,
     pub(super) taken: Course,
@@ -53,8 +51,8 @@ impl Fill {
             epoch,
             compared: BTreeSet::new(),
             fenced: BTreeSet::new(),
-            tried: SmallMap::new(),
-            unreadable: SmallMap::new(),
+            tried: BTreeMap::new(),
+            unreadable: BTreeMap::new(),
             is_whole: false,
             source: None,
             taken: Course::default(),
@@ -105,7 +103,7 @@ impl Fill {
         let is_source = |node: &&NodeId| !state.is_lost(**node) && view.members.is_not_down(**node);
         let mut sources: Vec<NodeId> = placed.current.iter().filter(is_source).copied().collect();
         // The first one sends nearly everything, so they take turns at being first.
-        sources.order();
+        sources.sort();
         let first = (partition.0 as usize).checked_rem(sources.len()).unwrap_or(0);
         sources.rotate_left(first);
         let is_fenced = |source: NodeId| rules.skips_fence || view.version_of(source) >= placed.epoch;

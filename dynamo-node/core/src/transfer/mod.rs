@@ -11,7 +11,6 @@ mod pace;
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::token::PartitionId;
 use shared::wire::operation::{Transfer as Shown, TransferStage};
 
@@ -357,7 +356,7 @@ impl Transfers {
             }
         }
         // While another owner is down, a peer asks for all its copies at once. They take turns, or retries would bury it.
-        waiting.order_by_key(|(tried, _)| **tried);
+        waiting.sort_by_key(|(tried, _)| **tried);
         let mut wants = Vec::new();
         for (tried, want) in waiting {
             let busy = busy.entry(want.peer).or_default();

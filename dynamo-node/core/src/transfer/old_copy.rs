@@ -1,7 +1,7 @@
 //! Old copy: what lies here of a partition that others hold by now. It goes last (rule P14): all its owners compare
 //! themselves with it once more first, since a write may have reached no other old owner but this one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
 use shared::token::PartitionId;
@@ -12,7 +12,6 @@ use crate::message::{Body, Transfer};
 use crate::pending::Pending;
 use crate::ring::phase::Placed;
 use crate::row::Row;
-use crate::small::SmallMap;
 use crate::store::{Query, StoreOp, Sweep, Swept};
 use crate::time::Instant;
 use crate::view::View;
@@ -27,7 +26,7 @@ const ROWS_A_RECORD: u64 = 4;
 #[derive(Debug)]
 pub(super) struct OldCopy {
     epoch: u64,
-    asked: SmallMap<OpId, NodeId>,
+    asked: BTreeMap<OpId, NodeId>,
     asked_at: Option<Instant>,
     verified: BTreeSet<NodeId>,
     pub(super) stage: CopyState,
@@ -53,7 +52,7 @@ impl OldCopy {
     pub(super) fn new(epoch: u64, now: Instant) -> Self {
         Self {
             epoch,
-            asked: SmallMap::new(),
+            asked: BTreeMap::new(),
             asked_at: None,
             verified: BTreeSet::new(),
             stage: CopyState::Verifying,

@@ -3,10 +3,11 @@
 //! Each entry also says when its last write was made, as the paper has it, so that the oldest can be cut off when there are too
 //! many. Causality never looks at that time.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Actor, Dot};
-use crate::small::SmallMap;
 use crate::time::Timestamp;
 
 /// How two clocks stand to each other.
@@ -27,7 +28,7 @@ pub enum Order {
 /// Strictly this is a version vector, since it counts updates of one key and not events of a process; the paper's word
 /// is kept.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
-pub struct VectorClock(SmallMap<Actor, Entry, 3>);
+pub struct VectorClock(BTreeMap<Actor, Entry>);
 
 /// How many writes of one actor have been seen, and when the last of them was made. A dot names one write, and so one time:
 /// the greater of two entries is the one with more writes.

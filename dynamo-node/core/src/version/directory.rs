@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::small::SmallMap;
 use shared::id::NodeId;
 
 use super::Actor;
@@ -15,7 +14,7 @@ use super::Actor;
 pub struct ActorDirectory {
     /// Members and former ones by their tags; `None`: two have it.
     tagged: BTreeMap<u64, Option<NodeId>>,
-    of_node: SmallMap<NodeId, BTreeSet<Actor>>,
+    of_node: BTreeMap<NodeId, BTreeSet<Actor>>,
     owners: BTreeMap<Actor, NodeId>,
 }
 
@@ -28,7 +27,7 @@ impl ActorDirectory {
     /// Learns an actor without a tag.
     pub fn learn(&mut self, node: NodeId, actor: Actor) {
         if self.owners.insert(actor, node).is_none() {
-            self.of_node.get_or_default(node).insert(actor);
+            self.of_node.entry(node).or_default().insert(actor);
         }
     }
 

@@ -11,7 +11,6 @@ use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::version::VectorClock;
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use super::World;
@@ -40,7 +39,7 @@ impl World {
 
     /// A machine has set a part of its store aside: nobody can learn that from it any more, either.
     pub(super) fn write_down_less(&mut self, position: usize) {
-        let left: BTreeSet<Row> = self.machine(position).disk.live.objects.keys().cloned().insert_all();
+        let left: BTreeSet<Row> = self.machine(position).disk.live.objects.keys().cloned().collect();
         for machine in &mut self.machines {
             for (_, held) in machine.held_by_others.iter_mut().filter(|(other, _)| *other == position) {
                 held.retain(|row, _| left.contains(row));
@@ -50,7 +49,7 @@ impl World {
 
     fn clocks_at(&self, position: usize) -> Snapshot {
         let objects = &self.machine(position).disk.durable.objects;
-        objects.iter().map(|(row, record)| (row.clone(), record.clock.clone())).insert_all()
+        objects.iter().map(|(row, record)| (row.clone(), record.clock.clone())).collect()
     }
 
     /// A node says that it was compared in all partitions that it owns.

@@ -9,7 +9,6 @@ use dynamo_core::store::{Effected, OpKind, Outcome, QuarantineProgress, Query, S
 use dynamo_core::time::Timestamp;
 use dynamo_core::version::Dot;
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::wire::cluster::Phase;
 
 use super::World;
@@ -174,7 +173,7 @@ impl World {
         let enough = |list: &[NodeId]| {
             let stand_in = list.iter().filter(|node| has(node).is_none());
             let keepers = stand_in.flat_map(|&owner| self.keepers_but(at, owner, row, &record));
-            list.iter().filter_map(has).chain(keepers).insert_all::<BTreeSet<usize>>().len() >= w
+            list.iter().filter_map(has).chain(keepers).collect::<BTreeSet<usize>>().len() >= w
         };
         // What the old owners took before they heard of a move, the new ones fill themselves with after the fence.
         let fills = placed.phase == Phase::Joint && enough(placed.current);

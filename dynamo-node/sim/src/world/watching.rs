@@ -8,7 +8,6 @@ use dynamo_core::row::Row;
 use dynamo_core::state::{ClusterState, Declared, Edition};
 use dynamo_core::version::Dot;
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 use shared::wire::cluster::Phase;
 use shared::wire::look::Liveness;
@@ -186,7 +185,7 @@ impl World {
     fn has_whole_lists(&mut self, state: &ClusterState) {
         let enough = usize::from(state.quorum.n()).min(state.members.len());
         let is_wrong = |list: &[NodeId]| {
-            let distinct: BTreeSet<&NodeId> = list.iter().insert_all();
+            let distinct: BTreeSet<&NodeId> = list.iter().collect();
             let are_members = list.iter().all(|node| state.members.contains_key(node));
             distinct.len() != list.len() || list.len() < enough || !are_members
         };

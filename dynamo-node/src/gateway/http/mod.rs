@@ -43,7 +43,6 @@ use percent_encoding::percent_decode_str;
 use serde_json::json;
 use shared::error::Failure;
 use shared::id::Name;
-use shared::order::Order;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{interval, sleep};
 
@@ -276,7 +275,7 @@ async fn route(
 fn buckets(backend: &Backend, caller: &Caller) -> Result<Page, Problem> {
     let state = &backend.declared()?.state;
     let mut seen: Vec<_> = state.buckets.values().filter(|bucket| caller.sees(state, &bucket.name)).collect();
-    seen.order_by_key(|bucket| &bucket.name);
+    seen.sort_by_key(|bucket| &bucket.name);
     let buckets: Vec<_> = seen
         .iter()
         .map(|bucket| json!({ "name": bucket.name, "conflict_policy": bucket.conflict_policy }))

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use dynamo_core::durable::Kept;
 use dynamo_core::durable::Recovery;
 use dynamo_core::ring::Ring;
-use dynamo_core::small::SmallMap;
 use dynamo_core::state::{ClusterState, Declared, First};
 use dynamo_core::store::{LaneOp, OpKind, Query, StoreFailure, StoreOp, Ticket};
 use dynamo_core::version::context::Secret;
@@ -152,14 +151,14 @@ pub(super) fn kept(version: u64) -> Kept {
         cluster: CLUSTER,
         name,
         lineage: 1,
-        members: SmallMap::new(),
+        members: BTreeMap::new(),
         partitions,
         ring: Ring::default(),
         quorum: Quorum::new(3, 2, 2).unwrap(),
         strict: false,
         durability: Durability::Synced,
         value_bytes_max: 1024,
-        buckets: SmallMap::new(),
+        buckets: BTreeMap::new(),
     };
     let state = ClusterState { version, ..first.into() };
     let declared = Arc::new(Declared { state, secret: Secret([9; 32]) });

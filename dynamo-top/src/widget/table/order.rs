@@ -3,7 +3,6 @@
 use std::cmp::Ordering;
 
 use super::{Cell, Content};
-use shared::order::Order;
 
 /// By which column, and which way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +28,7 @@ impl Sort {
 pub fn order(rows: &[Vec<Cell>], sort: Sort) -> Vec<usize> {
     let mut order: Vec<usize> = (0..rows.len()).collect();
     let cell = |index: &usize| rows.get(*index).and_then(|row| row.get(sort.column));
-    order.order_by(|one, other| compare(cell(one), cell(other), sort.descends));
+    order.sort_by(|one, other| compare(cell(one), cell(other), sort.descends));
     order
 }
 

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use shared::order::Order;
 use shared::wire::cluster::Status;
 use shared::wire::look::Liveness;
 use shared::wire::vitals::LastWords;
@@ -20,7 +19,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     }
     let regained =
         if silent.len() > 1 { quorums::regained(facts) } else { std::collections::BTreeMap::new() };
-    silent.order_by_key(|(node, _)| Reverse(regained.get(&node.node)));
+    silent.sort_by_key(|(node, _)| Reverse(regained.get(&node.node)));
     for (node, why) in silent {
         let mut finding = silence(facts, node).of(&node.name);
         finding.evidence.insert(0, why.clone());

@@ -3,7 +3,6 @@
 use super::facts::{AuthorityFacts, CertificateFacts, Facts};
 use super::{Code, Finding, Severity, date, few, time};
 use crate::shell::quoted;
-use shared::order::Order;
 
 /// How many times earlier than of a certificate the end of an authority is told: every certificate has to be issued anew before it.
 pub const EARLIER: u64 = 3;
@@ -54,7 +53,7 @@ fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Finding {
     };
     let mut behind: Vec<&CertificateFacts> = facts.certificates.iter().filter(is_behind).collect();
     // Whoever looks comes last: the nodes are what others wait for.
-    behind.order_by_key(|certificate| certificate.node.is_none());
+    behind.sort_by_key(|certificate| certificate.node.is_none());
     let is_unseen = |name| facts.certificate_of(name).is_none_or(|shown| shown.authority.is_none());
     let members = facts.nodes.iter().filter(|node| !facts.is_given_up(node.node));
     let unseen: Vec<String> =

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shared::order::Order;
 use shared::wire::background::{BackgroundStatus, Job, JobKind, Limit};
 
 use super::{count, ms, size, time};
@@ -58,7 +57,7 @@ impl Activity {
             _ => (None, None),
         };
         let mut nodes: Vec<String> = running.iter().map(|(status, _)| status.name.to_string()).collect();
-        nodes.order_by(Ord::cmp);
+        nodes.sort_by(Ord::cmp);
         Self {
             work: kind.code().to_owned(),
             nodes,

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use super::{Code, Finding, Severity};
-use shared::order::Order;
 
 /// Whether one finding is the reason for another.
 fn explains(cause: &Finding, symptom: &Finding) -> bool {
@@ -47,7 +46,7 @@ fn explains(cause: &Finding, symptom: &Finding) -> bool {
 
 /// The same findings, each cause followed by its symptoms. A cause ranks by the worst that follows from it; the past comes last.
 pub(super) fn ordered(mut findings: Vec<Finding>) -> Vec<Finding> {
-    findings.order_by_key(|finding| finding.severity);
+    findings.sort_by_key(|finding| finding.severity);
     let causes: Vec<Option<usize>> =
         findings.iter().map(|symptom| findings.iter().position(|cause| explains(cause, symptom))).collect();
     let mut groups: Vec<Vec<(usize, Finding)>> = vec![Vec::new(); findings.len()];
@@ -59,8 +58,8 @@ pub(super) fn ordered(mut findings: Vec<Finding>) -> Vec<Finding> {
             group.push((depth, Finding { is_symptom: depth > 0, ..finding }));
         }
     }
-    groups.iter_mut().for_each(|group| group.order_by_key(|(depth, _)| *depth));
-    groups.order_by_key(|group| {
+    groups.iter_mut().for_each(|group| group.sort_by_key(|(depth, _)| *depth));
+    groups.sort_by_key(|group| {
         let ended_ms = group.first().and_then(|(_, cause)| cause.until_ms);
         (ended_ms.map(Reverse), group.iter().map(|(_, finding)| finding.severity).min())
     });

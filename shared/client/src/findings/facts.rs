@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 use shared::id::{BucketId, Name, NodeId};
 use shared::map::Bucket;
-use shared::order::InsertAll;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;
 use shared::wire::Protocol;
@@ -349,9 +348,9 @@ impl Facts {
     pub fn partitions(&self, demand: Demand) -> Vec<PartitionHealth> {
         let members: Vec<NodeId> = self.nodes.iter().map(|node| node.node).collect();
         let presences: BTreeMap<NodeId, Presence> =
-            members.iter().map(|&node| (node, self.presence(node))).insert_all();
+            members.iter().map(|&node| (node, self.presence(node))).collect();
         let presence = |node| presences.get(&node).copied().unwrap_or(Presence::Down);
-        let lacking: BTreeSet<(NodeId, PartitionId)> = self.lacking().insert_all();
+        let lacking: BTreeSet<(NodeId, PartitionId)> = self.lacking().collect();
         let lacks = |node, partition| lacking.contains(&(node, partition));
         partitions(&self.ring, &members, presence, lacks, demand)
     }

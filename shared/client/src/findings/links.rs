@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::wire::look::Liveness;
 
 use super::facts::{Facts, NodeFacts};
@@ -31,7 +30,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
                 .filter(|peer| peer.liveness == Liveness::Down)
                 .map(|peer| (node.node, peer.node))
         })
-        .insert_all();
+        .collect();
     let pairs = others.iter().flat_map(|&deaf| others.iter().map(move |&unheard| (deaf, unheard)));
     let cuts: Vec<Finding> = pairs
         .filter(|(deaf, unheard)| misses.contains(&(deaf.node, unheard.node)))

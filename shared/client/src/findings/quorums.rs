@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::NodeId;
 use shared::map::Bucket;
-use shared::order::InsertAll;
 use shared::quorum::Quorum;
 use shared::token::PartitionId;
 
@@ -148,7 +147,7 @@ fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut V
 /// Who is missing in any of them, or is there and lost its copy or takes no writes.
 fn missing(facts: &Facts, partitions: &[&PartitionHealth]) -> String {
     let of = |who: fn(&PartitionHealth) -> &Vec<NodeId>| -> BTreeSet<NodeId> {
-        partitions.iter().flat_map(|partition| who(partition)).copied().insert_all()
+        partitions.iter().flat_map(|partition| who(partition)).copied().collect()
     };
     let missing = of(|partition| &partition.missing).into_iter().map(|node| facts.name_of(node));
     let lacking = of(|partition| &partition.lacking).into_iter();

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use dynamo_transport::authority::Believed;
 use dynamo_transport::{Identity, files};
 use shared::id::{Name, NodeId};
-use shared::order::InsertAll;
 use shared::wire::vitals::CertificateSummary;
 
 use super::facts::{AuthorityFacts, CertificateFacts};
@@ -118,5 +117,5 @@ fn issued() -> BTreeMap<NodeId, (PathBuf, CertificateSummary)> {
         let identity = identity(file.is_file().then_some(&file)?)?;
         Some((identity.node?, (file, summary(&identity))))
     });
-    found.insert_all()
+    found.collect()
 }

@@ -5,7 +5,6 @@
 
 use serde_json::{Map, Value as Json};
 use shared::key::Value;
-use shared::order::Order;
 use shared::wire::client::Sibling;
 
 use super::strategy::{Choice, Prefer, age, time_left};
@@ -21,7 +20,7 @@ const OTHERWISE: &str = "--keep, --newest, --with or --edit; `conflict show` sho
 /// The union, older siblings first. A deletion adds nothing; where there are only deletions, the union is one.
 pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choice, Problem> {
     let mut numbered: Vec<(usize, &Sibling)> = (1..).zip(siblings).collect();
-    numbered.order_by_key(|(_, sibling)| age(sibling));
+    numbered.sort_by_key(|(_, sibling)| age(sibling));
     let mut merged: Option<(usize, Json)> = None;
     let mut choice = Choice { time_to_live: time_left(siblings, now_ms()), ..Choice::default() };
     for (number, sibling) in numbered {

@@ -71,7 +71,7 @@ impl Quarantine {
             (node, records, None)
         });
         let mut read = join_all(reading).await;
-        read.order_by(|(one, ..), (other, ..)| one.name.cmp(&other.name));
+        read.sort_by(|(one, ..), (other, ..)| one.name.cmp(&other.name));
         let mut quarantine = Self { records: Vec::new(), silent: Vec::new(), asked: nodes.len() };
         for (node, records, problem) in read {
             quarantine.records.extend(records.into_iter().map(|record| (node.clone(), record)));

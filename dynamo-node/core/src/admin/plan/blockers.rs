@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use shared::id::{Name, NodeId};
-use shared::order::{InsertAll, Order};
 use shared::token::PartitionId;
 use shared::wire::look::Liveness;
 use shared::wire::plan::Blocker;
@@ -17,12 +16,12 @@ use super::survey::EXAMPLES;
 /// Everything that stands in the way, the cluster as a whole first, then by name.
 pub(super) fn blockers(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Vec<Blocker> {
     let whole = [transfer(ground), replicas(ground, draft), sources(ground, draft, flow)];
-    let nodes: BTreeSet<NodeId> = draft.members.keys().chain(ground.members.keys()).copied().insert_all();
+    let nodes: BTreeSet<NodeId> = draft.members.keys().chain(ground.members.keys()).copied().collect();
     let each = nodes.into_iter().flat_map(|node| {
         [alive(ground, draft, node), unreachable(ground, draft, flow, node), disk(ground, draft, flow, node)]
     });
     let mut blockers: Vec<Blocker> = whole.into_iter().chain(each).flatten().collect();
-    blockers.order_by(|one, other| one.node.cmp(&other.node));
+    blockers.sort_by(|one, other| one.node.cmp(&other.node));
     blockers
 }
 
@@ -62,7 +61,7 @@ fn sources(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Option<Blocke
     };
     let short: Vec<_> = flow.moves.iter().filter(|moved| lacking(&moved.before)).collect();
     let owners = short.iter().flat_map(|moved| &moved.before);
-    let gone: BTreeSet<NodeId> = owners.copied().filter(is_gone).insert_all();
+    let gone: BTreeSet<NodeId> = owners.copied().filter(is_gone).collect();
     let gone: Vec<String> = gone.into_iter().map(|node| ground.name_of(node)).collect();
     let partitions = short.iter().map(|moved| moved.partition).take(EXAMPLES).collect();
     let reason = format!(

@@ -5,14 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use shared::id::{Name, NodeId};
-use shared::order::InsertAll;
 use shared::wire::plan::Change;
 
 use super::ground::{Ground, Newcomer};
 use super::misfit::{Misfit, THREE};
 use crate::ring::Ring;
 use crate::ring::placement::Candidate;
-use crate::small::SmallMap;
 use crate::state::{Member, Status};
 
 /// The greatest weight: fine enough for shares a thousandth apart, and sums stay small.
@@ -34,7 +32,7 @@ pub(super) enum Step {
 pub(super) struct Draft<'a> {
     ground: &'a Ground<'a>,
     /// The members when all is done.
-    pub(super) members: SmallMap<NodeId, Member>,
+    pub(super) members: BTreeMap<NodeId, Member>,
     /// Who becomes a member, successors included.
     pub(super) joining: BTreeSet<NodeId>,
     /// Who hands over and goes.
@@ -42,7 +40,7 @@ pub(super) struct Draft<'a> {
     /// Who is replaced or removed.
     pub(super) lost: BTreeSet<NodeId>,
     /// Successors, by whom they replace.
-    pub(super) heirs: SmallMap<NodeId, NodeId>,
+    pub(super) heirs: BTreeMap<NodeId, NodeId>,
     /// The changes, in an order that does not depend on who was quicker.
     pub(super) steps: BTreeSet<Step>,
     said: BTreeMap<NodeId, Vec<&'a Change>>,
@@ -61,7 +59,7 @@ impl<'a> Draft<'a> {
             joining: BTreeSet::new(),
             leaving: BTreeSet::new(),
             lost: BTreeSet::new(),
-            heirs: SmallMap::new(),
+            heirs: BTreeMap::new(),
             steps: BTreeSet::new(),
             said: BTreeMap::new(),
             zones: zones(ground, changes.clone()),
@@ -315,7 +313,7 @@ impl<'a> Draft<'a> {
 }
 
 /// Members as placement sees them.
-pub(super) fn candidates(members: &SmallMap<NodeId, Member>) -> Vec<Candidate> {
+pub(super) fn candidates(members: &BTreeMap<NodeId, Member>) -> Vec<Candidate> {
     members.iter().map(|(&node, member)| member.candidate(node)).collect()
 }
 
@@ -355,5 +353,5 @@ fn zones<'a>(ground: &'a Ground<'a>, changes: impl Iterator<Item = &'a Change>) 
         }
         _ => None,
     });
-    brought.chain(ground.members.values().map(|member| &member.zone)).insert_all()
+    brought.chain(ground.members.values().map(|member| &member.zone)).collect()
 }

@@ -6,21 +6,19 @@
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
-use shared::order::Order;
 use shared::token::PartitionId;
 use shared::wire::plan::{Move, Pair, Share};
 
 use super::draft::Draft;
 use super::ground::Ground;
 use crate::ring::Ring;
-use crate::small::SmallMap;
 
 /// What goes from where to where.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Flow {
     /// Partitions whose list changes, clockwise.
     pub(super) moves: Vec<Move>,
-    tallies: SmallMap<NodeId, Tally>,
+    tallies: BTreeMap<NodeId, Tally>,
     pairs: BTreeMap<(NodeId, NodeId), (u32, u64)>,
 }
 
@@ -98,7 +96,7 @@ impl Flow {
         let mut shares: Vec<Share> = all
             .map(|(&node, member)| {
                 let tally = self.of(node);
-                let weight = |declared: &SmallMap<NodeId, crate::state::Member>| {
+                let weight = |declared: &BTreeMap<NodeId, crate::state::Member>| {
                     declared.get(&node).map_or(0, |member| member.weight)
                 };
                 let load = ground.load(node);
@@ -119,12 +117,12 @@ impl Flow {
                 }
             })
             .collect();
-        shares.order_by(|one, other| one.name.cmp(&other.name));
+        shares.sort_by(|one, other| one.name.cmp(&other.name));
         shares
     }
 
     fn tally(&mut self, node: NodeId) -> &mut Tally {
-        self.tallies.get_or_default(node)
+        self.tallies.entry(node).or_default()
     }
 
     /// Pairs those that come with those that go: a successor with whom it replaces, the others in order.
@@ -181,15 +179,15 @@ fn source(
 /// How many bytes a replica has, by what its owners report.
 struct Sizes {
     /// Bytes of an average replica, by node.
-    by_node: SmallMap<NodeId, u64>,
+    by_node: BTreeMap<NodeId, u64>,
     /// Of all that report.
     overall: u64,
 }
 
 impl Sizes {
     fn reported(ground: &Ground<'_>) -> Self {
-        let mut held: SmallMap<NodeId, u64> = SmallMap::new();
-        ground.ring.lists().iter().flatten().for_each(|&node| *held.get_or_default(node) += 1);
+        let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
+        ground.ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
         let reported: Vec<(NodeId, u64, u64)> = held
             .iter()
             .filter_map(|(&node, &held)| Some((node, held, ground.load(node)?.stored_bytes)))

@@ -1,5 +1,6 @@
 //! Ground: what a plan starts from, declared and observed. It looks things up, and decides nothing.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use shared::id::{ClusterId, Name, NodeId, OperationId};
@@ -9,7 +10,6 @@ use shared::wire::look::Liveness;
 
 use crate::membership::load::Load;
 use crate::ring::Ring;
-use crate::small::SmallMap;
 use crate::state::Member;
 
 /// What a plan starts from: what is declared, and what the answering node observes.
@@ -26,13 +26,13 @@ pub(crate) struct Ground<'a> {
     /// Who holds what now.
     pub(crate) ring: &'a Ring,
     /// Every member.
-    pub(crate) members: &'a SmallMap<NodeId, Member>,
+    pub(crate) members: &'a BTreeMap<NodeId, Member>,
     /// Former members: neither id nor name is used again.
-    pub(crate) left: &'a SmallMap<NodeId, Name>,
+    pub(crate) left: &'a BTreeMap<NodeId, Name>,
     /// Nodes that wait with an empty store and were heard of lately.
-    pub(crate) waiting: &'a SmallMap<NodeId, Newcomer>,
+    pub(crate) waiting: &'a BTreeMap<NodeId, Newcomer>,
     /// How the answering node sees the others, and itself (which is up).
-    pub(crate) observed: &'a SmallMap<NodeId, Observed>,
+    pub(crate) observed: &'a BTreeMap<NodeId, Observed>,
     /// How fast transfers may go.
     pub(crate) limits: TransferLimits,
     /// The operation that is under way.

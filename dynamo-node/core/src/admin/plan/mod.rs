@@ -23,7 +23,7 @@ pub(crate) use check::check;
 pub(crate) use ground::{Ground, Newcomer, Observed};
 pub(crate) use propose::propose;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::error::Failure;
 use shared::id::{NodeId, PlanId};
@@ -32,7 +32,6 @@ use shared::wire::protocol::encode_oldest;
 
 use crate::ring::Ring;
 use crate::ring::placement::{Placement, rearrange};
-use crate::small::SmallMap;
 use crate::state::Member;
 use draft::Draft;
 use estimate::Flow;
@@ -41,7 +40,7 @@ use estimate::Flow;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Target {
     /// The members when all is done.
-    pub(crate) members: SmallMap<NodeId, Member>,
+    pub(crate) members: BTreeMap<NodeId, Member>,
     /// Who becomes a member, successors included.
     pub(crate) joining: BTreeSet<NodeId>,
     /// Who hands over and goes.

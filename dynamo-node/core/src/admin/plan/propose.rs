@@ -4,7 +4,6 @@
 //! that it takes the place of what is staged. Nothing is proposed that would lead to the same ring as another proposal.
 
 use shared::error::Failure;
-use shared::order::Order;
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
 
 use super::draft::Draft;
@@ -127,7 +126,7 @@ impl Gathered<'_> {
     fn with_who_waits(&mut self) {
         let joins = self.ground.waiting.iter().filter(|(node, _)| !self.draft.members.contains_key(node));
         let mut members: Vec<u32> = self.draft.members.values().map(|member| member.weight).collect();
-        members.order();
+        members.sort();
         let weight = members.get(members.len() / 2).copied().unwrap_or(FIRST_WEIGHT);
         let joins: Vec<Change> = joins
             .map(|(_, newcomer)| Change::Join { node: newcomer.name.clone(), weight, zone: None })

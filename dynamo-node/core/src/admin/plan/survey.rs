@@ -1,16 +1,14 @@
 //! Survey: how well a ring stands: live replicas on the way, zones, evenness. It counts, and judges nothing.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::{Name, NodeId};
-use shared::order::InsertAll;
 use shared::token::PartitionId;
 
 use super::draft::{Draft, candidates};
 use super::ground::Ground;
 use crate::ring::Ring;
 use crate::ring::placement::ideal_millireplicas;
-use crate::small::SmallMap;
 use crate::state::Member;
 
 /// How many partitions are named where many could be.
@@ -36,24 +34,24 @@ pub(super) fn live_replicas_least(
 }
 
 /// How many zones these members have.
-pub(super) fn zone_count(members: &SmallMap<NodeId, Member>) -> usize {
-    members.values().map(|member| &member.zone).insert_all::<BTreeSet<&Name>>().len()
+pub(super) fn zone_count(members: &BTreeMap<NodeId, Member>) -> usize {
+    members.values().map(|member| &member.zone).collect::<BTreeSet<&Name>>().len()
 }
 
 /// Partitions whose replicas lie in as many zones as there can be.
-pub(super) fn zoned(ring: &Ring, members: &SmallMap<NodeId, Member>, n: u8) -> u32 {
+pub(super) fn zoned(ring: &Ring, members: &BTreeMap<NodeId, Member>, n: u8) -> u32 {
     let most = zone_count(members).min(usize::from(n));
     let zones = |list: &&Vec<NodeId>| {
         let zones = list.iter().filter_map(|node| members.get(node)).map(|member| &member.zone);
-        zones.insert_all::<BTreeSet<&Name>>().len() >= most
+        zones.collect::<BTreeSet<&Name>>().len() >= most
     };
     u32::try_from(ring.lists().iter().filter(zones).count()).unwrap_or(u32::MAX)
 }
 
 /// Largest load over its ideal, less one, in thousandths.
-pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &SmallMap<NodeId, u64>) -> u32 {
-    let mut held: SmallMap<NodeId, u64> = SmallMap::new();
-    ring.lists().iter().flatten().for_each(|&node| *held.get_or_default(node) += 1);
+pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &BTreeMap<NodeId, u64>) -> u32 {
+    let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
+    ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
     let over = ideal_millireplicas.iter().filter(|&(_, &ideal)| ideal > 0).map(|(node, &ideal)| {
         let held = held.get(node).copied().unwrap_or(0);
         (held * 1_000_000 / ideal).saturating_sub(1_000)
@@ -62,7 +60,7 @@ pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &SmallMap<NodeId, 
 }
 
 /// The shares that the weights give the members as they are, in thousandths of a replica.
-pub(super) fn ideals_before(ground: &Ground<'_>) -> SmallMap<NodeId, u64> {
+pub(super) fn ideals_before(ground: &Ground<'_>) -> BTreeMap<NodeId, u64> {
     let candidates = candidates(ground.members);
     let n = replicas(ground, candidates.len());
     ideal_millireplicas(ground.ring, &candidates, n).unwrap_or_default()

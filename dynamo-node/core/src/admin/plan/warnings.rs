@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use shared::id::{Name, NodeId};
-use shared::order::InsertAll;
 
 use super::draft::Draft;
 use super::estimate::Flow;
@@ -65,7 +64,7 @@ fn other_zone(ground: &Ground<'_>, lost: NodeId, heir: NodeId) -> Option<String>
 }
 
 fn new_zones(ground: &Ground<'_>, draft: &Draft<'_>) -> Vec<String> {
-    let known: BTreeSet<&Name> = ground.members.values().map(|member| &member.zone).insert_all();
+    let known: BTreeSet<&Name> = ground.members.values().map(|member| &member.zone).collect();
     let new = draft.members.values().filter(|member| !known.contains(&member.zone));
     new.map(|member| format!("{} brings a new zone, {}", member.name, member.zone)).collect()
 }
@@ -73,7 +72,7 @@ fn new_zones(ground: &Ground<'_>, draft: &Draft<'_>) -> Vec<String> {
 /// Without its report a node's copies are guessed by the others', and its disk is not looked at.
 fn unknown_sizes(ground: &Ground<'_>, flow: &Flow) -> Option<String> {
     let involved = flow.moves.iter().flat_map(|moved| moved.before.iter().chain(&moved.after));
-    let silent: BTreeSet<NodeId> = involved.copied().filter(|&node| ground.load(node).is_none()).insert_all();
+    let silent: BTreeSet<NodeId> = involved.copied().filter(|&node| ground.load(node).is_none()).collect();
     let silent: Vec<String> = silent.into_iter().map(|node| ground.name_of(node)).collect();
     (!silent.is_empty()).then(|| {
         format!(

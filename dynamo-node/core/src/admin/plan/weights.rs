@@ -2,7 +2,8 @@
 //!
 //! Weights are whole and relative. What is worked out here is finer (millionths), and made whole at the end.
 
-use crate::small::SmallMap;
+use std::collections::BTreeMap;
+
 use shared::id::{Name, NodeId};
 use shared::wire::plan::Change;
 
@@ -13,7 +14,7 @@ const MICRO: u64 = 1_000_000;
 
 /// A weight for every member, in millionths.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Weights(SmallMap<NodeId, u64>);
+pub(super) struct Weights(BTreeMap<NodeId, u64>);
 
 impl Weights {
     /// Those that the members are to have as staged.
@@ -45,8 +46,8 @@ impl Weights {
     pub(super) fn as_held(&self, ground: &Ground<'_>, draft: &Draft<'_>, staged: &[Change]) -> Option<Self> {
         let is_said =
             |name| staged.iter().any(|change| matches!(change, Change::Weight { node, .. } if node == name));
-        let mut held: SmallMap<NodeId, u64> = SmallMap::new();
-        ground.ring.lists().iter().flatten().for_each(|&node| *held.get_or_default(node) += 1);
+        let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
+        ground.ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
         held.retain(|node, _| ground.members.get(node).is_some_and(|member| !is_said(&member.name)));
         held.retain(|node, _| draft.members.contains_key(node));
         let weights: u64 = held.keys().filter_map(|node| self.0.get(node)).sum();
@@ -66,11 +67,11 @@ impl Weights {
             let load = ground.load(node)?;
             Some((node, load.stored_bytes.saturating_add(load.free_bytes)))
         };
-        let rooms: SmallMap<NodeId, u64> = self.0.keys().map(room).collect::<Option<_>>()?;
+        let rooms: BTreeMap<NodeId, u64> = self.0.keys().map(room).collect::<Option<_>>()?;
         let most = rooms.values().copied().max().filter(|&most| most > 0)?;
         // In hundredths of the largest: disks that are sold as the same size differ by less.
         let hundredths = |room: u64| (u128::from(room) * 100 / u128::from(most)).max(1);
-        let rooms: SmallMap<NodeId, u128> =
+        let rooms: BTreeMap<NodeId, u128> =
             rooms.into_iter().map(|(node, room)| (node, hundredths(room))).collect();
         let (weights, all) =
             (self.0.values().map(|&weight| u128::from(weight)).sum::<u128>(), rooms.values().sum::<u128>());
@@ -83,8 +84,8 @@ impl Weights {
     /// By what the nodes report to store: those whose replicas are heavier than the average get fewer of them. `None`: too
     /// few have reported, or their loads are within a tenth of their weights.
     pub(super) fn by_load(&self, ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Self> {
-        let mut held: SmallMap<NodeId, u64> = SmallMap::new();
-        ground.ring.lists().iter().flatten().for_each(|&node| *held.get_or_default(node) += 1);
+        let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
+        ground.ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
         let staying = held.into_iter().filter(|(node, _)| draft.members.contains_key(node));
         let reports: Vec<(NodeId, u64, u64)> = staying
             .map(|(node, held)| Some((node, held, ground.load(node)?.stored_bytes)))
@@ -97,7 +98,7 @@ impl Weights {
         }
         let mut wanted = self.clone();
         for (node, held, stored) in reports {
-            let weight = wanted.0.get_or_default(node);
+            let weight = wanted.0.entry(node).or_default();
             let (before, stored) = (u128::from(*weight), u128::from(stored).max(1));
             let even = before.saturating_mul(bytes).saturating_mul(u128::from(held))
                 / replicas.saturating_mul(stored).max(1);
@@ -141,7 +142,7 @@ impl Weights {
 
     /// In whole numbers: as they are if they are whole; otherwise by a common factor that makes the greatest the greatest
     /// there is, in lowest terms.
-    fn whole(&self, may_scale: bool) -> SmallMap<NodeId, u32> {
+    fn whole(&self, may_scale: bool) -> BTreeMap<NodeId, u32> {
         let most = self.0.values().copied().max().unwrap_or(0).max(1);
         let is_whole =
             self.0.values().all(|weight| weight % MICRO == 0 && *weight > 0) && most <= micro(WEIGHT_MAX);
@@ -150,7 +151,7 @@ impl Weights {
             let whole = (u128::from(weight) * u128::from(max) + u128::from(unit) / 2) / u128::from(unit);
             u32::try_from(whole).unwrap_or(WEIGHT_MAX).clamp(1, WEIGHT_MAX)
         };
-        let mut weights: SmallMap<NodeId, u32> =
+        let mut weights: BTreeMap<NodeId, u32> =
             self.0.iter().map(|(&node, &weight)| (node, whole(weight))).collect();
         if max > 1 {
             let divisor = weights.values().copied().fold(0, greatest_common_divisor).max(1);

@@ -6,7 +6,6 @@
 use super::layers::Layers;
 use super::layout::Layout;
 use super::quota::Quotas;
-use shared::order::Order;
 
 /// Carries out chains of at most so many moves each until none is left, or so many replicas have moved in all.
 pub(super) fn pass_on(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize, chain_max: usize) {
@@ -39,7 +38,7 @@ impl Round<'_, '_> {
     fn carry_out(&mut self, mut above: Vec<usize>, moves_max: usize) -> bool {
         self.left = vec![Vec::new(); self.layout.members().len()];
         self.began = vec![false; self.layout.members().len()];
-        above.order_by_key(|&member| {
+        above.sort_by_key(|&member| {
             (std::cmp::Reverse(self.quotas.fullness(member, self.layout.load(member))), member)
         });
         let mut any = false;

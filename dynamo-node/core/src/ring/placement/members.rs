@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use shared::id::{Name, NodeId};
-use shared::order::{InsertAll, Order};
 
 use super::table::Table;
 use super::{Candidate, NoPlacement};
@@ -26,7 +25,7 @@ impl Members {
     /// Numbers them; refuses those that cannot carry a ring.
     pub(super) fn new(candidates: &[Candidate], n: u8) -> Result<Self, NoPlacement> {
         let mut sorted: Vec<&Candidate> = candidates.iter().collect();
-        sorted.order_by_key(|candidate| (candidate.node, &candidate.zone, candidate.weight));
+        sorted.sort_by_key(|candidate| (candidate.node, &candidate.zone, candidate.weight));
         sorted.dedup_by_key(|candidate| candidate.node);
         if sorted.len() < usize::from(n) {
             return Err(NoPlacement::TooFewNodes { n, nodes: sorted.len() });
@@ -34,7 +33,7 @@ impl Members {
         if let Some(idle) = sorted.iter().find(|candidate| candidate.weight == 0) {
             return Err(NoPlacement::NoWeight(idle.node));
         }
-        let names: BTreeSet<&Name> = sorted.iter().map(|candidate| &candidate.zone).insert_all();
+        let names: BTreeSet<&Name> = sorted.iter().map(|candidate| &candidate.zone).collect();
         let names: Vec<&Name> = names.into_iter().collect();
         let number = |candidate: &&Candidate| names.binary_search(&&candidate.zone).unwrap_or(0);
         let zones: Table<usize> = sorted.iter().map(number).collect();

@@ -7,7 +7,6 @@
 
 use super::members::Members;
 use super::table::Table;
-use shared::order::Order;
 
 /// What each member should hold.
 #[derive(Debug)]
@@ -125,7 +124,7 @@ fn fix(
 
 /// The level at which members of these weights hold so much together, none above the cap.
 fn fill(mut weights: Vec<u128>, cap: u128, total: u128) -> Level {
-    weights.order_by(|one, other| other.cmp(one));
+    weights.sort_by(|one, other| other.cmp(one));
     let mut level = Level { replicas: total, weight: weights.iter().sum() };
     for weight in weights {
         if weight * level.replicas <= cap * level.weight {
@@ -180,7 +179,7 @@ fn round(
     let mut raised: Table<bool> = Table::filled(false, members.len());
     let mut order: Vec<(usize, &Ideal)> =
         ideals.iter().enumerate().filter(|(_, ideal)| ideal.rest > 0).collect();
-    order.order_by_key(|&(member, ideal)| {
+    order.sort_by_key(|&(member, ideal)| {
         (held.at(member) <= ideal.whole, std::cmp::Reverse(ideal.rest), member)
     });
     for needs_it in [true, false] {

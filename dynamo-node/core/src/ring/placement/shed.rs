@@ -9,7 +9,6 @@ use super::layout::Layout;
 use super::queue::Queue;
 use super::quota::Quotas;
 use super::table::scatter;
-use shared::order::InsertAll;
 
 /// How many of the emptiest are looked at for one that does not hold a neighbouring partition.
 const LOOK_AHEAD: usize = 4;
@@ -105,7 +104,7 @@ struct Open(Vec<BTreeSet<usize>>);
 
 impl Open {
     fn all(layout: &Layout<'_>) -> Self {
-        Self((0..layout.members().len()).map(|member| (0..layout.load(member)).insert_all()).collect())
+        Self((0..layout.members().len()).map(|member| (0..layout.load(member)).collect()).collect())
     }
 
     /// Once round, beginning there.

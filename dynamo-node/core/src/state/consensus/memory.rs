@@ -21,7 +21,6 @@
 use std::collections::BTreeSet;
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 
 use super::super::ClusterState;
 use super::super::durable_state::DurableState;
@@ -49,7 +48,7 @@ pub(crate) struct Electorate {
 impl Electorate {
     /// The voters of a version.
     pub(crate) fn of(state: &ClusterState) -> Self {
-        Self { voters: state.voters().insert_all(), needed: state.majority() }
+        Self { voters: state.voters().collect(), needed: state.majority() }
     }
 
     /// Whether so many have answered that a proposal can go on; each says whether it is forgetful.

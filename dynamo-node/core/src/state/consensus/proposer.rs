@@ -3,6 +3,7 @@
 //! One proposal at a time in a node. Who wanted it is told what came of it: that it was decided, that another version was,
 //! or that no majority answered.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use shared::id::NodeId;
@@ -12,7 +13,6 @@ use super::{Answer, Ballot, Base, Consensus};
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::Body;
-use crate::small::SmallMap;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -56,9 +56,9 @@ pub(crate) struct Proposer {
 #[derive(Debug)]
 enum ProposerState {
     /// Promises, with what each had accepted.
-    Preparing { promises: SmallMap<NodeId, Promise> },
+    Preparing { promises: BTreeMap<NodeId, Promise> },
     /// Votes for this version, and whether who gave them is forgetful.
-    Accepting { state: Arc<ClusterState>, accepted: SmallMap<NodeId, bool> },
+    Accepting { state: Arc<ClusterState>, accepted: BTreeMap<NodeId, bool> },
     /// Outbid; begun again at the next waking.
     BackingOff,
 }
@@ -172,7 +172,7 @@ impl Proposer {
     fn prepare(&mut self, cx: &mut Context<'_>, above: u64) {
         self.op = cx.ids.operation();
         self.ballot.round = above.saturating_add(1);
-        self.stage = ProposerState::Preparing { promises: SmallMap::new() };
+        self.stage = ProposerState::Preparing { promises: BTreeMap::new() };
         self.pause_ms = AGAIN_MS;
         self.say(cx);
     }
@@ -189,7 +189,7 @@ impl Proposer {
             Some((_, found)) if !cx.config.flaws.ignores_accepted => found.clone(),
             _ => self.wanted.clone(),
         };
-        self.stage = ProposerState::Accepting { state, accepted: SmallMap::new() };
+        self.stage = ProposerState::Accepting { state, accepted: BTreeMap::new() };
         self.say(cx);
     }
 

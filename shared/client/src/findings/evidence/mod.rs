@@ -10,7 +10,6 @@ use std::path::PathBuf;
 
 use shared::id::Name;
 use shared::map::ClusterMap;
-use shared::order::Order;
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingView, Status};
 use shared::wire::look::Seen;
 use shared::wire::plan::Change;
@@ -106,7 +105,7 @@ impl Evidence {
         let with_status = |status| view.nodes.iter().filter(move |node| node.status == status);
         let mut members: Vec<&NodeView> =
             view.nodes.iter().filter(|node| !matches!(node.status, Status::Waiting | Status::Left)).collect();
-        members.order_by_key(|node| &node.name);
+        members.sort_by_key(|node| &node.name);
         let operation = view.operations.iter().find(|operation| !operation.state.is_over());
 
         let mut reports = self.reports(&members)?;

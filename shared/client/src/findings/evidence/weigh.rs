@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
-use shared::order::InsertAll;
 use shared::wire::look::{Liveness, PeerStatus};
 use shared::wire::vitals::EpisodeKind;
 
@@ -41,7 +40,7 @@ pub(super) fn links(reports: &mut Reports) {
     let running: BTreeMap<NodeId, (u64, u64)> = reports
         .iter()
         .map(|(&node, (at_ms, report))| (node, (awake_since_ms(*at_ms, report), *at_ms)))
-        .insert_all();
+        .collect();
     for (at_ms, witness) in reports.values_mut() {
         let mut peers = std::mem::take(&mut witness.peers);
         for peer in peers.iter_mut().filter(|peer| peer.liveness != Liveness::Up) {

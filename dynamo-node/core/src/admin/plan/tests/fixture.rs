@@ -1,5 +1,6 @@
 //! A small cluster on paper: `n1` to `nX`, each in a zone of its own unless told otherwise, all up, evenly laid out.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use shared::id::{ClusterId, Name, NodeId, OperationId};
@@ -11,17 +12,16 @@ use shared::wire::plan::{Change, Plan, Share};
 use super::super::{Ground, Newcomer, Observed, Target, make};
 use crate::membership::load::Load;
 use crate::ring::Ring;
-use crate::small::SmallMap;
 use crate::state::{Member, Status};
 
 #[derive(Debug, Clone)]
 pub(super) struct Fixture {
     pub(super) quorum: Quorum,
     pub(super) ring: Ring,
-    pub(super) members: SmallMap<NodeId, Member>,
-    pub(super) left: SmallMap<NodeId, Name>,
-    pub(super) waiting: SmallMap<NodeId, Newcomer>,
-    pub(super) observed: SmallMap<NodeId, Observed>,
+    pub(super) members: BTreeMap<NodeId, Member>,
+    pub(super) left: BTreeMap<NodeId, Name>,
+    pub(super) waiting: BTreeMap<NodeId, Newcomer>,
+    pub(super) observed: BTreeMap<NodeId, Observed>,
     pub(super) limits: TransferLimits,
     pub(super) moving: Option<OperationId>,
 }
@@ -49,8 +49,8 @@ impl Fixture {
             quorum: Quorum::new(quorum.0, quorum.1, quorum.2).unwrap(),
             ring: Ring::new((0..partitions).map(list).collect()),
             members: (1..=nodes).map(member).collect(),
-            left: SmallMap::new(),
-            waiting: SmallMap::new(),
+            left: BTreeMap::new(),
+            waiting: BTreeMap::new(),
             observed: (1..=nodes).map(|node| (NodeId(node), observed)).collect(),
             limits: TransferLimits { bytes_per_second: 0, partitions_at_once: 4, is_paused: false },
             moving: None,

@@ -7,25 +7,24 @@ use shared::id::{Name, NodeId};
 
 use super::super::Candidate;
 use crate::ring::Ring;
-use crate::small::SmallMap;
 
 /// How many partitions each node holds.
-pub(super) fn loads(ring: &Ring) -> SmallMap<NodeId, u32> {
-    let mut loads = SmallMap::new();
+pub(super) fn loads(ring: &Ring) -> BTreeMap<NodeId, u32> {
+    let mut loads = BTreeMap::new();
     for list in ring.lists() {
         let nodes: BTreeSet<_> = list.iter().copied().collect();
-        nodes.into_iter().for_each(|node| *loads.get_or_default(node) += 1);
+        nodes.into_iter().for_each(|node| *loads.entry(node).or_default() += 1);
     }
     loads
 }
 
 /// How often each node meets each other on a list.
-pub(super) fn partners(ring: &Ring) -> SmallMap<NodeId, SmallMap<NodeId, u32>> {
-    let mut partners: SmallMap<NodeId, SmallMap<NodeId, u32>> = SmallMap::new();
+pub(super) fn partners(ring: &Ring) -> BTreeMap<NodeId, BTreeMap<NodeId, u32>> {
+    let mut partners: BTreeMap<NodeId, BTreeMap<NodeId, u32>> = BTreeMap::new();
     for list in ring.lists() {
         for &node in list {
             for &other in list.iter().filter(|&&other| other != node) {
-                *partners.get_or_default(node).get_or_default(other) += 1;
+                *partners.entry(node).or_default().entry(other).or_default() += 1;
             }
         }
     }
@@ -98,7 +97,7 @@ pub(super) fn count(number: usize) -> f64 {
 
 /// The ideal shares, in replicas, as the definition has it and by bisection: everybody's share is its weight times one
 /// level, none above a replica of each partition; a zone beyond its bounds has a level of its own.
-pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> SmallMap<NodeId, f64> {
+pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> BTreeMap<NodeId, f64> {
     let (cap, n, zone_count) = (count(partitions), f64::from(n), count(zones(members).len()));
     let share = |member: &Candidate, level: f64| (f64::from(member.weight) * level).min(cap);
     let of_zone =
@@ -118,7 +117,7 @@ pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> SmallMap
     };
     let level =
         bisect(|level| zones(members).into_iter().map(|zone| bounded(zone, level)).sum(), n * cap, cap);
-    let mut ideal = SmallMap::new();
+    let mut ideal = BTreeMap::new();
     for zone in zones(members) {
         let total = bounded(zone, level);
         let level = bisect(|level| held(zone, level), total, cap);

@@ -12,7 +12,6 @@ use super::check::{
 use super::history::{Change, candidate, histories};
 use super::optimum::fewest_moves;
 use crate::ring::Ring;
-use crate::small::SmallMap;
 
 fn config(cases: u32) -> ProptestConfig {
     ProptestConfig { cases, ..ProptestConfig::default() }
@@ -61,7 +60,7 @@ fn fullest_zone(ring: &Ring, members: &[Candidate]) -> f64 {
 
 /// Whether some member's zone became another: then replicas must move however the shares stay.
 fn changes_a_zone(change: &Change) -> bool {
-    let zones: SmallMap<NodeId, _> =
+    let zones: BTreeMap<NodeId, _> =
         change.members_before.iter().map(|member| (member.node, &member.zone)).collect();
     change.members.iter().any(|member| zones.get(&member.node).is_some_and(|&zone| *zone != member.zone))
 }

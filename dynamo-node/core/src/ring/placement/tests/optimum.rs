@@ -1,13 +1,12 @@
 //! The naive twin: fewest moves to given quotas, by a minimum-cost flow with a node for every partition, every partition's
 //! zone and every member, one Bellman-Ford search a replica. Far too slow for real rings.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::{Name, NodeId};
 
 use super::super::Candidate;
 use crate::ring::Ring;
-use crate::small::SmallMap;
 
 /// What it is worth that a list reaches a zone, where every list must reach all: more than all moves together.
 const REACHED: i64 = 1_000_000;
@@ -72,7 +71,7 @@ pub(super) fn fewest_moves(
     before: &Ring,
     members: &[Candidate],
     n: u8,
-    quotas: &SmallMap<NodeId, u32>,
+    quotas: &BTreeMap<NodeId, u32>,
 ) -> Option<u32> {
     let zones: BTreeSet<&Name> = members.iter().map(|member| &member.zone).collect();
     let n = i64::from(n);

@@ -1,3 +1,0 @@
-//! Cargo heeds build dependencies only where there is a build script.
-
-fn main() {}
