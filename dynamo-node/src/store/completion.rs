@@ -1,4 +1,4 @@
-//! Completion: what the store tells of an operation that was submitted.
+//! Completions: the results of submitted operations.
 
 use dynamo_core::ids::{ShardCount, ShardId};
 use dynamo_core::input::Input;
@@ -6,24 +6,24 @@ use dynamo_core::store::TokenRange;
 use dynamo_core::store::{Outcome, StoreFailure, Ticket};
 use shared::level::Durability;
 
-/// What became of an operation; told from the store's own threads.
+/// The result of an operation, delivered on one of the store's threads.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Completion {
-    /// Reads see it.
+    /// The operation is visible to reads.
     Applied(Ticket, Outcome),
-    /// It has reached this durability. Comes after `Applied`, in the order in which a lane applied.
+    /// The operation has reached this durability. Follows `Applied`, in the order of its shard.
     Synced(Ticket, Durability),
-    /// It was not done, and changed nothing.
+    /// The operation failed and changed nothing.
     Failed(Ticket, StoreFailure),
-    /// Objects with tokens in this arc were lost with a damaged block. Comes before anything that is read without them.
+    /// A corrupt block lost objects in this range. Delivered before any read that misses them.
     Lost(TokenRange),
-    /// The store is of no more use: whatever has not completed never will, and the process has to leave with exit code 5.
-    /// Told once.
+    /// The store has failed. Pending operations never complete, and the process must exit with status 5.
+    /// Delivered once.
     Poisoned(String),
 }
 
 impl Completion {
-    /// The shard that waits for it; `None`: it is for the node.
+    /// The coordinator shard that awaits this, or `None` for the node itself.
     pub(crate) fn shard(&self, shards: ShardCount) -> Option<ShardId> {
         match self {
             Self::Applied(ticket, _) | Self::Synced(ticket, _) => ticket.shard(shards),
@@ -31,12 +31,12 @@ impl Completion {
         }
     }
 
-    /// Whether it is not worth a waking: nothing new was minted that others wait for, and its sync is told soon.
+    /// Whether delivery can wait for the `Synced` that follows, because no new version has to be replicated.
     pub(crate) fn can_wait_for_sync(&self) -> bool {
         matches!(self, Self::Applied(_, Outcome::Lane(effected)) if effected.minted.is_none())
     }
 
-    /// As the core is told it, or why the store is of no more use.
+    /// Converts this to an input of the core, or returns why the store has failed.
     pub(crate) fn into_input(self) -> Result<Input, String> {
         match self {
             Self::Applied(ticket, outcome) => Ok(Input::Applied(ticket, outcome)),
@@ -48,6 +48,5 @@ impl Completion {
     }
 }
 
-/// Whom completions are told, as many at once as there are. Must not block and must not call back into the store's
-/// [`close`](super::Store::close).
+/// Receives completions in batches. Must not block or call [`close`](super::Store::close).
 pub type Complete = Box<dyn Fn(Vec<Completion>) + Send + Sync>;

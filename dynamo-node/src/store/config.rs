@@ -1,48 +1,48 @@
-//! The store's knobs: each with its unit in its name, its default, and why. None of them changes what is promised.
+//! Store settings. The configuration man page is generated from these comments.
 
 use serde::{Deserialize, Serialize};
 
 const MIB: u64 = 1024 * 1024;
 
-/// How a store uses its machine.
+/// Resource limits of the local store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct StoreConfig {
-    /// How many threads read from the disk, and apply writes that are many or large; from 1 to 8, more are taken for 8.
-    /// The thread that writes the journal applies all others itself.
+    /// The number of store shards, from 1 to 8; larger values count as 8. Each has a thread for reads and
+    /// bulk writes. The journal writer applies all other writes itself.
     ///
-    /// Default 2: a merge costs a few microseconds, so that two keep up with the one journal. May change between
-    /// starts: nothing on the disk depends on it.
+    /// Default 2: enough to keep up with the single journal. The files on disk do not depend on it, so it may
+    /// change between starts.
     pub lanes: usize,
-    /// How many bytes of hints are kept before further ones are refused.
+    /// The maximum size of stored hints, in bytes.
     ///
-    /// Default 8 GiB: hours of writes for an absent neighbour. An acknowledged hint is never evicted (rule P8), so the
-    /// limit refuses beforehand.
+    /// Default 8 GiB: hours of writes for a replica that is down. At the limit new hints are refused; an
+    /// acknowledged hint is never evicted.
     pub hint_bytes_max: u64,
-    /// The low-water mark: with fewer free bytes on the disk, writes are refused until space comes back.
+    /// The low-water mark: writes are refused while the disk has fewer free bytes.
     ///
-    /// Default 1 GiB: room for the journals and one large compaction. The storage engine does not survive a disk that
-    /// is truly full, it has to be restarted.
+    /// Default 1 GiB: enough for the journals and one large compaction. If the disk fills up completely, the
+    /// node exits.
     pub disk_free_bytes_min: u64,
-    /// For how long a buffered write may lie unsynced, in milliseconds.
+    /// The longest that a buffered write stays unsynced, in milliseconds.
     ///
-    /// Default 100: what a power cut may take from writes that were asked to be buffered only.
+    /// Default 100: a power failure can lose the buffered writes of this interval.
     pub sync_interval_ms: u64,
-    /// How much is kept in memory of what was read from the disk, in bytes.
+    /// The total size of the block cache and the row cache, in bytes.
     ///
-    /// Default 128 MiB: the indexes and filters of some ten million keys; raise it to a fifth of the machine's memory
-    /// if the node has it to itself.
+    /// Default 128 MiB: enough for the indexes and Bloom filters of about ten million keys. On a dedicated
+    /// machine, raise it to a fifth of the memory.
     pub cache_bytes: u64,
-    /// How many bytes are written to memory before they are sorted into tables on the disk.
+    /// The maximum size of the memtables before they are flushed, in bytes.
     ///
-    /// Default 64 MiB: with half of that, tables are merged twice as often, and a third more is written to the disk. Up to six times
-    /// as much is held when the disk lags behind, then writes wait for it.
+    /// Default 64 MiB: half of that doubles the number of compactions and writes a third more to disk. When
+    /// the disk lags, up to six times this much is held before writes stall.
     pub memtable_bytes: u64,
 }
 
 impl StoreConfig {
-    /// How much of [`Self::cache_bytes`] is for objects as they were last read or written; the rest is the storage engine's, for blocks.
-    pub(super) fn recent_bytes(&self) -> u64 {
+    /// The row cache's share of [`Self::cache_bytes`]. The block cache gets the rest.
+    pub(super) fn row_cache_bytes(&self) -> u64 {
         self.cache_bytes / 8
     }
 }

@@ -1,34 +1,34 @@
-//! Why a store cannot be opened, and what to do about it.
+//! Errors from opening a store.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use super::files;
 
-/// A store was not opened. Nothing that it held was deleted.
+/// The store could not be opened. No data was deleted.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// Another process has it open.
-    #[error("{} is in use by process {pid}: stop that process, or give this node a directory of its own", dir.display())]
+    #[error("{} is in use by process {pid}: stop that process, or use another data directory", dir.display())]
     InUse {
         /// The directory.
         dir: PathBuf,
-        /// The process that has it open, as it wrote itself into the lock file.
+        /// The process id from the lock file.
         pid: String,
     },
-    /// There are files in it, but no store.
+    /// The directory is not empty and holds no store.
     #[error(
-        "{} is not empty and holds no store (it has no FORMAT file): give this node an empty directory of its own",
+        "{} is not empty and holds no store (no FORMAT file): use an empty data directory",
         dir.display()
     )]
     NotAStore {
         /// The directory.
         dir: PathBuf,
     },
-    /// There is a database in it, and nothing says whose it is.
+    /// The directory holds a database but no `FORMAT` file.
     #[error(
-        "{} holds a database, and the file FORMAT that says whose it is is not there: if it is this node's, write the \
-         lines {lines} into that file and start the node again; if not, give this node a directory of its own",
+        "{} holds a database but no FORMAT file: if the data is this node's, write the lines {lines} to \
+         that file and restart the node; otherwise use another data directory",
         dir.display()
     )]
     NoFormat {
@@ -37,10 +37,11 @@ pub enum OpenError {
         /// What FORMAT should say.
         lines: String,
     },
-    /// Its form is one that this program does not know.
+    /// This release does not support the store's format.
     #[error(
-        "{} holds a store of format `{found}`, and the newest that this program reads is `{newest}`: run the release that wrote \
-         it, or a later one; if no other release ever ran here, the file FORMAT is damaged, and its first line has to be `{first}`",
+        "{} holds a store of format `{found}`, but this release supports up to `{newest}`: run the release \
+         that wrote it, or a later one. If no other release has run here, FORMAT is corrupt: set its first \
+         line to `{first}`",
         dir.display()
     )]
     OtherFormat {
@@ -48,15 +49,16 @@ pub enum OpenError {
         dir: PathBuf,
         /// What its FORMAT file says.
         found: String,
-        /// The newest that this program knows.
+        /// The newest supported format.
         newest: String,
-        /// What the file should say if it is damaged.
+        /// The first line to write if the file is corrupt.
         first: String,
     },
     /// It belongs to another cluster, or to another node.
     #[error(
-        "{} belongs to {what} {found}, but this node's certificate says {expected}: check the data directory and the \
-         certificate in the configuration; if both are right, the file FORMAT is damaged, and has to say `{what} {expected}`",
+        "{} belongs to {what} {found}, but this node's certificate says {expected}: check the configured \
+         data directory and certificate. If both are correct, FORMAT is corrupt and should contain `{what} \
+         {expected}`",
         dir.display()
     )]
     Foreign {
@@ -64,54 +66,52 @@ pub enum OpenError {
         dir: PathBuf,
         /// `cluster` or `node`.
         what: &'static str,
-        /// Whose it is.
+        /// The id in the `FORMAT` file.
         found: String,
-        /// Whose it should be.
+        /// The id in the certificate.
         expected: String,
     },
     /// The database in it cannot be read.
     #[error(
-        "the database in {} cannot be read ({reason}), and may hold the last copy of something: keep the directory. If \
-         `dynamo-ctl doctor` finds the other nodes well, rename it and start the node again, and they refill it; if \
-         others cannot be read either, bring back first what you can of their disks, or from a backup",
+        "the database in {} cannot be read ({reason}). Keep the directory: it may hold the last copy of \
+         some data. If `dynamo-ctl doctor` shows that the other nodes are healthy, rename it and restart \
+         the node to rebuild from them. Otherwise recover their disks or restore a backup first",
         dir.display()
     )]
     Unreadable {
         /// The directory.
         dir: PathBuf,
-        /// What the storage engine says.
+        /// The storage engine's error.
         reason: String,
     },
-    /// The operating system refuses.
+    /// A system call failed.
     #[error("{}: {source}: {}", path.display(), advice(source))]
     Io {
-        /// What was to be opened, read or written.
+        /// The file or directory.
         path: PathBuf,
-        /// Why it was not.
+        /// The cause.
         source: io::Error,
     },
 }
 
-/// What to do about an error of the operating system.
+/// The suggested fix for an I/O error.
 fn advice(error: &io::Error) -> &'static str {
     match error.kind() {
         _ if files::are_used_up(&error.to_string()) => files::USED_UP,
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-            "make room on that disk, outside of the data directory, and start the node again"
+            "free up space on that disk, outside the data directory, and restart the node"
         }
-        io::ErrorKind::PermissionDenied => {
-            "let the user that runs the node read and write there, and start it again"
-        }
-        io::ErrorKind::ReadOnlyFilesystem => "mount that disk for writing, and start the node again",
+        io::ErrorKind::PermissionDenied => "give the node's user read and write access, and restart the node",
+        io::ErrorKind::ReadOnlyFilesystem => "remount that file system read-write, and restart the node",
         _ => {
-            "start the node again; if it says the same, look at the system's log for that disk, and copy the data \
-             directory to another one before the disk fails"
+            "restart the node; if the error persists, check the system log for disk errors and move the data \
+         directory to a healthy disk"
         }
     }
 }
 
 impl OpenError {
-    /// What to make of an error of the operating system at a path.
+    /// Attaches a path to an I/O error.
     pub(super) fn at(path: &Path) -> impl FnOnce(io::Error) -> Self + '_ {
         move |source| Self::Io { path: path.to_owned(), source }
     }

@@ -1,34 +1,32 @@
-//! Files: how many the process may have open, and how many of them the storage engine keeps open.
-//!
-//! It reads from thousands of tables, and each merge opens those that it takes once more.
+//! The open file limit, and the engine's share of it.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// As many as the engine keeps open by itself.
+/// The engine's default number of cached descriptors.
 const CACHED_MAX: u64 = 900;
 
-/// The engine takes no fewer.
+/// The engine's minimum.
 const CACHED_MIN: u64 = 10;
 
-/// What to do about a process that may open no more of them. Nothing is wrong with its disk.
+/// The suggested fix when file descriptors run out.
 pub(crate) const USED_UP: &str =
-    "raise the limit of open files (`LimitNOFILE` of the unit, or `ulimit -n`), and start the node again";
+    "raise the open file limit (systemd's `LimitNOFILE`, or `ulimit -n`) and restart the node";
 
-/// Whether the system's reason is that no more files may be open.
+/// Whether an error message reports that file descriptors ran out.
 pub(crate) fn are_used_up(reason: &str) -> bool {
-    // That of the process, and that of the machine.
+    // EMFILE and ENFILE.
     ["Too many open files", "os error 23"].iter().any(|words| reason.contains(words))
 }
 
-/// Raises the process's own limit as far as it may, and says how many files of tables may be kept open.
+/// Raises the soft limit to the hard limit, and returns how many table descriptors may be cached.
 pub(super) fn cached_max() -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if current != maximum
         && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })
     {
-        tracing::warn!(%error, ?current, "the limit of open files cannot be raised");
+        tracing::warn!(%error, ?current, "cannot raise the open file limit");
     }
     let most = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    // The rest is for links, journals and merges.
+    // The rest is for connections, journals and compactions.
     usize::try_from((most / 2).clamp(CACHED_MIN, CACHED_MAX)).unwrap_or(usize::MAX)
 }

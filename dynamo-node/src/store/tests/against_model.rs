@@ -1,4 +1,4 @@
-//! The same operations, given to the store and to the model, bring the same answers.
+//! The store and the in-memory model give the same answers.
 
 use dynamo_core::durable::Recovery;
 use dynamo_core::record::RecordHash;
@@ -9,10 +9,10 @@ use shared::id::Boot;
 use shared::token::{PartitionId, Token};
 use shared::wire::Protocol;
 
+use super::model::partitions;
 use super::script::{Script, any_arc};
-use super::{Fixture, arc_of, damage_object, fresh_dir, open, open_in, roomy};
+use super::{Fixture, arc_of, corrupt_object, fresh_dir, open, open_in, unlimited};
 use crate::store::StoreConfig;
-use crate::store::model::partitions;
 
 const WALL: Timestamp = Timestamp(500);
 
@@ -68,7 +68,7 @@ fn query(script: &mut Script) -> Query {
     }
 }
 
-/// What was wrong with a damaged record is said in other words.
+/// What was wrong with a corrupt record is said in other words.
 fn plainly<T>(result: Result<T, StoreFailure>) -> Result<T, StoreFailure> {
     result.map_err(|failure| match failure {
         StoreFailure::Damaged(_) => StoreFailure::Damaged(String::new()),
@@ -101,7 +101,7 @@ fn run_seed(seed: u64, lanes: usize) {
     let mut sometimes = [false; 5];
     let dir = fresh_dir();
     for start in 1..=3 {
-        let config = StoreConfig { lanes, sync_interval_ms: 5, ..roomy() };
+        let config = StoreConfig { lanes, sync_interval_ms: 5, ..unlimited() };
         // It changes its format between two starts.
         let protocol = if start <= seed % 3 { Protocol::FIRST } else { Protocol::NEWEST };
         let mut fixture = open_in(protocol, dir.path(), config).unwrap();
@@ -123,18 +123,18 @@ fn run_seed(seed: u64, lanes: usize) {
 }
 
 #[test]
-fn the_store_answers_as_the_model_does_and_remembers_it_across_restarts() {
+fn the_store_matches_the_model_across_restarts() {
     for (seed, lanes) in [(1, 1), (2, 2), (3, 3), (4, 8)] {
         run_seed(seed, lanes);
     }
 }
 
 #[test]
-fn the_number_of_lanes_may_change_between_starts() {
+fn the_shard_count_may_change_between_starts() {
     let dir = fresh_dir();
     let mut script = Script::new(5);
     for lanes in [2, 5, 1, 100] {
-        let mut fixture = open(dir.path(), StoreConfig { lanes, ..roomy() }).unwrap();
+        let mut fixture = open(dir.path(), StoreConfig { lanes, ..unlimited() }).unwrap();
         assert_eq!(fixture.rows(), script.model.rows());
         for _ in 0..60 {
             step(&mut fixture, &mut script);
@@ -144,13 +144,13 @@ fn the_number_of_lanes_may_change_between_starts() {
 }
 
 #[test]
-fn the_store_answers_as_the_model_does_while_records_are_damaged() {
+fn the_store_matches_the_model_with_corrupt_records() {
     for seed in 6..=8 {
         let dir = fresh_dir();
         let mut script = Script::new(seed);
         let mut refilled = 0;
         for start in 1..=6 {
-            let mut fixture = open(dir.path(), StoreConfig { lanes: 3, ..roomy() }).unwrap();
+            let mut fixture = open(dir.path(), StoreConfig { lanes: 3, ..unlimited() }).unwrap();
             assert_eq!(fixture.rows(), script.model.rows(), "after start {start}");
             fixture.check_against(&script.model.store);
             for _ in 0..120 {
@@ -163,7 +163,7 @@ fn the_store_answers_as_the_model_does_while_records_are_damaged() {
             let whole = |row: &&dynamo_core::row::Row| !script.model.store.damaged.contains(*row);
             let rows: Vec<_> = script.model.store.objects.keys().filter(whole).step_by(3).cloned().collect();
             for row in rows {
-                damage_object(dir.path(), &row);
+                corrupt_object(dir.path(), &row);
                 script.model.store.damaged.insert(row);
             }
         }
@@ -172,10 +172,10 @@ fn the_store_answers_as_the_model_does_while_records_are_damaged() {
 }
 
 #[test]
-fn what_is_refused_changes_nothing_and_is_told_at_once() {
+fn a_refused_operation_fails_at_once_and_changes_nothing() {
     let dir = fresh_dir();
     let mut script = Script::new(9);
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     let (mut outdated, mut behind, mut overgrown) = (0, 0, 0);
     for _ in 0..1_500 {
         let op = script.any_op();

@@ -11,8 +11,8 @@ use shared::wire::Protocol;
 
 use super::script::Script;
 use super::sweeping::{op, write};
-use super::{Fixture, await_condition, fresh_dir, journal, open_in, roomy, row};
-use crate::store::layout::Space;
+use super::{Fixture, await_condition, fresh_dir, journal, open_in, row, unlimited};
+use crate::store::format::layout::Space;
 
 /// Writes shopping carts in JSON, at about 80 bytes an item.
 fn write_carts(fixture: &mut Fixture, numbers: Range<u64>, items: usize) {
@@ -36,17 +36,17 @@ fn write_carts(fixture: &mut Fixture, numbers: Range<u64>, items: usize) {
 
 /// Flushes, and returns the size of the object tables.
 fn flush(fixture: &Fixture) -> u64 {
-    let engine = &fixture.store.inner.engine;
+    let engine = &fixture.store.state.engine;
     assert!(engine.seal_memtables().unwrap());
     await_condition("a flush", || engine.flush_progress().0 == 0);
-    engine.space(Space::Objects).disk_space()
+    engine.table_bytes(Space::Objects)
 }
 
 #[test]
 fn json_takes_less_than_half_its_size_from_the_first_flush() {
     for items in [6, 12] {
         let dir = fresh_dir();
-        let mut fixture = open_in(Protocol::NEWEST, dir.path(), roomy()).unwrap();
+        let mut fixture = open_in(Protocol::NEWEST, dir.path(), unlimited()).unwrap();
         write_carts(&mut fixture, 0..1_000, items);
         let (on_disk, stored) = (flush(&fixture), fixture.store.status().stored_bytes);
         assert!(on_disk * 2 < stored, "{on_disk} of {stored} bytes");
@@ -57,34 +57,34 @@ fn json_takes_less_than_half_its_size_from_the_first_flush() {
 fn an_old_store_is_compressed_only_after_its_format_is_raised() {
     for protocol in [Protocol::FIRST, Protocol::numbered(2)] {
         let dir = fresh_dir();
-        let mut fixture = open_in(protocol, dir.path(), roomy()).unwrap();
+        let mut fixture = open_in(protocol, dir.path(), unlimited()).unwrap();
         // Large enough for fjall's default journal compression.
         write_carts(&mut fixture, 0..100, 100);
-        let (inner, stored) = (Arc::clone(&fixture.store.inner), fixture.store.status().stored_bytes);
+        let (state, stored) = (Arc::clone(&fixture.store.state), fixture.store.status().stored_bytes);
         let mut tail = [0; 64];
         let journal = std::fs::File::open(journal(dir.path())).unwrap();
         std::os::unix::fs::FileExt::read_exact_at(&journal, &mut tail, stored).unwrap();
         assert_ne!(tail, [0; 64], "the journal is shorter than its records");
         assert!(flush(&fixture) > stored);
-        inner.engine.merge_whole(Space::Objects).unwrap();
+        state.engine.compact_all(Space::Objects).unwrap();
         assert!(flush(&fixture) > stored);
 
-        inner.directory.raise_format(Protocol::NEWEST).unwrap();
+        state.directory.raise_format(Protocol::NEWEST).unwrap();
         let mut written = 100;
         await_condition("compression", || {
             written += 20;
             write_carts(&mut fixture, written - 20..written, 6);
-            inner.engine.is_compressing()
+            state.engine.is_compressing()
         });
         let rows = fixture.rows();
         assert_eq!(rows.objects.len() as u64, written);
-        inner.engine.merge_whole(Space::Objects).unwrap();
+        state.engine.compact_all(Space::Objects).unwrap();
         assert!(flush(&fixture) * 2 < fixture.store.status().stored_bytes);
-        drop((inner, fixture));
+        drop((state, fixture));
 
-        let fixture = open_in(protocol, dir.path(), roomy()).unwrap();
+        let fixture = open_in(protocol, dir.path(), unlimited()).unwrap();
         assert_eq!((fixture.durable.recovery, fixture.rows()), (Recovery::Intact, rows));
-        assert!(fixture.store.inner.engine.is_compressing());
+        assert!(fixture.store.state.engine.is_compressing());
         fixture.check_derived();
     }
 }

@@ -1,5 +1,5 @@
-//! What kill -9 leaves: a child process runs a script until it is killed, and says what was acknowledged. The store
-//! that it leaves must be a prefix of each lane's operations, whole, with everything that was acknowledged.
+//! A child process runs a script until it is killed. The store must then hold a prefix of each shard's
+//! operations that includes every acknowledged one.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
@@ -11,7 +11,7 @@ use shared::id::Boot;
 use shared::wire::Protocol;
 
 use super::script::Script;
-use super::{CLUSTER, NODE, fresh_dir, one_by_one, open, roomy};
+use super::{CLUSTER, NODE, fresh_dir, one_by_one, open, unlimited};
 use crate::store::{Completion, Opened, Store, StoreConfig};
 
 const DIR: &str = "DYNAMO_STORE_CRASH_DIR";
@@ -23,7 +23,7 @@ const WINDOW: usize = 48;
 
 fn config() -> StoreConfig {
     // Small memtables, so that some are killed while they are being flushed.
-    StoreConfig { memtable_bytes: 128 * 1024, sync_interval_ms: 5, ..roomy() }
+    StoreConfig { memtable_bytes: 128 * 1024, sync_interval_ms: 5, ..unlimited() }
 }
 
 /// Runs the script for as long as it is let; for every completion it writes a line.
@@ -51,7 +51,7 @@ fn child() {
     let Opened { store, .. } = Store::open(dir.as_ref(), CLUSTER, NODE, config(), complete).unwrap();
     // Odd seeds write format 4.
     if seed.is_multiple_of(2) {
-        store.inner.directory.raise_format(Protocol::NEWEST).unwrap();
+        store.state.directory.raise_format(Protocol::NEWEST).unwrap();
     }
     store.pace_merges(50);
     for ticket in 0..OPS {
@@ -103,7 +103,8 @@ fn what_was_acknowledged_survives_kill_9_and_the_rest_is_a_prefix() {
         fixture.check_derived();
 
         let mut script = Script::new(seed);
-        // As far as the child can have come: the window beyond what it said, and what it said while it was killed.
+        // As far as the child can have come: the window beyond what it said, and what it said while it was
+        // killed.
         let last = acknowledged.iter().copied().max().map_or(0, |last| usize::try_from(last).unwrap());
         for _ in 0..last + 3 * WINDOW {
             let op = script.any_op();
@@ -111,17 +112,17 @@ fn what_was_acknowledged_survives_kill_9_and_the_rest_is_a_prefix() {
         }
         let found = fixture.rows();
         assert!(until < 700 || (!found.epochs.is_empty() && !found.quarantined.is_empty()), "seed {seed}");
-        for lane in 0..fixture.store.inner.overlays.len() {
-            let is_in_lane = |token| fixture.store.inner.lane_of(token) == lane;
-            let in_lane =
-                |ticket: &u64| is_in_lane(script.model.history[usize::try_from(*ticket).unwrap()].0);
-            let last = acknowledged.iter().copied().filter(in_lane).max();
-            let counted = last.map_or(0, |last| (0..=last).filter(in_lane).count());
-            let possible = script.model.states_after_crash(counted, is_in_lane);
-            let found = found.of_lane(is_in_lane);
+        for shard in 0..fixture.store.state.overlays.len() {
+            let is_in_shard = |token| fixture.store.state.shard_of(token) == shard;
+            let in_shard =
+                |ticket: &u64| is_in_shard(script.model.history[usize::try_from(*ticket).unwrap()].0);
+            let last = acknowledged.iter().copied().filter(in_shard).max();
+            let counted = last.map_or(0, |last| (0..=last).filter(in_shard).count());
+            let possible = script.model.states_after_crash(counted, is_in_shard);
+            let found = found.of_shard(is_in_shard);
             assert!(
                 possible.contains(&found),
-                "lane {lane} of seed {seed} is no prefix with what was acknowledged"
+                "lane {shard} of seed {seed} is no prefix with what was acknowledged"
             );
         }
     }

@@ -1,4 +1,4 @@
-//! What is derived from rows, in memory and on the disk, against a scan of them.
+//! Checks derived data, in memory and on disk, against a scan of the rows.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,15 @@ use shared::token::PartitionId;
 use shared::wire::conflict::ConflictNote;
 
 use super::Fixture;
-use crate::store::layout::{self, Space};
-use crate::store::ledger::Ledger;
-use crate::store::model::{Rows, sizes_of};
-use crate::store::{RangeSize, form};
+use super::model::{Rows, sizes_of};
+use crate::store::RangeSize;
+use crate::store::format::encoding;
+use crate::store::format::layout::{self, Space};
+use crate::store::index::leaf_log::LeafLog;
 
 impl Fixture {
-    /// Checks everything that could be derived from the rows, in memory and on the disk, against a scan of them.
-    /// Everything must be committed, and readable.
+    /// Checks everything that could be derived from the rows, in memory and on the disk, against a scan of
+    /// them. Everything must be committed, and readable.
     pub(super) fn check_derived(&self) {
         let rows = self.rows();
         let scanned = rows.scanned();
@@ -28,7 +29,7 @@ impl Fixture {
         self.check_counts(&found, &rows, &scanned);
     }
 
-    /// The same against what a model has kept up, whose damaged records cannot be scanned.
+    /// The same against what a model has kept up, whose corrupt records cannot be scanned.
     pub(super) fn check_against(&self, store: &MemoryStore) {
         let found = self.index();
         assert_eq!(found.conflicts, store.conflicts, "the conflict index");
@@ -48,34 +49,34 @@ impl Fixture {
         assert_eq!(status.quarantined, rows.quarantined.len() as u64);
         assert_eq!(found.epochs, rows.epochs, "the epochs on the disk");
         assert_eq!(status.hints, rows.hints.len() as u64);
-        let bytes = rows.hints.values().map(|body| form::encode_hint(body).len() as u64);
-        assert_eq!(self.store.inner.tally.hint_bytes(), bytes.sum::<u64>());
+        let bytes = rows.hints.values().map(|body| encoding::encode_hint(body).len() as u64);
+        assert_eq!(self.store.state.counters.hint_bytes(), bytes.sum::<u64>());
         for leaf in 0..LEAVES {
             let sum = found.leaves.get(&leaf).copied().unwrap_or(0);
-            assert_eq!(self.store.inner.leaves.get(leaf), sum, "leaf {leaf} in memory");
+            assert_eq!(self.store.state.leaves.get(leaf), sum, "leaf {leaf} in memory");
         }
     }
 
     /// The index as it lies on the disk.
     fn index(&self) -> IndexRows {
-        let ledger = Ledger::read(&self.store.inner.engine).unwrap();
-        let leaves = (0..).zip(ledger.leaves().iter().copied()).filter(|(_, sum)| *sum != 0).collect();
-        let mut found = IndexRows { leaves, sizes: ledger.sizes().to_vec(), ..IndexRows::default() };
-        for guard in self.store.inner.engine.space(Space::Index).range::<&[u8], _>(..) {
-            let (key, value) = guard.into_inner().unwrap();
+        let leaf_log = LeafLog::read(&self.store.state.engine).unwrap();
+        let leaves = (0..).zip(leaf_log.leaves().iter().copied()).filter(|(_, sum)| *sum != 0).collect();
+        let mut found = IndexRows { leaves, sizes: leaf_log.sizes().to_vec(), ..IndexRows::default() };
+        for entry in self.store.state.engine.range(Space::Index, ..) {
+            let (key, value) = entry.unwrap();
             let (kind, rest) = key.split_at(1);
             match kind {
                 layout::CONFLICT => {
                     let row = layout::parse_row_key(rest).unwrap();
-                    found.conflicts.insert(row, form::decode_note(&value).unwrap());
+                    found.conflicts.insert(row, encoding::decode_note(&value).unwrap());
                 }
                 layout::GARBAGE => {
                     let row = layout::parse_row_key(rest).unwrap();
-                    found.garbage.insert(row, form::decode_garbage(&value).unwrap());
+                    found.garbage.insert(row, encoding::decode_garbage(&value).unwrap());
                 }
                 layout::EPOCH => {
                     let partition = PartitionId(u32::from_be_bytes(rest.try_into().unwrap()));
-                    found.epochs.insert(partition, form::decode_epoch(&value).unwrap());
+                    found.epochs.insert(partition, encoding::decode_epoch(&value).unwrap());
                 }
                 _ => {}
             }

@@ -1,4 +1,4 @@
-//! Whose directory it is, and who is turned away.
+//! Locking, ownership and format of the data directory.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -11,11 +11,11 @@ use shared::id::{Boot, ClusterId, NodeId};
 use shared::wire::Protocol;
 
 use super::writing::kept;
-use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open_in, roomy};
+use super::{CLUSTER, Fixture, NODE, copy_dir, fresh_dir, open_in, unlimited};
 use crate::store::{OpenError, Store, StoreConfig};
 
 fn refusal(dir: &std::path::Path, cluster: ClusterId, node: NodeId) -> OpenError {
-    match Store::open(dir, cluster, node, roomy(), Box::new(|_| {})) {
+    match Store::open(dir, cluster, node, unlimited(), Box::new(|_| {})) {
         Err(error) => error,
         Ok(opened) => panic!("{opened:?} was opened"),
     }
@@ -27,35 +27,35 @@ fn open(dir: &std::path::Path, config: StoreConfig) -> Result<Fixture, OpenError
 }
 
 #[test]
-fn a_new_directory_is_its_owners_alone() {
+fn a_new_directory_is_private() {
     let dir = fresh_dir();
     let path = dir.path().join("deep/data");
-    drop(open(&path, roomy()).unwrap());
+    drop(open(&path, unlimited()).unwrap());
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o700);
 }
 
 #[test]
 fn a_directory_in_use_is_refused_and_the_process_named() {
     let dir = fresh_dir();
-    let first = open(dir.path(), roomy()).unwrap();
+    let first = open(dir.path(), unlimited()).unwrap();
     let refused = refusal(dir.path(), CLUSTER, NODE);
     assert!(
         matches!(&refused, OpenError::InUse { pid, .. } if *pid == std::process::id().to_string()),
         "{refused}"
     );
     first.store.close();
-    open(dir.path(), roomy()).unwrap();
+    open(dir.path(), unlimited()).unwrap();
 }
 
 #[test]
 fn a_directory_of_another_cluster_node_or_format_is_refused_and_left_alone() {
     let dir = fresh_dir();
-    drop(open(dir.path(), roomy()).unwrap());
+    drop(open(dir.path(), unlimited()).unwrap());
     let other = refusal(dir.path(), ClusterId(5), NODE);
     assert!(matches!(other, OpenError::Foreign { what: "cluster", .. }), "{other}");
     let other = refusal(dir.path(), CLUSTER, NodeId(5));
     assert!(matches!(other, OpenError::Foreign { what: "node", .. }), "{other}");
-    let Fixture { durable, store, .. } = open(dir.path(), roomy()).unwrap();
+    let Fixture { durable, store, .. } = open(dir.path(), unlimited()).unwrap();
     assert_eq!((durable.boot, durable.recovery), (Boot(2), Recovery::Intact), "the refused did not count");
     store.close();
 
@@ -73,17 +73,17 @@ fn a_directory_of_another_cluster_node_or_format_is_refused_and_left_alone() {
 
 /// A newer protocol is in force: an older release learns it from the first line, and reads nothing else.
 #[test]
-fn the_first_thing_that_an_older_release_cannot_read_changes_the_format_and_everything_is_still_there() {
+fn the_first_incompatible_row_raises_the_format() {
     let dir = fresh_dir();
     let format = || fs::read_to_string(dir.path().join("FORMAT")).unwrap();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     let mut kept = Kept { lacks_data: false, ..kept(3) };
     let ticket = fixture.submit(StoreOp::Keep(Box::new(kept.clone())));
     fixture.synced(ticket);
     assert!(format().starts_with("dynamo-store 4\n"), "{}", format());
     drop(fixture);
 
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.kept.as_ref(), Some(&kept));
     let declared = Declared {
         state: ClusterState { protocol: Protocol::NEWEST, ..kept.declared.state.clone() },
@@ -99,7 +99,7 @@ fn the_first_thing_that_an_older_release_cannot_read_changes_the_format_and_ever
     for line in ["dynamo-store 4", "dynamo-store 5", "dynamo-store 6", "dynamo-\u{0}"] {
         let rest = format().split_once('\n').unwrap().1.to_owned();
         fs::write(dir.path().join("FORMAT"), format!("{line}\n{rest}")).unwrap();
-        let fixture = open(dir.path(), roomy()).unwrap();
+        let fixture = open(dir.path(), unlimited()).unwrap();
         assert_eq!(
             (fixture.durable.recovery, fixture.durable.kept.as_ref()),
             (Recovery::Intact, Some(&kept)),
@@ -119,16 +119,16 @@ fn somebody_elses_files_are_not_taken_for_a_store() {
 
 /// As the engine leaves it before its last step, and we before ours.
 #[test]
-fn a_very_first_start_that_was_cut_short_is_begun_again() {
+fn an_interrupted_first_start_is_retried() {
     for version in [None, Some(""), Some("FJ")] {
         let dir = fresh_dir();
-        drop(open(dir.path(), roomy()).unwrap());
+        drop(open(dir.path(), unlimited()).unwrap());
         for name in ["BOOT", "WITNESS", "db/version", "db/keyspaces/3/current"] {
             fs::remove_file(dir.path().join(name)).unwrap();
         }
         fs::write(dir.path().join("db/0.jnl"), [0; 4096]).unwrap();
         version.inspect(|text| fs::write(dir.path().join("db/version"), text).unwrap());
-        let fixture = open(dir.path(), roomy()).unwrap();
+        let fixture = open(dir.path(), unlimited()).unwrap();
         assert_eq!(
             (fixture.durable.boot, fixture.durable.recovery),
             (Boot(1), Recovery::Fresh),
@@ -138,10 +138,10 @@ fn a_very_first_start_that_was_cut_short_is_begun_again() {
 }
 
 #[test]
-fn a_damaged_note_of_whose_the_store_is_is_put_right_by_the_other_or_by_a_person() {
+fn a_corrupt_format_file_is_restored_or_explained() {
     let dir = fresh_dir();
-    drop(open(dir.path(), roomy()).unwrap());
-    let (format, witness) = (dir.path().join("FORMAT"), dir.path().join("WITNESS"));
+    drop(open(dir.path(), unlimited()).unwrap());
+    let (format, watermark) = (dir.path().join("FORMAT"), dir.path().join("WITNESS"));
     let ours = fs::read_to_string(&format).unwrap();
     let damaged = [String::new(), ours.replace("node a", "node b"), ours.replace("dynamo", "dynam\u{0}")];
     for text in damaged.iter().map(Some).chain([None]) {
@@ -149,27 +149,31 @@ fn a_damaged_note_of_whose_the_store_is_is_put_right_by_the_other_or_by_a_person
             Some(text) => fs::write(&format, text).unwrap(),
             None => fs::remove_file(&format).unwrap(),
         }
-        assert_eq!(open(dir.path(), roomy()).unwrap().durable.recovery, Recovery::Intact, "{text:?}");
+        assert_eq!(open(dir.path(), unlimited()).unwrap().durable.recovery, Recovery::Intact, "{text:?}");
         assert_eq!(fs::read_to_string(&format).unwrap(), ours);
     }
 
     fs::remove_file(&format).unwrap();
-    fs::remove_file(&witness).unwrap();
+    fs::remove_file(&watermark).unwrap();
     let words = refusal(dir.path(), CLUSTER, NODE).to_string();
     let lines: Vec<&str> = words.split('`').skip(1).step_by(2).collect();
     fs::write(&format, lines.join("\n")).unwrap();
-    assert_eq!(open(dir.path(), roomy()).unwrap().durable.recovery, Recovery::Intact, "it did what {words}");
+    assert_eq!(
+        open(dir.path(), unlimited()).unwrap().durable.recovery,
+        Recovery::Intact,
+        "it did what {words}"
+    );
 }
 
 #[test]
 fn a_copy_of_a_running_store_lacks_data_and_one_of_a_stopped_store_does_not() {
     let (dir, other) = (fresh_dir(), fresh_dir());
     let [live, dead, moved] = ["live", "dead", "moved"].map(|name| other.path().join(name));
-    let running = open(dir.path(), roomy()).unwrap();
+    let running = open(dir.path(), unlimited()).unwrap();
     copy_dir(dir.path(), &live);
     running.store.close();
     copy_dir(dir.path(), &dead);
-    let found = |path: &std::path::Path| open(path, roomy()).unwrap().durable.recovery;
+    let found = |path: &std::path::Path| open(path, unlimited()).unwrap().durable.recovery;
     assert_eq!(found(&dead), Recovery::Intact);
     assert_eq!(found(dir.path()), Recovery::Intact, "the store itself");
 

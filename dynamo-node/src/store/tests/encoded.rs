@@ -1,4 +1,4 @@
-//! Records that come as their coordinator stored them.
+//! Replication of records that are already encoded.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use shared::map::ConflictPolicy;
 use shared::wire;
 
 use super::limits::{op, write};
-use super::{Fixture, arc_of, fresh_dir, open, roomy, row};
+use super::{Fixture, arc_of, fresh_dir, open, row, unlimited};
 
 /// A record that one more write was minted on, by an actor of its own.
 fn after(mut record: Record, request: u8, write: impl Fn(u128) -> Write) -> Record {
@@ -44,14 +44,14 @@ fn a_new_a_newer_an_older_and_a_concurrent_record_are_merged_and_kept() {
     let concurrent = after(Record::default(), 3, write);
     let (dir, mut expected) = (fresh_dir(), Record::default());
     for record in [&first, &newer, &first, &concurrent] {
-        let mut fixture = open(dir.path(), roomy()).unwrap();
+        let mut fixture = open(dir.path(), unlimited()).unwrap();
         merge(&mut fixture, Encoded::of(record));
         fixture.store.close();
 
         expected.merge(record);
-        let mut fixture = open(dir.path(), roomy()).unwrap();
+        let mut fixture = open(dir.path(), unlimited()).unwrap();
         assert_eq!(held(&mut fixture).unwrap().as_deref(), Some(&expected));
-        let leaf = fixture.store.inner.leaves.get(leaf_of(row("cart").token()));
+        let leaf = fixture.store.state.leaves.get(leaf_of(row("cart").token()));
         assert_eq!(leaf, leaf_share(&row("cart"), expected.hash()));
         fixture.store.close();
     }
@@ -59,10 +59,10 @@ fn a_new_a_newer_an_older_and_a_concurrent_record_are_merged_and_kept() {
 }
 
 #[test]
-fn a_value_that_last_writer_wins_drops_is_told() {
+fn a_value_dropped_by_last_writer_wins_is_reported() {
     let lww = |request| Write { policy: ConflictPolicy::Lww, ..write(request) };
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     merge(&mut fixture, Encoded::of(&after(Record::default(), 1, lww)));
     let ticket = merge(&mut fixture, Encoded::of(&after(Record::default(), 2, lww)));
     assert!(matches!(fixture.outcome(ticket), Ok(Outcome::Lane(effected)) if effected.losses.lww == 1));
@@ -70,9 +70,9 @@ fn a_value_that_last_writer_wins_drops_is_told() {
 }
 
 #[test]
-fn bytes_that_are_no_record_are_refused_and_a_wrong_hash_is_found_as_damage() {
+fn malformed_records_are_refused_and_wrong_hashes_detected() {
     let (dir, encoded) = (fresh_dir(), Encoded::of(&after(Record::default(), 1, write)));
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     let row = encoded.clone().into_row();
     for bytes in [&row[..40], &row[..5], &[], &[&[2], &row[1..]].concat()] {
         let ticket = submit(&mut fixture, wire::decode("encoded", &wire::encode(&bytes)).unwrap());
@@ -83,7 +83,7 @@ fn bytes_that_are_no_record_are_refused_and_a_wrong_hash_is_found_as_damage() {
 
     merge(&mut fixture, Encoded::new(RecordHash(7), encoded.bytes()));
     fixture.store.close();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     assert!(matches!(held(&mut fixture), Err(StoreFailure::Damaged(_))));
     fixture.store.close();
 }

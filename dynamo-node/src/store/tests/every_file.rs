@@ -1,7 +1,7 @@
-//! Every file of a data directory, damaged in every way that a disk, a copy or a slip of the hand does it.
+//! Corrupts every file of a data directory in every way.
 //!
-//! Whatever happened, a store that is opened says that it is whole, and has everything that was acknowledged; or it says that it lost data,
-//! and its index tells only of what is there, so that comparisons find the rest; or it is not opened, and says what a person has to do.
+//! The store must have every acknowledged write, or report data loss with a consistent index, or refuse to
+//! open and say what to do.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -16,8 +16,8 @@ use tempfile::TempDir;
 
 use super::script::Script;
 use super::writing::kept;
-use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, open_in, roomy};
-use crate::store::view::LaneView;
+use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, open_in, unlimited};
+use crate::store::read::view::ShardView;
 use crate::store::{Completion, OpenError, Opened, Store, StoreConfig};
 
 /// The seeds of a long run. `DYNAMO_DAMAGE_SEEDS` has the first, and how many.
@@ -39,7 +39,7 @@ struct Story {
 
 /// So little is kept in memory that there are some tables.
 fn config() -> StoreConfig {
-    StoreConfig { memtable_bytes: 32 * 1024, ..roomy() }
+    StoreConfig { memtable_bytes: 32 * 1024, ..unlimited() }
 }
 
 impl Story {
@@ -92,13 +92,15 @@ impl Story {
     fn hold(&self, mut fixture: Fixture, file: &Path, damage: Damage, what: &str) {
         let recovery = fixture.durable.recovery;
         assert_ne!(recovery, Recovery::Fresh, "{what}");
-        // A block of a table is checked when it is read, and a merge that meets a damaged one ends the store.
+        // A block of a table is checked when it is read, and a compaction that meets a corrupt one ends the
+        // store.
         let has_rotted = is_table(file) && damage == Damage::FlippedBit;
-        let view = LaneView::new(&fixture.store.inner);
+        let view = ShardView::new(&fixture.store.state);
         let mut lost = Vec::new();
         for (row, record) in &self.script.model.store.objects {
             let found = view.object(row);
-            // Where a merge was due, a damaged block is taken out at once. That is told before anything is read without it.
+            // Where a compaction was due, a corrupt block is taken out at once. That is told before anything
+            // is read without it.
             lost.extend(fixture.completions.try_iter().filter_map(|told| match told {
                 Completion::Lost(arc) if has_rotted => Some(arc.first..=arc.last),
                 _ => None,
@@ -163,12 +165,12 @@ fn write(script: &mut Script, mut fixture: Fixture, batches: usize) {
 }
 
 #[test]
-fn a_store_with_any_one_file_damaged_has_everything_or_says_what_it_lacks() {
+fn no_corrupt_file_causes_silent_data_loss() {
     damage_each_file(Story::tell(1));
 }
 
 #[test]
-fn so_has_a_store_of_format_4() {
+fn no_corrupt_file_causes_silent_data_loss_in_format_4() {
     damage_each_file(Story::tell(2));
 }
 
@@ -183,7 +185,7 @@ fn damage_each_file(mut story: Story) {
 
 #[test]
 #[ignore = "the same for as long as wanted: every file in every way, for many seeds"]
-fn a_store_with_any_one_file_damaged_for_many_seeds() {
+fn corrupt_files_for_many_seeds() {
     for seed in long_run_seeds() {
         let mut story = Story::tell(seed);
         for file in story.files() {

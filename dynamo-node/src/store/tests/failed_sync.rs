@@ -1,4 +1,4 @@
-//! A sync that failed once: what the system keeps in memory from then on is not what the disk has.
+//! After a failed sync, the page cache differs from the disk.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use dynamo_core::store::{Found, Query, StoreOp};
 use shared::level::Durability;
 
 use super::script::Script;
-use super::{arc_of, fresh_dir, journal, open, roomy, row};
+use super::{arc_of, fresh_dir, journal, open, row, unlimited};
 
 const DIR: &str = "DYNAMO_STORE_SYNC_DIR";
 const SEED: &str = "DYNAMO_STORE_SYNC_SEED";
@@ -19,7 +19,7 @@ const SEED: &str = "DYNAMO_STORE_SYNC_SEED";
 #[ignore = "the child process of a test"]
 fn child() {
     let (dir, seed) = (std::env::var(DIR).unwrap(), std::env::var(SEED).unwrap());
-    let mut fixture = open(dir.as_ref(), roomy()).unwrap();
+    let mut fixture = open(dir.as_ref(), unlimited()).unwrap();
     assert_eq!(fixture.durable.recovery == Recovery::Fresh, seed == "1");
     let mut script = Script::new(seed.parse().unwrap());
     for number in 0..20 {
@@ -57,7 +57,8 @@ fn disk_library(folder: &Path) -> PathBuf {
     library
 }
 
-/// Runs an ignored test in a process that has that library. Each of `files` is a variable of it, and the name of its file in `lab`.
+/// Runs an ignored test in a process that has that library. Each of `files` is a variable of it, and the name
+/// of its file in `lab`.
 pub(super) fn pass_on_own_disk(test: &str, lab: &Path, files: &[(&str, &str)]) {
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--ignored", "--exact", test.strip_prefix("dynamo_node::").unwrap_or(test)]);
@@ -68,7 +69,7 @@ pub(super) fn pass_on_own_disk(test: &str, lab: &Path, files: &[(&str, &str)]) {
 }
 
 #[test]
-fn what_is_acknowledged_after_a_failed_sync_does_not_lie_behind_a_hole() {
+fn writes_acknowledged_after_a_failed_sync_survive_power_loss() {
     let (dir, lab) = (fresh_dir(), fresh_dir());
     let (library, disk) = (disk_library(lab.path()), lab.path().join("disk"));
     assert_eq!(run_child(dir.path(), 1, &library, &disk, 12), Some(5), "the store gives up");
@@ -76,7 +77,7 @@ fn what_is_acknowledged_after_a_failed_sync_does_not_lie_behind_a_hole() {
 
     // The power is cut.
     fs::copy(&disk, journal(dir.path())).unwrap();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.recovery, Recovery::Intact);
     for number in 0..20 {
         let row = row(&format!("2 {number}"));

@@ -1,4 +1,4 @@
-//! Flushes and merges beside requests: they reach the disk in steps, lose nothing, and give back what they replace.
+//! Throttled flushes and compactions sync incrementally, lose nothing and delete their input.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -7,14 +7,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use fjall::{PersistMode, Slice};
+use byteview::ByteView;
+use shared::level::Durability;
 
 use super::failed_sync::pass_on_own_disk;
 use super::sweeping::fill;
-use super::{Fixture, await_condition, fresh_dir, open, roomy, row};
+use super::{Fixture, await_condition, fresh_dir, open, row, unlimited};
 use crate::store::StoreConfig;
 use crate::store::engine::Engine;
-use crate::store::layout::Space;
+use crate::store::format::layout::Space;
 
 const MIB: u64 = 1024 * 1024;
 
@@ -26,7 +27,7 @@ fn open_beside_requests(dir: &Path) -> Fixture {
     let fixture = super::open_in(
         shared::wire::Protocol::numbered(2),
         dir,
-        StoreConfig { memtable_bytes: 4 * MIB, ..roomy() },
+        StoreConfig { memtable_bytes: 4 * MIB, ..unlimited() },
     )
     .unwrap();
     fixture.store.pace_merges(90);
@@ -34,8 +35,9 @@ fn open_beside_requests(dir: &Path) -> Fixture {
 }
 
 fn commit(engine: &Engine, numbers: std::ops::Range<u16>, value: Option<&[u8]>) {
-    let row = |number: u16| ((Space::Objects, Slice::from(number.to_be_bytes())), value.map(Slice::from));
-    engine.commit(numbers.map(row).collect(), PersistMode::Buffer).unwrap();
+    let row =
+        |number: u16| ((Space::Objects, ByteView::from(number.to_be_bytes())), value.map(ByteView::from));
+    engine.commit(numbers.map(row).collect(), Durability::Buffered).unwrap();
 }
 
 /// Fills the memtable, and waits until the store has made a table of it by itself.
@@ -55,13 +57,13 @@ fn deleted_but_open(dir: &Path) -> usize {
 fn child() {
     let dir = fresh_dir();
     let fixture = open_beside_requests(dir.path());
-    let engine = &fixture.store.inner.engine;
+    let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
-    engine.merge_whole(Space::Objects).unwrap();
+    engine.compact_all(Space::Objects).unwrap();
 }
 
 #[test]
-fn no_sync_of_a_table_holds_the_disk_for_more_than_a_small_part_of_it() {
+fn tables_are_synced_incrementally() {
     let lab = fresh_dir();
     pass_on_own_disk(concat!(module_path!(), "::child"), lab.path(), &[("TABLE_SYNCS", "syncs")]);
     let syncs = fs::read_to_string(lab.path().join("syncs")).unwrap();
@@ -74,33 +76,33 @@ fn no_sync_of_a_table_holds_the_disk_for_more_than_a_small_part_of_it() {
 }
 
 #[test]
-fn a_flush_keeps_the_last_of_each_key_and_a_removal_hides_what_older_tables_have() {
+fn a_flush_keeps_newest_versions_and_tombstones() {
     let dir = fresh_dir();
     let fixture = open_beside_requests(dir.path());
-    let engine = &fixture.store.inner.engine;
+    let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
     commit(engine, 0..3, Some(b"second"));
     commit(engine, 1..3, None);
     commit(engine, 2..3, Some(b"back"));
     fill_and_await_flush(engine, 3, 2);
-    let held = |number: u16| engine.space(Space::Objects).get(number.to_be_bytes()).unwrap();
+    let held = |number: u16| engine.get(Space::Objects, &number.to_be_bytes()).unwrap();
     assert_eq!([0, 1, 2].map(held), [Some("second".into()), None, Some("back".into())]);
     assert_eq!(held(3).unwrap()[0], 2);
 }
 
 #[test]
-fn merged_tables_give_their_space_back_and_one_that_has_another_name_stays_whole() {
+fn compacted_tables_are_deleted_and_hard_links_stay_intact() {
     let (dir, elsewhere) = (fresh_dir(), fresh_dir());
     let fixture = open_beside_requests(dir.path());
-    let engine = &fixture.store.inner.engine;
+    let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
     fill_and_await_flush(engine, 0, 2);
-    let tables = fs::read_dir(engine.space(Space::Objects).path().join("tables")).unwrap();
+    let tables = fs::read_dir(engine.path(Space::Objects).join("tables")).unwrap();
     let tables: Vec<_> = tables.map(|entry| entry.unwrap().path()).collect();
     let (linked, bytes) = (elsewhere.path().join("linked"), fs::read(&tables[0]).unwrap());
     fs::hard_link(&tables[0], &linked).unwrap();
 
-    engine.merge_whole(Space::Objects).unwrap();
+    engine.compact_all(Space::Objects).unwrap();
     await_condition("the old tables are gone", || {
         tables.iter().all(|table| !table.exists()) && deleted_but_open(dir.path()) == 0
     });
@@ -111,13 +113,13 @@ fn merged_tables_give_their_space_back_and_one_that_has_another_name_stays_whole
 fn a_deleted_table_stays_whole_for_a_program_that_has_it_open() {
     let dir = fresh_dir();
     let fixture = open_beside_requests(dir.path());
-    let engine = &fixture.store.inner.engine;
+    let engine = &fixture.store.state.engine;
     fill_and_await_flush(engine, 0, 1);
-    let mut tables = fs::read_dir(engine.space(Space::Objects).path().join("tables")).unwrap();
+    let mut tables = fs::read_dir(engine.path(Space::Objects).join("tables")).unwrap();
     let table = tables.next().unwrap().unwrap().path();
     let (mut reader, before) = (fs::File::open(&table).unwrap(), fs::read(&table).unwrap());
 
-    engine.merge_whole(Space::Objects).unwrap();
+    engine.compact_all(Space::Objects).unwrap();
     await_condition("only the reader has the table", || !table.exists() && deleted_but_open(dir.path()) == 1);
     let mut after = Vec::new();
     reader.read_to_end(&mut after).unwrap();
@@ -127,25 +129,25 @@ fn a_deleted_table_stays_whole_for_a_program_that_has_it_open() {
 #[test]
 fn a_journal_is_deleted_though_a_compaction_has_dropped_the_rows_that_it_waits_for() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: 256 * MIB, ..roomy() }).unwrap();
-    let inner = Arc::clone(&fixture.store.inner);
-    let (engine, hints) = (&inner.engine, inner.engine.space(Space::Hints));
-    for value in [Some(Slice::from("hint")), None] {
-        engine.commit([((Space::Hints, Slice::from("key")), value)].into(), PersistMode::Buffer).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: 256 * MIB, ..unlimited() }).unwrap();
+    let state = Arc::clone(&fixture.store.state);
+    let engine = &state.engine;
+    for value in [Some(ByteView::from("hint")), None] {
+        engine.commit([((Space::Hints, ByteView::from("key")), value)].into(), Durability::Buffered).unwrap();
     }
     // A flush starts a new journal after 64 MB. The old one is still needed for these objects.
     (0..16).for_each(|_| commit(engine, 0..ROWS, Some(&[1; 4 * 1024])));
-    hints.rotate_memtable().unwrap();
+    engine.seal_memtable(Space::Hints);
     await_condition("the hints are flushed", || engine.flush_progress().0 == 0);
-    engine.merge_whole(Space::Hints).unwrap();
-    assert_eq!((hints.table_count(), engine.compaction().journals), (0, 2));
+    engine.compact_all(Space::Hints).unwrap();
+    assert_eq!((engine.tables(Space::Hints).len(), engine.compaction().journals), (0, 2));
 
     let mut writes = 0;
     await_condition("the old journal is deleted", || {
         writes += 1;
         fill(&mut fixture, &[row(&format!("key {writes}"))]);
-        inner.wants_seal.store(true, Relaxed);
+        state.wants_seal.store(true, Relaxed);
         engine.compaction().journals == 1
     });
-    assert!(hints.range::<&[u8], _>(..).next().is_none(), "no row was added");
+    assert!(engine.range(Space::Hints, ..).next().is_none(), "no row was added");
 }

@@ -1,4 +1,4 @@
-//! What a store refuses when there is no room, and what it goes on doing.
+//! Behaviour at the disk and hint limits.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use shared::level::Durability;
 use shared::map::ConflictPolicy;
 use shared::wire::conflict::Circumstances;
 
-use super::{arc_of, fresh_dir, open, roomy, row};
+use super::{arc_of, fresh_dir, open, row, unlimited};
 use crate::store::StoreConfig;
 
 const ABSENT: NodeId = NodeId(7);
@@ -65,12 +65,12 @@ fn keep(body: HintBody) -> LaneOp {
 #[test]
 fn below_the_low_water_mark_writes_are_refused_and_reads_and_hand_off_go_on() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     fixture.run_through(op(OpKind::Merge { record: record(), stamped: 0 }));
     fixture.run_through(keep(HintBody::Full(record())));
     fixture.store.close();
 
-    let mut fixture = open(dir.path(), StoreConfig { disk_free_bytes_min: u64::MAX, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { disk_free_bytes_min: u64::MAX, ..unlimited() }).unwrap();
     assert!(fixture.store.status().refuses_writes.is_some_and(|reason| reason.contains("low-water mark")));
     for refused in [
         coordinate(2, true),
@@ -99,7 +99,7 @@ fn below_the_low_water_mark_writes_are_refused_and_reads_and_hand_off_go_on() {
     fixture.run_through_any(StoreOp::ForgetQuarantined { row: row("cart") });
     fixture.store.close();
 
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.store.status().refuses_writes, None);
     assert!(fixture.run_through(coordinate(2, true)).minted.is_some());
 }
@@ -115,11 +115,11 @@ fn replacing(record: &Record, request: u128, content: Content) -> LaneOp {
 fn below_the_low_water_mark_conflicts_are_resolved_and_keys_deleted_at_all_owners() {
     let (dir, other) = (fresh_dir(), fresh_dir());
     for dir in [&dir, &other] {
-        let mut fixture = open(dir.path(), roomy()).unwrap();
+        let mut fixture = open(dir.path(), unlimited()).unwrap();
         fixture.run_through(op(OpKind::Merge { record: record_of(3), stamped: 0 }));
         fixture.store.close();
     }
-    let full = || StoreConfig { disk_free_bytes_min: u64::MAX, ..roomy() };
+    let full = || StoreConfig { disk_free_bytes_min: u64::MAX, ..unlimited() };
     let (mut fixture, mut other) = (open(dir.path(), full()).unwrap(), open(other.path(), full()).unwrap());
     let value = || Content::Value(b"milk and honey".to_vec().into());
     let resolved = fixture.run_through(replacing(&record_of(3), 10, value())).record.unwrap();
@@ -140,7 +140,7 @@ fn below_the_low_water_mark_conflicts_are_resolved_and_keys_deleted_at_all_owner
 #[test]
 fn a_full_hint_store_refuses_beforehand_and_takes_hints_again_when_some_are_delivered() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), StoreConfig { hint_bytes_max: 1, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { hint_bytes_max: 1, ..unlimited() }).unwrap();
     fixture.run_through(keep(HintBody::Full(record())));
 
     for refused in [keep(HintBody::Full(record())), coordinate(2, false)] {

@@ -1,24 +1,26 @@
-//! Tests of the store, and their fixture: a directory, a store in it, and everything it said.
+//! Store tests and their shared fixture.
 
 mod against_model;
 mod compression;
+mod corrupt_blocks;
+mod corrupt_levels;
+mod corruption;
 mod crash;
-mod damage;
 mod decoders;
 mod derived;
 mod directory;
+mod disk_full;
 mod encoded;
 mod every_file;
 mod failed_sync;
 mod flushing;
-mod layers;
-mod ledger;
+mod layering;
+mod leaf_log;
 mod limits;
-mod overlaid;
-mod returned;
-mod room;
-mod rot;
+mod model;
+mod overlay;
 mod script;
+mod stale_copy;
 mod stalled_sync;
 mod sweeping;
 mod writing;
@@ -29,13 +31,13 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
+use byteview::ByteView;
 use dynamo_core::durable::Durable;
 use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::{
     Effected, Found, LaneOp, Outcome, Query, StoreFailure, StoreOp, StoreView, Sweep, Swept, Ticket,
 };
-use fjall::{PersistMode, Slice};
 use shared::id::{BucketId, ClusterId, NodeId};
 use shared::key::Key;
 use shared::level::Durability;
@@ -44,16 +46,16 @@ use shared::wire::Protocol;
 use tempfile::TempDir;
 
 use super::engine::{self, Engine};
-use super::layout::{self, Space};
-use super::model::{Rows, partitions};
-use super::view::LaneView;
+use super::format::layout::{self, Space};
+use super::read::view::ShardView;
 use super::{Complete, Completion, OpenError, Opened, Store, StoreConfig};
+use model::{Rows, partitions};
 
 const CLUSTER: ClusterId = ClusterId(0xc1);
 const NODE: NodeId = NodeId(0xa);
 
 /// Longer than anything takes; only a store that is stuck is found by it.
-const PATIENCE: Duration = Duration::from_mins(1);
+const WAIT_MAX: Duration = Duration::from_mins(1);
 
 /// An open store, and what it said that nobody has asked for yet.
 struct Fixture {
@@ -69,7 +71,7 @@ struct Fixture {
 }
 
 /// A configuration in which nothing is full.
-fn roomy() -> StoreConfig {
+fn unlimited() -> StoreConfig {
     StoreConfig { disk_free_bytes_min: 0, ..StoreConfig::default() }
 }
 
@@ -92,11 +94,11 @@ fn open_in(protocol: Protocol, dir: &Path, config: StoreConfig) -> Result<Fixtur
     let (sender, completions) = channel();
     let complete = one_by_one(move |completion| _ = sender.send(completion));
     let Opened { store, durable } = Store::open(dir, CLUSTER, NODE, config, complete)?;
-    store.inner.directory.raise_format(protocol).unwrap();
+    store.state.directory.raise_format(protocol).unwrap();
     if durable.recovery == dynamo_core::durable::Recovery::Fresh && protocol == Protocol::NEWEST {
         await_condition("compression", || {
-            store.inner.engine.enable_compression(protocol, u64::MAX).unwrap();
-            store.inner.engine.is_compressing()
+            store.state.engine.enable_compression(protocol, u64::MAX).unwrap();
+            store.state.engine.is_compressing()
         });
     }
     Ok(Fixture::of(store, durable, completions))
@@ -116,23 +118,23 @@ fn arc_of(row: &Row) -> (PartitionId, TokenRange) {
 fn await_condition(what: &str, mut condition: impl FnMut() -> bool) {
     let begun = Instant::now();
     while !condition() {
-        assert!(begun.elapsed() < PATIENCE, "{what}: not within {PATIENCE:?}");
+        assert!(begun.elapsed() < WAIT_MAX, "{what}: not within {WAIT_MAX:?}");
         std::thread::sleep(Duration::from_millis(1));
     }
 }
 
 /// Changes the last byte of a committed object behind the back of the store, which must be closed.
-fn damage_object(dir: &Path, row: &Row) {
-    damage_object_in(&Engine::open(&dir.join("db"), &StoreConfig::default()).unwrap(), row);
+fn corrupt_object(dir: &Path, row: &Row) {
+    corrupt_object_in(&Engine::open(&dir.join("db"), &StoreConfig::default()).unwrap(), row);
 }
 
 /// The same in a database that is open.
-fn damage_object_in(engine: &Engine, row: &Row) {
-    let key = Slice::from(layout::row_key(row));
-    let mut bytes = engine.space(Space::Objects).get(&key).unwrap().unwrap().to_vec();
+fn corrupt_object_in(engine: &Engine, row: &Row) {
+    let key = ByteView::from(layout::row_key(row));
+    let mut bytes = engine.get(Space::Objects, &key).unwrap().unwrap().to_vec();
     *bytes.last_mut().unwrap() ^= 1;
-    let batch = engine::Rows::from([((Space::Objects, key), Some(Slice::from(bytes)))]);
-    engine.commit(batch, PersistMode::SyncAll).unwrap();
+    let batch = engine::Rows::from([((Space::Objects, key), Some(ByteView::from(bytes)))]);
+    engine.commit(batch, Durability::Synced).unwrap();
 }
 
 /// The journal of a store that is closed, or has only one.
@@ -149,7 +151,7 @@ fn ends(journal: &[u8]) -> Vec<usize> {
 
 fn copy_dir(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
-    // The reserve is made anew, and is larger than all the rest.
+    // The reserve is recreated, and is larger than all the rest.
     for entry in
         fs::read_dir(from).unwrap().map(Result::unwrap).filter(|entry| entry.file_name() != "RESERVE")
     {
@@ -186,7 +188,7 @@ impl Fixture {
 
     /// Takes in one completion.
     fn listen(&mut self) {
-        let completion = self.completions.recv_timeout(PATIENCE);
+        let completion = self.completions.recv_timeout(WAIT_MAX);
         match completion.unwrap_or_else(|_| panic!("the store is stuck: {:?}", self.poisoned)) {
             Completion::Applied(ticket, outcome) => {
                 assert!(self.applied.insert(ticket, Ok(outcome)).is_none(), "{ticket:?} twice");
@@ -280,11 +282,11 @@ impl Fixture {
 
     /// Everything that reads see.
     fn rows(&self) -> Rows {
-        let view = LaneView::new(&self.store.inner);
+        let view = ShardView::new(&self.store.state);
         let objects = view.objects(Token(0), Token(u128::MAX), None, usize::MAX).unwrap();
         let mut rows = Rows {
             objects: objects.into_iter().collect(),
-            epochs: self.store.inner.epochs.all(),
+            epochs: self.store.state.epochs.all(),
             quarantined: view.quarantined(None, usize::MAX).unwrap().into_iter().collect(),
             ..Rows::default()
         };

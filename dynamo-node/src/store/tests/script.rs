@@ -1,5 +1,4 @@
-//! Script: operations drawn from a seed, such that they meet: few keys, few owners, writers that saw one another and
-//! writers that did not, epochs that others are ahead of or behind.
+//! Seeded random operations over few keys and owners, so that they conflict.
 
 use std::sync::Arc;
 
@@ -17,7 +16,7 @@ use shared::map::ConflictPolicy;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::Circumstances;
 
-use super::super::model::{Model, partitions};
+use super::model::{Model, partitions};
 use super::{arc_of, row};
 
 const KEYS: u64 = 48;
@@ -95,7 +94,7 @@ impl Script {
         Quarantine { partition, arc, to, rows_max, at: Timestamp(self.draw() % 1_000) }
     }
 
-    /// A row that was set aside, if there is any.
+    /// A row that was quarantined, if there is any.
     fn quarantine_entry(&mut self) -> Row {
         let nth = usize::try_from(self.draw() % 8).unwrap();
         let aside = self.model.store.quarantined.keys().nth(nth).cloned();

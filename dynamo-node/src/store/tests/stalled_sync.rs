@@ -1,4 +1,4 @@
-//! A sync that stands still: clients' writes are still applied, so that the other replicas can make their quorum.
+//! Client writes are applied during a stalled sync, so that other replicas can form their quorum.
 
 use std::fs;
 
@@ -7,7 +7,7 @@ use shared::level::Durability;
 
 use super::failed_sync::pass_on_own_disk;
 use super::script::Script;
-use super::{Fixture, await_condition, fresh_dir, open, roomy};
+use super::{Fixture, await_condition, fresh_dir, open, unlimited};
 
 /// Submits so many writes of clients at once.
 fn submit(fixture: &mut Fixture, script: &mut Script, count: usize) -> Vec<Ticket> {
@@ -30,7 +30,7 @@ fn applied(fixture: &mut Fixture, mut tickets: Vec<Ticket>) -> Vec<Ticket> {
 #[ignore = "the child process of a test"]
 fn child() {
     let (dir, stall) = (fresh_dir(), std::env::var("STALL").unwrap());
-    let (mut fixture, mut script) = (open(dir.path(), roomy()).unwrap(), Script::new(1));
+    let (mut fixture, mut script) = (open(dir.path(), unlimited()).unwrap(), Script::new(1));
     // After many writes the writer expects to be back soon, after one it does not.
     for before in [20, 1].repeat(3) {
         let tickets = submit(&mut fixture, &mut script, before);
@@ -47,7 +47,7 @@ fn child() {
 }
 
 #[test]
-fn writes_of_clients_are_applied_while_a_sync_stands_still() {
+fn client_writes_are_applied_during_a_stalled_sync() {
     let lab = fresh_dir();
     let files = [("DISK", "disk"), ("STALL", "stall")];
     pass_on_own_disk(concat!(module_path!(), "::child"), lab.path(), &files);

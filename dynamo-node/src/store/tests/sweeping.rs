@@ -1,4 +1,4 @@
-//! How an old copy goes: step by step, whole, with everything that stood for it, and nothing else.
+//! Deleting partitions and reclaiming their space.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use byteview::ByteView;
 use dynamo_core::record::{Bounds, Content, Record, Write};
 use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
@@ -22,9 +23,9 @@ use shared::token::{PartitionId, Partitions};
 use shared::wire::conflict::Circumstances;
 
 use super::script::Script;
-use super::{Fixture, arc_of, await_condition, damage_object, fresh_dir, open, roomy, row};
+use super::{Fixture, arc_of, await_condition, corrupt_object, fresh_dir, open, row, unlimited};
 use crate::store::StoreConfig;
-use crate::store::view::LaneView;
+use crate::store::read::view::ShardView;
 
 const GIVEN_UP: PartitionId = PartitionId(3);
 const ABSENT: [NodeId; 2] = [NodeId(7), NodeId(9)];
@@ -117,9 +118,9 @@ fn root(fixture: &mut Fixture) -> u128 {
 }
 
 #[test]
-fn an_old_copy_goes_with_its_marks_and_leaves_neighbours_and_whole_hints_alone() {
+fn a_sweep_removes_objects_and_marks_but_no_neighbours_or_full_hints() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     let (given_up, kept) = (rows(20, true), rows(30, false));
     for (number, row) in given_up.iter().chain(&kept).enumerate() {
         merge(&mut fixture, row, 1 + u128::from(number % 3 == 0));
@@ -146,7 +147,7 @@ fn an_old_copy_goes_with_its_marks_and_leaves_neighbours_and_whole_hints_alone()
     assert_eq!(sweep_all(&mut fixture, 7), [0], "there is nothing left to do");
 
     fixture.store.close();
-    let fixture = open(dir.path(), roomy()).unwrap();
+    let fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.rows(), expected);
     fixture.check_derived();
 }
@@ -154,7 +155,7 @@ fn an_old_copy_goes_with_its_marks_and_leaves_neighbours_and_whole_hints_alone()
 #[test]
 fn each_step_says_what_it_removed() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     let given_up = rows(5, true);
     given_up.iter().for_each(|row| merge(&mut fixture, row, 2));
     let held = fixture.store.status();
@@ -170,15 +171,15 @@ fn each_step_says_what_it_removed() {
 }
 
 #[test]
-fn a_sweep_that_was_cut_short_goes_on_from_the_front() {
+fn an_interrupted_sweep_restarts() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     rows(20, true).iter().for_each(|row| merge(&mut fixture, row, 1));
     let swept = fixture.sweep(step(None, 6)).unwrap();
     // The second step is under way when the store closes; it is done as a whole, or not at all.
     fixture.submit(StoreOp::Sweep(step(swept.next, 6)));
     fixture.store.close();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     fixture.check_derived();
     let left = fixture.store.status().records;
     assert!(left == 8 || left == 14, "{left}");
@@ -189,7 +190,7 @@ fn a_sweep_that_was_cut_short_goes_on_from_the_front() {
 #[test]
 fn what_is_written_behind_a_sweep_is_not_left_behind() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     // All in one leaf, which must not be taken for empty when its end is reached.
     let given_up = rows_of_a_leaf(3);
     given_up.iter().for_each(|row| merge(&mut fixture, row, 1));
@@ -208,20 +209,20 @@ fn what_is_written_behind_a_sweep_is_not_left_behind() {
 }
 
 #[test]
-fn a_damaged_object_goes_too_and_leaves_no_share_behind() {
+fn a_sweep_removes_corrupt_objects_from_their_leaves() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     let given_up = rows_of_a_leaf(3);
     given_up.iter().for_each(|row| merge(&mut fixture, row, 2));
     fixture.store.close();
-    damage_object(dir.path(), &given_up[1]);
+    corrupt_object(dir.path(), &given_up[1]);
 
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     let bytes = record(2).to_canonical_bytes().len() as u64;
     let swept = fixture.sweep(step(None, 2)).unwrap();
     assert_eq!((swept.rows, swept.bytes), (2, 2 * bytes));
     let last = &given_up[2];
-    let leaf = LaneView::new(&fixture.store.inner).leaf(leaf_of(last.token()));
+    let leaf = ShardView::new(&fixture.store.state).leaf(leaf_of(last.token()));
     assert_eq!(leaf, leaf_share(last, record(2).hash()), "what is left in the leaf, exactly");
     fixture.check_derived();
     assert_eq!(sweep_all(&mut fixture, 2), [1]);
@@ -232,7 +233,7 @@ fn a_damaged_object_goes_too_and_leaves_no_share_behind() {
 #[test]
 fn a_write_after_a_sweep_is_minted_by_another_actor() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     let row = &rows(1, true)[0];
     let actor_of_write = |fixture: &mut Fixture, request: u128| {
         let write = Box::new(write(request, b"milk".to_vec()));
@@ -254,10 +255,10 @@ fn a_write_after_a_sweep_is_minted_by_another_actor() {
 #[test]
 fn below_the_low_water_mark_a_sweep_goes_on() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     merge(&mut fixture, &rows(1, true)[0], 1);
     fixture.store.close();
-    let mut fixture = open(dir.path(), StoreConfig { disk_free_bytes_min: u64::MAX, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { disk_free_bytes_min: u64::MAX, ..unlimited() }).unwrap();
     assert!(fixture.store.status().refuses_writes.is_some());
     assert_eq!(sweep_all(&mut fixture, 7), [1]);
 }
@@ -299,9 +300,9 @@ pub(super) fn fill(fixture: &mut Fixture, rows: &[Row]) {
 const MIB: u64 = 1024 * 1024;
 
 #[test]
-fn the_space_of_what_was_given_up_comes_back_while_nothing_else_is_written() {
+fn swept_space_is_reclaimed_on_an_idle_store() {
     let dir = fresh_dir();
-    let config = StoreConfig { memtable_bytes: MIB, ..roomy() };
+    let config = StoreConfig { memtable_bytes: MIB, ..unlimited() };
     let mut fixture = open(dir.path(), config.clone()).unwrap();
     let (given_up, kept) = (rows(1_200, true), rows(100, false));
     fill(&mut fixture, &given_up);
@@ -318,14 +319,14 @@ fn the_space_of_what_was_given_up_comes_back_while_nothing_else_is_written() {
 }
 
 #[test]
-fn the_space_comes_back_though_requests_leave_merges_the_least_share() {
+fn space_is_reclaimed_under_maximum_throttling() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..unlimited() }).unwrap();
     fill(&mut fixture, &rows(1_200, true));
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 8 * MIB);
     fixture.store.pace_merges(1);
     sweep_all(&mut fixture, 500);
-    // The requests' own writes bring the removals into a table.
+    // The requests' own writes bring the tombstones into a table.
     fill(&mut fixture, &rows(150, false));
     let expected = fixture.rows();
     await_condition("the space is back", || table_bytes(&dir.path().join("db")) < 3 * MIB);
@@ -334,27 +335,27 @@ fn the_space_comes_back_though_requests_leave_merges_the_least_share() {
 }
 
 #[test]
-fn beside_requests_a_sweep_gets_no_table_of_its_own_until_they_end() {
+fn throttling_defers_the_flush_after_a_sweep() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     fixture.store.pace_merges(90);
     fill(&mut fixture, &rows(200, true));
     sweep_all(&mut fixture, 500);
-    let inner = &fixture.store.inner;
-    // The upkeep looks at the disk each time that it has thought of sealing.
+    let state = &fixture.store.state;
+    // The maintenance thread looks at the disk each time that it has thought of sealing.
     for _ in 0..3 {
-        inner.tally.disk_free_bytes.store(u64::MAX, Relaxed);
-        await_condition("a look at the disk", || inner.tally.disk_free_bytes.load(Relaxed) < u64::MAX);
+        state.counters.disk_free_bytes.store(u64::MAX, Relaxed);
+        await_condition("a look at the disk", || state.counters.disk_free_bytes.load(Relaxed) < u64::MAX);
     }
-    assert!(inner.engine.memtable_bytes() > MIB);
+    assert!(state.engine.memtable_bytes() > MIB);
     fixture.store.pace_merges(100);
-    await_condition("a flush", || inner.engine.memtable_bytes() < MIB);
+    await_condition("a flush", || state.engine.memtable_bytes() < MIB);
 }
 
 #[test]
-fn the_space_comes_back_after_a_restart_in_between() {
+fn space_is_reclaimed_after_a_restart() {
     let dir = fresh_dir();
-    let config = StoreConfig { memtable_bytes: MIB, ..roomy() };
+    let config = StoreConfig { memtable_bytes: MIB, ..unlimited() };
     let mut fixture = open(dir.path(), config.clone()).unwrap();
     fill(&mut fixture, &rows(600, true));
     await_condition("the tables are written", || table_bytes(&dir.path().join("db")) > 3 * MIB);
@@ -366,9 +367,9 @@ fn the_space_comes_back_after_a_restart_in_between() {
 }
 
 #[test]
-fn the_space_of_what_was_dropped_one_by_one_comes_back_while_nothing_else_is_written() {
+fn space_of_dropped_rows_is_reclaimed_on_an_idle_store() {
     let dir = fresh_dir();
-    let config = StoreConfig { memtable_bytes: MIB, ..roomy() };
+    let config = StoreConfig { memtable_bytes: MIB, ..unlimited() };
     let mut fixture = open(dir.path(), config).unwrap();
     let dropped = rows(600, true);
     fill(&mut fixture, &dropped);
@@ -390,7 +391,7 @@ fn the_space_of_what_was_dropped_one_by_one_comes_back_while_nothing_else_is_wri
 #[test]
 fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: MIB, ..unlimited() }).unwrap();
     fixture.store.pace_merges(1);
     let (rows, mut expired) = (rows(6_000, true), [].as_slice());
     for live in rows.chunks(100) {
@@ -406,11 +407,11 @@ fn disk_use_levels_off_while_new_keys_are_written_and_old_ones_purged() {
 #[test]
 fn the_space_of_delivered_hints_comes_back() {
     let dir = fresh_dir();
-    let fixture = super::open_in(shared::wire::Protocol::FIRST, dir.path(), roomy()).unwrap();
-    let engine = &fixture.store.inner.engine;
-    for value in [Some(fjall::Slice::from([7; 16 * 1024])), None] {
+    let fixture = super::open_in(shared::wire::Protocol::FIRST, dir.path(), unlimited()).unwrap();
+    let engine = &fixture.store.state.engine;
+    for value in [Some(ByteView::from([7; 16 * 1024])), None] {
         let rows = (0..=u8::MAX).map(|key| ((super::Space::Hints, [key; 32].into()), value.clone()));
-        engine.commit(rows.collect(), fjall::PersistMode::Buffer).unwrap();
+        engine.commit(rows.collect(), Durability::Buffered).unwrap();
         assert!(engine.seal_memtables().unwrap());
         await_condition("a flush", || engine.flush_progress().0 == 0);
     }

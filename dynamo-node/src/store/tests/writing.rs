@@ -1,4 +1,4 @@
-//! When things are told, and how they get to the disk.
+//! The order and durability of completions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
 
 use super::script::Script;
-use super::{CLUSTER, Fixture, PATIENCE, arc_of, await_condition, fresh_dir, open, roomy, row};
+use super::{CLUSTER, Fixture, WAIT_MAX, arc_of, await_condition, fresh_dir, open, row, unlimited};
 use crate::store::{Completion, StoreConfig};
 
 /// The next operation that is not refused.
@@ -29,32 +29,32 @@ fn accepted(script: &mut Script) -> LaneOp {
 }
 
 #[test]
-fn every_operation_is_applied_first_and_synced_in_the_order_of_its_lane() {
+fn operations_are_applied_then_synced_in_shard_order() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), StoreConfig { lanes: 4, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { lanes: 4, ..unlimited() }).unwrap();
     let mut script = Script::new(21);
     let mut submitted: BTreeMap<usize, Vec<_>> = BTreeMap::new();
     let mut wanted = BTreeMap::new();
     for _ in 0..600 {
         let op = accepted(&mut script);
-        let (lane, durability) = (fixture.store.inner.lane_of(op.row.token()), op.durability);
+        let (shard, durability) = (fixture.store.state.shard_of(op.row.token()), op.durability);
         let ticket = fixture.submit(StoreOp::Lane(op));
-        submitted.entry(lane).or_default().push(ticket);
+        submitted.entry(shard).or_default().push(ticket);
         wanted.insert(ticket, durability);
     }
     let mut applied = Vec::new();
     let mut synced: BTreeMap<usize, Vec<_>> = BTreeMap::new();
-    let lane_of = |ticket: Ticket| {
-        let lane = submitted.iter().find(|(_, tickets)| tickets.contains(&ticket));
-        *lane.unwrap().0
+    let shard_of = |ticket: Ticket| {
+        let shard = submitted.iter().find(|(_, tickets)| tickets.contains(&ticket));
+        *shard.unwrap().0
     };
     for _ in 0..1_200 {
-        match fixture.completions.recv_timeout(PATIENCE).unwrap() {
+        match fixture.completions.recv_timeout(WAIT_MAX).unwrap() {
             Completion::Applied(ticket, _) => applied.push(ticket),
             Completion::Synced(ticket, reached) => {
                 assert!(applied.contains(&ticket), "{ticket:?} is synced and was not applied");
                 assert!(reached >= wanted[&ticket], "{ticket:?} reached {reached}");
-                synced.entry(lane_of(ticket)).or_default().push(ticket);
+                synced.entry(shard_of(ticket)).or_default().push(ticket);
             }
             other => panic!("{other:?}"),
         }
@@ -66,7 +66,7 @@ fn every_operation_is_applied_first_and_synced_in_the_order_of_its_lane() {
 #[test]
 fn an_operation_that_changes_nothing_is_synced_too() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), StoreConfig { sync_interval_ms: 3_600_000, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { sync_interval_ms: 3_600_000, ..unlimited() }).unwrap();
     let mut script = Script::new(22);
     let mut op = loop {
         let op = script.op();
@@ -76,7 +76,7 @@ fn an_operation_that_changes_nothing_is_synced_too() {
     };
     op.durability = Durability::Buffered;
     fixture.run_through(op.clone());
-    assert!(fixture.store.inner.engine.check().is_ok());
+    assert!(fixture.store.state.engine.check().is_ok());
     // The same record again: nothing changes, but what is there was only buffered until now.
     op.durability = Durability::Synced;
     let (ticket, _) = fixture.run(op.clone());
@@ -91,7 +91,7 @@ fn an_operation_that_changes_nothing_is_synced_too() {
 fn what_is_committed_leaves_the_overlay_and_is_read_all_the_same() {
     let dir = fresh_dir();
     // So small that memtables are sealed and flushed all the time.
-    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: 32 * 1024, ..roomy() }).unwrap();
+    let mut fixture = open(dir.path(), StoreConfig { memtable_bytes: 32 * 1024, ..unlimited() }).unwrap();
     let mut script = Script::new(23);
     for _ in 0..1_000 {
         let op = accepted(&mut script);
@@ -100,26 +100,26 @@ fn what_is_committed_leaves_the_overlay_and_is_read_all_the_same() {
         fixture.synced(ticket);
     }
     let is_settled = |fixture: &Fixture| {
-        let mut overlays = fixture.store.inner.overlays.iter();
+        let mut overlays = fixture.store.state.overlays.iter();
         overlays.all(|overlay| overlay.read().unwrap().is_empty())
     };
     await_condition("the overlays are empty", || is_settled(&fixture));
-    await_condition("a table was written", || fixture.store.inner.engine.flush_progress().1 > 0);
+    await_condition("a table was written", || fixture.store.state.engine.flush_progress().1 > 0);
     assert_eq!(fixture.rows(), script.model.rows());
     fixture.check_derived();
 }
 
 #[test]
-fn a_declared_state_is_kept() {
+fn cluster_metadata_is_persisted() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!((fixture.durable.recovery, &fixture.durable.kept), (Recovery::Fresh, &None));
     for version in 1..=2 {
         let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(version))));
         assert_eq!(fixture.synced(ticket), Durability::Synced);
     }
     fixture.store.close();
-    let fixture = open(dir.path(), roomy()).unwrap();
+    let fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.boot, Boot(2));
     assert_eq!(fixture.durable.kept, Some(kept(2)));
 }
@@ -127,9 +127,9 @@ fn a_declared_state_is_kept() {
 #[test]
 fn a_poisoned_store_says_so_once_and_fails_everything() {
     let dir = fresh_dir();
-    let mut fixture = open(dir.path(), roomy()).unwrap();
-    fixture.store.inner.poison("the disk is on fire".to_owned());
-    fixture.store.inner.poison("and so is the house".to_owned());
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    fixture.store.state.poison("the disk is on fire".to_owned());
+    fixture.store.state.poison("and so is the house".to_owned());
     let broken = StoreFailure::Broken("the disk is on fire".to_owned());
     let partition = PartitionId(0);
     let kind = OpKind::Merge { record: Arc::default(), stamped: 0 };

@@ -1,0 +1,174 @@
+//! Tombstone compaction: reclaims the space of deleted rows.
+//!
+//! Leveled compaction is driven by writes, so an idle node would keep deleted data forever. This thread
+//! compacts while the tables hold many tombstones, for at most a quarter of the time. The counts come from
+//! the tables, so no state has to survive a restart.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use crate::store::StoreState;
+use crate::store::engine::{EngineResult, Plan};
+use crate::store::format::layout::Space;
+use crate::store::format::sizes::RangeSize;
+
+/// How often tombstones are counted.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The pause after a compaction, as a multiple of its duration.
+const PAUSE_FACTOR: u32 = 3;
+
+/// Up to one tombstone in this many records wastes too little space to compact at once.
+const FEW: u64 = 16;
+
+/// More than one tombstone in this many records is compacted even while deletions continue.
+const MANY: u64 = 2;
+
+/// Smaller hint tables are not worth a compaction of their own.
+const HINT_BYTES_MIN: u64 = 1024 * 1024;
+
+/// The longest that tombstones wait for compaction.
+const WAIT_MAX: Duration = Duration::from_mins(10);
+
+/// The retry interval when nothing could be compacted.
+const RETRY: Duration = Duration::from_secs(30);
+
+pub(crate) struct Reclaim {
+    pub(crate) state: Arc<StoreState>,
+    /// Disconnects when the store closes.
+    pub(crate) closing: Receiver<()>,
+}
+
+/// The inputs to the decision whether to compact.
+#[derive(Clone, Copy)]
+struct Backlog {
+    /// In tables, not in memtables.
+    tombstones: u64,
+    records: u64,
+    /// How long the tables have held tombstones.
+    waited: Duration,
+    /// Deletions continue, so the same tables would soon be compacted again.
+    awaits_more: bool,
+    is_disk_full: bool,
+}
+
+impl Backlog {
+    fn is_due(self) -> bool {
+        let one_in = if self.awaits_more { MANY } else { FEW };
+        let is_worth_it = self.tombstones.saturating_mul(one_in) > self.records;
+        self.tombstones > 0 && (self.is_disk_full || is_worth_it || self.waited >= WAIT_MAX)
+    }
+}
+
+impl Reclaim {
+    /// Runs until the maintenance thread stops.
+    pub(crate) fn work(self) {
+        let mut pause = INTERVAL;
+        let (mut none_since, mut removed_bytes) = (Instant::now(), 0);
+        while self.closing.recv_timeout(pause) != Err(RecvTimeoutError::Disconnected) {
+            let tombstones = self.state.engine.tombstones();
+            if tombstones == 0 {
+                none_since = Instant::now();
+            }
+            let before =
+                std::mem::replace(&mut removed_bytes, self.state.counters.removed_bytes.load(Relaxed));
+            let backlog = Backlog {
+                tombstones,
+                records: RangeSize::sum(&self.state.sizes.by_range()).records,
+                waited: none_since.elapsed(),
+                awaits_more: removed_bytes != before,
+                is_disk_full: self.state.counters.is_disk_full.load(Relaxed),
+            };
+            pause = if !self.state.has_space() || self.state.poison.get().is_some() {
+                INTERVAL
+            } else if backlog.is_due() {
+                self.reclaim_hints().max(self.reclaim_objects())
+            } else {
+                self.reclaim_hints()
+            };
+        }
+    }
+
+    /// Compacts the hints after a handoff, since no further writes may come to trigger that. Returns how long
+    /// to pause.
+    fn reclaim_hints(&self) -> Duration {
+        let state = &*self.state;
+        let is_worth_it = |due: &Plan| due.bytes >= HINT_BYTES_MIN && state.counters.hint_rows() == 0;
+        if let Some(due) = state.engine.delivered_hints().filter(is_worth_it)
+            && let Some(_claim) = state.claim_space(due.bytes)
+            && let Err(error) = state.engine.compact_all(Space::Hints)
+        {
+            state.compaction_failed(Space::Hints, due, &error);
+            return RETRY;
+        }
+        INTERVAL
+    }
+
+    /// Compacts once and returns how long to pause.
+    fn reclaim_objects(&self) -> Duration {
+        let engine = &self.state.engine;
+        let (tombstones, begun) = (engine.tombstones(), Instant::now());
+        match self.compact_down() {
+            Ok(true) => {
+                let (left, took) = (engine.tombstones(), begun.elapsed());
+                let took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
+                tracing::debug!(removals = tombstones, left, took_ms, "compacted tombstones");
+                took.saturating_mul(PAUSE_FACTOR).max(INTERVAL)
+            }
+            Ok(false) => RETRY,
+            Err(error) => {
+                tracing::warn!(%error, "tombstone compaction failed");
+                RETRY
+            }
+        }
+    }
+
+    /// Compacts all objects of a small store, or a few tables of a large one. Returns `false` if it made no
+    /// progress.
+    fn compact_down(&self) -> EngineResult<bool> {
+        let (state, engine) = (&*self.state, &self.state.engine);
+        // A major compaction blocks all others, so it is the last resort while throttled.
+        let is_disk_full = state.counters.is_disk_full.load(Relaxed);
+        let is_throttled = engine.throttle.is_throttled() && !is_disk_full;
+        let prefers_major = !is_throttled || engine.plan_down().is_none();
+        let (due, compacted) = if let Some(due) = engine.plan_all(Space::Objects).filter(|_| prefers_major)
+            && let Some(_claim) = state.claim_space(due.bytes)
+        {
+            let compact = || state.compact_all().map(|()| true);
+            (due, if is_disk_full { engine.throttle.unthrottled(compact) } else { compact() })
+        } else {
+            let Some(due) = engine.plan_down() else { return Ok(false) };
+            let Some(_claim) = state.claim_space(due.bytes) else { return Ok(false) };
+            (due, engine.compact_down())
+        };
+        compacted.or_else(|error| {
+            if state.compaction_failed(Space::Objects, due, &error) { Ok(false) } else { Err(error) }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tombstones_accumulate_within_limits() {
+        let many = Backlog {
+            tombstones: 500,
+            records: 1_000,
+            waited: INTERVAL,
+            awaits_more: false,
+            is_disk_full: false,
+        };
+        assert!(many.is_due());
+        assert!(Backlog { tombstones: 501, awaits_more: true, ..many }.is_due(), "removals may never end");
+        for waiting in [Backlog { awaits_more: true, ..many }, Backlog { tombstones: 5, ..many }] {
+            assert!(!waiting.is_due());
+            assert!(Backlog { waited: WAIT_MAX, ..waiting }.is_due());
+            assert!(Backlog { is_disk_full: true, ..waiting }.is_due());
+        }
+        assert!(!Backlog { tombstones: 0, is_disk_full: true, ..many }.is_due());
+    }
+}

@@ -1,0 +1,375 @@
+//! The data directory: its lock, its identity, and the small files beside the database.
+//!
+//! `shared/docs/storage.md` lists the files.
+
+mod copy_detection;
+pub(super) mod reserve;
+pub(super) mod salvage;
+pub(super) mod watermark;
+
+use std::fs::{self, DirBuilder, File, Metadata, OpenOptions, TryLockError};
+use std::io::{self, Read, Seek, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
+
+use dynamo_core::durable::Kept;
+use shared::id::{Boot, ClusterId, NodeId};
+use shared::wire::Protocol;
+
+use super::engine::EngineError;
+use super::error::OpenError;
+use super::format::encoding;
+use salvage::Salvage;
+use watermark::{SyncWatermark, Watermark};
+
+/// The store format of protocol 1. Each later protocol adds one. `WITNESS` always names this format.
+const FIRST_FORMAT: u16 = 4;
+
+/// A data directory, locked by this process.
+pub(crate) struct DataDir {
+    path: PathBuf,
+    /// The cluster and node lines of `FORMAT`.
+    owner: String,
+    /// The protocol that `FORMAT` requires.
+    protocol: AtomicU16,
+    pub(crate) watermark: SyncWatermark,
+    /// Released on drop, or when the process dies.
+    _lock: Lock,
+}
+
+impl DataDir {
+    /// Locks a directory, creating it if needed, and checks that it belongs to this node.
+    pub(crate) fn take(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Self, OpenError> {
+        DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(OpenError::at(path))?;
+        let owner = format!("cluster {cluster}\nnode {node}\n");
+        let (protocol, watermark) = (AtomicU16::new(Protocol::FIRST.number()), SyncWatermark::default());
+        let directory = Self { path: path.to_owned(), owner, protocol, watermark, _lock: lock(path)? };
+        let found = directory.read("FORMAT")?;
+        let is_ours = |protocol: &Protocol| found.as_ref() == Some(&directory.identity(*protocol));
+        if let Some(protocol) = Protocol::all().find(is_ours) {
+            directory.protocol.store(protocol.number(), Relaxed);
+            return Ok(directory);
+        }
+        if directory.seen()?.is_some() && !found.as_deref().is_some_and(is_other_format) {
+            tracing::warn!(found, "FORMAT is corrupt; restoring it from WITNESS");
+        } else if let Some(text) = found {
+            directory.check(&text, cluster, node)?;
+            return Ok(directory);
+        } else {
+            directory.check_empty()?;
+        }
+        directory.replace("FORMAT", directory.identity(Protocol::FIRST))?;
+        Ok(directory)
+    }
+
+    /// The contents of `FORMAT` for a protocol.
+    fn identity(&self, protocol: Protocol) -> String {
+        format!("{}\n{}", format_of(protocol), self.owner)
+    }
+
+    /// Raises `FORMAT` to at least this protocol. Call it before writing a row that needs it, so that older
+    /// releases refuse the directory without touching it.
+    pub(crate) fn raise_format(&self, protocol: Protocol) -> io::Result<()> {
+        if protocol.number() <= self.protocol.load(Relaxed) {
+            return Ok(());
+        }
+        self.write("FORMAT", |_| self.identity(protocol))?;
+        self.protocol.store(protocol.number(), Relaxed);
+        tracing::debug!(
+            format = format_of(protocol),
+            "store format raised; older releases can no longer open it"
+        );
+        Ok(())
+    }
+
+    /// The oldest protocol that can read this store.
+    pub(crate) fn protocol(&self) -> Protocol {
+        Protocol::numbered(self.protocol.load(Relaxed))
+    }
+
+    /// The engine's directory.
+    pub(crate) fn database(&self) -> PathBuf {
+        self.path.join("db")
+    }
+
+    /// Where unusable files are preserved.
+    pub(crate) fn salvage(&self) -> Salvage {
+        Salvage::of(&self.path)
+    }
+
+    /// Creates the engine's directory with mode 0700.
+    pub(crate) fn make_database(&self) -> Result<(), OpenError> {
+        let path = self.database();
+        DirBuilder::new().recursive(true).mode(0o700).create(&path).map_err(OpenError::at(&path))
+    }
+
+    /// The last recorded incarnation.
+    pub(crate) fn boot(&self) -> Result<Option<Boot>, OpenError> {
+        let noted = self.read("BOOT")?.map(|text| text.trim().parse().map(Boot).map_err(|_| text));
+        if let Some(Err(text)) = &noted {
+            tracing::warn!(found = text, "BOOT is corrupt; rewriting it");
+        }
+        Ok(noted.and_then(Result::ok).max(self.seen()?.map(|seen| seen.start)))
+    }
+
+    /// Records this incarnation.
+    pub(crate) fn write_boot(&self, boot: Boot) -> Result<(), OpenError> {
+        self.replace("BOOT", format!("{boot}\n"))
+    }
+
+    /// The watermark left by this node's last incarnation.
+    pub(crate) fn seen(&self) -> Result<Option<Watermark>, OpenError> {
+        Ok(self
+            .read("WITNESS")?
+            .and_then(|text| Watermark::parse(text.strip_prefix(&self.identity(Protocol::FIRST))?)))
+    }
+
+    /// Starts the watermark of this incarnation.
+    pub(crate) fn write_watermark(&self, seen: Watermark) -> Result<(), OpenError> {
+        let text = format!("{}{seen}", self.identity(Protocol::FIRST));
+        self.replace("WITNESS", &text)?;
+        let path = self.path.join("WITNESS");
+        self.watermark.begin(&path, text.len(), seen).map_err(OpenError::at(&path))
+    }
+
+    /// The backup of the node state from the last start, if it is readable.
+    pub(crate) fn kept(&self) -> Option<Kept> {
+        encoding::decode_kept(&fs::read(self.path.join("KEPT")).ok()?)
+    }
+
+    /// Saves a copy of the node state outside the database.
+    pub(crate) fn back_up_kept(&self, kept: &Kept) -> Result<(), OpenError> {
+        let (protocol, row) = encoding::encode_kept(kept);
+        self.raise_format(protocol).map_err(OpenError::at(&self.path.join("FORMAT")))?;
+        self.replace("KEPT", row)
+    }
+
+    /// The data loss recorded by an interrupted recovery.
+    pub(crate) fn recorded_loss(&self) -> Result<Option<String>, OpenError> {
+        self.read("LOSS")
+    }
+
+    /// Records data loss, before recovery changes any file.
+    pub(crate) fn record_loss(&self, extent: &str) -> Result<(), OpenError> {
+        self.replace("LOSS", format!("{extent}\n"))
+    }
+
+    /// Call this once the incarnation number shows the loss.
+    pub(crate) fn clear_loss(&self) -> Result<(), OpenError> {
+        self.remove("LOSS")
+    }
+
+    /// Journal numbers and expected lengths, left by an interrupted recovery of an earlier release.
+    pub(crate) fn journals(&self) -> Result<Vec<(u64, u64)>, OpenError> {
+        let text = self.read("JOURNALS")?.unwrap_or_default();
+        let parse = |line: &str| {
+            let (number, bytes) = line.split_once(' ')?;
+            Some((number.parse().ok()?, bytes.parse().ok()?))
+        };
+        // A corrupt line counts as a truncated journal.
+        Ok(text.lines().map(|line| parse(line).unwrap_or((0, u64::MAX))).collect())
+    }
+
+    /// Call this once the journals are validated.
+    pub(crate) fn forget_journals(&self) -> Result<(), OpenError> {
+        self.remove("JOURNALS")
+    }
+
+    /// The error for an unreadable database.
+    pub(crate) fn unreadable(&self, reason: String) -> OpenError {
+        OpenError::Unreadable { dir: self.path.clone(), reason }
+    }
+
+    /// Tells failures of the operating system from unreadable data.
+    pub(crate) fn open_error(&self, error: EngineError) -> OpenError {
+        match (error.is_os_failure(), error) {
+            (true, EngineError::Io(source)) => OpenError::Io { path: self.database(), source },
+            (_, error) => self.unreadable(error.to_string()),
+        }
+    }
+
+    fn check(&self, text: &str, cluster: ClusterId, node: NodeId) -> Result<(), OpenError> {
+        let found = text.lines().next().unwrap_or_default();
+        if !Protocol::all().any(|protocol| found == format_of(protocol)) {
+            return Err(other_format(&self.path, found));
+        }
+        check_owner(&self.path, text, cluster, node)
+    }
+
+    fn check_empty(&self) -> Result<(), OpenError> {
+        let dir = self.path.clone();
+        if self.database().join("keyspaces").exists() {
+            let identity = self.identity(Protocol::FIRST);
+            let lines = identity.lines().map(|line| format!("`{line}`")).collect::<Vec<_>>().join(", ");
+            return Err(OpenError::NoFormat { dir, lines });
+        }
+        for entry in fs::read_dir(&self.path).map_err(OpenError::at(&self.path))? {
+            let name = entry.map_err(OpenError::at(&self.path))?.file_name();
+            // A crash during the first start may leave FORMAT.new behind.
+            if name != "LOCK" && name != "FORMAT.new" && name != "lost+found" {
+                return Err(OpenError::NotAStore { dir });
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a small file, if it exists.
+    pub(crate) fn read(&self, name: &str) -> Result<Option<String>, OpenError> {
+        let path = self.path.join(name);
+        match fs::read(&path) {
+            Ok(text) => Ok(Some(String::from_utf8_lossy(&text).into_owned())),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(source) => Err(OpenError::Io { path, source }),
+        }
+    }
+
+    /// The metadata of a small file, if it exists.
+    pub(crate) fn metadata(&self, name: &str) -> Result<Option<Metadata>, OpenError> {
+        let path = self.path.join(name);
+        match fs::metadata(&path) {
+            Ok(found) => Ok(Some(found)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(source) => Err(OpenError::Io { path, source }),
+        }
+    }
+
+    /// Replaces a small file atomically.
+    fn replace(&self, name: &str, text: impl AsRef<[u8]>) -> Result<(), OpenError> {
+        self.replace_by(name, |_| text)
+    }
+
+    /// Replaces a small file atomically, with contents derived from the new file's metadata.
+    pub(crate) fn replace_by<T: AsRef<[u8]>>(
+        &self,
+        name: &str,
+        text: impl FnOnce(&Metadata) -> T,
+    ) -> Result<(), OpenError> {
+        self.write(name, text).map_err(OpenError::at(&self.path.join(name)))
+    }
+
+    fn write<T: AsRef<[u8]>>(&self, name: &str, text: impl FnOnce(&Metadata) -> T) -> io::Result<()> {
+        let fresh = self.path.join(format!("{name}.new"));
+        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&fresh)?;
+        file.write_all(text(&file.metadata()?).as_ref())?;
+        file.sync_all()?;
+        fs::rename(&fresh, self.path.join(name))?;
+        File::open(&self.path)?.sync_all()
+    }
+
+    fn remove(&self, name: &str) -> Result<(), OpenError> {
+        let path = self.path.join(name);
+        match fs::remove_file(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => {
+                removed.and_then(|()| File::open(&self.path)?.sync_all()).map_err(OpenError::at(&path))
+            }
+        }
+    }
+}
+
+/// Checks the format and owner of a directory without modifying it.
+pub fn check(path: &Path, cluster: ClusterId, node: NodeId) -> Result<(), OpenError> {
+    let text = match fs::read(path.join("FORMAT")) {
+        Ok(text) => String::from_utf8_lossy(&text).into_owned(),
+        // A new directory, or a case for recovery.
+        Err(_) => return Ok(()),
+    };
+    let owner = format!("cluster {cluster}\nnode {node}\n");
+    if is_other_format(&text) {
+        return Err(other_format(path, text.lines().next().unwrap_or_default()));
+    }
+    // A malformed file is left to recovery.
+    let is_clear = text.lines().count() == 3 && text.contains("\ncluster ") && text.contains("\nnode ");
+    if is_clear && !text.ends_with(&owner) { check_owner(path, &text, cluster, node) } else { Ok(()) }
+}
+
+/// The process named in the lock file, if it is running.
+pub fn holder(path: &Path) -> Option<u32> {
+    let pid = fs::read_to_string(path.join("LOCK")).ok()?.trim().parse().ok()?;
+    Path::new(&format!("/proc/{pid}")).exists().then_some(pid)
+}
+
+fn other_format(path: &Path, found: &str) -> OpenError {
+    OpenError::OtherFormat {
+        dir: path.to_owned(),
+        found: found.to_owned(),
+        newest: format_of(Protocol::NEWEST),
+        first: format_of(Protocol::FIRST),
+    }
+}
+
+/// Checks the cluster and node lines of `FORMAT`.
+fn check_owner(path: &Path, text: &str, cluster: ClusterId, node: NodeId) -> Result<(), OpenError> {
+    let mut lines = text.lines().skip(1);
+    let mut whose = |what: &'static str, expected: String| {
+        let line = lines.next().unwrap_or_default();
+        let found = line.strip_prefix(what).map_or(line, str::trim).to_owned();
+        let dir = path.to_owned();
+        if found == expected { Ok(()) } else { Err(OpenError::Foreign { dir, what, found, expected }) }
+    };
+    whose("cluster", cluster.to_string())?;
+    whose("node", node.to_string())
+}
+
+/// The first line of `FORMAT` for a protocol.
+fn format_of(protocol: Protocol) -> String {
+    format!("dynamo-store {}", FIRST_FORMAT + protocol.number() - Protocol::FIRST.number())
+}
+
+/// Whether `FORMAT` names a version that this release does not know.
+fn is_other_format(text: &str) -> bool {
+    let line = text.lines().next().unwrap_or_default();
+    let number = line.strip_prefix("dynamo-store ").and_then(|number| number.parse::<u32>().ok());
+    number.is_some() && !Protocol::all().any(|protocol| line == format_of(protocol))
+}
+
+#[derive(Debug)]
+struct Lock(File);
+
+impl Drop for Lock {
+    /// Closing is not enough: a child that was just forked shares the lock until it runs its program.
+    fn drop(&mut self) {
+        _ = self.0.unlock();
+    }
+}
+
+/// Locks the directory and writes this process into the lock file.
+fn lock(dir: &Path) -> Result<Lock, OpenError> {
+    let path = dir.join("LOCK");
+    let open = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(&path);
+    let mut file = open.map_err(OpenError::at(&path))?;
+    match file.try_lock() {
+        Ok(()) => {}
+        Err(TryLockError::WouldBlock) => {
+            let mut pid = String::new();
+            let read = file.read_to_string(&mut pid);
+            let known = read.is_ok() && !pid.trim().is_empty();
+            let pid = if known { pid.trim().to_owned() } else { "unknown".to_owned() };
+            return Err(OpenError::InUse { dir: dir.to_owned(), pid });
+        }
+        Err(TryLockError::Error(source)) => return Err(OpenError::Io { path, source }),
+    }
+    let mut sign = || {
+        file.set_len(0)?;
+        file.rewind()?;
+        writeln!(file, "{}", std::process::id())
+    };
+    sign().map_err(OpenError::at(&path))?;
+    Ok(Lock(file))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lock_is_released_though_a_forked_child_still_has_its_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let held = lock(dir.path()).unwrap();
+        let _inherited = held.0.try_clone().unwrap();
+        assert!(matches!(lock(dir.path()), Err(OpenError::InUse { .. })));
+        drop(held);
+        assert!(lock(dir.path()).is_ok());
+    }
+}

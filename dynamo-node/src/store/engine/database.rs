@@ -1,0 +1,92 @@
+//! The open fjall database, behind a lock so that it can be reopened with other options.
+
+use std::ops::Deref;
+use std::path::Path;
+use std::sync::{Arc, OnceLock, RwLockReadGuard};
+
+use fjall::config::CompressionPolicy;
+use fjall::{AbstractTree, CompressionType, Keyspace, KeyspaceCreateOptions};
+
+use super::EngineResult;
+use super::throttle::{Throttle, ThrottleFactory};
+use super::writeback::TableFiles;
+use crate::store::files;
+use crate::store::format::layout::Space;
+
+/// The database and its keyspaces.
+pub(super) struct Database {
+    pub(super) fjall: fjall::Database,
+    /// In the order of [`Space::ALL`].
+    pub(super) keyspaces: [Keyspace; 3],
+}
+
+impl Database {
+    /// Opens the database, or creates it without compression.
+    pub(super) fn open(
+        path: &Path,
+        cache_bytes: u64,
+        workers: usize,
+        throttle: &Arc<Throttle>,
+    ) -> EngineResult<Self> {
+        let factories = Space::ALL
+            .map(|_| Arc::new(ThrottleFactory { throttle: Arc::clone(throttle), files: OnceLock::new() }));
+        let named = Space::ALL.into_iter().zip(factories.clone());
+        let factory_of =
+            move |name: &str| Some(named.clone().find(|(space, _)| space.name() == name)?.1 as _);
+        let fjall = fjall::Database::builder(path)
+            .with_compaction_filter_factories(Arc::new(factory_of))
+            .cache_size(cache_bytes)
+            .journal_compression(CompressionType::None)
+            .worker_threads_unchecked(workers)
+            .max_cached_files(Some(files::cached_max()))
+            .open()?;
+        let options = || {
+            KeyspaceCreateOptions::default()
+                .max_memtable_size(u64::MAX)
+                .data_block_compression_policy(CompressionPolicy::disabled())
+        };
+        let [objects, hints, index] = Space::ALL.map(|space| fjall.keyspace(space.name(), options));
+        let keyspaces = [objects?, hints?, index?];
+
+        for (factory, keyspace) in factories.iter().zip(&keyspaces) {
+            factory.files.get_or_init(|| TableFiles::of(&keyspace.tree));
+        }
+        Ok(Self { fjall, keyspaces })
+    }
+
+    pub(super) fn space(&self, space: Space) -> &Keyspace {
+        let [objects, hints, index] = &self.keyspaces;
+        match space {
+            Space::Objects => objects,
+            Space::Hints => hints,
+            Space::Index => index,
+        }
+    }
+
+    /// The size of the active memtables.
+    pub(super) fn memtable_bytes(&self) -> u64 {
+        self.keyspaces.iter().map(|keyspace| keyspace.tree.active_memtable().size()).sum()
+    }
+
+    /// Whether a memtable awaits its flush, or one of fjall's workers is compacting.
+    pub(super) fn is_busy(&self) -> bool {
+        self.fjall.active_compactions() > 0
+            || self.keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() > 0)
+    }
+}
+
+/// Borrows a part of the database, which is not reopened meanwhile. Handles may nest: nothing ever waits for
+/// the write lock.
+pub(super) struct Handle<'a, T> {
+    pub(super) guard: RwLockReadGuard<'a, Option<Database>>,
+    pub(super) space: Space,
+    pub(super) part: fn(&Database, Space) -> &T,
+}
+
+impl<T> Deref for Handle<'_, T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        (self.part)(self.guard.as_ref().expect("the database could not be reopened"), self.space)
+    }
+}

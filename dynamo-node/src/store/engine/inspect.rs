@@ -1,0 +1,33 @@
+//! What tests need to see of the engine's tables.
+
+use std::path::PathBuf;
+
+use fjall::AbstractTree;
+
+use super::{Engine, compression};
+use crate::store::format::layout::Space;
+
+impl Engine {
+    pub(crate) fn is_compressing(&self) -> bool {
+        compression::is_enabled(&self.db())
+    }
+
+    /// The path of each table, newest first, and where its data blocks end.
+    pub(crate) fn tables(&self, space: Space) -> Vec<(PathBuf, u64)> {
+        let version = self.tree(space).current_version();
+        version
+            .iter_tables()
+            .map(|table| {
+                (table.path.to_path_buf(), *table.regions.index.unwrap_or(table.regions.tli).offset())
+            })
+            .collect()
+    }
+
+    pub(crate) fn table_bytes(&self, space: Space) -> u64 {
+        self.space(space).disk_space()
+    }
+
+    pub(crate) fn seal_memtable(&self, space: Space) {
+        self.space(space).rotate_memtable().unwrap();
+    }
+}

@@ -1,0 +1,177 @@
+//! Reads and rewrites a keyspace's manifest: the `v<N>` files that list its tables, and the `current`
+//! pointer.
+//!
+//! One unreadable table keeps the whole keyspace from opening. The manifest has each table's file checksum,
+//! which identifies the tables to leave out.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{self, Cursor, Read, Write};
+use std::path::Path;
+
+use lsm_tree::{AbstractTree, AnyTree, Config, Guard, SeqNo, SequenceNumberCounter};
+use sfa::{Reader, Writer};
+use xxhash_rust::xxh3::{Xxh3, xxh3_128};
+
+use super::{EngineResult, catch_panic};
+use crate::store::format::layout::Space;
+
+const CHUNK_BYTES: usize = 1024 * 1024;
+
+/// The section that lists the tables.
+const TABLES: &[u8] = b"tables";
+
+/// A manifest without its corrupt tables.
+pub(crate) struct Pruned {
+    /// The encoded file.
+    pub(crate) manifest: Vec<u8>,
+    /// The ids of the tables left out.
+    pub(crate) damaged: Vec<u64>,
+    /// The number of remaining tables.
+    pub(crate) left: usize,
+}
+
+/// Verifies every table of a manifest, and leaves out those that are corrupt or missing.
+pub(crate) fn prune(manifest: &Path, tables: &Path) -> io::Result<Pruned> {
+    let bytes = fs::read(manifest)?;
+    let reader = Reader::from_reader(&mut Cursor::new(&bytes)).map_err(io::Error::other)?;
+    let mut writer = Writer::from_writer(Cursor::new(Vec::new()));
+    let (mut damaged, mut left) = (Vec::new(), 0);
+    for section in reader.toc().iter() {
+        let begin = usize::try_from(section.pos()).map_err(io::Error::other)?;
+        let length = usize::try_from(section.len()).map_err(io::Error::other)?;
+        let content = bytes.get(begin..).and_then(|bytes| bytes.get(..length)).ok_or_else(cut_short)?;
+        writer.start(section.name())?;
+        if section.name() == TABLES {
+            let is_intact =
+                |table: u64, checksum| match is_intact(&tables.join(table.to_string()), checksum, &mut || {})
+                {
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+                    found => found,
+                };
+            writer.write_all(&prune_section(content, is_intact, &mut damaged, &mut left)?)?;
+        } else {
+            writer.write_all(content)?;
+        }
+    }
+    let manifest = writer.into_inner().map_err(io::Error::other)?.into_inner();
+    Ok(Pruned { manifest, damaged, left })
+}
+
+/// The section nests levels, runs and tables, each list prefixed with its length.
+fn prune_section(
+    mut rest: &[u8],
+    is_intact: impl Fn(u64, u128) -> io::Result<bool>,
+    damaged: &mut Vec<u64>,
+    left: &mut usize,
+) -> io::Result<Vec<u8>> {
+    let [levels] = take(&mut rest)?;
+    let mut pruned = vec![levels];
+    for _ in 0..levels {
+        let [runs] = take(&mut rest)?;
+        let mut whole_runs = Vec::new();
+        for _ in 0..runs {
+            let mut run = Vec::new();
+            for _ in 0..u32::from_le_bytes(take(&mut rest)?) {
+                let (number, kind): ([u8; 8], [u8; 1]) = (take(&mut rest)?, take(&mut rest)?);
+                let (checksum, offset): ([u8; 16], [u8; 8]) = (take(&mut rest)?, take(&mut rest)?);
+                if is_intact(u64::from_le_bytes(number), u128::from_le_bytes(checksum))? {
+                    run.push([&number[..], &kind, &checksum, &offset].concat());
+                } else {
+                    damaged.push(u64::from_le_bytes(number));
+                }
+            }
+            *left += run.len();
+            // Runs must not be empty.
+            if !run.is_empty() {
+                let count = u32::try_from(run.len()).map_err(io::Error::other)?;
+                whole_runs.push([count.to_le_bytes().to_vec(), run.concat()].concat());
+            }
+        }
+        pruned.push(u8::try_from(whole_runs.len()).map_err(io::Error::other)?);
+        pruned.extend(whole_runs.concat());
+    }
+    Ok(pruned)
+}
+
+fn take<const N: usize>(rest: &mut &[u8]) -> io::Result<[u8; N]> {
+    let (taken, behind) = rest.split_first_chunk().ok_or_else(cut_short)?;
+    *rest = behind;
+    Ok(*taken)
+}
+
+fn cut_short() -> io::Error {
+    io::Error::new(io::ErrorKind::UnexpectedEof, "truncated manifest")
+}
+
+/// Verifies a table's file checksum, calling `between` after each chunk. A patched table fails this check.
+pub(crate) fn is_intact(path: &Path, checksum: u128, between: &mut dyn FnMut()) -> io::Result<bool> {
+    let (mut file, mut hasher) = (File::open(path)?, Xxh3::new());
+    let mut chunk = vec![0; CHUNK_BYTES];
+    loop {
+        let read = file.read(&mut chunk)?;
+        if read == 0 {
+            return Ok(hasher.digest128() == checksum);
+        }
+        between();
+        hasher.update(chunk.get(..read).unwrap_or_default());
+    }
+}
+
+/// The key prefix of keyspace names in fjall's meta keyspace.
+const NAME: &[u8] = b"n";
+
+/// Files that never change. fjall recreates the database without the first, and fails without the second.
+pub(crate) const MARKER_FILES: [(&str, &[u8]); 2] = [("version", b"FJL\x03"), ("lock", b"")];
+
+pub(super) fn open(dir: &Path) -> EngineResult<AnyTree> {
+    catch_panic(|| {
+        Ok(Config::new(dir, SequenceNumberCounter::default(), SequenceNumberCounter::default()).open()?)
+    })
+}
+
+/// Opens and closes a keyspace, creating it if it does not exist.
+pub(crate) fn check(dir: &Path) -> EngineResult<()> {
+    open(dir).map(drop)
+}
+
+/// The versions of the manifest. All but the newest are obsolete.
+pub(crate) fn versions(dir: &Path) -> io::Result<BTreeSet<u64>> {
+    let entries = fs::read_dir(dir)?.map(|entry| Ok(number(&entry?.path(), "v")));
+    Ok(entries.collect::<io::Result<BTreeSet<_>>>()?.into_iter().flatten().collect())
+}
+
+/// Reads the keyspace ids from the meta keyspace. Returns `None` unless all are readable.
+pub(crate) fn read_keyspace_ids(dir: &Path) -> Option<BTreeMap<&'static str, u64>> {
+    let mut numbers = BTreeMap::new();
+    for row in open(dir).ok()?.iter(SeqNo::MAX, None) {
+        let (key, value) = row.into_inner().ok()?;
+        let Some(number) = key.strip_prefix(NAME) else { continue };
+        let number = u64::from_be_bytes(number.try_into().ok()?);
+        // Ids ascend, so the newest keyspace of a name wins.
+        if let Some(space) = Space::ALL.into_iter().find(|space| space.name().as_bytes() == &*value) {
+            numbers.insert(space.name(), number);
+        }
+    }
+    Some(numbers).filter(|numbers| numbers.len() == Space::ALL.len())
+}
+
+/// The number in a file's name.
+pub(crate) fn number(path: &Path, prefix: &str) -> Option<u64> {
+    path.file_name()?.to_str()?.strip_prefix(prefix)?.parse().ok()
+}
+
+/// The contents of `current` for a manifest: its version, its checksum and the checksum type.
+pub(crate) fn current_pointer(dir: &Path, manifest: u64) -> io::Result<Vec<u8>> {
+    let checksum = xxh3_128(&fs::read(dir.join(format!("v{manifest}")))?);
+    Ok([&manifest.to_le_bytes()[..], &checksum.to_le_bytes(), &[0]].concat())
+}
+
+pub(crate) fn set_current(dir: &Path, manifest: u64) -> io::Result<()> {
+    let fresh = dir.join("current.new");
+    let mut file = File::create(&fresh)?;
+    file.write_all(&current_pointer(dir, manifest)?)?;
+    file.sync_all()?;
+    fs::rename(&fresh, dir.join("current"))?;
+    File::open(dir)?.sync_all()
+}

@@ -1,0 +1,287 @@
+//! The storage engine. No other module names types of fjall, lsm-tree or sfa.
+//!
+//! fjall's workers can deadlock on their own queue when they seal memtables. So its size limit is disabled,
+//! and the store's threads seal, flush and compact. All writes are batches.
+//!
+//! # Private APIs and formats
+//!
+//! Both crates are pinned. Check every row against their source before upgrading.
+//!
+//! | Module | Depends on |
+//! |---|---|
+//! | this one | `Keyspace::{tree, id, rotate_memtable, sealed_memtable_count, table_count}`; `Database::{seqno, cache_capacity, journal_count}`; memtable sizes and highest sequence numbers of a tree |
+//! | `database` | `worker_threads_unchecked`, `active_compactions`; dropping a database stops its workers |
+//! | `compaction` | `CompactionStrategy::choose`, `current_version`, `next_table_id`, `get_version_history_lock`, `version_free_list_len`, `l0_table_count`, `outstanding_flushes`; the workers' level 0 threshold of 4 |
+//! | `flush` | `get_flush_lock`, `flush_to_tables`, `register_tables`, `Memtable::iter`, `InternalValue` |
+//! | `throttle`, `writeback` | sleeping in a compaction filter; `table_id_counter`; the path `tables/<id>` |
+//! | `compression` | `Keyspace::config`; the keys and policy encoding of options in keyspace 0 |
+//! | `blocks` | `Table::{regions, metadata, cache, get}`, `Block`, `DataBlock`, `IndexBlock`, `get_internal_entry`, the Bloom hash; overwriting part of an immutable table |
+//! | `filler` | the length and reserved bytes of the data block trailer |
+//! | `verify` | `Table::checksum`; keyspace ids follow the order of creation |
+//! | `manifest` | the formats of `v<N>`, `current` and `version`; keyspace names in keyspace 0 |
+//! | `journal` | the batch format and its checksum |
+//! | `journal_gc` | the rule by which journals are deleted |
+//! | `log_capture` | workers log fatal errors |
+//! | `store::recovery` | the paths `<N>.jnl` and `keyspaces/<id>`; journals are padded with zeros |
+
+pub(super) mod blocks;
+mod compaction;
+mod compression;
+mod database;
+mod error;
+mod filler;
+pub(super) mod flush;
+#[cfg(test)]
+mod inspect;
+pub(super) mod journal;
+mod journal_gc;
+mod log_capture;
+pub(super) mod manifest;
+mod throttle;
+pub(super) mod verify;
+mod writeback;
+
+use std::ops::RangeBounds;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, PoisonError, RwLock};
+
+use byteview::ByteView;
+use fjall::{AbstractTree, Keyspace, OwnedWriteBatch, PersistMode};
+use lsm_tree::AnyTree;
+use shared::level::Durability;
+use shared::wire::Protocol;
+use smallvec::SmallVec;
+
+use super::config::StoreConfig;
+use super::format::layout::Space;
+
+pub(crate) use compaction::{LEVEL0_TABLES_MAX, Plan};
+pub(crate) use error::{EngineError, EngineResult, catch_panic};
+
+use compaction::Compactions;
+use database::{Database, Handle};
+use journal_gc::JournalGc;
+use throttle::Throttle;
+
+/// The size of the engine's worker pool. With one or two workers it was seen to deadlock.
+const WORKERS: usize = 4;
+
+/// How many sealed memtables of a keyspace may wait to be flushed. This bounds memory when the disk lags.
+const SEALED_MAX: usize = 2;
+
+/// A filler block must stay cached until its repair is on disk.
+const CACHE_BYTES_MIN: u64 = 16 * 1024 * 1024;
+
+/// The database and its keyspaces.
+pub(crate) struct Engine {
+    /// `None` after a failed reopen, which is fatal.
+    database: RwLock<Option<Database>>,
+    path: PathBuf,
+    /// Whether compression is on, or an attempt to turn it on has failed since the start.
+    compression_tried: AtomicBool,
+    compactions: Compactions,
+    pub(crate) throttle: Arc<Throttle>,
+    pub(crate) journal_gc: JournalGc,
+}
+
+/// Rows to write. `None` deletes the key.
+pub(crate) type Rows = std::collections::BTreeMap<(Space, ByteView), Option<ByteView>>;
+
+pub(crate) type RowWrite = ((Space, ByteView), Option<ByteView>);
+
+impl Engine {
+    /// Opens or creates the database.
+    pub(crate) fn open(path: &Path, config: &StoreConfig) -> EngineResult<Self> {
+        Self::open_with_workers(path, config, WORKERS)
+    }
+
+    /// With no workers, nothing is flushed or compacted in the background.
+    pub(crate) fn open_with_workers(path: &Path, config: &StoreConfig, workers: usize) -> EngineResult<Self> {
+        log_capture::listen();
+        let throttle = Arc::<Throttle>::default();
+        let cache_bytes = (config.cache_bytes - config.row_cache_bytes()).max(CACHE_BYTES_MIN);
+        let database = Database::open(path, cache_bytes, workers, &throttle)?;
+        Ok(Self {
+            journal_gc: JournalGc::new(database.fjall.seqno()),
+            compression_tried: compression::is_enabled(&database).into(),
+            database: RwLock::new(Some(database)),
+            path: path.to_owned(),
+            compactions: Compactions::default(),
+            throttle,
+        })
+    }
+
+    /// Reopens the database with compression, if the store's format allows it. Call it after every commit: it
+    /// does nothing while another thread uses the database, or while memtables hold more than
+    /// `replay_bytes_max`.
+    pub(crate) fn enable_compression(&self, format: Protocol, replay_bytes_max: u64) -> EngineResult<()> {
+        if format.number() < compression::PROTOCOL || self.compression_tried.load(Relaxed) {
+            return Ok(());
+        }
+        let Ok(mut slot) = self.database.try_write() else { return Ok(()) };
+        // With empty memtables the last batch may be gone, and its sequence number would be used again.
+        let is_ready =
+            |open: &&Database| !open.is_busy() && (1..=replay_bytes_max).contains(&open.memtable_bytes());
+        let Some(database) = slot.as_ref().filter(is_ready) else { return Ok(()) };
+        database.fjall.persist(PersistMode::SyncData)?;
+        let (ids, cache_bytes) =
+            (compression::SPACES.map(|space| database.space(space).id()), database.fjall.cache_capacity());
+        self.compression_tried.store(true, Relaxed);
+        // Opening deletes these tables, and their ids may then be used again.
+        self.compactions.orphans.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        *slot = None;
+        if let Err(error) = compression::rewrite_options(&self.path, &ids) {
+            tracing::warn!(%error, "cannot enable compression; will retry at the next start");
+        }
+        let reopened = Database::open(&self.path, cache_bytes, WORKERS, &self.throttle);
+        *slot = Some(reopened.inspect_err(|error| tracing::error!(%error, "cannot reopen the database"))?);
+        Ok(())
+    }
+
+    fn handle<T>(&self, space: Space, part: fn(&Database, Space) -> &T) -> Handle<'_, T> {
+        Handle { guard: self.database.read().unwrap_or_else(PoisonError::into_inner), space, part }
+    }
+
+    fn db(&self) -> Handle<'_, Database> {
+        self.handle(Space::Objects, |database, _| database)
+    }
+
+    fn space(&self, space: Space) -> Handle<'_, Keyspace> {
+        self.handle(space, Database::space)
+    }
+
+    /// The LSM tree of a keyspace.
+    fn tree(&self, space: Space) -> Handle<'_, AnyTree> {
+        self.handle(space, |database, space| &database.space(space).tree)
+    }
+
+    pub(crate) fn get(&self, space: Space, key: &[u8]) -> EngineResult<Option<ByteView>> {
+        Ok(self.space(space).get(key)?.map(Into::into))
+    }
+
+    /// Scans a key range. fjall's `iter` and `prefix` are avoided: they read a slightly older version, and
+    /// panic if it is gone.
+    pub(crate) fn range(
+        &self,
+        space: Space,
+        keys: impl RangeBounds<Vec<u8>>,
+    ) -> impl DoubleEndedIterator<Item = EngineResult<(ByteView, ByteView)>> {
+        let keyspace = self.space(space);
+        keyspace.range(keys).map(move |row| {
+            let _stays_open = &keyspace;
+            let (key, value) = row.into_inner()?;
+            Ok((key.into(), value.into()))
+        })
+    }
+
+    /// An upper bound on the number of rows.
+    pub(crate) fn approximate_len(&self, space: Space) -> u64 {
+        self.space(space).approximate_len() as u64
+    }
+
+    pub(crate) fn path(&self, space: Space) -> PathBuf {
+        self.space(space).path().to_owned()
+    }
+
+    /// Whether no sealed memtable awaits its flush.
+    pub(crate) fn is_flushed(&self, space: Space) -> bool {
+        self.space(space).sealed_memtable_count() == 0
+    }
+
+    /// The checksum that a batch gets in the journal.
+    pub(crate) fn batch_checksum(&self, rows: &[RowWrite]) -> u64 {
+        let db = self.db();
+        journal::checksum(
+            rows.iter().map(|((space, key), value)| (db.space(*space).id(), &**key, value.as_deref())),
+        )
+    }
+
+    /// The highest sequence number in any memtable.
+    pub(crate) fn last_in_memtables(&self) -> Option<u64> {
+        self.db().keyspaces.iter().filter_map(|keyspace| keyspace.tree.get_highest_memtable_seqno()).max()
+    }
+
+    /// The highest sequence number in any table.
+    pub(crate) fn last_in_tables(&self) -> Option<u64> {
+        self.db().keyspaces.iter().filter_map(|keyspace| keyspace.tree.get_highest_persisted_seqno()).max()
+    }
+
+    /// Writes rows atomically. May block while the disk is behind.
+    pub(crate) fn commit(&self, rows: Rows, durability: Durability) -> EngineResult<()> {
+        self.commit_distinct(&mut rows.into_iter(), durability)
+    }
+
+    /// Like [`Self::commit`]. Keys must be distinct, since all rows get the same sequence number.
+    pub(crate) fn commit_distinct(
+        &self,
+        rows: &mut dyn ExactSizeIterator<Item = RowWrite>,
+        durability: Durability,
+    ) -> EngineResult<()> {
+        let mode = if durability == Durability::Synced { PersistMode::SyncData } else { PersistMode::Buffer };
+        let (db, count) = (self.db(), rows.len());
+        let mut batch = OwnedWriteBatch::with_capacity(db.fjall.clone(), count).durability(Some(mode));
+
+        let (next, mut spaces) = (db.fjall.seqno(), SmallVec::<[Space; 3]>::new());
+        for ((space, key), value) in rows {
+            if !spaces.contains(&space) {
+                spaces.push(space);
+            }
+
+            match value {
+                Some(value) => batch.insert(db.space(space), key, value),
+                None => batch.remove(db.space(space), key),
+            }
+        }
+        let committed = batch.commit();
+
+        self.journal_gc.committed(&spaces, next);
+        Ok(committed?)
+    }
+
+    /// Ensures that the next flush lets the engine delete old journals. See [`journal_gc`].
+    pub(crate) fn check_journals(&self) {
+        if self.db().fjall.journal_count() > 1 {
+            self.journal_gc.check(|space| self.tree(space).get_highest_seqno());
+        }
+    }
+
+    /// Syncs everything committed so far.
+    pub(crate) fn sync(&self) -> EngineResult<()> {
+        Ok(self.db().fjall.persist(PersistMode::SyncData)?)
+    }
+
+    /// Fails if the engine is poisoned, which only a write reveals.
+    pub(crate) fn check(&self) -> EngineResult<()> {
+        Ok(self.db().fjall.persist(PersistMode::Buffer)?)
+    }
+
+    /// The size of all tables and journals.
+    pub(crate) fn disk_bytes(&self) -> EngineResult<u64> {
+        let database = self.database.read().unwrap_or_else(PoisonError::into_inner);
+        Ok(database.as_ref().ok_or(fjall::Error::Poisoned)?.fjall.disk_space()?)
+    }
+
+    /// The size of the active memtables.
+    pub(crate) fn memtable_bytes(&self) -> u64 {
+        self.db().memtable_bytes()
+    }
+
+    /// Seals the memtables of all keyspaces, since one left behind would pin the oldest journal. Returns
+    /// `false` if too many flushes are pending.
+    pub(crate) fn seal_memtables(&self) -> EngineResult<bool> {
+        if self.db().keyspaces.iter().any(|keyspace| keyspace.sealed_memtable_count() >= SEALED_MAX) {
+            return Ok(false);
+        }
+        for keyspace in &self.db().keyspaces {
+            keyspace.rotate_memtable()?;
+        }
+        Ok(true)
+    }
+
+    /// The number of pending flushes and the number of tables.
+    pub(crate) fn flush_progress(&self) -> (usize, usize) {
+        let waiting = self.db().keyspaces.iter().map(Keyspace::sealed_memtable_count).sum();
+        (waiting, self.db().keyspaces.iter().map(Keyspace::table_count).sum())
+    }
+}

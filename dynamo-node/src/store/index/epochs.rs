@@ -1,0 +1,32 @@
+//! The applied reap epochs, cached in memory.
+//!
+//! Each shard updates those of its own partitions. An epoch is committed in the batch of the operation that
+//! raised it.
+
+use std::collections::BTreeMap;
+use std::sync::{PoisonError, RwLock};
+
+use dynamo_core::store::ReapEpoch;
+use shared::token::PartitionId;
+
+/// Partitions that were never raised are absent.
+pub(crate) struct Epochs(RwLock<BTreeMap<PartitionId, ReapEpoch>>);
+
+impl Epochs {
+    pub(crate) fn new(committed: BTreeMap<PartitionId, ReapEpoch>) -> Self {
+        Self(RwLock::new(committed))
+    }
+
+    pub(crate) fn get(&self, partition: PartitionId) -> ReapEpoch {
+        let epochs = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        epochs.get(&partition).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn set(&self, partition: PartitionId, epoch: ReapEpoch) {
+        self.0.write().unwrap_or_else(PoisonError::into_inner).insert(partition, epoch);
+    }
+
+    pub(crate) fn all(&self) -> BTreeMap<PartitionId, ReapEpoch> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}

@@ -1,0 +1,36 @@
+//! Point reads served from memory on the caller's thread.
+//!
+//! They may miss queued writes. That is safe, because a write is acknowledged only after it is applied.
+
+use dynamo_core::store::{Found, Query};
+
+use crate::store::StoreState;
+
+impl StoreState {
+    /// Returns `None` if a shard has to answer.
+    pub(crate) fn glance(&self, query: &Query) -> Option<Found> {
+        let (row, partition, known) = match query {
+            Query::Held { row, partition } => (row, *partition, None),
+            Query::HeldUnless { row, partition, known } => (row, *partition, Some(*known)),
+            _ => return None,
+        };
+        // A read includes hinted records, which may be on disk.
+        if self.counters.has_full_hints() || self.poison.get().is_some() {
+            return None;
+        }
+        // Read the epoch first: a stamp may be too old, never too new. Writes update it last.
+        let stamped = self.epochs.get(partition).raised;
+        let object = match self.pending_object(row) {
+            Some(last) => last,
+            None => Some(self.row_cache(row).get(row).ok()?),
+        };
+        Some(match object {
+            Some(object) if known == Some(object.hash) => Found::Same { stamped },
+            object => Found::Held {
+                hash: object.as_ref().map(|object| object.hash),
+                record: object.map(|object| object.record),
+                stamped,
+            },
+        })
+    }
+}

@@ -1,0 +1,7 @@
+//! The read path: uncommitted writes first, then the row cache, then the engine.
+
+mod cache_lookup;
+pub(super) mod overlay;
+pub(super) mod row_cache;
+mod scan;
+pub(super) mod view;

@@ -1,0 +1,362 @@
+//! The core's [`StoreView`] over everything applied so far.
+//!
+//! Overlays are always read before the engine, since a row leaves its overlay only after its commit.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, PoisonError, RwLockReadGuard};
+
+use byteview::ByteView;
+use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
+use dynamo_core::row::Row;
+use dynamo_core::store::{Damaged, HintBody, Hinted, QuarantineEntry, ReapEpoch, Span, StoreView, Stored};
+use shared::id::NodeId;
+use shared::token::{PartitionId, Token};
+use shared::wire::conflict::ConflictNote;
+
+use super::overlay::{CachedObject, Last, Overlay, PendingHint};
+use super::row_cache::RowCache;
+use super::scan::{Overlaid, ScanRange};
+use crate::store::StoreState;
+use crate::store::engine::blocks::Suspect;
+use crate::store::format::encoding;
+use crate::store::format::layout::{self, Space};
+
+const RING: (Token, Token) = (Token(0), Token(u128::MAX));
+
+impl StoreState {
+    /// Picks a shard by the token's top three bits. There are at least eight partitions, so none spans two
+    /// shards.
+    pub(crate) fn shard_of(&self, token: Token) -> usize {
+        usize::from(token.eighth()) % self.overlays.len()
+    }
+
+    fn overlay(&self, token: Token) -> Option<RwLockReadGuard<'_, Overlay>> {
+        let overlay = self.overlays.get(self.shard_of(token));
+        overlay.map(|overlay| overlay.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// The overlays that cover an inclusive token range.
+    pub(crate) fn overlays_of(
+        &self,
+        first: Token,
+        last: Token,
+    ) -> impl Iterator<Item = RwLockReadGuard<'_, Overlay>> {
+        let shards = (first.eighth()..=last.eighth()).map(|eighth| usize::from(eighth) % self.overlays.len());
+        let shards: BTreeSet<usize> = shards.collect();
+        let overlays = shards.into_iter().filter_map(|shard| self.overlays.get(shard));
+        overlays.map(|overlay| overlay.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn committed(&self, space: Space, key: &[u8]) -> Result<Option<ByteView>, Damaged> {
+        self.engine.get(space, key).map_err(|error| {
+            self.suspect(space, || Suspect::Keys(key.to_vec(), Some(key.to_vec())), &error);
+            Damaged(error.to_string())
+        })
+    }
+
+    /// The size of a committed row, even a corrupt one.
+    fn committed_bytes(&self, space: Space, key: &[u8]) -> Option<u64> {
+        Some(self.engine.get(space, key).ok()??.len() as u64)
+    }
+
+    /// The stored size of a hint.
+    pub(crate) fn hint_bytes(&self, owner: NodeId, row: &Row) -> Option<u64> {
+        match self.pending_hint(owner, row) {
+            Some(last) => last.map(|hint| hint.bytes),
+            None => self.committed_bytes(Space::Hints, &layout::hint_key(owner, row)),
+        }
+    }
+
+    fn pending_hint(&self, owner: NodeId, row: &Row) -> Option<Last<PendingHint>> {
+        let overlay = self.overlay(row.token()).filter(|overlay| !overlay.hints.is_empty())?;
+        overlay.hints.get(&(owner, row.clone()))
+    }
+
+    /// The size of a committed record, even a corrupt one.
+    pub(crate) fn object_bytes(&self, row: &Row) -> u64 {
+        let row_bytes = self.committed_bytes(Space::Objects, &layout::row_key(row)).unwrap_or_default();
+        encoding::record_bytes(usize::try_from(row_bytes).unwrap_or(usize::MAX))
+    }
+
+    /// Reads an object. The caller counts corruption.
+    fn read_object(&self, row: &Row) -> Result<Option<CachedObject>, Damaged> {
+        if let Some(last) = self.pending_object(row) {
+            return Ok(last);
+        }
+        let row_cache = self.row_cache(row);
+        let missed = match row_cache.get(row) {
+            Ok(object) => return Ok(Some(object)),
+            Err(missed) => missed,
+        };
+        let Some(bytes) = self.committed(Space::Objects, &layout::lookup_key(row))? else { return Ok(None) };
+        let (record, hash) = (encoding::decode_record(&bytes)?, encoding::decode_hash(&bytes)?);
+        let object = CachedObject { record, hash, bytes: encoding::record_bytes(bytes.len()) };
+        row_cache.fill(&missed, row, &object);
+        Ok(Some(object))
+    }
+
+    /// An object that is applied and not committed yet.
+    pub(crate) fn pending_object(&self, row: &Row) -> Option<Last<CachedObject>> {
+        self.overlay(row.token()).and_then(|overlay| overlay.objects.get(row))
+    }
+
+    /// The cache of a row's shard.
+    pub(crate) fn row_cache(&self, row: &Row) -> &RowCache {
+        self.row_cache.get(self.shard_of(row.token())).expect("one for each shard")
+    }
+
+    /// Evicts a deleted or corrupt row. Repair has to see the corruption, not a cached copy.
+    pub(crate) fn evict_cached(&self, row: &Row) {
+        self.row_cache(row).put(row, None);
+    }
+
+    /// Whether a row is in the conflict index. Avoids the lookup if the operation has just read the object.
+    pub(crate) fn is_conflict(&self, row: &Row, read_set: &ReadSet) -> bool {
+        match self.overlay(row.token()).and_then(|overlay| overlay.conflicts.get(row)) {
+            Some(last) => last.is_some(),
+            None => match &read_set.last {
+                Some((last, object)) if last == row => {
+                    object.as_ref().is_some_and(|object| object.record.is_conflict())
+                }
+                _ => self.committed_bytes(Space::Index, &layout::conflict_key(row)).is_some(),
+            },
+        }
+    }
+
+    /// Whether a row has a quarantined record.
+    pub(crate) fn is_quarantined(&self, row: &Row) -> bool {
+        match self.overlay(row.token()).and_then(|overlay| overlay.quarantined.get(row)) {
+            Some(last) => last.is_some(),
+            None => self.committed_bytes(Space::Index, &layout::quarantine_key(row)).is_some(),
+        }
+    }
+
+    /// Counts and logs a corrupt row, unless the whole store has failed.
+    pub(crate) fn count_corrupt(&self, what: &str, row: &dyn std::fmt::Debug, damaged: &Damaged) -> Damaged {
+        let text = format!("{what} {row:?}: {}", damaged.0);
+        if self.poison.get().is_none() {
+            self.counters.damaged.fetch_add(1, Relaxed);
+            tracing::warn!(reason = %text, "corrupt record");
+        }
+        Damaged(text)
+    }
+}
+
+/// The view of one operation.
+pub(crate) struct ShardView<'a> {
+    pub(crate) state: &'a StoreState,
+    read_set: RefCell<ReadSet>,
+}
+
+/// The objects that an operation has read, so that staging need not read them again.
+#[derive(Default)]
+pub(crate) struct ReadSet {
+    /// The last point read and its result.
+    last: Option<(Row, Option<CachedObject>)>,
+    /// The rows found corrupt.
+    damaged: BTreeSet<Row>,
+}
+
+impl ReadSet {
+    pub(crate) fn is_corrupt(&self, row: &Row) -> bool {
+        self.damaged.contains(row)
+    }
+}
+
+impl<'a> ShardView<'a> {
+    pub(crate) fn new(state: &'a StoreState) -> Self {
+        Self { state, read_set: RefCell::default() }
+    }
+
+    pub(crate) fn into_read_set(self) -> ReadSet {
+        self.read_set.into_inner()
+    }
+
+    fn damaged(&self, row: &Row, damaged: &Damaged) -> Damaged {
+        self.state.evict_cached(row);
+        self.read_set.borrow_mut().damaged.insert(row.clone());
+        self.state.count_corrupt("objects", row, damaged)
+    }
+
+    fn hints(&self, owner: NodeId, range: &ScanRange<'_>, limit: usize) -> Result<Hinted, Damaged> {
+        let overlaid = self.state.overlaid_hints(owner, range);
+        let overlaid = overlaid.into_iter().map(|(row, last)| (row, last.map(Some))).collect();
+        // Corrupt hints are counted by point reads.
+        self.state.scan(range, overlaid, limit, |_, value| Ok(encoding::decode_hint(value).ok()))
+    }
+}
+
+impl StoreView for ShardView<'_> {
+    fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
+        let object = self.state.read_object(row).map_err(|damaged| self.damaged(row, &damaged))?;
+        let record = object.as_ref().map(|object| Arc::clone(&object.record));
+        self.read_set.borrow_mut().last = Some((row.clone(), object));
+        Ok(record)
+    }
+
+    fn fingerprint(&self, row: &Row, object: &Record) -> (RecordHash, u64) {
+        match &self.read_set.borrow().last {
+            Some((last, Some(read_set)))
+                if last == row && std::ptr::eq(Arc::as_ptr(&read_set.record), object) =>
+            {
+                (read_set.hash, read_set.bytes)
+            }
+            _ => {
+                let canonical = object.to_canonical_bytes();
+                (RecordHash::of_bytes(&canonical), canonical.len() as u64)
+            }
+        }
+    }
+
+    fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Damaged> {
+        if let Some(last) = self.state.pending_hint(owner, row) {
+            return Ok(last.map(|hint| hint.body));
+        }
+        let committed = self.state.committed(Space::Hints, &layout::hint_key(owner, row));
+        let hint = committed.and_then(|bytes| bytes.map(|bytes| encoding::decode_hint(&bytes)).transpose());
+        hint.map_err(|damaged| self.state.count_corrupt("hints", row, &damaged))
+    }
+
+    fn hinted_owners(&self) -> Vec<(NodeId, u64)> {
+        self.state.counters.hinted_owners()
+    }
+
+    fn objects(
+        &self,
+        first: Token,
+        last: Token,
+        after: Option<&Row>,
+        limit: usize,
+    ) -> Result<Vec<(Row, Arc<Record>)>, Damaged> {
+        let range = ScanRange::objects(first, last, after);
+        let overlaid = self.state.overlaid(&range, |overlay| &overlay.objects);
+        let records = overlaid.into_iter().map(|(row, last)| (row, last.map(|object| object.record)));
+        self.state.scan(&range, records.collect(), limit, |_, value| encoding::decode_record(value))
+    }
+
+    fn stored(
+        &self,
+        first: Token,
+        last: Token,
+        after: Option<&Row>,
+        limit: usize,
+    ) -> Result<Vec<Stored>, Damaged> {
+        let range = ScanRange::objects(first, last, after);
+        let mut overlaid: Overlaid<(u64, Option<Arc<Record>>)> = Overlaid::new();
+        for (row, last) in self.state.overlaid(&range, |overlay| &overlay.objects) {
+            overlaid.insert(row, last.map(|object| (object.bytes, Some(object.record))));
+        }
+        let rows = self.state.scan(&range, overlaid, limit, |row, value| {
+            let record = encoding::decode_record(value).map_err(|damaged| self.damaged(row, &damaged)).ok();
+            Ok((encoding::record_bytes(value.len()), record))
+        })?;
+        Ok(rows.into_iter().map(|(row, (bytes, record))| Stored { row, bytes, record }).collect())
+    }
+
+    fn encoded(
+        &self,
+        first: Token,
+        last: Token,
+        after: Option<&Row>,
+        limit: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<(Row, Option<Encoded>)>, Damaged> {
+        let range = ScanRange::objects(first, last, after);
+        let overlaid = self.state.overlaid(&range, |overlay| &overlay.objects).into_iter();
+        let overlaid =
+            overlaid.map(|(row, last)| (row, last.map(|object| Some(Encoded::of(&object.record)))));
+        let size = |encoded: &Option<Encoded>| encoded.as_ref().map_or(0, |encoded| encoded.bytes().len());
+        self.state.scan_page(&range, overlaid.collect(), (limit, bytes_max), size, |row, value| {
+            let verified = encoding::decode_hashed(value).map_err(|damaged| self.damaged(row, &damaged));
+            Ok(verified.ok().map(|_| Encoded::from_row(value.clone())))
+        })
+    }
+
+    fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Damaged> {
+        self.hints(owner, &ScanRange::hints(owner, first, last, None), usize::MAX)
+    }
+
+    fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Damaged> {
+        self.hints(owner, &ScanRange::hints(owner, RING.0, RING.1, after), limit)
+    }
+
+    fn hashes(
+        &self,
+        first: Token,
+        last: Token,
+        after: Option<&Row>,
+        limit: usize,
+    ) -> Result<Vec<(Row, RecordHash)>, Damaged> {
+        let range = ScanRange::objects(first, last, after);
+        let overlaid = self.state.overlaid(&range, |overlay| &overlay.objects);
+        let hashes = overlaid.into_iter().map(|(row, last)| (row, last.map(|object| object.hash)));
+        self.state.scan(&range, hashes.collect(), limit, |_, value| encoding::decode_hash(value))
+    }
+
+    fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged> {
+        if let Some(last) = self.state.pending_object(row) {
+            return Ok(last.map(|object| object.hash));
+        }
+        let committed = self.state.committed(Space::Objects, &layout::lookup_key(row))?;
+        // As in a scan, a row without a hash is counted and skipped.
+        Ok(committed.and_then(|bytes| {
+            encoding::decode_hash(&bytes).map_err(|damaged| self.damaged(row, &damaged)).ok()
+        }))
+    }
+
+    fn leaf(&self, leaf: u32) -> u128 {
+        self.state.leaves.get(leaf)
+    }
+
+    fn sum(&self, span: Span) -> u128 {
+        self.state.leaves.sum(span.first, span.last())
+    }
+
+    fn conflicts(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, ConflictNote)>, Damaged> {
+        let range = ScanRange::index(layout::CONFLICT, RING.0, RING.1, after);
+        let overlaid = self.state.overlaid(&range, |overlay| &overlay.conflicts);
+        self.state.scan(&range, overlaid, limit, |_, value| encoding::decode_note(value))
+    }
+
+    fn garbage(
+        &self,
+        first: Token,
+        last: Token,
+        after: Option<&Row>,
+        limit: usize,
+    ) -> Result<Vec<(Row, Garbage)>, Damaged> {
+        let range = ScanRange::index(layout::GARBAGE, first, last, after);
+        let overlaid = self.state.overlaid(&range, |overlay| &overlay.garbage);
+        self.state.scan(&range, overlaid, limit, |_, value| encoding::decode_garbage(value))
+    }
+
+    fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Damaged> {
+        if let Some(last) = self.state.overlay(row.token()).and_then(|overlay| overlay.garbage.get(row)) {
+            return Ok(last);
+        }
+        let committed = self.state.committed(Space::Index, &layout::garbage_key(row))?;
+        committed.map(|bytes| encoding::decode_garbage(&bytes)).transpose()
+    }
+
+    fn epoch(&self, partition: PartitionId) -> ReapEpoch {
+        self.state.epochs.get(partition)
+    }
+
+    fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Damaged> {
+        if let Some(last) = self.state.overlay(row.token()).and_then(|overlay| overlay.quarantined.get(row)) {
+            return Ok(last);
+        }
+        let committed = self.state.committed(Space::Index, &layout::quarantine_key(row));
+        let aside =
+            committed.and_then(|bytes| bytes.map(|bytes| encoding::decode_quarantined(&bytes)).transpose());
+        aside.map_err(|damaged| self.state.count_corrupt("quarantine", row, &damaged))
+    }
+
+    fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Damaged> {
+        let range = ScanRange::index(layout::QUARANTINE, RING.0, RING.1, after);
+        let overlaid = self.state.overlaid(&range, |overlay| &overlay.quarantined);
+        self.state.scan(&range, overlaid, limit, |_, value| encoding::decode_quarantined(value))
+    }
+}

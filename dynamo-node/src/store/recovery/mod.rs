@@ -1,0 +1,237 @@
+//! Crash recovery and corruption repair.
+//!
+//! The node serves what it can verify, reports what it has lost, and fetches that from other replicas. It
+//! exits only when an operator has to act. A loss is recorded before any file is changed.
+
+pub(super) mod data_loss;
+mod index_repair;
+pub(super) mod journals;
+mod keyspaces;
+mod object_repair;
+mod pre_open;
+pub(super) mod repair;
+
+use std::fs;
+use std::io::{self, Write};
+use std::path::Path;
+
+use byteview::ByteView;
+use dynamo_core::durable::{Recovery, next_boot};
+use shared::id::Boot;
+use shared::level::Durability;
+
+use super::config::StoreConfig;
+use super::datadir::DataDir;
+use super::datadir::watermark::Watermark;
+use super::engine::journal::BatchId;
+use super::engine::{Engine, EngineResult, catch_panic, manifest};
+use super::error::OpenError;
+use super::format::layout::{self, Space};
+use super::index::counters::Counters;
+use super::index::load::{Index, count_hints, counted, read_index};
+use super::index::rebuild::{counts_missing_rows, derive, readable};
+use data_loss::{DataLoss, Extent};
+use keyspaces::Keyspaces;
+use pre_open::PreOpenLoss;
+
+/// An open database and its recovered state.
+pub(crate) struct Recovered {
+    pub(crate) engine: Engine,
+    /// Whether the journals held anything that no table has.
+    pub(crate) has_replayed: bool,
+    pub(crate) recovery: Recovery,
+    pub(crate) boot: Boot,
+    pub(crate) counters: Counters,
+    pub(crate) index: Index,
+    pub(crate) pre_open_loss: Option<PreOpenLoss>,
+}
+
+impl Recovered {
+    /// Opens or creates the database, and records a new incarnation.
+    pub(crate) fn from(directory: &DataDir, config: &StoreConfig) -> Result<Self, OpenError> {
+        let mut losses = DataLoss::begin(directory)?;
+        if directory.is_copied_while_open()? {
+            losses.add(
+                Extent::End,
+                "this store was copied while its node was running, and lacks later writes",
+            )?;
+        }
+        let noted = directory.boot()?;
+        directory.make_database()?;
+        let seen = directory.seen()?;
+        let known = noted.map(|_| seen.map(|seen| seen.synced).unwrap_or_default());
+        let last = prepare(directory, known, &mut losses)?;
+        let engine = open(directory, config, &mut losses)?;
+        // Replayed tombstones need a flush before their space can be reclaimed.
+        let has_replayed = engine.memtable_bytes() > 0;
+        let journal =
+            journals::newest(&directory.database()).map_err(OpenError::at(&directory.database()))?;
+        check_end(seen, journal, last, engine.last_in_tables(), &mut losses)?;
+        let (engine, counted) = with_index(directory, config, engine, &mut losses)?;
+
+        let mut recovery = recovery(noted, counted, losses.extent());
+        let counters = Counters::default();
+        let mut index = read_index(&engine).map_err(|reason| directory.unreadable(reason))?;
+        if recovery == Recovery::LostData {
+            // Without cluster metadata the node could serve nothing, and no peer may be up to supply it.
+            index.kept = index.kept.or_else(|| directory.kept());
+        }
+        if let Some(kept) = &index.kept {
+            directory.back_up_kept(kept)?;
+        }
+        if !count_hints(&engine, &counters) {
+            losses.add(Extent::End, "some hints are unreadable")?;
+            recovery = Recovery::LostData;
+        }
+        let boot = next_boot(counted.max(noted).unwrap_or_default(), index.kept.as_ref());
+        let mut synced = BatchId::default();
+        if recovery != Recovery::LostData {
+            synced.checksum = count_start(&engine, boot).map_err(|error| directory.open_error(error))?;
+        }
+        synced.number = engine.last_in_memtables().max(engine.last_in_tables()).unwrap_or_default();
+        directory.write_boot(boot)?;
+        directory.write_watermark(Watermark { start: boot, journal, synced })?;
+        directory.mark_open()?;
+        directory.clear_loss()?;
+        Ok(Self {
+            engine,
+            has_replayed,
+            recovery,
+            boot,
+            counters,
+            index,
+            pre_open_loss: losses.pre_open_loss,
+        })
+    }
+}
+
+/// Classifies the store. An incarnation is recorded in the database first and in `BOOT` second, so a database
+/// that is behind the file has lost data. After a loss only the file is updated, until the node saves state
+/// that reflects the loss. A crash before that reports the loss again.
+fn recovery(noted: Option<Boot>, counted: Option<Boot>, extent: Extent) -> Recovery {
+    match (noted, counted) {
+        _ if extent != Extent::Nothing || counted < noted => Recovery::LostData,
+        (None, None) => Recovery::Fresh,
+        _ => Recovery::Intact,
+    }
+}
+
+/// Commits the incarnation, and returns the batch's checksum.
+fn count_start(engine: &Engine, boot: Boot) -> EngineResult<u64> {
+    let row = ((Space::Index, ByteView::from(layout::BOOT)), Some(ByteView::from(boot.0.to_be_bytes())));
+    let rows = [row];
+    let checksum = engine.batch_checksum(&rows);
+    engine.commit(rows.into(), Durability::Synced)?;
+    Ok(checksum)
+}
+
+/// Repairs files so that the engine can open them, and returns the last sequence number in the journals.
+/// `known` is `None` for a new store.
+fn prepare(
+    directory: &DataDir,
+    known: Option<BatchId>,
+    losses: &mut DataLoss<'_>,
+) -> Result<Option<u64>, OpenError> {
+    let database = directory.database();
+    let is_begun = fs::read_dir(&database).map_err(OpenError::at(&database))?.next().is_some();
+    if !is_begun {
+        return Ok(None);
+    }
+    // An interrupted first start may leave these empty or missing.
+    for (name, text) in manifest::MARKER_FILES {
+        let path = database.join(name);
+        complete(&path, text).map_err(OpenError::at(&path))?;
+    }
+    if known.is_some() {
+        Keyspaces::of(directory).repair(losses)?;
+    }
+    for (number, bytes) in directory.journals()? {
+        let length = fs::metadata(database.join(format!("{number}.jnl"))).map_or(u64::MAX, |file| file.len());
+        if length < bytes {
+            losses.add(Extent::End, &format!("journal {number} is truncated"))?;
+        }
+    }
+    let last = journals::validate(&database, &directory.salvage(), known, losses)?;
+    directory.forget_journals()?;
+    Ok(last)
+}
+
+/// Ensures that a file has these contents.
+fn complete(path: &Path, text: &[u8]) -> io::Result<()> {
+    if fs::read(path).is_ok_and(|found| found == text) {
+        return Ok(());
+    }
+    let mut file = fs::File::create(path)?;
+    file.write_all(text)?;
+    file.sync_all()
+}
+
+/// Opens the database, replacing any keyspace that prevents it.
+fn open(directory: &DataDir, config: &StoreConfig, losses: &mut DataLoss<'_>) -> Result<Engine, OpenError> {
+    let database = directory.database();
+    let open = || catch_panic(|| Ok((pre_open::repair(&database, config), Engine::open(&database, config)?)));
+    let opened = match open() {
+        Err(error) if !error.is_os_failure() && Keyspaces::of(directory).replace_unreadable(losses)? => {
+            open()
+        }
+        opened => opened,
+    };
+    let (pre_open_loss, engine) = opened.map_err(|error| directory.open_error(error))?;
+    losses.pre_open_loss = pre_open_loss;
+    Ok(engine)
+}
+
+/// Checks that the last synced batch exists, and that the tables are not ahead of truncated journals.
+fn check_end(
+    seen: Option<Watermark>,
+    newest: u64,
+    in_journals: Option<u64>,
+    in_tables: Option<u64>,
+    losses: &mut DataLoss<'_>,
+) -> Result<(), OpenError> {
+    if let Some(Watermark { journal, synced, .. }) = seen
+        && Some(synced.number) > in_journals
+        // A journal is deleted only after it is flushed and a newer one exists.
+        && (newest <= journal || Some(synced.number) > in_tables)
+    {
+        // The index cannot be trusted either.
+        losses.add(Extent::Rows, &format!("synced batch {} is missing", synced.number))?;
+    }
+    if losses.extent() != Extent::Nothing && in_tables > in_journals {
+        // Keyspaces are flushed independently, so only part of a batch may have survived.
+        losses.add(Extent::OldRows, "the tables are newer than the remaining journals")?;
+    }
+    Ok(())
+}
+
+/// Rebuilds the index if needed, and reads the last incarnation from it.
+fn with_index(
+    directory: &DataDir,
+    config: &StoreConfig,
+    engine: Engine,
+    losses: &mut DataLoss<'_>,
+) -> Result<(Engine, Option<Boot>), OpenError> {
+    let unreadable = |reason| directory.unreadable(reason);
+    let engine = match read_index(&engine) {
+        Ok(index) => {
+            if counts_missing_rows(&engine, &index) {
+                losses.add(Extent::Rows, "the index counts more records than exist")?;
+            }
+            engine
+        }
+        Err(reason) => {
+            tracing::warn!(reason, "the index is unreadable; rebuilding it");
+            let (rows, folder) = (readable(&engine), engine.path(Space::Index));
+            drop(engine);
+            Keyspaces::of(directory).replace(Space::Index, &folder, losses)?;
+            let engine = open(directory, config, losses)?;
+            engine.commit(rows, Durability::Synced).map_err(|error| directory.open_error(error))?;
+            engine
+        }
+    };
+    if losses.extent() >= Extent::Rows {
+        derive(&engine, losses.extent() == Extent::OldRows).map_err(|error| unreadable(error.to_string()))?;
+    }
+    let counted = counted(&engine).map_err(unreadable)?;
+    Ok((engine, counted))
+}

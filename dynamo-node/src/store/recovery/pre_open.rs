@@ -1,0 +1,72 @@
+//! The pre-open check.
+//!
+//! The engine's workers start compacting as soon as it opens, so a corrupt table could fail every start. The
+//! tables that are read first are verified beforehand. If one is corrupt, it is repaired with the workers
+//! disabled.
+
+use std::path::Path;
+
+use dynamo_core::durable::Kept;
+use dynamo_core::store::TokenRange;
+use shared::level::Durability;
+
+use super::{index_repair, object_repair};
+use crate::store::config::StoreConfig;
+use crate::store::engine::blocks::{self, Affected};
+use crate::store::engine::{Engine, EngineResult, verify};
+use crate::store::format::encoding;
+use crate::store::format::layout::{self, Space};
+use crate::store::index::leaf_log::LeafLog;
+
+/// The objects lost to that repair.
+pub(crate) struct PreOpenLoss {
+    /// Where objects were lost.
+    pub(crate) arcs: Vec<TokenRange>,
+    /// The node state from before the repair. The copy on disk has `lacks_data` set.
+    pub(crate) kept: Option<Kept>,
+}
+
+/// Runs the check. Other errors are left for the real open to report.
+pub(crate) fn repair(database: &Path, config: &StoreConfig) -> Option<PreOpenLoss> {
+    if !verify::is_corrupt(&database.join("keyspaces")).unwrap_or_default() {
+        return None;
+    }
+    let repaired = try_repair(database, config);
+    if let Err(error) = &repaired {
+        tracing::warn!(%error, "cannot repair a corrupt table before opening the store");
+    }
+    repaired.unwrap_or_default()
+}
+
+fn try_repair(database: &Path, config: &StoreConfig) -> EngineResult<Option<PreOpenLoss>> {
+    let engine = Engine::open_with_workers(database, config, 0)?;
+    let commit = |rows| engine.commit(rows, Durability::Synced);
+    // Objects come last, because their repair writes to the index.
+    let hints = corrupt_blocks(&engine, Space::Hints)?;
+    blocks::patch(&engine, Space::Hints, &hints, &commit)?;
+    let index = corrupt_blocks(&engine, Space::Index)?;
+    commit(index_repair::from_objects(&engine, &index)?)?;
+    blocks::patch(&engine, Space::Index, &index, &commit)?;
+    let objects = corrupt_blocks(&engine, Space::Objects)?;
+    for (block, _) in hints.iter().chain(&index).chain(&objects) {
+        tracing::warn!(table = block.path(), "discarding a corrupt block before opening the store");
+    }
+    if objects.is_empty() {
+        return Ok(None);
+    }
+    let kept = engine.get(Space::Index, layout::KEPT)?;
+    let kept = kept.and_then(|row| encoding::decode_kept(&row));
+    let lacking = kept.clone().map(|kept| Kept { lacks_data: true, ..kept });
+    // An unreadable index is rebuilt later.
+    let mut leaf_log = LeafLog::read(&engine).unwrap_or_default();
+    object_repair::drop_objects(&engine, &mut leaf_log, &objects, lacking.as_ref(), commit)?;
+    Ok(Some(PreOpenLoss {
+        arcs: objects.iter().map(|(block, _)| object_repair::arc_of(block)).collect(),
+        kept,
+    }))
+}
+
+fn corrupt_blocks(engine: &Engine, space: Space) -> EngineResult<Affected> {
+    let corruption = object_repair::find(engine, space, &engine.read_at_open(space))?;
+    blocks::affected(engine, space, corruption.blocks)
+}

@@ -1,0 +1,117 @@
+//! The state that the store's threads share, and the conditions under which it refuses writes.
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+
+use shared::id::Boot;
+
+use super::compaction::scheduler::Scheduler;
+use super::completion::{Complete, Completion};
+use super::config::StoreConfig;
+use super::datadir::{DataDir, reserve};
+use super::engine::{Engine, EngineError};
+use super::files;
+use super::format::sizes::Sizes;
+use super::index::counters::Counters;
+use super::index::epochs::Epochs;
+use super::index::leaf_log::LeafLog;
+use super::index::merkle::Leaves;
+use super::read::overlay::Overlay;
+use super::read::row_cache::RowCache;
+use super::recovery::repair::Repair;
+
+/// Writes stall when the active memtables reach this multiple of their limit.
+const MEMTABLES_MAX: u64 = 2;
+
+/// What the store's threads share.
+pub(super) struct StoreState {
+    /// Dropped before the directory is unlocked.
+    pub(super) engine: Engine,
+    pub(super) config: StoreConfig,
+    pub(super) dir: PathBuf,
+    pub(super) boot: Boot,
+    /// One per shard.
+    pub(super) overlays: Vec<RwLock<Overlay>>,
+    /// One per shard.
+    pub(super) row_cache: Vec<RowCache>,
+    pub(super) leaves: Leaves,
+    pub(super) epochs: Epochs,
+    pub(super) sizes: Sizes,
+    pub(super) leaf_log: Mutex<LeafLog>,
+    pub(super) counters: Counters,
+    pub(super) repair: Repair,
+    pub(super) scheduler: Scheduler,
+    /// Requests an early flush, so that deleted space can be reclaimed.
+    pub(super) wants_seal: AtomicBool,
+    /// Why the store has failed, if it has. Only a restart recovers from that.
+    pub(super) poison: OnceLock<String>,
+    pub(super) complete: Complete,
+    pub(super) directory: DataDir,
+}
+
+impl StoreState {
+    /// Used by the writer, and by repair while the writer is idle.
+    pub(super) fn leaf_log(&self) -> MutexGuard<'_, LeafLog> {
+        self.leaf_log.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Why writes are refused, if the disk is too full or compaction keeps failing.
+    pub(super) fn disk_refusal(&self) -> Option<String> {
+        let mark = self.config.disk_free_bytes_min;
+        let why = if self.counters.is_disk_full.load(Relaxed) {
+            format!("below the low-water mark of {mark}")
+        } else if self.scheduler.is_out_of_space() {
+            "not enough for compaction".to_owned()
+        } else if self.scheduler.is_backing_off() && self.engine.memtable_bytes() > self.memtables_bytes_max()
+        {
+            return Some("compaction is failing (see the node's log); reads still work".to_owned());
+        } else {
+            return None;
+        };
+        let free = self.counters.disk_free_bytes.load(Relaxed);
+        Some(format!(
+            "the disk has {free} bytes free, {why}; commands that free space still work: `delete`, `conflict \
+         resolve`, `bucket delete`"
+        ))
+    }
+
+    /// The memtable size at which writes stall.
+    pub(super) fn memtables_bytes_max(&self) -> u64 {
+        self.config.memtable_bytes.saturating_mul(MEMTABLES_MAX)
+    }
+
+    /// Whether a flush fits on the disk. One that does not would poison the engine.
+    pub(super) fn has_space(&self) -> bool {
+        self.counters.disk_free_bytes.load(Relaxed) >= self.needed_bytes()
+    }
+
+    /// Poisons the store after an engine failure, with the cause and a suggested fix.
+    pub(super) fn engine_failed(&self, how: &str, error: &EngineError) {
+        self.check_disk();
+        let reason = error.to_string();
+        let is_full = self.counters.disk_free_bytes.load(Relaxed) < reserve::FREE_BYTES_MIN;
+        let what = if is_full {
+            "the disk is full; free up space and restart the node"
+        } else if files::are_used_up(&reason) {
+            files::USED_UP
+        } else {
+            "restart the node, which repairs any corrupt tables"
+        };
+        self.poison(format!("{how} ({reason}): {what}; acknowledged writes are preserved"));
+    }
+
+    /// Why hints are refused, if they are at their limit.
+    pub(super) fn hint_refusal(&self) -> Option<String> {
+        let (kept, most) = (self.counters.hint_bytes(), self.config.hint_bytes_max);
+        (kept >= most).then(|| format!("hint storage is full ({kept} bytes of hints, limit {most})"))
+    }
+
+    /// Marks the store as failed, and reports the first reason.
+    pub(super) fn poison(&self, reason: String) {
+        if self.poison.set(reason.clone()).is_ok() {
+            tracing::error!(%reason, "the store has failed");
+            (self.complete)(vec![Completion::Poisoned(reason)]);
+        }
+    }
+}

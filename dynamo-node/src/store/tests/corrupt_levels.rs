@@ -1,0 +1,126 @@
+//! Random bit flips in overlapping tables. After patching, each key has its newest value or is within a
+//! reported loss.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::ops::RangeInclusive;
+
+use byteview::ByteView;
+use shared::level::Durability;
+
+use super::every_file::long_run_seeds;
+use super::script::Script;
+use super::{await_condition, fresh_dir, unlimited};
+use crate::store::engine::blocks::{self, Suspect};
+use crate::store::engine::{Engine, LEVEL0_TABLES_MAX};
+use crate::store::format::layout::Space;
+
+const KEYS: u64 = 400;
+
+/// A database, and the newest value of each key that was written.
+struct Layers {
+    engine: Engine,
+    script: Script,
+    newest: BTreeMap<ByteView, Option<ByteView>>,
+}
+
+impl Layers {
+    /// Writes and removes up to so many keys that lie near each other. Some of them twice.
+    fn write(&mut self, count: u64) {
+        let (first, width) = (self.script.draw() % KEYS, 1 + self.script.draw() % KEYS);
+        for _ in 0..count {
+            let key = ByteView::from(((first + self.script.draw() % width) % KEYS).to_be_bytes().repeat(3));
+            let repeats = if self.script.one_in(10) { 1_000 } else { 10 };
+            let value = ByteView::from(self.script.draw().to_be_bytes().repeat(repeats));
+            let value = (!self.script.one_in(8)).then_some(value);
+            self.newest.insert(key.clone(), value.clone());
+            self.engine.commit([((Space::Objects, key), value)].into(), Durability::Buffered).unwrap();
+        }
+    }
+
+    fn enable_compression(&mut self) {
+        self.write(1);
+        await_condition("compression", || {
+            self.engine.enable_compression(shared::wire::Protocol::NEWEST, u64::MAX).unwrap();
+            self.engine.is_compressing()
+        });
+    }
+
+    fn write_table(&mut self, count: u64) {
+        self.write(count);
+        assert!(self.engine.seal_memtables().unwrap());
+        await_condition("it is in a table", || self.engine.flush_progress().0 == 0);
+    }
+
+    /// Flips bits among the rows of some tables.
+    fn damage(&mut self) {
+        for (path, rows_bytes) in self.engine.tables(Space::Objects) {
+            let mut bytes = fs::read(&path).unwrap();
+            for _ in 0..self.script.draw() % 3 {
+                let at = if self.script.one_in(3) { 0 } else { self.script.draw() % rows_bytes };
+                bytes[usize::try_from(at).unwrap()] ^= 1 << (self.script.draw() % 8);
+            }
+            fs::write(&path, bytes).unwrap();
+        }
+    }
+
+    fn assert_newest_or_lost(&self, lost: &[RangeInclusive<ByteView>], when: &str) {
+        let rows = self.engine.range(Space::Objects, ..);
+        let scanned: BTreeMap<ByteView, ByteView> = rows.map(Result::unwrap).collect();
+        for (key, newest) in &self.newest {
+            let found = self.engine.get(Space::Objects, key).unwrap();
+            let is_lost = found.is_none() && lost.iter().any(|keys| keys.contains(key));
+            let what = if found.is_some() { "has an older value" } else { "is gone, and nobody says so" };
+            assert_eq!(scanned.get(key), found.as_ref(), "{when}: a scan finds something else of {key:?}");
+            assert!(found == *newest || is_lost, "{when}: {key:?} {what}");
+        }
+    }
+}
+
+/// Takes every corrupt block of objects out, and says between which keys each lay.
+pub(super) fn patch_corrupt_blocks(engine: &Engine) -> Vec<RangeInclusive<ByteView>> {
+    let damage = blocks::find_corrupt(engine, Space::Objects, &Suspect::Keys(Vec::new(), None)).unwrap();
+    let affected = blocks::affected(engine, Space::Objects, damage.blocks).unwrap();
+    blocks::patch(engine, Space::Objects, &affected, &|rows| engine.commit(rows, Durability::Buffered))
+        .unwrap();
+    affected.iter().map(|(block, _)| block.first().into()..=block.last().into()).collect()
+}
+
+fn check(seed: u64) {
+    let dir = fresh_dir();
+    let engine = Engine::open(dir.path(), &unlimited()).unwrap();
+    let mut layers = Layers { engine, script: Script::new(seed), newest: BTreeMap::new() };
+    // Compression starts before the oldest table, after it, or never.
+    if seed.is_multiple_of(3) {
+        layers.enable_compression();
+    }
+    layers.write_table(KEYS);
+    layers.engine.compact_all(Space::Objects).unwrap();
+    if seed % 3 == 1 {
+        layers.enable_compression();
+    }
+    for _ in 0..LEVEL0_TABLES_MAX {
+        let count = [1, 1, 3, 30, 200][usize::try_from(layers.script.draw() % 5).unwrap()];
+        layers.write_table(count);
+    }
+    layers.write(5);
+    layers.damage();
+    let lost = patch_corrupt_blocks(&layers.engine);
+    layers.assert_newest_or_lost(&lost, &format!("seed {seed}"));
+    layers.engine.compact_all(Space::Objects).unwrap();
+    layers.assert_newest_or_lost(&lost, &format!("seed {seed}, after a merge"));
+    layers.write_table(1);
+    layers.engine.compact_all(Space::Objects).unwrap();
+    layers.assert_newest_or_lost(&lost, &format!("seed {seed}, with the removals merged"));
+}
+
+#[test]
+fn corrupt_blocks_lose_only_reported_rows_and_resurrect_none() {
+    (40..80).for_each(check);
+}
+
+#[test]
+#[ignore = "the same for as long as wanted"]
+fn corrupt_blocks_for_many_seeds() {
+    long_run_seeds().for_each(check);
+}

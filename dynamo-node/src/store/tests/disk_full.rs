@@ -1,0 +1,153 @@
+//! Full disks, using a small private tmpfs.
+
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::Command;
+
+use dynamo_core::store::{LaneOp, OpKind, StoreOp};
+use dynamo_testkit::prerequisite::skip;
+use rustix::fs::{FallocateFlags, fallocate};
+use shared::level::Durability;
+
+use super::sweeping::{fill, table_bytes};
+use super::{Fixture, arc_of, await_condition, open, row, unlimited};
+use crate::store::StoreConfig;
+use crate::store::datadir::reserve::free_bytes;
+use crate::store::engine::{Engine, LEVEL0_TABLES_MAX};
+use crate::store::format::layout::Space;
+
+const MIB: u64 = 1024 * 1024;
+
+/// Where the small file system is, for the test that runs in it.
+const VARIABLE: &str = "DYNAMO_TEST_SMALL_DISK";
+
+/// Runs a test in a process of its own, which sees a file system of so many megabytes. Where the system lets
+/// nobody mount one, the test is reported as skipped.
+fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
+    if let Some(dir) = std::env::var_os(VARIABLE) {
+        return run(Path::new(&dir));
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let mount = format!("mount -t tmpfs -o size={mib}m tmpfs \"${VARIABLE}\"");
+    let within = |script: &str| {
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--mount", "sh", "-c", script]).env(VARIABLE, dir.path());
+        command
+    };
+    let probe = within(&mount).output();
+    if !probe.as_ref().is_ok_and(|probe| probe.status.success()) {
+        return skip(&format!("{test} needs to mount a tmpfs in a user namespace: {probe:?}"));
+    }
+    let (_, module) = module_path!().split_once("::").unwrap();
+    let script = format!("{mount} && exec \"$0\" --exact {module}::{test}");
+    let ended = within(&script).arg(std::env::current_exe().unwrap()).output().unwrap();
+    let said = String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned();
+    assert!(ended.status.success() && said.contains(" 1 passed"), "{said}");
+}
+
+/// Takes what is free on a disk, but for so many bytes, when nothing is compacted that was promised some of
+/// it.
+fn take_all_but(disk: &Path, left_bytes: u64, engine: &Engine) {
+    let is_calm = || {
+        let is_due = |&space| engine.due(space, LEVEL0_TABLES_MAX).is_some();
+        let compaction = engine.compaction();
+        compaction.running == 0 && compaction.flushes_waiting == 0 && !Space::ALL.iter().any(is_due)
+    };
+    await_condition("everything is compacted", is_calm);
+    take(disk, "other", left_bytes);
+}
+
+fn take(disk: &Path, file: &str, left_bytes: u64) {
+    let file = File::create(disk.join(file)).unwrap();
+    fallocate(&file, FallocateFlags::empty(), 0, free_bytes(disk).unwrap() - left_bytes).unwrap();
+}
+
+fn config() -> StoreConfig {
+    StoreConfig { memtable_bytes: MIB, ..unlimited() }
+}
+
+fn drop_all(fixture: &mut Fixture, keys: std::ops::Range<u32>) {
+    let drop_one = |key| {
+        let row = row(&format!("key {key}"));
+        let (partition, arc) = arc_of(&row);
+        StoreOp::Lane(LaneOp { row, partition, arc, durability: Durability::Synced, kind: OpKind::Drop })
+    };
+    let tickets: Vec<_> = keys.map(|key| fixture.submit(drop_one(key))).collect();
+    for ticket in tickets {
+        fixture.outcome(ticket).unwrap();
+        fixture.synced(ticket);
+    }
+}
+
+#[test]
+fn reclaiming_space_never_fills_the_disk() {
+    let name = "reclaiming_space_never_fills_the_disk";
+    on_a_small_disk(name, 384, |disk| {
+        let dir = disk.join("data");
+        fs::create_dir(&dir).unwrap();
+        let mut fixture = open(&dir, config()).unwrap();
+        let rows: Vec<_> = (0..6_000).map(|key| row(&format!("key {key}"))).collect();
+        fill(&mut fixture, &rows);
+        await_condition("the tables are written", || table_bytes(&dir.join("db")) > 45 * MIB);
+        take_all_but(disk, 30 * MIB, &fixture.store.state.engine);
+        drop_all(&mut fixture, 0..3_000);
+        let state = &fixture.store.state;
+        // What the reserve gives back may be just enough.
+        let is_tried = || state.scheduler.is_short() || state.engine.tombstones() == 0;
+        await_condition("the space of what was removed is wanted", is_tried);
+        assert_eq!((fixture.store.status().records, fixture.rows().objects.len()), (3_000, 3_000));
+
+        fs::remove_file(disk.join("other")).unwrap();
+        await_condition("the space is back", || table_bytes(&dir.join("db")) < 30 * MIB);
+        assert!(fixture.poisoned.is_empty(), "{:?}", fixture.poisoned);
+        fixture.check_derived();
+    });
+}
+
+#[test]
+fn the_output_of_a_failed_compaction_is_deleted() {
+    let name = "the_output_of_a_failed_compaction_is_deleted";
+    on_a_small_disk(name, 352, |disk| {
+        let dir = disk.join("data");
+        fs::create_dir(&dir).unwrap();
+        let mut fixture = open(&dir, config()).unwrap();
+        let rows: Vec<_> = (0..5_000).map(|key| row(&format!("key {key}"))).collect();
+        fill(&mut fixture, &rows);
+        let engine = &fixture.store.state.engine;
+        let bytes = || engine.table_bytes(Space::Objects);
+        await_condition("the tables are written", || bytes() > 30 * MIB);
+        let left_bytes = bytes() / 2;
+        take_all_but(disk, left_bytes, engine);
+        // As if somebody else had taken the room since it was looked at, and all that would be given back:
+        // tables that were compacted away, and the reserve, which is not recreated on a disk so full.
+        await_condition("no other tables are left", || holds_nothing_else(engine));
+        fs::remove_file(dir.join("RESERVE")).unwrap();
+        take(disk, "more", left_bytes);
+        await_condition("there is room for a half of it", || engine.compact_all(Space::Objects).is_err());
+        await_condition("what it had written is gone", || holds_nothing_else(engine));
+        assert_eq!(fixture.rows().objects.len(), 5_000);
+        assert!(fixture.poisoned.is_empty(), "{:?}", fixture.poisoned);
+    });
+}
+
+#[test]
+fn obsolete_tables_are_deleted_on_an_idle_store() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut fixture = open(dir.path(), config()).unwrap();
+    let rows: Vec<_> = (0..1_000).map(|key| row(&format!("key {key}"))).collect();
+    fill(&mut fixture, &rows);
+    let engine = &fixture.store.state.engine;
+    await_condition("the tables are written", || in_use_bytes(engine) > 4 * MIB);
+    await_condition("no other tables are left", || holds_nothing_else(engine));
+}
+
+fn in_use_bytes(engine: &Engine) -> u64 {
+    Space::ALL.iter().map(|&space| engine.table_bytes(space)).sum()
+}
+
+/// Whether no tables lie there but those in use.
+fn holds_nothing_else(engine: &Engine) -> bool {
+    Space::ALL.iter().all(|&space| {
+        fs::read_dir(engine.path(space).join("tables")).unwrap().count() == engine.tables(space).len()
+    })
+}

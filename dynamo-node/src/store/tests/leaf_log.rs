@@ -1,0 +1,79 @@
+//! Persisted leaves and sizes, in both formats and after the log wraps around.
+
+use shared::level::Durability;
+use shared::wire::Protocol;
+
+use super::script::Script;
+use super::sweeping::fill;
+use super::{Fixture, fresh_dir, open, open_in, row, unlimited};
+use crate::store::RangeSize;
+use crate::store::engine::{Engine, Rows};
+use crate::store::format::layout::{self, Space};
+use crate::store::index::leaf_log::LeafLog;
+use crate::store::index::recount;
+
+/// How many entries the leaf log has.
+pub(super) fn entries(fixture: &Fixture) -> u64 {
+    recount::count_kind(&fixture.store.state.engine, layout::LEAF_LOG).unwrap()
+}
+
+fn write(fixture: &mut Fixture, numbers: std::ops::Range<u32>) {
+    fill(fixture, &numbers.map(|number| row(&format!("key {number}"))).collect::<Vec<_>>());
+}
+
+#[test]
+fn the_released_format_has_a_row_for_each_leaf_and_the_next_writes_none() {
+    let dir = fresh_dir();
+    let leaf_rows =
+        |fixture: &Fixture| recount::count_kind(&fixture.store.state.engine, layout::LEAF).unwrap();
+    let mut fixture = open_in(Protocol::FIRST, dir.path(), unlimited()).unwrap();
+    write(&mut fixture, 0..50);
+    assert_eq!((leaf_rows(&fixture), entries(&fixture)), (50, 0));
+    fixture.store.state.directory.raise_format(Protocol::numbered(2)).unwrap();
+    write(&mut fixture, 40..100);
+    assert_eq!(leaf_rows(&fixture), 50);
+    fixture.store.close();
+
+    // Entries hold over rows, so they go on whatever `FORMAT` says.
+    let format = std::fs::read_to_string(dir.path().join("FORMAT")).unwrap();
+    std::fs::write(dir.path().join("FORMAT"), format.replace("store 5", "store 4")).unwrap();
+    let mut fixture = open_in(Protocol::FIRST, dir.path(), unlimited()).unwrap();
+    fixture.check_derived();
+    write(&mut fixture, 90..110);
+    fixture.check_derived();
+    assert_eq!(fixture.store.state.directory.protocol(), Protocol::numbered(2));
+}
+
+#[test]
+fn wrapping_around_loses_no_leaf() {
+    let dir = fresh_dir();
+    let engine = Engine::open(dir.path(), &unlimited()).unwrap();
+    let (mut leaf_log, mut script) = (LeafLog::default(), Script::new(1));
+    for batch in 0..10_000 {
+        leaf_log.follow(if batch < 100 { Protocol::FIRST } else { Protocol::NEWEST });
+        let count = if script.one_in(50) { 200 } else { 1 };
+        // Few enough that some change again, and some of them back to zero.
+        let leaf = |_| (u32::try_from(script.draw() % 20_000).unwrap() * 13, u128::from(script.draw() % 4));
+        let leaves: Vec<_> = (0..count).map(leaf).collect();
+        let range = u8::try_from(script.draw() % if batch < 2_000 { 256 } else { 3 }).unwrap();
+        let rows = leaf_log.change(&leaves, &[(range, RangeSize { records: batch, bytes: 1 })]);
+        engine.commit(rows, Durability::Buffered).unwrap();
+        if batch % 2_500 == 1_000 {
+            let read = LeafLog::read(&engine).unwrap();
+            assert!(read.leaves() == leaf_log.leaves() && read.sizes() == leaf_log.sizes(), "batch {batch}");
+            leaf_log = read;
+        }
+    }
+    assert_eq!(recount::count_kind(&engine, layout::LEAF_LOG).unwrap(), 4_096);
+}
+
+#[test]
+fn a_leaf_log_with_a_gap_is_rebuilt() {
+    let dir = fresh_dir();
+    let mut fixture = open(dir.path(), unlimited()).unwrap();
+    (0..5).for_each(|number| write(&mut fixture, number..number + 1));
+    let second = ((Space::Index, layout::leaf_log_key(1).into()), None);
+    fixture.store.state.commit_synced(Rows::from([second])).unwrap();
+    fixture.store.close();
+    open(dir.path(), unlimited()).unwrap().check_derived();
+}

@@ -1,0 +1,166 @@
+//! Staging: makes an operation's changes visible to reads, and encodes them for the writer.
+
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{PoisonError, RwLock};
+
+use byteview::ByteView;
+use dynamo_core::durable::Kept;
+use dynamo_core::row::Row;
+use dynamo_core::store::{Change, Ticket};
+use shared::level::Durability;
+use shared::wire::protocol::encode_plain;
+
+use crate::store::StoreState;
+use crate::store::engine::RowWrite;
+use crate::store::format::encoding;
+use crate::store::format::layout::{self, Space};
+use crate::store::format::sizes::SizeDelta;
+use crate::store::index::counters::count;
+use crate::store::read::overlay::{CachedObject, Overlay, PendingHint};
+use crate::store::read::view::ReadSet;
+
+/// Applied operations of one shard that await their commit.
+#[derive(Default)]
+pub(crate) struct Staged {
+    pub(crate) shard: usize,
+    /// The shard's operation count after the last of these.
+    pub(crate) generation: u64,
+    pub(crate) waiting: Vec<(Ticket, Durability)>,
+    pub(crate) rows: Vec<RowWrite>,
+    /// New values of Merkle leaves.
+    pub(crate) leaves: Vec<(u32, u128)>,
+    /// How the sizes change.
+    pub(crate) deltas: Vec<SizeDelta>,
+    /// Whether a sweep has finished, which calls for an early flush.
+    pub(crate) ends_sweep: bool,
+}
+
+impl StoreState {
+    /// Publishes changes and appends their rows to `staged`.
+    pub(crate) fn stage(&self, staged: &mut Staged, mut changes: Vec<Change>, read_set: &ReadSet) {
+        let Some(overlay) = self.overlays.get(staged.shard) else { return };
+        // A reader that has seen a Merkle sum must see every row in it.
+        changes.sort_by_key(|change| matches!(change, Change::Leaf { .. }));
+        for change in changes {
+            self.stage_change(staged, overlay, change, read_set);
+        }
+    }
+
+    fn stage_change(
+        &self,
+        staged: &mut Staged,
+        overlay: &RwLock<Overlay>,
+        change: Change,
+        read_set: &ReadSet,
+    ) {
+        let overlay = || overlay.write().unwrap_or_else(PoisonError::into_inner);
+        let generation = staged.generation;
+        match change {
+            Change::Object { row, record, encoded, replaces } => {
+                let (hash, bytes) = (encoded.hash(), encoded.bytes().len() as u64);
+                let replaces = self.corrupt_record_bytes(&row, read_set).or(replaces);
+                staged.grow(self, SizeDelta::of(row.token(), replaces, Some(bytes)));
+                let value = encoded.into_row();
+                staged.rows.push(((Space::Objects, layout::row_slice(&row)), Some(value)));
+                let object = CachedObject { record, hash, bytes };
+                self.row_cache(&row).put(&row, Some(&object));
+                overlay().objects.put(generation, row, Some(object));
+            }
+            Change::Gone { row, bytes } => {
+                let bytes = self.corrupt_record_bytes(&row, read_set).unwrap_or(bytes);
+                self.counters.removed_bytes.fetch_add(bytes, Relaxed);
+                staged.grow(self, SizeDelta::of(row.token(), Some(bytes), None));
+                staged.put(Space::Objects, layout::row_key(&row), None);
+                self.evict_cached(&row);
+                overlay().objects.put(generation, row, None);
+            }
+            Change::Leaf { leaf, delta } => {
+                let sum = self.leaves.add(leaf, delta);
+                staged.leaves.push((leaf, sum));
+            }
+            Change::Conflict { row, note } => {
+                count(&self.counters.conflicts, self.is_conflict(&row, read_set), note.is_some());
+                let key = layout::conflict_key(&row);
+                staged.put(Space::Index, key, note.map(|note| encode_plain(&note).to_vec()));
+                overlay().conflicts.put(generation, row, note);
+            }
+            Change::Garbage { row, garbage } => {
+                let key = layout::garbage_key(&row);
+                staged.put(Space::Index, key, garbage.map(|garbage| encode_plain(&garbage).to_vec()));
+                overlay().garbage.put(generation, row, garbage);
+            }
+            Change::Epoch { partition, epoch } => {
+                self.epochs.set(partition, epoch);
+                let row = encoding::encode_epoch(epoch);
+                staged.put(Space::Index, layout::epoch_key(partition), Some(row));
+            }
+            Change::QuarantineEntry { row, entry } => {
+                count(&self.counters.quarantined, self.is_quarantined(&row), entry.is_some());
+                staged.put(
+                    Space::Index,
+                    layout::quarantine_key(&row),
+                    entry.as_ref().map(encoding::encode_quarantined),
+                );
+                overlay().quarantined.put(generation, row, entry);
+            }
+            Change::Hint { owner, row, body, existed } => {
+                let before = existed.then(|| self.hint_bytes(owner, &row).unwrap_or_default());
+                let bytes = body.as_ref().map(encoding::encode_hint);
+                let length = bytes.as_ref().map(|bytes| bytes.len() as u64);
+                self.counters.hint(owner, before, length);
+                self.counters
+                    .removed_bytes
+                    .fetch_add(before.filter(|_| body.is_none()).unwrap_or(0), Relaxed);
+                staged.put(Space::Hints, layout::hint_key(owner, &row), bytes);
+                let hint = body.zip(length).map(|(body, bytes)| PendingHint { body, bytes });
+                overlay().hints.put(generation, (owner, row), hint);
+            }
+        }
+    }
+
+    /// The size of the record being replaced, if it is corrupt. The core cannot know it then.
+    fn corrupt_record_bytes(&self, row: &Row, read_set: &ReadSet) -> Option<u64> {
+        read_set.is_corrupt(row).then(|| self.object_bytes(row))
+    }
+}
+
+impl Staged {
+    /// An empty batch that continues from `generation`.
+    pub(crate) fn new(shard: usize, generation: u64) -> Self {
+        Self { shard, generation, ..Self::default() }
+    }
+
+    /// Reserves capacity for this many object writes.
+    pub(crate) fn reserve(&mut self, operations: usize) {
+        self.waiting.reserve(operations);
+        self.rows.reserve(operations);
+        self.leaves.reserve(operations);
+        self.deltas.reserve(operations);
+    }
+
+    fn grow(&mut self, state: &StoreState, delta: SizeDelta) {
+        state.sizes.grow(delta);
+        self.deltas.push(delta);
+    }
+
+    /// Writes a row, or removes it.
+    fn put(&mut self, space: Space, key: Vec<u8>, value: Option<Vec<u8>>) {
+        self.rows.push(((space, ByteView::from(key)), value.map(ByteView::from)));
+    }
+}
+
+/// A unit of work for the writer.
+pub(crate) enum Job {
+    Write(Staged),
+    Keep(Ticket, Box<Kept>),
+}
+
+impl Job {
+    /// How many operations wait for it.
+    pub(crate) fn operations(&self) -> u64 {
+        match self {
+            Self::Write(staged) => staged.waiting.len() as u64,
+            Self::Keep(..) => 1,
+        }
+    }
+}
