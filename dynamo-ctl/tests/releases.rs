@@ -1,7 +1,6 @@
-//! A cluster of an earlier release becomes one of this release while it is used, as `dynamo-upgrade(7)` has it, and goes back before anybody
-//! has said that the upgrade is over.
+//! A rolling upgrade and downgrade under load, as `dynamo-upgrade(7)` describes them.
 //!
-//! It needs the programs of that release: `DYNAMO_RELEASED=FOLDER cargo test --workspace --test releases -- --ignored`.
+//! `shared/compat/check` runs it. `DYNAMO_RELEASED` names the directory of the old programs, and `BIN` may name that of the new ones.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
 
@@ -17,39 +16,49 @@ const OVER: &str = "50s";
 struct Releases {
     lab: Lab,
     old: Option<PathBuf>,
+    new: Option<PathBuf>,
 }
 
 impl Releases {
     fn open() -> Self {
         let old = std::env::var_os("DYNAMO_RELEASED")
-            .expect("DYNAMO_RELEASED names the folder of an earlier release");
-        Self { lab: Lab::new(), old: Some(fs::canonicalize(old).unwrap()) }
+            .expect("DYNAMO_RELEASED names the directory of an earlier release");
+        Self {
+            lab: Lab::new(),
+            old: Some(fs::canonicalize(old).unwrap()),
+            new: std::env::var_os("BIN").map(PathBuf::from),
+        }
     }
 
     fn old(&self) -> Option<&Path> {
         self.old.as_deref()
     }
 
+    /// `None`: the new programs.
+    fn install(&self, programs: Option<&Path>) {
+        self.lab.install(programs.or(self.new.as_deref()));
+    }
+
     /// Exchanges the program of a node, and waits as the manual says.
     fn exchange(&self, cluster: &mut Cluster, node: usize, programs: Option<&Path>) {
-        self.lab.install(None);
+        self.install(None);
         self.lab.ctl(&["node", "drain", &format!("node-{node}"), "--timeout", OVER]).expect_code(0);
-        self.lab.install(programs);
+        self.install(programs);
         cluster.terminate(node);
         cluster.restart(node);
         for tools in [self.old(), None] {
-            self.lab.install(tools);
+            self.install(tools);
             self.lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", OVER]).expect_code(0);
             let key = format!("{}:{}", cluster.pid(node), tools.is_some());
             self.lab.ctl(&["put", &key, "milk"]).expect_code(0);
             assert_eq!(self.lab.ctl(&["get", &key]).expect_code(0).text(), "milk");
         }
-        self.lab.install(None);
+        self.install(None);
     }
 
     /// Clients of the earlier release at work, for so long.
     fn load(&self, duration: &str) -> Child {
-        self.lab.install(self.old());
+        self.install(self.old());
         let mut bench = self.lab.command("dynamo-ctl");
         bench.args([
             "bench",
@@ -73,11 +82,11 @@ fn failed(bench: Child) -> (u64, u64) {
 }
 
 #[test]
-#[ignore = "DYNAMO_RELEASED names the folder of an earlier release"]
-fn a_cluster_goes_to_this_release_and_back_while_it_is_used_and_stays_when_somebody_says_so() {
+#[ignore = "DYNAMO_RELEASED names the directory of an earlier release"]
+fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished() {
     let releases = Releases::open();
     let lab = &releases.lab;
-    lab.install(releases.old());
+    releases.install(releases.old());
     let version = lab.run("dynamo-node", &["--version"]).expect_code(0);
     let release = version.text().split_whitespace().nth(1).unwrap().to_owned();
     let mut cluster = lab.dev(&[]);
@@ -104,13 +113,13 @@ fn a_cluster_goes_to_this_release_and_back_while_it_is_used_and_stays_when_someb
     lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(0);
     releases.exchange(&mut cluster, 3, None);
     for tools in [releases.old(), None] {
-        lab.install(tools);
+        releases.install(tools);
         assert_eq!(lab.ctl(&["get", "first", "--r", "3"]).expect_code(0).text(), "kept");
     }
 
     // An older program on this store refuses in words, and the node is there again as soon as the newer one is started.
     cluster.terminate(2);
-    lab.install(releases.old());
+    releases.install(releases.old());
     let mut older = lab.command("dynamo-node");
     older.args(["run", "--config"]).arg(cluster.node(2).join("node.toml"));
     let refused = older.output().unwrap();
@@ -119,7 +128,7 @@ fn a_cluster_goes_to_this_release_and_back_while_it_is_used_and_stays_when_someb
         !refused.status.success() && words.contains("holds a store of format `dynamo-store 6`"),
         "{words}"
     );
-    lab.install(None);
+    releases.install(None);
     cluster.restart(2);
     lab.ctl(&["status", "--until", ".health == \"healthy\"", "--timeout", OVER]).expect_code(0);
 }
