@@ -18,7 +18,7 @@ use crate::system::{self, Hand, System};
 use crate::workload::{Cell, Operation, Worker};
 
 /// An operation that takes longer has failed.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// So many operations can be under way at a rate.
 const WORKERS_AT_A_RATE: u32 = 8_192;
@@ -48,10 +48,10 @@ pub(crate) struct Done {
 
 /// Measures everything that is wanted, and prints each cell as soon as it is known.
 pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
-    let folder = options.dir.clone().unwrap_or_else(std::env::temp_dir);
-    let folder = tempfile::Builder::new().prefix("dynamo-bench-").tempdir_in(folder)?;
-    // Dropped before the folder in which they work.
-    let mut systems = System::start(options, folder.path()).await?;
+    let directory = options.dir.clone().unwrap_or_else(std::env::temp_dir);
+    let directory = tempfile::Builder::new().prefix("dynamo-bench-").tempdir_in(directory)?;
+    // Dropped before the directory in which they work.
+    let mut systems = System::start(options, directory.path()).await?;
     let report = Report::begin(options, &systems);
     let mut turn = 0;
     for cell in options.cells() {
@@ -186,7 +186,7 @@ async fn work(
         let operation = worker.next();
         let offset = ((window.to - began).subsec_nanos() as usize).wrapping_mul(7_919) % OFFSETS;
         let value = noise.slice(offset..offset + noise.len() - OFFSETS);
-        let ended = timeout(PATIENCE, hand.operate(&operation, &value)).await;
+        let ended = timeout(TIMEOUT, hand.operate(&operation, &value)).await;
         let now = Instant::now();
         if matches!(ended, Ok(Ok(()))) {
             done.operations += 1;
@@ -198,7 +198,7 @@ async fn work(
         match ended {
             Ok(Ok(())) => done.latencies.push(now - began),
             Ok(Err(problem)) => done.fail(problem.to_string()),
-            Err(_) => done.fail(format!("no answer within {PATIENCE:?}")),
+            Err(_) => done.fail(format!("no answer within {TIMEOUT:?}")),
         }
     }
 }

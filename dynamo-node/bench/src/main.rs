@@ -5,12 +5,12 @@
 //! $ cargo build --release -p dynamo-node -p dynamo-bench && target/release/dynamo-bench
 //! ```
 //!
-//! | room | noun |
+//! | module | purpose |
 //! |---|---|
 //! | `options` | what is measured: systems, workloads, rounds |
 //! | `workload` | which key each operation touches |
 //! | `system/` | one cluster of three under load, and how it is spoken to |
-//! | `floor/` | three nodes that do nothing but the work |
+//! | `baseline/` | three nodes that do nothing but the work |
 //! | `load` | a closed loop or a fixed rate, and how long each operation took |
 //! | `cost` | what processes have used: CPU, memory, disk |
 //! | `report` | the table |
@@ -18,8 +18,8 @@
 //! Rounds are interleaved: each system gets its turn in each round, so that a machine which slows down slows all of them down.
 //! Only what was measured in one run is comparable.
 
+mod baseline;
 mod cost;
-mod floor;
 mod load;
 mod options;
 mod report;
@@ -32,7 +32,7 @@ use clap::Parser;
 
 use crate::options::{Cli, Verb};
 
-// The floor's nodes use what the store uses.
+// The baseline's nodes use what the store uses.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -42,7 +42,7 @@ pub(crate) type Problem = Box<dyn std::error::Error + Send + Sync>;
 fn main() -> ExitCode {
     let cli = Cli::parse();
     let ended = match cli.verb {
-        Some(Verb::FloorNode(node)) => floor::run(&node),
+        Some(Verb::BaselineNode(node)) => baseline::run(&node),
         None => run(&cli.options),
     };
     match ended {
@@ -59,7 +59,7 @@ fn run(options: &options::Options) -> Result<(), Problem> {
     runtime.block_on(async {
         tokio::select! {
             ended = load::measure(options) => ended,
-            // Whatever runs is stopped, and its folder removed, when the measurement is dropped.
+            // Whatever runs is stopped, and its directory removed, when the measurement is dropped.
             _ = tokio::signal::ctrl_c() => Err("interrupted; all servers are stopped".into()),
         }
     })

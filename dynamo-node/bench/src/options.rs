@@ -9,10 +9,10 @@ use shared::quantity;
 
 use crate::workload::{Cell, Workload};
 
-/// What a put and a get cost, beside the floor, etcd and Redis.
+/// What a put and a get cost, beside the baseline, etcd and Redis.
 ///
 /// Starts three nodes of each system on loopback, puts the same load on one after the other, round by round, and prints what an operation
-/// costs all three nodes together. Without --workload, --value-size and --in-flight it measures the cells of the table in PERFORMANCE.md;
+/// costs all three nodes together. Without --workload, --value-size and --in-flight it measures a standard set;
 /// with any of them, every combination of what is named.
 #[derive(Debug, Parser)]
 #[command(version, args_conflicts_with_subcommands = true)]
@@ -26,14 +26,14 @@ pub(crate) struct Cli {
 /// What the benchmark starts by itself.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// One node of the floor.
+    /// One node of the baseline.
     #[command(hide = true)]
-    FloorNode(FloorNode),
+    BaselineNode(BaselineNode),
 }
 
-/// Where a node of the floor is, and the others.
+/// Where a node of the baseline is, and the others.
 #[derive(Debug, Args)]
-pub(crate) struct FloorNode {
+pub(crate) struct BaselineNode {
     /// Where it listens.
     #[arg(long)]
     pub(crate) listen: SocketAddr,
@@ -48,11 +48,11 @@ pub(crate) struct FloorNode {
     pub(crate) identity: PathBuf,
 }
 
-/// Whom a load is put on.
+/// A system under test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Choice {
-    /// The least that the same work can cost.
-    Floor,
+    /// A minimal replicated store that does only the network and disk work.
+    Baseline,
     /// This store.
     Dynamo,
     /// This store, with a client of its own for each operation in flight, as the Redis protocol has it.
@@ -67,27 +67,27 @@ pub(crate) enum Choice {
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Whom to measure.
+    /// The systems to measure.
     #[arg(
         long = "system",
         value_name = "SYSTEM",
         value_delimiter = ',',
-        default_value = "floor,dynamo,resp,etcd,redis"
+        default_value = "baseline,dynamo,unshared,resp,etcd,redis"
     )]
     pub(crate) systems: Vec<Choice>,
-    /// The folder with the dynamo-node to measure [default: where this program is].
-    #[arg(long, value_name = "FOLDER")]
+    /// The directory with the dynamo-node to measure [default: where this program is].
+    #[arg(long, value_name = "DIR")]
     pub(crate) programs: Option<PathBuf>,
-    /// A folder with another dynamo-node: both are measured, and how the first one does beside this one is printed.
-    #[arg(long, value_name = "FOLDER")]
+    /// A directory with another dynamo-node: both are measured, and how the first one does beside this one is printed.
+    #[arg(long, value_name = "DIR")]
     pub(crate) before: Option<PathBuf>,
-    /// What is done.
+    /// The workloads to run.
     #[arg(long = "workload", value_name = "WORKLOAD", value_delimiter = ',')]
     workloads: Vec<Workload>,
-    /// How long values are, such as 16 or 1KiB.
+    /// Value sizes, such as 16 or 1KiB.
     #[arg(long = "value-size", value_name = "SIZE", value_delimiter = ',', value_parser = quantity::size)]
     value_sizes: Vec<u64>,
-    /// How many operations are under way at once.
+    /// How many operations are in flight.
     #[arg(long = "in-flight", value_name = "COUNT", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=65_536))]
     in_flights: Vec<u32>,
     /// After each cell, offer so many percent of the throughput that it reached, whether answers come or not: 200 is overload.
@@ -108,8 +108,8 @@ pub(crate) struct Options {
     /// How long a turn is timed, after a quarter of it that warms up.
     #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = turn)]
     pub(crate) duration: Duration,
-    /// Where all data lies, in a folder that is removed at the end: the disk that is measured [default: the system's temporary folder].
-    #[arg(long, value_name = "FOLDER")]
+    /// Where all data lies, in a directory that is removed at the end: the disk that is measured [default: the system's temporary directory].
+    #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
 }
 

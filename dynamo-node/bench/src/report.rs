@@ -9,13 +9,13 @@ use crate::system::System;
 /// What another build of this store is called.
 pub(crate) const BEFORE: &str = "before";
 
-/// What the floor and this store are called.
-pub(crate) const FLOOR: &str = "floor";
+/// What the baseline and this store are called.
+pub(crate) const BASELINE: &str = "baseline";
 pub(crate) const STORE: &str = "this store";
 
 const HEADINGS: [&str; 9] =
-    ["", "CPU each", "to the floor", "a second", "p50", "p99", "p99.9", "memory", "written a put"];
-const WIDTHS: [usize; 9] = [19, 9, 12, 8, 8, 8, 8, 8, 13];
+    ["", "CPU each", "to baseline", "per second", "p50", "p99", "p99.9", "memory", "disk per put"];
+const WIDTHS: [usize; 9] = [19, 9, 12, 10, 8, 8, 8, 8, 13];
 
 /// Prints one table after the other.
 pub(crate) struct Report {
@@ -55,7 +55,7 @@ impl Report {
             if let Some(complaint) = &done.complaint {
                 let all = done.latencies.len() as u64 + done.failed;
                 complain(&format!(
-                    "{name}: {} of {all} operations failed, one of them so: {complaint}",
+                    "{name}: {} of {all} operations failed, for example: {complaint}",
                     done.failed
                 ));
             }
@@ -109,7 +109,7 @@ impl Sum {
         latency.copied().unwrap_or_default().as_secs_f64() * 1000.0
     }
 
-    fn row(&self, name: &str, floor: Option<&Self>) -> [String; 9] {
+    fn row(&self, name: &str, baseline: Option<&Self>) -> [String; 9] {
         let ms = |per_mille| format!("{} ms", rounded(self.ms_at(per_mille)));
         let written = match self.done.puts {
             0 => String::new(),
@@ -118,7 +118,7 @@ impl Sum {
         [
             name.to_owned(),
             format!("{} us", rounded(self.cpu_us())),
-            floor.map_or_else(String::new, |floor| rounded(self.cpu_us() / floor.cpu_us())),
+            baseline.map_or_else(String::new, |baseline| rounded(self.cpu_us() / baseline.cpu_us())),
             format!("{:.0}", self.per_second()),
             ms(500),
             ms(990),
@@ -155,7 +155,7 @@ impl Sum {
 fn table(sums: &[(&str, Sum)]) -> String {
     let named = |wanted: &str| sums.iter().find(|(name, _)| *name == wanted).map(|(_, sum)| sum);
     let mut rows = vec![HEADINGS.map(str::to_owned), WIDTHS.map(|width| "-".repeat(width))];
-    rows.extend(sums.iter().map(|(name, sum)| sum.row(name, named(FLOOR))));
+    rows.extend(sums.iter().map(|(name, sum)| sum.row(name, named(BASELINE))));
     rows.extend(named(STORE).zip(named(BEFORE)).map(|(now, before)| now.beside(before)));
     let line = |row: [String; 9]| {
         let cells = row.iter().zip(WIDTHS).map(|(cell, width)| format!("{cell:<width$}"));
@@ -185,13 +185,13 @@ fn rounded(number: f64) -> String {
 }
 
 /// What is measured.
-#[expect(clippy::print_stdout, reason = "this is the output room of the program")]
+#[expect(clippy::print_stdout, reason = "this is the output module of the program")]
 pub(crate) fn say(text: &str) {
     println!("{text}");
 }
 
 /// What stands in the way of it.
-#[expect(clippy::print_stderr, reason = "this is the output room of the program")]
+#[expect(clippy::print_stderr, reason = "this is the output module of the program")]
 pub(crate) fn complain(text: &str) {
     eprintln!("{text}");
 }
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn an_operation_costs_its_share_and_is_held_against_the_floor() {
+    fn an_operation_costs_its_share_and_is_held_against_the_baseline() {
         let row = sum(50).row(STORE, Some(&sum(10)));
         let told = [STORE, "500 us", "5.00", "100", "51.0 ms", "100 ms", "100 ms", "3 MiB", "2.00 KiB"];
         assert_eq!(row, told.map(str::to_owned));

@@ -5,20 +5,20 @@ use std::process::Command;
 use dynamo_testkit::Lab;
 
 #[test]
-fn the_floor_and_this_store_do_everything_that_they_are_asked() {
+fn the_baseline_and_this_store_do_everything_that_they_are_asked() {
     let lab = Lab::new();
     let programs = lab.bin("dynamo-node");
     let mut bench = Command::new(env!("CARGO_BIN_EXE_dynamo-bench"));
-    bench.args(["--system", "floor,dynamo", "--rounds", "1", "--duration", "800ms", "--in-flight", "2"]);
+    bench.args(["--system", "baseline,dynamo", "--rounds", "1", "--duration", "800ms", "--in-flight", "2"]);
     bench.arg("--programs").arg(programs.parent().unwrap()).arg("--dir").arg(lab.path());
     let ran = bench.output().unwrap();
     let (told, complaints) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
     assert!(ran.status.success() && complaints.is_empty(), "{complaints}\n{told}");
-    for name in ["| floor ", "| this store "] {
+    for name in ["| baseline ", "| this store "] {
         let rows: Vec<&str> = told.lines().filter(|line| line.starts_with(name)).collect();
         assert_eq!(rows.len(), 5, "one for each workload: {told}");
         assert!(rows.iter().all(|row| !row.contains(" 0 ")), "something was done each time: {told}");
     }
     let mut left = lab.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name());
-    assert!(!left.any(|name| name.to_string_lossy().starts_with("dynamo-bench-")), "its folder is gone");
+    assert!(!left.any(|name| name.to_string_lossy().starts_with("dynamo-bench-")), "its directory is gone");
 }

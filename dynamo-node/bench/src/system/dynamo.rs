@@ -41,21 +41,21 @@ pub(crate) struct Hand {
 
 pub(super) async fn start(
     programs: &Path,
-    folder: &Path,
+    directory: &Path,
     options: &Options,
 ) -> Result<(Servers, Connections), Problem> {
-    fs::create_dir_all(folder)?;
+    fs::create_dir_all(directory)?;
     let mut command = Command::new(programs.join("dynamo-node"));
     for (variable, _) in std::env::vars_os() {
         if variable.to_str().is_some_and(|name| name.starts_with("DYNAMO_") || name.starts_with("XDG_")) {
             command.env_remove(variable);
         }
     }
-    let nodes = folder.join("nodes");
+    let nodes = directory.join("nodes");
     command.args(["dev", "--base-port", "0", "--name", CLUSTER, "--dir"]).arg(&nodes);
-    command.env("HOME", folder).env("XDG_CONFIG_HOME", folder).stdin(Stdio::null());
-    let mut dev = servers::spawn(&mut command, folder)?;
-    if let Err(problem) = await_ready(&mut dev, folder).await {
+    command.env("HOME", directory).env("XDG_CONFIG_HOME", directory).stdin(Stdio::null());
+    let mut dev = servers::spawn(&mut command, directory)?;
+    if let Err(problem) = await_ready(&mut dev, directory).await {
         // Ends what it has started.
         drop(Servers::new(vec![dev]));
         return Err(problem);
@@ -64,21 +64,21 @@ pub(super) async fn start(
         .map(|n| Ok(fs::read_to_string(nodes.join(format!("node-{n}/pid")))?.trim().parse()?))
         .collect();
     let servers = Servers::behind(dev, pids?);
-    let profile =
-        Profiles::load(Some(&folder.join("dynamo/config.toml")))?.get(&format!("dev-{CLUSTER}").parse()?)?;
+    let profile = Profiles::load(Some(&directory.join("dynamo/config.toml")))?
+        .get(&format!("dev-{CLUSTER}").parse()?)?;
     Ok((servers, connect(&profile, options).await?))
 }
 
 /// Where the first node speaks the Redis protocol.
-pub(super) fn redis_address(folder: &Path) -> Result<std::net::SocketAddr, Problem> {
-    let config = fs::read_to_string(folder.join("nodes/node-1/node.toml"))?;
+pub(super) fn redis_address(directory: &Path) -> Result<std::net::SocketAddr, Problem> {
+    let config = fs::read_to_string(directory.join("nodes/node-1/node.toml"))?;
     let address = config.lines().find_map(|line| line.strip_prefix("redis_listen = "));
     Ok(address.ok_or("this dynamo-node has no Redis port")?.trim_matches('"').parse()?)
 }
 
 /// Until `dev` says that the cluster serves.
-async fn await_ready(dev: &mut std::process::Child, folder: &Path) -> Result<(), Problem> {
-    let log = folder.join("log");
+async fn await_ready(dev: &mut std::process::Child, directory: &Path) -> Result<(), Problem> {
+    let log = directory.join("log");
     let began = std::time::Instant::now();
     loop {
         let said = fs::read_to_string(&log)?;

@@ -25,12 +25,12 @@ pub(super) struct Connections(Vec<SendRequest<Bytes>>);
 /// One worker's: a member's connection.
 pub(crate) struct Hand(SendRequest<Bytes>);
 
-pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Connections), Problem> {
+pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connections), Problem> {
     let (clients, peers) = (servers::free_tcp::<3>()?, servers::free_tcp::<3>()?);
     let cluster = peers.map(|peer| format!("{}=http://{peer}", peer.port())).join(",");
     let mut children = Vec::new();
     for (client, peer) in clients.iter().zip(peers) {
-        let (name, home) = (peer.port().to_string(), folder.join(format!("etcd-{}", peer.port())));
+        let (name, home) = (peer.port().to_string(), directory.join(format!("etcd-{}", peer.port())));
         let (client, peer) = (format!("http://{client}"), format!("http://{peer}"));
         let mut command = Command::new("etcd");
         command.args(["--name", &name, "--data-dir", "data", "--quota-backend-bytes", QUOTA_BYTES]);

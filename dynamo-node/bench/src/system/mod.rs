@@ -1,8 +1,8 @@
 //! System: one cluster of three under load, and how it is spoken to.
 
+mod baseline;
 mod dynamo;
 mod etcd;
-mod floor;
 mod redis;
 mod servers;
 
@@ -38,7 +38,7 @@ pub(crate) struct System {
 
 /// How further hands are made.
 enum Connections {
-    Floor(floor::Connections),
+    Baseline(baseline::Connections),
     Dynamo(dynamo::Connections),
     Unshared(dynamo::Connections),
     Etcd(etcd::Connections),
@@ -47,7 +47,7 @@ enum Connections {
 
 /// What one worker holds on to while it does one operation after the other.
 pub(crate) enum Hand {
-    Floor(floor::Hand),
+    Baseline(baseline::Hand),
     Dynamo(dynamo::Hand),
     Etcd(etcd::Hand),
     Redis(redis::Hand),
@@ -55,44 +55,47 @@ pub(crate) enum Hand {
 
 impl System {
     /// Starts all that are wanted. Whoever is not installed is left out, and that is said.
-    pub(crate) async fn start(options: &Options, folder: &Path) -> Result<Vec<Self>, Problem> {
+    pub(crate) async fn start(options: &Options, directory: &Path) -> Result<Vec<Self>, Problem> {
         let mut systems = Vec::new();
-        let programs = options.programs.clone().map_or_else(own_folder, Ok)?;
+        let programs = options.programs.clone().map_or_else(own_directory, Ok)?;
         for choice in &options.systems {
             match choice {
-                Choice::Floor => systems.push(Self::new(report::FLOOR, floor::start(folder)?)),
+                Choice::Baseline => systems.push(Self::new(report::BASELINE, baseline::start(directory)?)),
                 Choice::Dynamo => {
-                    let (servers, shared) = dynamo::start(&programs, &folder.join("dynamo"), options).await?;
+                    let (servers, shared) =
+                        dynamo::start(&programs, &directory.join("dynamo"), options).await?;
                     systems.push(Self::new(report::STORE, (servers, Connections::Dynamo(shared))));
                     if let Some(before) = &options.before {
                         let (servers, shared) =
-                            dynamo::start(before, &folder.join("before"), options).await?;
+                            dynamo::start(before, &directory.join("before"), options).await?;
                         systems.push(Self::new(report::BEFORE, (servers, Connections::Dynamo(shared))));
                     }
                 }
                 Choice::Unshared => {
                     let (servers, shared) =
-                        dynamo::start(&programs, &folder.join("unshared"), options).await?;
-                    systems.push(Self::new("QUIC, unshared", (servers, Connections::Unshared(shared))));
+                        dynamo::start(&programs, &directory.join("unshared"), options).await?;
+                    systems.push(Self::new("separate clients", (servers, Connections::Unshared(shared))));
                 }
                 Choice::Resp => {
-                    let folder = folder.join("resp");
-                    let (servers, _) = dynamo::start(&programs, &folder, options).await?;
-                    let connections =
-                        redis::Connections { address: dynamo::redis_address(&folder)?, asks_to_wait: false };
+                    let directory = directory.join("resp");
+                    let (servers, _) = dynamo::start(&programs, &directory, options).await?;
+                    let connections = redis::Connections {
+                        address: dynamo::redis_address(&directory)?,
+                        asks_to_wait: false,
+                    };
                     systems.push(Self::new("this store, RESP", (servers, Connections::Redis(connections))));
                 }
                 Choice::Etcd if servers::is_installed("etcd") => {
-                    systems.push(Self::new("etcd", etcd::start(folder).await?));
+                    systems.push(Self::new("etcd", etcd::start(directory).await?));
                 }
                 Choice::Redis if servers::is_installed("redis-server") => {
-                    systems.push(Self::new("Redis", redis::start(folder).await?));
+                    systems.push(Self::new("Redis", redis::start(directory).await?));
                 }
                 Choice::Etcd => {
-                    report::complain("etcd is left out: there is no `etcd` (Debian: etcd-server)");
+                    report::complain("etcd is skipped: cannot find `etcd` (Debian: etcd-server)");
                 }
                 Choice::Redis => {
-                    report::complain("Redis is left out: there is no `redis-server` (Debian: redis-server)");
+                    report::complain("Redis is skipped: cannot find `redis-server` (Debian: redis-server)");
                 }
             }
         }
@@ -206,7 +209,7 @@ impl System {
 impl Connections {
     async fn hand(&self, worker: usize) -> Result<Hand, Problem> {
         match self {
-            Self::Floor(connections) => connections.hand(worker).map(Hand::Floor),
+            Self::Baseline(connections) => connections.hand(worker).map(Hand::Baseline),
             Self::Dynamo(connections) => Ok(Hand::Dynamo(connections.hand())),
             Self::Unshared(connections) => connections.hand_with_own_client().await.map(Hand::Dynamo),
             Self::Etcd(connections) => connections.hand(worker).map(Hand::Etcd),
@@ -219,11 +222,11 @@ impl Hand {
     /// Does it and waits for the answer. A get that finds nothing has failed: all that is read was written before.
     pub(crate) async fn operate(&mut self, operation: &Operation, value: &Bytes) -> Result<(), Problem> {
         let found_bytes = match (operation, self) {
-            (Operation::Put { key, .. }, Self::Floor(hand)) => return hand.put(key, value).await,
+            (Operation::Put { key, .. }, Self::Baseline(hand)) => return hand.put(key, value).await,
             (Operation::Put { key, how }, Self::Dynamo(hand)) => return hand.put(key, value, *how).await,
             (Operation::Put { key, .. }, Self::Etcd(hand)) => return hand.put(key, value).await,
             (Operation::Put { key, .. }, Self::Redis(hand)) => return hand.put(key, value).await,
-            (Operation::Get { key, .. }, Self::Floor(hand)) => hand.get(key).await?,
+            (Operation::Get { key, .. }, Self::Baseline(hand)) => hand.get(key).await?,
             (Operation::Get { key, how }, Self::Dynamo(hand)) => hand.get(key, *how).await?,
             (Operation::Get { key, .. }, Self::Etcd(hand)) => hand.get(key).await?,
             (Operation::Get { key, .. }, Self::Redis(hand)) => hand.get(key).await?,
@@ -250,7 +253,7 @@ pub(crate) fn value(bytes: usize) -> Bytes {
     words.flatten().take(bytes).collect()
 }
 
-fn own_folder() -> Result<PathBuf, Problem> {
+fn own_directory() -> Result<PathBuf, Problem> {
     let program = std::env::current_exe()?;
-    Ok(program.parent().ok_or("this program lies in no folder")?.to_owned())
+    Ok(program.parent().ok_or("this program lies in no directory")?.to_owned())
 }

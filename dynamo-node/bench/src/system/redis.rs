@@ -23,7 +23,7 @@ pub(crate) struct Hand {
     asks_to_wait: bool,
 }
 
-pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Connections), Problem> {
+pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connections), Problem> {
     let [primary, one, two] = servers::free_tcp()?;
     let mut children = Vec::new();
     for address in [primary, one, two] {
@@ -34,7 +34,7 @@ pub(super) async fn start(folder: &Path) -> Result<(Servers, super::Connections)
         if address != primary {
             command.args(["--replicaof", "127.0.0.1", &primary.port().to_string()]);
         }
-        children.push(servers::spawn(&mut command, &folder.join(format!("redis-{}", address.port())))?);
+        children.push(servers::spawn(&mut command, &directory.join(format!("redis-{}", address.port())))?);
     }
     let servers = Servers::new(children);
     let connections = Connections { address: primary, asks_to_wait: true };

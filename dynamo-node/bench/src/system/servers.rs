@@ -85,11 +85,11 @@ pub(super) fn is_installed(program: &str) -> bool {
     asked.is_ok()
 }
 
-/// Starts a server; what it says goes into the file `log` of its folder, which is made.
-pub(super) fn spawn(command: &mut Command, folder: &Path) -> Result<Child, Problem> {
-    fs::create_dir_all(folder)?;
-    let log = File::create(folder.join("log"))?;
-    let child = command.current_dir(folder).stdout(log.try_clone()?).stderr(log).spawn();
+/// Starts a server; what it says goes into the file `log` of its directory, which is made.
+pub(super) fn spawn(command: &mut Command, directory: &Path) -> Result<Child, Problem> {
+    fs::create_dir_all(directory)?;
+    let log = File::create(directory.join("log"))?;
+    let child = command.current_dir(directory).stdout(log.try_clone()?).stderr(log).spawn();
     child.map_err(|error| format!("cannot start {}: {error}", command.get_program().display()).into())
 }
 

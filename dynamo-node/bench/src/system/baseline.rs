@@ -1,4 +1,4 @@
-//! Three nodes of the floor, and their client.
+//! Three nodes of the baseline, and their client.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -12,8 +12,8 @@ use tokio::sync::oneshot;
 
 use super::servers::{self, Servers};
 use crate::Problem;
-use crate::floor::outbox::{self, Outbox};
-use crate::floor::{CLIENT, GET, PUT, endpoint, identity, payload};
+use crate::baseline::outbox::{self, Outbox};
+use crate::baseline::{CLIENT, GET, PUT, endpoint, identity, payload};
 
 /// An outbox for each node.
 pub(super) struct Connections(Vec<Arc<Node>>);
@@ -28,18 +28,19 @@ struct Node {
     waiting: Arc<Mutex<HashMap<u64, oneshot::Sender<Bytes>>>>,
 }
 
-pub(super) fn start(folder: &Path) -> Result<(Servers, super::Connections), Problem> {
-    let certificate = folder.join("floor");
+pub(super) fn start(directory: &Path) -> Result<(Servers, super::Connections), Problem> {
+    let certificate = directory.join("baseline");
     identity::write(&certificate)?;
     let addresses = servers::free_udp::<3>()?;
     let program = std::env::current_exe()?;
     let mut nodes = Vec::new();
     for address in addresses {
-        let others = addresses.iter().filter(|other| **other != address);
+        // In ring order, which spreads gets evenly.
+        let others = addresses.iter().cycle().skip_while(|other| **other != address).skip(1).take(2);
         let others: Vec<String> = others.map(ToString::to_string).collect();
-        let home = folder.join(format!("floor-{}", address.port()));
+        let home = directory.join(format!("baseline-{}", address.port()));
         let mut command = Command::new(&program);
-        command.arg("floor-node").args(["--listen", &address.to_string(), "--others", &others.join(",")]);
+        command.arg("baseline-node").args(["--listen", &address.to_string(), "--others", &others.join(",")]);
         command.arg("--data").arg(home.join("data")).arg("--identity").arg(&certificate);
         nodes.push(servers::spawn(command.stdin(Stdio::piped()), &home)?);
     }
@@ -57,12 +58,12 @@ pub(super) fn start(folder: &Path) -> Result<(Servers, super::Connections), Prob
         tokio::spawn(outbox::dial(endpoint.clone(), address, CLIENT, Arc::clone(&node.outbox), take));
         node
     });
-    Ok((Servers::new(nodes), super::Connections::Floor(Connections(connections.into()))))
+    Ok((Servers::new(nodes), super::Connections::Baseline(Connections(connections.into()))))
 }
 
 impl Connections {
     pub(super) fn hand(&self, worker: usize) -> Result<Hand, Problem> {
-        let node = self.0.get(worker % self.0.len().max(1)).ok_or("the floor has no nodes")?;
+        let node = self.0.get(worker % self.0.len().max(1)).ok_or("the baseline has no nodes")?;
         Ok(Hand(Arc::clone(node)))
     }
 }

@@ -4,7 +4,8 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use bytes::Bytes;
-use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
+use fjall::config::{BlockSizePolicy, CompressionPolicy};
+use fjall::{CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 
 use super::parts;
 use crate::Problem;
@@ -23,11 +24,19 @@ pub(super) struct Put<D> {
 
 /// Opens the database and starts the thread. `done` is called for each put that is synced.
 pub(super) fn start<D: Send + 'static>(
-    folder: &Path,
+    directory: &Path,
     done: impl Fn(D) + Send + 'static,
 ) -> Result<(Keyspace, Sender<Put<D>>), Problem> {
-    let database = Database::builder(folder).worker_threads(WORKERS).open()?;
-    let keyspace = database.keyspace("rows", KeyspaceCreateOptions::default)?;
+    // Like the store, it compresses tables but not journals.
+    let database = Database::builder(directory)
+        .journal_compression(CompressionType::None)
+        .worker_threads(WORKERS)
+        .open()?;
+    let keyspace = database.keyspace("rows", || {
+        KeyspaceCreateOptions::default()
+            .data_block_compression_policy(CompressionPolicy::all(CompressionType::Lz4))
+            .data_block_size_policy(BlockSizePolicy::all(8 << 10))
+    })?;
     let (sender, puts) = channel();
     let rows = keyspace.clone();
     std::thread::Builder::new().name("disk".into()).spawn(move || {

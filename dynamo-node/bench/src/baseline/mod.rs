@@ -1,10 +1,9 @@
-//! The floor: three nodes that do nothing but the work, so that it is known what the work costs.
+//! The baseline: three nodes that do only the network and disk work of the store.
 //!
-//! A put is read and written by all three, in batches that are synced once, and answered when two have it; a get is read by all three and
-//! answered when two have read. Messages go coalesced over QUIC with mutual TLS. There are no clocks, no merges, no membership and no repair:
-//! nobody could use it, and no store that does the same work can cost less.
+//! All three read and write a put, in batches that are synced once, and two acknowledge it. A get reads two replicas, as the store
+//! does under load. Messages are coalesced over QUIC with mutual TLS. There are no vector clocks, membership or repair.
 //!
-//! | room | noun |
+//! | module | purpose |
 //! |---|---|
 //! | `identity` | the one certificate that all of them, and the load, show each other |
 //! | `outbox` | a stream on which frames that wait are written together |
@@ -24,7 +23,7 @@ use dynamo_transport::settings::taking_long_datagrams;
 use quinn::{Endpoint, EndpointConfig, ServerConfig, TokioRuntime};
 
 use crate::Problem;
-use crate::options::FloorNode;
+use crate::options::BaselineNode;
 
 /// The first byte on a stream: whether a client or another node has opened it.
 pub(crate) const CLIENT: u8 = b'C';
@@ -41,7 +40,7 @@ pub(crate) fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> std
 }
 
 /// Runs one node until its standard input is closed, which whoever started it does at the latest when it ends.
-pub(crate) fn run(options: &FloorNode) -> Result<(), Problem> {
+pub(crate) fn run(options: &BaselineNode) -> Result<(), Problem> {
     // As a node of the store does.
     #[cfg(target_os = "linux")]
     rustix::thread::disable_transparent_huge_pages(true)?;

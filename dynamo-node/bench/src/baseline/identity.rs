@@ -1,4 +1,4 @@
-//! Identity: one certificate, which all nodes of the floor and its clients show each other. It is what they trust, too.
+//! Identity: one certificate, which all nodes of the baseline and its clients show each other. It is what they trust, too.
 
 use std::fs;
 use std::path::Path;
@@ -15,25 +15,25 @@ use rustls::version::TLS13;
 use crate::Problem;
 
 /// The name in the certificate.
-pub(crate) const NAME: &str = "floor";
+pub(crate) const NAME: &str = "baseline";
 
 /// What a stream and a connection may have under way: as much as the store allows.
 const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 32 * 1024 * 1024;
 
-/// Makes a certificate and its key, as files of a folder.
-pub(crate) fn write(folder: &Path) -> Result<(), Problem> {
-    fs::create_dir_all(folder)?;
+/// Makes a certificate and its key, as files of a directory.
+pub(crate) fn write(directory: &Path) -> Result<(), Problem> {
+    fs::create_dir_all(directory)?;
     let made = rcgen::generate_simple_self_signed([NAME.to_owned()])?;
-    fs::write(folder.join("cert.der"), made.cert.der())?;
-    fs::write(folder.join("key.der"), made.signing_key.serialize_der())?;
+    fs::write(directory.join("cert.der"), made.cert.der())?;
+    fs::write(directory.join("key.der"), made.signing_key.serialize_der())?;
     Ok(())
 }
 
 /// What a node accepts with, and what anybody dials with.
-pub(crate) fn read(folder: &Path) -> Result<(quinn::ServerConfig, quinn::ClientConfig), Problem> {
-    let certificate = CertificateDer::from(fs::read(folder.join("cert.der"))?);
-    let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(fs::read(folder.join("key.der"))?));
+pub(crate) fn read(directory: &Path) -> Result<(quinn::ServerConfig, quinn::ClientConfig), Problem> {
+    let certificate = CertificateDer::from(fs::read(directory.join("cert.der"))?);
+    let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(fs::read(directory.join("key.der"))?));
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone())?;
     let roots = Arc::new(roots);

@@ -14,7 +14,7 @@ use super::disk::{self, Put};
 use super::outbox::{self, Outbox};
 use super::{CLIENT, GET, NODE, identity, parts};
 use crate::Problem;
-use crate::options::FloorNode;
+use crate::options::BaselineNode;
 
 /// How many of the three have to have done their part before the client is answered, and how many there are.
 const QUORUM: u8 = 2;
@@ -27,7 +27,7 @@ struct Node {
     disk: Sender<Put<Done>>,
 }
 
-/// Requests of clients that not all three have confirmed.
+/// Requests of clients that await a replica.
 #[derive(Default)]
 struct UnderWay(Mutex<Requests>);
 
@@ -42,6 +42,7 @@ struct Request {
     correlation: u64,
     answer: Bytes,
     confirmed: u8,
+    asked: u8,
 }
 
 /// Whom to tell that a put is synced.
@@ -53,7 +54,7 @@ enum Done {
 }
 
 /// Answers until the endpoint fails.
-pub(super) async fn serve(options: &FloorNode) -> Result<(), Problem> {
+pub(super) async fn serve(options: &BaselineNode) -> Result<(), Problem> {
     let (server, client) = identity::read(&options.identity)?;
     let mut endpoint = super::endpoint(options.listen, Some(server))?;
     endpoint.set_default_client_config(client);
@@ -95,14 +96,15 @@ impl Node {
         Ok(())
     }
 
-    /// What a client wants, of all three.
+    /// Coordinates a client's request.
     fn coordinate(&self, client: &Arc<Outbox>, Frame { correlation, payload, .. }: Frame) {
         let found = self.found(&payload);
         let is_get = found.is_some();
         let answer = found.unwrap_or_default();
-        let request = Request { client: Arc::clone(client), correlation, answer, confirmed: 0 };
+        let asked = if is_get { QUORUM } else { REPLICAS };
+        let request = Request { client: Arc::clone(client), correlation, answer, confirmed: 0, asked };
         let request = self.under_way.begin(request);
-        for other in &self.others {
+        for other in self.others.iter().take(usize::from(asked - 1)) {
             other.send(Kind::Ask, request, payload.clone());
         }
         if is_get {
@@ -147,7 +149,7 @@ impl UnderWay {
         if request.confirmed == QUORUM {
             request.client.send(Kind::Answer, request.correlation, std::mem::take(&mut request.answer));
         }
-        if request.confirmed == REPLICAS {
+        if request.confirmed == request.asked {
             requests.waiting.remove(&number);
         }
     }
