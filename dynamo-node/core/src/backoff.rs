@@ -1,7 +1,6 @@
-//! Backoff: how long to wait for what does not move, by how often the same was given up before.
+//! Exponential backoff for the timeouts of stalled transfers.
 //!
-//! What takes longer than the first wait, a large record on a slow link above all, would else be begun again for ever, each
-//! time from the front.
+//! With a fixed timeout, a large record on a slow link would be restarted forever.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Comparison: what rooms ask of anti-entropy, and what they get back.
+//! The requests that other modules make of anti-entropy, and their results.
 
 use shared::id::{BucketId, NodeId};
 use shared::token::PartitionId;
@@ -48,7 +48,7 @@ impl Purpose {
     }
 }
 
-/// A comparison that another room wants.
+/// A comparison that another module wants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Want {
     pub(crate) peer: NodeId,
@@ -83,7 +83,7 @@ pub(crate) struct Equal {
     pub(crate) partition: PartitionId,
     pub(crate) peer: NodeId,
     pub(crate) purpose: Purpose,
-    /// As in [`Want`]; zero unless another room wanted it.
+    /// As in [`Want`]; zero unless another module wanted it.
     pub(crate) epoch: u64,
     /// Whether the peer listed records that are lacking here and did not send them.
     pub(crate) has_gaps: bool,

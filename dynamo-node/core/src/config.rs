@@ -1,135 +1,146 @@
-//! Every knob of the core: its unit in its name, its default, and why.
+//! The core's tuning settings. The doc comments of [`Config`] become part of the configuration man page.
 
 use serde::{Deserialize, Serialize};
 
 use crate::flaws::Flaws;
 use crate::ids::ShardCount;
 
-/// How a node behaves in time. Nothing here changes what is promised, only how soon and at what cost.
+/// Timeouts, intervals and batch sizes of the replication protocol.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Config {
-    /// How often a node that was not heard is asked whether it is there, in milliseconds.
+    /// How often the failure detector pings a peer that has been silent.
     ///
-    /// Default 250: four times a second costs nothing and leaves room for three lost before suspicion.
+    /// Default 250: allows three lost pings before the peer becomes suspect.
     pub ping_interval_ms: u64,
-    /// After how long a silence a node is suspected, and no longer counted on, in milliseconds.
+    /// How long a peer may be silent before it is marked suspect and requests stop relying on it.
     ///
-    /// Default 1,000: four missed pings. Writes meanwhile reach their quorum by the others.
+    /// Default 1,000: this equals four missed pings. Slow links get up to four times as long.
     pub suspect_after_ms: u64,
-    /// After how long a silence a node is called down, in milliseconds.
+    /// How long a peer may be silent before it is marked down.
     ///
-    /// Default 5,000: long enough for a pause of the machine, short enough for an operator who is watching.
+    /// Default 5,000: tolerates a brief pause of the machine.
     pub down_after_ms: u64,
-    /// How often one peer, drawn at random, is told what is known, in milliseconds.
+    /// How often the node gossips with a random peer.
     ///
-    /// Default 1,000: Dynamo §4.8.1, a round a second.
+    /// Default 1,000: one round per second, as in the Dynamo paper (§4.8.1).
     pub gossip_interval_ms: u64,
-    /// After how long a put that lacks acknowledgements goes to fallbacks too, in milliseconds.
+    /// How long a put waits for its quorum before it is also sent to fallback nodes (sloppy quorum).
     ///
-    /// Default 300: beyond any healthy tail, well within a client's patience.
+    /// Default 300: keep it above healthy tail latency and well below client timeouts.
     pub reroute_after_ms: u64,
-    /// After how long a replica that has not answered a put is taken to have missed it, in milliseconds; then a hint is kept.
+    /// How long a replica has to acknowledge a put before a hint is stored for it (hinted handoff). A value
+    /// gets one more millisecond per 1,000 bytes.
     ///
-    /// Default 2,000: twice the time to suspicion, so that a slow replica is not hinted for nothing.
+    /// Default 2,000: twice the default `suspect_after_ms`, which avoids hints for replicas that are merely
+    /// slow.
     pub hint_after_ms: u64,
-    /// For how long answers to a get are awaited after it was answered, to repair stale replicas, in milliseconds.
+    /// How long a completed get keeps waiting for the remaining replicas, for read repair.
     ///
-    /// Default 1,000: a replica slower than that has other troubles.
+    /// Default 1,000: slower replicas are left to anti-entropy repair.
     pub repair_linger_ms: u64,
-    /// After how long without an answer a forwarded request is tried at the next owner, and a replica that a get waits for is
-    /// asked again (then after twice as long, and so on), in milliseconds.
+    /// How long a forwarded request waits before it is retried on the next replica. A get also resends to a
+    /// silent replica after this time, with exponential backoff.
     ///
-    /// Default 400: between a healthy tail and a client's patience, so that two owners can be tried.
+    /// Default 400: keep it above healthy tail latency, and low enough to try two replicas within a client's
+    /// timeout.
     pub forward_after_ms: u64,
-    /// After how long a handoff or a comparison that does not move is begun again, in milliseconds.
+    /// How long hinted handoff or anti-entropy repair may stall before it is restarted.
     ///
     /// Default 2,000.
     pub retry_after_ms: u64,
-    /// How many hints one page of hinted handoff has. Four pages are in flight to each owner.
+    /// Hints per page of hinted handoff. Four pages are in flight to each node.
     ///
     /// Default 128: fills a group commit at the receiver without crowding out its clients.
     pub handoff_window: usize,
-    /// How many partitions are compared at once.
+    /// Partitions that anti-entropy repair compares concurrently.
     ///
-    /// Default 16: a start with 1,024 partitions is compared in some tens of round trips.
+    /// Default 16: a restarted node checks 1,024 partitions in tens of round trips.
     pub compare_window: usize,
-    /// How many rows one page of anti-entropy or of a streamed partition has.
+    /// Rows per page of anti-entropy repair or streaming.
     ///
     /// Default 256: a page of hashes is about 16 KiB.
     pub compare_page_rows: usize,
-    /// How many requests may be under way at once; more are refused at once. Each of a node's shards has an equal part.
+    /// Maximum requests in flight, divided evenly among the node's shards. Further requests are rejected.
     ///
-    /// Default 16,384: at 1 KiB a value, some tens of MiB.
+    /// Default 16,384: takes tens of MiB with 1 KiB values.
     pub operations_max: usize,
-    /// For how long even the fastest requests may stand in a queue before further ones are refused as too many, in milliseconds.
+    /// Queueing delay at which load shedding starts. When even the fastest requests queue for this long, new
+    /// ones are rejected and clients are told to retry after the same time.
     ///
-    /// Default 10, beyond what they take without a queue. Clients that are refused are told to wait as long.
+    /// Default 10.
     pub overload_after_ms: u64,
-    /// After how long a get without an answer asks every replica that it has not asked yet, in milliseconds.
+    /// How long a get waits before it queries all remaining replicas (hedged read). A get reads the local
+    /// store first, so that replicas with the same record need not send the value.
     ///
-    /// Default 10: beyond any read of a healthy disk. It asks this node's own store first, so that the others need not send a value that
-    /// is the same here.
+    /// Default 10: keep it above the read latency of a healthy disk.
     pub hedge_after_ms: u64,
-    /// From how many gets a second on a shard asks only the R quickest owners. It asks the others if an answer is late, does not count,
-    /// or differs, and for one get in sixteen.
+    /// Gets per second, per shard, from which a get queries only the R fastest replicas. The others are
+    /// queried if a response is late, differs or does not count towards the quorum, and for one get in
+    /// sixteen.
     ///
-    /// Default 2,000: below it the time that is saved is worth less than read repair at every get.
+    /// Default 2,000: at lower rates, read repair on every get is worth more than the work saved.
     pub lean_from_gets_per_second: u64,
-    /// The least share of time that background work gets on this node while requests miss the latency objective, in percent.
+    /// Minimum percentage of time for background work on this node while requests miss the latency objective.
+    /// The cluster's maximum still applies.
     ///
-    /// Default 1, which leaves the minimum to the cluster's settings. The cluster's maximum still applies.
+    /// Default 1: the default leaves the minimum to the cluster settings.
     pub background_percent_min: u8,
-    /// Longest time that a request is worked on, whatever its client says, in milliseconds.
+    /// Upper limit on the timeout that a client can request.
     ///
     /// Default 60,000.
     pub request_timeout_max_ms: u64,
-    /// How far a client's clock may be from the coordinator's before its time is not taken, in milliseconds.
+    /// Maximum clock skew between a client and the coordinator. Client times that are further off are
+    /// clamped.
     ///
-    /// Default 5,000: a retry's window; more would let one client's clock decide last-writer-wins.
+    /// Default 5,000: covers a retry. A larger value gives a wrong client clock more influence on
+    /// last-writer-wins.
     pub skew_max_ms: u64,
-    /// How many other nodes are probed at once.
+    /// Maximum peers pinged at once.
     ///
-    /// Default 32: small clusters probe everybody at every interval; large ones go round, and who is not probed is known
-    /// by the answers to requests.
+    /// Default 32: larger clusters ping their members in rotation, and also infer liveness from responses to
+    /// requests.
     pub probes_max: usize,
-    /// How many partitions a node receives at once in a ring change or a rebuild.
+    /// Partitions that the node receives concurrently during a ring change or a rebuild. Their pages share 8
+    /// MiB.
     ///
-    /// Default 16, which hides round trips and syncs. Their pages share 8 MiB.
+    /// Default 16: hides round trips and disk syncs.
     pub fills_at_once: usize,
-    /// How many rows one step of the deletion of an old copy takes.
+    /// Rows deleted per batch when cleaning up a partition that has moved away.
     ///
-    /// Default 512: a batch that delays no client's.
+    /// Default 512: small enough not to delay client writes.
     pub sweep_rows: usize,
-    /// How many entries a record's vector clock may have before the oldest are cut off when it is written (Dynamo §4.4).
+    /// Vector clock size above which a write prunes the oldest entries (Dynamo §4.4). Pruning can create
+    /// false siblings, and is counted.
     ///
-    /// Default 64: entries of dead actors are retired long before (rule P6), so that only a reaping which is held up for very
-    /// long lets a clock grow so far. Each cut may make siblings of what is none; it is counted.
+    /// Default 64: tombstone collection removes obsolete entries much earlier, so clocks only grow this large
+    /// if it is blocked for a long time.
     pub clock_entries_max: usize,
-    /// How old an entry has to be to be cut off, in milliseconds.
+    /// Minimum age of a vector clock entry before it can be pruned.
     ///
-    /// Default 86,400,000, a day: whoever has not heard of a write by then was away.
+    /// Default 86,400,000: one day, by which time every live replica has seen the write.
     pub clock_entry_age_min_ms: u64,
-    /// How often partitions are compared with their other owners, in milliseconds.
+    /// How often anti-entropy repair compares each partition with its other replicas.
     ///
-    /// Default 60,000: replicas that are equal cost a number for each partition.
+    /// Default 60,000: replicas that are in sync exchange only one Merkle root per partition.
     pub repair_interval_ms: u64,
-    /// How often this node looks for what can be reaped of the partitions that it leads, in milliseconds.
+    /// How often the node starts tombstone collection for the partitions that it leads.
     ///
-    /// Default 30,000: deleted keys cost only room.
+    /// Default 30,000: a delay only costs disk space.
     pub reap_interval_ms: u64,
-    /// For how long a deleted record is left alone before it is reaped, in milliseconds of this node's own running.
+    /// Grace period before a tombstone is purged, measured in this node's uptime.
     ///
-    /// Default 600,000: ten times as long as a request may be retried, since a retry is known by what the record remembers.
+    /// Default 600,000: ten times the longest retry window, because the tombstone is needed to recognise
+    /// retried requests.
     pub reap_after_ms: u64,
-    /// How many rows of one partition are reaped at once.
+    /// Maximum rows of one partition purged per batch.
     ///
-    /// Default 1,024: their hashes fill a message of some tens of KiB.
+    /// Default 1,024: their hashes make a message of tens of KiB.
     pub reap_rows: usize,
-    /// Into how many shards gets and puts are split. The daemon takes one for each of its threads.
+    /// The number of shards for gets and puts. The daemon uses one per thread.
     #[serde(skip)]
     pub shards: ShardCount,
-    /// Rules that are broken on purpose, in the simulator alone.
+    /// Deliberate bugs, for the simulator only.
     #[serde(skip)]
     pub flaws: Flaws,
 }

@@ -1,4 +1,4 @@
-//! Context: what a room may use while it handles one input: the time, ids, and where effects go.
+//! What a module can use while handling one input: the time, id generators and the effect queue.
 
 use std::collections::VecDeque;
 
@@ -43,13 +43,13 @@ pub(crate) enum Background<'a> {
 /// What a shard leaves to the node's background work.
 #[derive(Debug, Default)]
 pub(crate) struct HandedOver {
-    /// Work of the store whose completions go to other rooms.
+    /// Work of the store whose completions go to other modules.
     pub(crate) work: Vec<(Ticket, Pending)>,
     /// Whether a read has failed because an owner has not caught up.
     pub(crate) is_urgent: bool,
 }
 
-/// What a room has at hand.
+/// What a module has at hand.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
     /// The wall clock that requests go by: this node's, unless most members disagree with it.
@@ -84,7 +84,7 @@ impl Context<'_> {
         self.effects.push(Effect::Send(envelope));
     }
 
-    /// Gives something to the store; its completions go to the room that waits.
+    /// Gives something to the store; its completions go to the module that waits.
     pub(crate) fn store(&mut self, op: StoreOp, pending: Pending) {
         let value_bytes = if let StoreOp::Lane(op) = &op { op.kind.value_bytes() } else { 0 };
         let ticket = self.ticket(pending, value_bytes);

@@ -1,4 +1,4 @@
-//! What a node knows of itself when it starts: who it is, and what its store kept.
+//! What a node starts from: its identity and its persistent state.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -43,7 +43,7 @@ pub enum Recovery {
 /// What a node keeps of itself, in one row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kept {
-    /// The newest declared state.
+    /// The newest cluster metadata.
     pub declared: Arc<Declared>,
     /// Whether the store lacks data that it once acknowledged, and was not refilled yet (rule P7). It has to outlive a
     /// restart: a node that is wiped, and crashes before it is refilled, finds a store that looks whole.
@@ -57,7 +57,7 @@ pub struct Kept {
     pub farewell: Option<Farewell>,
     /// The start that others have heard of, where that is beyond the store's own count: the next one is above it.
     pub boot: Boot,
-    /// The highest start of every other member that was heard of, and which life that was: whoever comes back with an older store
+    /// The highest start of every other member that was heard of, and which incarnation that was: whoever comes back with an older store
     /// has to hear of it, even if everybody has been restarted since.
     pub lives: BTreeMap<NodeId, (Boot, u64)>,
 }
@@ -68,7 +68,7 @@ pub enum Farewell {
     /// It has left, or was given up: it serves nothing, at no later start either (invariant M5).
     Left,
     /// The operation that would have made it a full member was taken back: it waits again, and believes nobody who knows less
-    /// than this version of the declared state.
+    /// than this version of the cluster metadata.
     Dismissed {
         /// Which.
         version: u64,

@@ -1,4 +1,4 @@
-//! Effect: everything that a node can ask of the world.
+//! The core's outputs: actions for the daemon or the simulator to perform.
 
 use std::net::SocketAddr;
 
@@ -15,7 +15,7 @@ use crate::store::{StoreOp, Ticket};
 /// One thing to do. Effects are to be begun in the order in which they were pushed.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
-    /// Learn where a node can be reached that no declared state names yet.
+    /// Learn where a node can be reached that no cluster metadata names yet.
     Introduce(NodeId, SocketAddr),
     /// Send it, if a link stands; losing it is allowed.
     Send(Envelope),
@@ -43,7 +43,7 @@ pub enum Reply {
 /// What is worth a line in the log.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Notice {
-    /// A version of the declared state is in force here.
+    /// A version of the cluster metadata is in force here.
     Adopted {
         /// Which.
         version: u64,

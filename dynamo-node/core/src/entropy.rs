@@ -1,4 +1,4 @@
-//! Randomness that was handed in: the core draws none of its own, it only unfolds a seed.
+//! A deterministic random generator, seeded by the caller.
 
 /// A stream of bits out of one seed.
 #[derive(Debug, Clone)]

@@ -1,10 +1,10 @@
-//! Flaws: rules that the simulator breaks on purpose, to see that its checks notice. Nothing but the simulator sets them.
+//! Deliberate protocol bugs. Only the simulator enables them, to test its own checks.
 
 /// Each breaks one rule. A node of the product has none: they cannot be configured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a rule of its own")]
 pub struct Flaws {
-    /// A proposer puts its own wish through, whatever it finds accepted (rule P12).
+    /// A proposer pushes its own value, whatever it finds accepted (rule P12).
     pub ignores_accepted: bool,
     /// An acceptor takes a ballot below the one that it has promised (rule P12).
     pub ignores_ballots: bool,

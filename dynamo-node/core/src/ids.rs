@@ -1,4 +1,4 @@
-//! Names for what is under way: tickets of the store, operations between nodes. A name tells which shard waits for it.
+//! Ids of store operations and of requests between nodes. An id encodes the shard that waits for it.
 
 use std::fmt;
 
@@ -83,7 +83,7 @@ impl Ticket {
     }
 }
 
-/// One operation of one coordinator, named so that an answer to an earlier life of that node is not counted (rule P2).
+/// One operation of one coordinator, named so that an answer to an earlier incarnation of that node is not counted (rule P2).
 ///
 /// `life` is 64 random bits drawn at each start. The boot number would not do: a wiped disk starts counting again.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -95,7 +95,7 @@ pub struct OpId {
 }
 
 impl OpId {
-    /// The shard that runs it, if it is one of this node's; `None`: another room does.
+    /// The shard that runs it, if it is one of this node's; `None`: another module does.
     pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
         shards.giver_of(self.sequence)
     }

@@ -1,7 +1,7 @@
-//! In flight: things under way by the number that they were given, each found without a search.
+//! A map from sequential ids to operations in flight.
 //!
-//! Numbers are given in order and most things end soon, so they lie in a queue with gaps. The few that stay long move to a tree, so that
-//! they do not hold the gaps behind them.
+//! Most operations finish quickly, so they are indexed directly in a queue. Long-running ones move to a tree,
+//! which lets the queue shrink.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,4 +1,4 @@
-//! Input: everything that can happen to a node.
+//! The core's inputs: every event that a node handles.
 
 use shared::id::NodeId;
 use shared::level::Durability;
@@ -11,7 +11,7 @@ use shared::wire::rpc::{Request, Verb};
 use shared::wire::trace::Traced;
 
 use crate::ids::{CallId, ShardCount, ShardId};
-use crate::membership::load::Load;
+use crate::load::Load;
 use crate::message::{Body, Envelope, Replicate, ReplicateEncoded};
 use crate::store::TokenRange;
 use crate::store::{Outcome, StoreFailure, Ticket};
@@ -79,7 +79,7 @@ pub fn shard_of_request(request: &Request, shards: ShardCount) -> ShardId {
     }
 }
 
-/// The shard that a message is for; `None`: it is for another room.
+/// The shard that a message is for; `None`: it is for another module.
 pub fn shard_of_body(body: &Body, shards: ShardCount) -> Option<ShardId> {
     match body {
         Body::Replicate(Replicate { row, .. })

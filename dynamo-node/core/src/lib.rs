@@ -1,21 +1,29 @@
-//! The Dynamo paper as a value: [`node::Node`] is told what happened and answers with what must now be done.
+//! The Dynamo protocol as a deterministic state machine: [`node::Node`] takes inputs and returns effects.
 //!
-//! | section of the paper | room |
+//! | Section of the paper | Modules |
 //! |---|---|
-//! | 4.2 partitioning, 6.2 strategy 3 | [`ring`] |
+//! | 4.2 consistent hashing, 6.2 strategy 3 | [`ring`] |
 //! | 4.3 replication | [`ring::preference`], [`ring::placement`] |
-//! | 4.4 data versioning | [`version`], [`record`] |
-//! | 4.5 get and put | `coordinator`, `replica` |
-//! | 4.6 handling failures: hinted handoff | `hint`, [`ring::preference`] |
-//! | 4.7 permanent failures: replica synchronisation | `anti_entropy`, [`store::change`] |
-//! | 4.8 membership and failure detection | [`state`], `membership`, `admin` |
-//! | 6.1 durability against performance | [`store`]: two completions |
-//! | 6.5 foreground and background | `admission` |
+//! | 4.4 vector clocks | [`version`], [`record`] |
+//! | 4.5 quorum reads and writes, 5 read repair | `coordinator`, `replica` |
+//! | 4.6 sloppy quorums and hinted handoff | `hint`, [`ring::preference`] |
+//! | 4.7 anti-entropy with Merkle trees | `anti_entropy`, [`store::change`] |
+//! | 4.8 membership, gossip and failure detection | [`state`], `metadata`, `membership` |
+//! | 4.9 adding and removing nodes | `admin`, `transfer` |
+//! | 6.1 durability levels | [`store`] |
+//! | 6.5 admission control | `admission` |
 //!
-//! Invariants of the crate: no input or output, no clock, no randomness of its own, no threads, ordered containers only;
-//! so the same inputs give the same effects, always, and a run can be played again from its seed. Nothing here panics on
-//! what comes from outside. Rooms do not call each other: [`node`] routes between them and decides nothing, and `look` only
-//! reads them. `tests/claims/rooms.rs` checks it.
+//! The crate has no I/O, clock, threads, hashed containers or randomness of its own. The same inputs always
+//! give the same effects, so the simulator can replay a run from its seed. No external input may cause a
+//! panic.
+//!
+//! The top-level modules have no import cycle. Protocol modules, such as `coordinator` and `hint`, do not
+//! import each other: [`node`] routes between them, and `look` reads their status. `tests/claims/modules.rs`
+//! checks both.
+//!
+//! Comments cite the rules and invariants of `shared/docs/protocol.md` by number. An *owner* is a node on a
+//! partition's replica list. Serialized types and fields keep the names recorded in `tests/formats`:
+//! `Declared` is the cluster metadata, `Founding` a bootstrap message, and `life` an incarnation id.
 
 mod admin;
 mod admission;
@@ -34,10 +42,12 @@ mod hint;
 pub mod ids;
 mod in_flight;
 pub mod input;
+pub mod load;
 mod look;
 pub mod measure;
-pub mod membership;
+mod membership;
 pub mod message;
+mod metadata;
 pub mod node;
 mod pending;
 mod reap;

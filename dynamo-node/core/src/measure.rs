@@ -1,4 +1,4 @@
-//! Measure: what is worth counting of an operation, told as it happens. Nothing is added up here.
+//! Metric events of operations. The daemon aggregates them.
 
 use shared::id::NodeId;
 use shared::token::Token;

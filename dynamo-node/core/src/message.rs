@@ -1,7 +1,7 @@
-//! Envelope: everything that nodes say to each other.
+//! The messages between nodes.
 //!
-//! Messages may be lost, doubled, delayed and reordered, and every room takes them so. A node never says what
-//! it has not stored: an acknowledgement is sent after the sync that it speaks of.
+//! Every handler tolerates loss, duplication, delay and reordering. An acknowledgement is sent only after the
+//! durability that it reports is reached.
 
 mod scan;
 mod stream;
@@ -20,7 +20,7 @@ use shared::wire::rpc::{Request, Response};
 use shared::wire::vitals::Machine;
 
 use crate::ids::OpId;
-use crate::membership::load::Load;
+use crate::load::Load;
 use crate::record::{Encoded, Record, RecordHash};
 use crate::row::Row;
 use crate::state::consensus::{Base, Consensus};
@@ -41,7 +41,7 @@ pub struct Envelope {
     pub boot: Boot,
     /// To whom.
     pub to: NodeId,
-    /// The version of the declared state that it has stored.
+    /// The version of the cluster metadata that it has stored.
     pub edition: Option<Edition>,
     /// Whether it would rather have others asked: it is to be stopped.
     pub is_draining: bool,
@@ -143,11 +143,11 @@ pub enum Body {
     HintsHeld {
         /// Zero: none, or none any more.
         count: u64,
-        /// The highest start of the addressee that the sender has heard of, and the random bits of the first life that it heard
+        /// The highest start of the addressee that the sender has heard of, and the random bits of the first incarnation that it heard
         /// under it.
         your_start: Option<(Boot, u64)>,
     },
-    /// You are no member any more, by this version of the declared state.
+    /// You are no member any more, by this version of the cluster metadata.
     Farewell {
         /// Which.
         version: u64,
@@ -258,7 +258,7 @@ pub enum Standing {
 /// What a node knows of what is gossiped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digest {
-    /// The declared state: version and hash; `None`: it waits for one.
+    /// The cluster metadata: version and hash; `None`: it waits for one.
     pub state: Option<Base>,
     /// The lines that its state branched off.
     pub ancestors: Vec<Edition>,
@@ -303,7 +303,7 @@ pub enum ActorsKnown {
 /// What another node's digest lacked.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Delta {
-    /// A newer declared state.
+    /// A newer cluster metadata.
     pub declared: Option<Arc<Declared>>,
     /// All known actors of the members of whom the digest had another number.
     pub actors: Vec<(NodeId, Vec<Actor>)>,
@@ -510,19 +510,19 @@ pub enum Compare {
     Page(#[serde(with = "MessageSince::<3>")] Box<StreamReply>),
 }
 
-/// How a first declared state is agreed on by nodes that have none.
+/// How a first cluster metadata is agreed on by nodes that have none.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Founding {
     /// Do you wait with an empty store? Wants [`Founding::Waiting`] or [`Founding::Refused`].
     Ask {
-        /// Of the founder.
+        /// Of the initiator.
         op: OpId,
-        /// Where the founder can be reached.
+        /// Where the initiator can be reached.
         address: SocketAddr,
     },
-    /// Yes, and no other founder is promised.
+    /// Yes, and no other initiator is promised.
     Waiting {
-        /// Of the founder.
+        /// Of the initiator.
         op: OpId,
         /// The newest protocol that it speaks.
         #[serde(with = "InfoSince::<2>")]
@@ -530,19 +530,19 @@ pub enum Founding {
     },
     /// Adopt this; all have said that they wait. Wants [`Founding::Adopted`] or [`Founding::Refused`].
     Adopt {
-        /// Of the founder.
+        /// Of the initiator.
         op: OpId,
         /// The first version.
         declared: Box<Declared>,
     },
     /// It is stored, synced.
     Adopted {
-        /// Of the founder.
+        /// Of the initiator.
         op: OpId,
     },
     /// No.
     Refused {
-        /// Of the founder.
+        /// Of the initiator.
         op: OpId,
         /// Why.
         failure: Failure,

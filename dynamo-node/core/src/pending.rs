@@ -1,4 +1,4 @@
-//! Pending: work that the store has been given, and which room waits for it.
+//! Tracks submitted store operations and the module that waits for each.
 
 mod steps;
 
@@ -20,7 +20,7 @@ pub(crate) use steps::{
 /// How many bytes of values may wait for the store before new writes are refused.
 const BACKLOG_BYTES_MAX: usize = 256 << 20;
 
-/// Which room waits for a ticket's completions, and for what.
+/// Which module waits for a ticket's completions, and for what.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Pending {
     /// The coordinator, for one of its operations.

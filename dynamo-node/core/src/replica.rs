@@ -1,7 +1,7 @@
-//! Replica: what this node does for another node's operation: keep a record, or say what it holds.
+//! The replica side of gets and puts.
 //!
-//! An acknowledgement goes out after the sync, with the level that was reached (rule P11). Nothing is queued for
-//! later: what cannot be stored is refused at once, and the coordinator finds another way.
+//! An acknowledgement follows the sync and reports the durability reached (rule P11). A write that cannot be
+//! stored is rejected at once, so that the coordinator can try another node.
 
 pub(crate) mod scan;
 
@@ -26,12 +26,11 @@ pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Re
     }
     let kind = match stands_in_for {
         Some(_) if !is_holder && view.state().is_leaving(cx.me.node) => {
-            let reason = format!("{} is leaving, and keeps nothing for others", cx.me.name);
+            let reason = format!("{} is leaving and accepts no hints", cx.me.name);
             return cx.send(from, Body::NotStored { op, reason });
         }
         Some(_) if !is_holder && view.members.unheard.contains(view.partition_of(&row)) => {
-            let what =
-                "has not heard yet how far the partition was reaped, and keeps nothing of it for others";
+            let what = "accepts no hints for this partition until it learns its tombstone collection epoch";
             return cx.send(from, Body::NotStored { op, reason: format!("{} {what}", cx.me.name) });
         }
         // Whoever owns the row takes the record as an owner, whatever the sender believed.
@@ -89,9 +88,10 @@ fn refusal(
         return Some(Body::Misplaced { op });
     }
     if cx.pending.is_backlogged(cx.config) {
-        return Some(Body::NotStored { op, reason: format!("the disk of {} is too far behind", cx.me.name) });
+        return Some(Body::NotStored { op, reason: format!("the disk of {} is overloaded", cx.me.name) });
     }
-    (!has_place).then(|| Body::NotStored { op, reason: format!("{} does not own this row", cx.me.name) })
+    (!has_place)
+        .then(|| Body::NotStored { op, reason: format!("{} is not a replica of this key", cx.me.name) })
 }
 
 /// What another node's get asks.

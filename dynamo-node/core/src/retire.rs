@@ -1,13 +1,10 @@
-//! Retire: what lies here of deleted buckets goes, page by page, behind everything else.
+//! Removes the data of deleted buckets in the background.
 //!
-//! No agreement is needed: the bucket's id is never used again, and from the version on that deletes it this node takes in,
-//! reads and lists nothing under it, whoever sends it. So what is removed here cannot come back, and a replica that still has it
-//! cannot give it away. A write that was on its way into the store when that version came into force is applied before the
-//! partition is looked through: each begins with a barrier.
+//! This needs no coordination: bucket ids are never reused, and the node rejects all reads and writes for a
+//! deleted one. Each partition's pass starts with a barrier, so it sees writes that were already in flight.
 //!
-//! Nothing of this is kept: every start looks through the partitions once, if any bucket was ever deleted. Hints of deleted buckets
-//! are forgotten where hints are delivered (`hint/handoff`); old copies of partitions that others hold are looked through
-//! like the rest, as they may be held here again. What was set aside stays for people to look at.
+//! Progress is not persisted: if any bucket was ever deleted, each restart makes one pass. It includes old
+//! copies of moved partitions, which may move back, but not the quarantine. `hint/handoff` drops the hints.
 
 use shared::token::PartitionId;
 
@@ -74,7 +71,7 @@ impl Retirement {
         }
     }
 
-    /// When this room next wants to look.
+    /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         match self.stage {
             RetireState::Pause { until, .. } => Some(until),

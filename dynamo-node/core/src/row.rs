@@ -1,4 +1,4 @@
-//! Row: which key of which bucket, and where on the ring that is.
+//! A row's identity: bucket, key and ring token.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};

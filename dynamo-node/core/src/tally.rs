@@ -1,4 +1,4 @@
-//! Tally: pure counting, kept apart from asking. A verdict has three values.
+//! Counts responses towards a quorum, which is reached, still possible or impossible.
 
 use std::collections::{BTreeMap, BTreeSet};
 

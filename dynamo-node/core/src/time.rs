@@ -1,4 +1,4 @@
-//! Time as plain numbers that the core is told. It never asks for it (rule P5).
+//! Time types. The caller supplies the time; the core never reads a clock (rule P5).
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! View: the cluster as a room sees it, read-only.
+//! A read-only view of the cluster metadata and this node's observations.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::time::Timestamp;
 use crate::version::Dot;
 use crate::version::directory::ActorDirectory;
 
-/// What a room may see of the cluster: what is declared, and what this node observes.
+/// What a module may see of the cluster: what is declared, and what this node observes.
 #[derive(Clone, Copy)]
 pub(crate) struct View<'a> {
     pub(crate) declared: &'a Arc<Declared>,
@@ -31,7 +31,7 @@ pub(crate) struct View<'a> {
 }
 
 impl<'a> View<'a> {
-    /// The declared state.
+    /// The cluster metadata.
     pub(crate) fn state(&self) -> &'a ClusterState {
         &self.declared.state
     }
@@ -78,7 +78,7 @@ impl<'a> View<'a> {
         self.state().retired.contains_key(&row.bucket())
     }
 
-    /// The version of the declared state that a node is known to have stored, in this line; zero: unknown.
+    /// The version of the cluster metadata that a node is known to have stored, in this line; zero: unknown.
     pub(crate) fn version_of(&self, node: NodeId) -> u64 {
         let state = self.state();
         if node == self.members.me {

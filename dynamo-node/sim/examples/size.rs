@@ -1,5 +1,5 @@
 //! Large clusters: what gossip and a round of the core cost when there is nothing new, how long a plan takes, and how long a new version of
-//! the declared state takes to be everywhere. PERFORMANCE.md has the command and its figures.
+//! the cluster metadata takes to be everywhere. `shared/docs/performance.md` has the command and its figures.
 //!
 //! One process of plain nodes, without clients, disks that fail or links that break. *By pairs alone*: nothing but digests and
 //! deltas is delivered, so that only the random pair of each round spreads the news; *by everything*: probes are

@@ -1,9 +1,7 @@
-//! Administrators: those who change the ring while clients work and things go wrong. One, or two who know nothing of each
-//! other.
+//! Simulates one or two independent administrators who change the ring during faults.
 //!
-//! Each stages something, reads the plan and commits it; or takes an operation back, pauses it, limits it. An administrator
-//! asks any member, waits a while, and tries elsewhere. When everything is healed, the first of them tidies up: what is
-//! lost is replaced or removed, what is paused goes on.
+//! They stage and commit plans, and cancel, pause or throttle operations, through any member. After healing,
+//! the first one replaces or removes lost nodes and resumes transfers.
 
 use std::collections::VecDeque;
 

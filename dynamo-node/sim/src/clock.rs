@@ -1,7 +1,5 @@
-//! Clock: what one machine takes the time to be.
-//!
-//! The monotonic clock starts anywhere and runs a little fast or slow; the wall clock is off by anything up to years, and
-//! jumps. Neither is the world's time, which nobody in the cluster can read.
+//! A machine's clocks. The monotonic clock drifts, and the wall clock jumps and may be years off. Nodes
+//! cannot read the true simulated time.
 
 use dynamo_core::time::{Instant, Now, Timestamp};
 

@@ -1,6 +1,4 @@
-//! Digest: one number that stands for everything that happened in a run, to see that a seed run twice is the same run.
-//!
-//! Not a cryptographic hash: nobody chooses what goes in.
+//! A non-cryptographic hash of a run's events, to check determinism.
 
 /// A running hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

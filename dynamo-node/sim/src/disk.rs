@@ -1,9 +1,8 @@
-//! Disk: a node's store, with what reads see, what is safe, and what lies between and a crash may forget.
+//! A simulated store that runs the same functions as the real one (rule P2).
 //!
-//! It runs the very functions that the real store's lanes run (rule P2). An operation waits in its partition's
-//! lane, is run against what was applied so far, and is then in the journal: first *applied*, then *written* (the
-//! operating system has it), then *synced*. One commit at a time takes everything that has gathered. Lanes do not wait for
-//! each other, and a crash keeps a random prefix of each lane's unsafe entries: harsher than one journal, on purpose.
+//! An operation queues in its lane and is then *applied*, *written* to the OS and *synced*, by group commit.
+//! A crash keeps a random prefix of each lane's unsynced entries, which is deliberately harsher than a single
+//! journal.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Event: what happens next, and the queue that says what that is.
+//! The simulation's events and their queue.
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;

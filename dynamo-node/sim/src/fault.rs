@@ -1,7 +1,7 @@
-//! Fault: named misfortunes, and the schedule that a seed makes of them.
+//! The faults, and their schedule for a seed.
 //!
-//! Swarm testing: each seed switches classes of misfortune on and off, so that some runs are pure in one of them
-//! and others have them all at once. Every misfortune ends; the world is healed before convergence is judged.
+//! Each seed enables a subset of fault classes (swarm testing). All faults are healed before convergence is
+//! checked.
 
 use dynamo_core::input::Input;
 use shared::wire::admin::Admin;

@@ -1,7 +1,7 @@
-//! History: what clients attempted, what they were told, and in which order. Nothing else.
+//! The clients' requests and responses, in order.
 //!
-//! Every write has a value of its own, so that a value names its write; and every write knows which writes its writer
-//! had seen, so that the causal past can be judged without believing any clock.
+//! Each write has a unique value and lists the writes that its client had seen, so checks need not trust any
+//! clock.
 
 use std::collections::BTreeSet;
 

@@ -1,25 +1,23 @@
-//! A cluster in one thread, from one seed: `dynamo-core` on an event heap, with a network, disks and clocks that go wrong.
+//! Deterministic simulation of a `dynamo-core` cluster with faulty networks, disks and clocks.
 //!
-//! | room | noun |
+//! | Modules | Purpose |
 //! |---|---|
-//! | [`story`] | a cluster as stories speak of it |
-//! | [`run`], [`options`] | one seed from its options to its report |
-//! | [`world`] | the machines, the network between them, and what happens next |
-//! | [`machine`], [`clock`], [`disk`] | one node, what it takes the time to be, its store |
-//! | [`network`], [`links`] | what becomes of a message; which connections stand |
-//! | [`fault`] | named misfortunes and their schedule |
-//! | [`workload`], [`manners`], [`history`] | clients; how they behave; what they were told |
-//! | [`administrators`] | those who change the ring, meanwhile |
-//! | [`register`] | which declared states came into force, and what each had to keep to |
-//! | [`check`] | what must hold, judged from what clients saw |
-//! | [`platters`] | what lies on all disks together: equal, true, reaped |
-//! | [`mutant`] | deliberate mistakes, each of which a check has to catch |
-//! | [`sometimes`] | what has to happen at all in a batch of seeds |
-//! | [`trace`], [`digest`], [`rng`], [`setup`], [`witness`] | a run as lines, as a number; chance; the first cluster; what is overheard |
+//! | [`story`] | scripted scenarios |
+//! | [`run`], [`options`], [`setup`], [`rng`] | a random run from one seed |
+//! | [`world`] | the event loop |
+//! | [`machine`], [`clock`], [`disk`] | one node and its hardware |
+//! | [`network`], [`links`] | message delivery and connections |
+//! | [`fault`] | fault injection |
+//! | [`workload`], [`manners`], [`history`] | clients and their history |
+//! | [`administrators`] | concurrent ring changes |
+//! | [`check`] | safety checks on the history |
+//! | [`register`], [`platters`], [`witness`] | observation of metadata, disks and messages |
+//! | [`mutant`] | deliberate bugs that the checks must catch |
+//! | [`sometimes`] | coverage counters |
+//! | [`trace`], [`digest`] | a run's log and hash |
 //!
-//! Invariants: the same seed gives the same run, to the last event; every message goes through the real codec; disks run
-//! the core's own store functions; checks believe no clock of the cluster. Deliberately absent: threads, tokio, the
-//! real time, and any source of randomness but the seed.
+//! A seed always gives the same run: there are no threads, real clocks or other sources of randomness.
+//! Messages use the real codec, and disks run the core's store functions.
 
 pub mod administrators;
 pub mod check;

@@ -1,7 +1,7 @@
-//! Links: which machines have a connection to each other, as the transport would tell their nodes.
+//! Simulates the transport's connections.
 //!
-//! A link stands between two lives: when either machine stops, or nothing has come through for long, it is lost, and what
-//! was on it with it. It rises again when both run and nothing is cut between them.
+//! A connection and its messages are lost when either machine stops or it times out. It is re-established
+//! once both run and can reach each other.
 
 use std::collections::BTreeMap;
 

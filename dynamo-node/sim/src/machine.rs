@@ -1,4 +1,4 @@
-//! Machine: one node with its clock and its disk, running or not.
+//! A simulated machine: a node, its clocks and its disk.
 
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};

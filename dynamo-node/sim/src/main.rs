@@ -1,4 +1,4 @@
-//! dynamo-sim: runs seeds, checks them, and prints how to see one again.
+//! Runs and checks seeds, and prints how to reproduce a failure.
 
 use std::process::ExitCode;
 use std::time::Instant;
@@ -18,39 +18,38 @@ struct Cli {
     /// Run this seed only.
     #[arg(long, conflicts_with = "seeds")]
     seed: Option<u64>,
-    /// Run so many seeds.
+    /// Number of seeds to run.
     #[arg(long, default_value_t = 100)]
     seeds: u64,
-    /// The first of them.
+    /// First seed.
     #[arg(long, default_value_t = 0)]
     start: u64,
-    /// Print every run as readable lines.
+    /// Print a trace of every run.
     #[arg(long)]
     trace: bool,
-    /// Run each seed longer and rougher than the standard swarm does.
+    /// Run each seed longer and with more faults.
     #[arg(long)]
     rough: bool,
-    /// Break the cluster in this way; the run is expected to be caught.
+    /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
-    /// End the time of misfortunes after so many events of a run.
+    /// Stop injecting faults after this many events.
     #[arg(long)]
     events: Option<u64>,
-    /// Go on after a violation.
+    /// Continue after a violation.
     #[arg(long)]
     keep_going: bool,
-    /// Say only what went wrong, and the totals.
+    /// Print only violations and totals.
     #[arg(long, short)]
     quiet: bool,
 }
 
 fn mutant(name: &str) -> Result<Mutant, String> {
     let known: Vec<&str> = Mutant::ALL.iter().map(|(_, name, _)| *name).collect();
-    Mutant::named(name)
-        .ok_or_else(|| format!("there is no mutant of that name; there are {}", known.join(", ")))
+    Mutant::named(name).ok_or_else(|| format!("unknown mutant; expected one of {}", known.join(", ")))
 }
 
-#[expect(clippy::print_stdout, reason = "this is the output room of the program")]
+#[expect(clippy::print_stdout, reason = "the report goes to stdout")]
 fn main() -> ExitCode {
     let cli = Cli::parse();
     let seeds = cli.seed.map_or(cli.start..cli.start + cli.seeds, |seed| seed..seed + 1);

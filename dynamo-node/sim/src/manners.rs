@@ -1,4 +1,4 @@
-//! Manners: how the clients of a run behave, and what they think of doing next.
+//! The behaviour of a run's clients, and how they choose their next operation.
 
 use std::collections::{BTreeMap, VecDeque};
 

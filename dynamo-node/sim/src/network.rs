@@ -1,8 +1,7 @@
-//! Network: what becomes of a message between two machines, as composable rules.
+//! Network faults as composable rules.
 //!
-//! A rule concerns messages from one side to another and does one thing. All rules that concern a message are applied to
-//! it in the order in which they came; so a lossy, slow, half-cut network is three rules. Reordering is what
-//! unequal delays do. Which links stand is `links`.
+//! Each rule has one effect in one direction, and matching rules apply in order. Unequal delays cause
+//! reordering. Connections are in `links`.
 
 use crate::rng::Rng;
 

@@ -1,4 +1,4 @@
-//! Options: what a seed stands for: the cluster, its clients, and the misfortunes that are switched on.
+//! Derives a run's cluster, clients and fault classes from its seed.
 
 use dynamo_core::ids::ShardCount;
 

@@ -1,6 +1,4 @@
-//! Platters: what lies on the disks of everybody concerned, taken together: whether it is equal, true to itself, and reaped.
-//!
-//! It looks and says; what follows from it is for a run to judge.
+//! Inspects all disks for convergence, internal consistency and remaining tombstones.
 
 use std::collections::BTreeSet;
 

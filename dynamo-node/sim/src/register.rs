@@ -1,6 +1,4 @@
-//! Register: which declared states came into force anywhere, and what was acknowledged that a moving ring has to keep.
-//!
-//! It only remembers. What must hold of it is judged in `world/watching`, where the disks can be seen.
+//! Records adopted metadata versions and acknowledged writes, for the checks in `world/watching`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,6 +1,4 @@
-//! Rng: every chance of a run comes from one seed, through this one stream (xoshiro256**, seeded by splitmix64).
-//!
-//! Deliberately absent: any other source of randomness. The same seed is the same run.
+//! The only source of randomness in a run: xoshiro256**, seeded by splitmix64.
 
 /// A stream of pseudo-random numbers.
 #[derive(Debug, Clone)]

@@ -1,7 +1,6 @@
-//! Run: one seed from its options to its report: misfortunes and clients, then healing, then judgement.
+//! Runs one seed: a workload under faults, then healing, then the checks.
 //!
-//! Safety and convergence are separate phases: while misfortunes last nothing has to get through, but nothing may go
-//! wrong; when they are over, everything has to become one again in bounded time.
+//! Only safety is required during faults. After healing, the cluster must converge in bounded time.
 
 mod absence;
 mod listing;

@@ -1,4 +1,4 @@
-//! Set: small numbers as bits, so that the causal pasts of a run's writes are united word by word.
+//! A bit set, for fast unions of causal pasts.
 
 /// A set of small numbers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

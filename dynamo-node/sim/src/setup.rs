@@ -1,4 +1,4 @@
-//! Setup: the cluster that a run begins with.
+//! The initial cluster of a run.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,4 @@
-//! Sometimes: what happened at all, and how often.
-//!
-//! A batch of seeds in which one of these never happened has not tested what it was meant to test, and fails.
+//! Coverage counters. A batch of seeds fails if one of these events never occurs.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,6 +1,4 @@
-//! Trace: a run as readable lines.
-//!
-//! Off unless asked for: a line is only written when somebody will read it, so that a batch of seeds costs nothing.
+//! An optional readable log of a run. Lines are formatted only when it is enabled.
 
 use std::collections::VecDeque;
 use std::fmt;

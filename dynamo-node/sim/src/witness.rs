@@ -1,7 +1,5 @@
-//! Witness: what the world learns behind the nodes' backs, by listening to what they store, say and are told.
-//!
-//! The checks use what clients saw. From here come the counts of what happened, and the names of tombstones, which
-//! carry no value that a client could tell apart.
+//! Observes the nodes' inputs and effects, to count events and to identify tombstones, which clients cannot
+//! tell apart.
 
 use std::collections::BTreeMap;
 

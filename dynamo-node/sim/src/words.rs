@@ -1,6 +1,4 @@
-//! Words: inputs and effects as a line of a trace each.
-//!
-//! Mostly what `Debug` says; what would fill a screen is cut short.
+//! Formats inputs and effects as short trace lines.
 
 use dynamo_core::effect::Effect;
 use dynamo_core::input::Input;

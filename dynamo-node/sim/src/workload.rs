@@ -1,8 +1,7 @@
-//! Workload: clients and what they attempt.
+//! Simulated clients. Each runs one request at a time on a few contended keys.
 //!
-//! A client does one thing at a time, on one of few keys, so that clients get into each other's way. What is not
-//! answered in time, or failed in a way that may help, is sent again under the same request id through another
-//! node, until the request's deadline; then its outcome is unknown, and the client knows that much.
+//! A timeout or retryable error causes a retry through another node with the same request id. At the deadline
+//! the outcome is unknown.
 
 use std::collections::BTreeMap;
 

@@ -58,8 +58,7 @@ impl Fixture {
         });
         assert!(says_so, "{} still answers {last:?}", Self::name(n));
         // A thread of its own writes the log.
-        let is_logged =
-            await_until(LONG, || self.cluster.log(n).contains("no member of its cluster any more"));
+        let is_logged = await_until(LONG, || self.cluster.log(n).contains("no longer a cluster member"));
         assert!(is_logged, "{}", self.cluster.log(n));
     }
 }

@@ -19,12 +19,12 @@ const SEEDS: &str = "DYNAMO_DAMAGE_SEEDS";
 /// What befalls which file, and what the node says of it. After the last, nothing but the others could tell that anything is missing.
 const DAMAGES: [(&str, Damage, &str); 7] = [
     ("db/0.jnl", Damage::Cut, "the store has lost data"),
-    ("FORMAT", Damage::Empty, "FORMAT is damaged"),
-    ("db/0.jnl", Damage::Missing, "the journal is not there"),
-    ("db/keyspaces/1/current", Damage::Missing, "which tables hold the objects is not certain"),
-    ("db/keyspaces/0", Damage::Missing, "are written anew"),
-    ("db/keyspaces/3", Damage::Missing, "with the index is not there"),
-    ("db/keyspaces/1", Damage::Missing, "with the objects is not there"),
+    ("FORMAT", Damage::Empty, "FORMAT is corrupt"),
+    ("db/0.jnl", Damage::Missing, "the journal is missing"),
+    ("db/keyspaces/1/current", Damage::Missing, "the objects manifest may be stale"),
+    ("db/keyspaces/0", Damage::Missing, "the keyspace metadata is unreadable"),
+    ("db/keyspaces/3", Damage::Missing, "the index directory is missing"),
+    ("db/keyspaces/1", Damage::Missing, "the objects directory is missing"),
 ];
 
 /// Three nodes with everything that was acknowledged, of which the third is about to misbehave.

@@ -25,19 +25,19 @@ fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_stage
     let mut fixture = Fixture::of(&["--partitions", "64"]);
     let four = fixture.add(None);
     fixture.refuse(&[
-        (&["join", "node-1"], CONFLICT, "node-1 is a member already"),
-        (&["join", "node-4", "node-1"], CONFLICT, "node-1 is a member already"),
-        (&["join", "node-9"], NOT_FOUND, "no node is called `node-9`"),
+        (&["join", "node-1"], CONFLICT, "node-1 is already a member"),
+        (&["join", "node-4", "node-1"], CONFLICT, "node-1 is already a member"),
+        (&["join", "node-9"], NOT_FOUND, "node `node-9` not found"),
         (&["join", "node-4", "--zone", "nowhere"], REFUSED, "no member is in zone nowhere"),
         (&["join", "node-4", "--weight", "0"], USAGE, "0 is not in 1.."),
         (&["join", "node-4", "--weight", "-1"], USAGE, "-1 is not in 1.."),
-        (&["leave", "node-9"], NOT_FOUND, "no node is called `node-9`"),
+        (&["leave", "node-9"], NOT_FOUND, "node `node-9` not found"),
         (&["leave", "node-4"], CONFLICT, "node-4"),
         (&["leave", "node-1", "node-2"], REFUSED, "there would be 1 member left"),
         (&["weight", "node-1", "0"], USAGE, "0 is not in 1.."),
-        (&["weight", "node-1", "1"], CONFLICT, "has the weight 1 already"),
-        (&["weight", "node-9", "2"], NOT_FOUND, "no node is called `node-9`"),
-        (&["zone", "node-1", "nowhere"], NOT_FOUND, "no member is in a zone `nowhere`"),
+        (&["weight", "node-1", "1"], CONFLICT, "already has weight 1"),
+        (&["weight", "node-9", "2"], NOT_FOUND, "node `node-9` not found"),
+        (&["zone", "node-1", "nowhere"], NOT_FOUND, "unknown zone `nowhere`"),
         (&["replace", "node-1", "--by", "node-4", "--confirm=node-1"], REFUSED, "node-1 is up"),
         (&["remove", "node-1", "--confirm=node-1"], REFUSED, "node-1 is up"),
     ]);
@@ -55,13 +55,13 @@ fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_stage
     fixture.await_view("node-4 is forgotten", |view| {
         view.nodes.iter().all(|node| node.name.as_str() != "node-4")
     });
-    fixture.refuse(&[(&["join", "node-4"], NOT_FOUND, "no node is called `node-4`")]);
+    fixture.refuse(&[(&["join", "node-4"], NOT_FOUND, "node `node-4` not found")]);
 
     fixture.cluster.add_as("node-1", None);
     fixture.await_view("another node-1 waits", |view| {
         view.nodes.iter().any(|node| node.name.as_str() == "node-1" && node.status == Status::Waiting)
     });
-    fixture.refuse(&[(&["join", "node-1"], CONFLICT, "node-1 is the name of a member")]);
+    fixture.refuse(&[(&["join", "node-1"], CONFLICT, "the name node-1 is already used by a member")]);
 }
 
 /// Too few left for N is no matter of staging, as joins may be staged with it: the commit is refused.
@@ -71,7 +71,10 @@ fn too_few_left_for_all_replicas_is_not_committed_unless_somebody_insists() {
     let ledger = fixture.write("before", 60);
     fixture.do_with_ctl(&["node", "leave", "node-3"]);
     let refused = fixture.ctl(&["plan", "commit", "--yes"]);
-    assert!(refused.code == REFUSED && refused.stderr.contains("N=3 replicas need 3"), "{refused:?}");
+    assert!(
+        refused.code == REFUSED && refused.stderr.contains("would remain for replication factor 3"),
+        "{refused:?}"
+    );
     let view = fixture.view().unwrap();
     assert!(view.staged.len() == 1 && view.operations.is_empty(), "{view:#?}");
     fixture.do_with_ctl(&["plan", "clear"]);

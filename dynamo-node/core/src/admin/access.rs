@@ -1,4 +1,5 @@
-//! Access tokens are part of the declared state, so every member lets in the same applications.
+//! Creates and revokes access tokens. They are part of the cluster metadata, so every member accepts the same
+//! ones.
 
 use shared::error::Failure;
 use shared::id::Name;
@@ -21,7 +22,7 @@ pub(super) fn issue(
     (hash, grant): &(SecretHash, Grant),
 ) -> Result<Done, Failure> {
     if exists(next, &grant.name) || next.access_tokens.contains_key(hash) {
-        let reason = format!("the token {} exists already; revoke it, or choose another name", grant.name);
+        let reason = format!("token {} already exists; revoke it or choose another name", grant.name);
         return Err(Failure::Conflict { reason });
     }
     if next.access_tokens.len() >= TOKENS_MAX || grant.buckets.len() > BUCKETS_MAX {
@@ -43,7 +44,7 @@ pub(super) fn issue(
 /// Takes a token out of the version to come.
 pub(super) fn revoke(next: &mut ClusterState, name: &Name) -> Result<Done, Failure> {
     if !exists(next, name) {
-        return Err(Failure::Refused { reason: format!("there is no token {name}; nothing was changed") });
+        return Err(Failure::Refused { reason: format!("token {name} does not exist; nothing was changed") });
     }
     next.access_tokens.retain(|_, token| token.grant.name != *name);
     Ok(Done::Set { version: next.version })

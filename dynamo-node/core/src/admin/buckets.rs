@@ -1,10 +1,10 @@
-//! Buckets: created, changed and deleted by administrators, as versions to come (rule P12).
+//! Creates, updates and deletes buckets in the cluster metadata (rule P12).
 //!
-//! A bucket's id is random and never used again: what a node, a hint or a backup still holds of a deleted bucket is under an id
-//! that nothing will ever have, and removing it needs no agreement (`retire`). A changed setting is for what is asked from then
-//! on; what was written carries its policy and its expiry in itself (rule P5).
+//! Bucket ids are random and never reused, so a deleted bucket's data can be removed without coordination
+//! (`retire`). Changed settings apply to later requests only: each value stores its own conflict policy and
+//! expiry (rule P5).
 //!
-//! R+W<=N is allowed: whoever wants reads that may miss the newest write can have them, and is told so by who asks for it.
+//! R+W<=N is allowed. Warning about it is left to the caller.
 
 use shared::error::Failure;
 use shared::id::{BucketId, Name};
@@ -35,7 +35,7 @@ pub(super) fn set(
     let is_new = existing.is_none();
     match (existing, expects) {
         (Some(_), BucketExpects::Absent) => {
-            let reason = format!("there is a bucket {name} already; nothing was changed");
+            let reason = format!("bucket {name} already exists; nothing was changed");
             return Err(Failure::Conflict { reason });
         }
         (None, BucketExpects::Present) => return Err(Failure::NoSuchBucket { name: name.to_string() }),
@@ -53,15 +53,15 @@ pub(super) fn set(
 /// Deletes a bucket in the version to come: its id is retired.
 pub(super) fn delete(next: &mut ClusterState, bucket: BucketId) -> Result<Done, Failure> {
     if let Some(name) = next.retired.get(&bucket) {
-        let reason = format!("the bucket {name} that is meant was deleted before; nothing was changed");
+        let reason = format!("bucket {name} has been deleted since it was looked up; nothing was changed");
         return Err(Failure::Conflict { reason });
     }
     let name = next.buckets.get(&bucket).map(|bucket| bucket.name.clone());
     let name = name.ok_or_else(|| Failure::NoSuchBucket { name: bucket.to_string() })?;
     if name.as_str() == DEFAULT {
         let reason = format!(
-            "the bucket {DEFAULT} is where requests go that name none: its settings may be changed, it cannot be \
-             deleted; nothing was changed"
+            "bucket {DEFAULT} cannot be deleted, because it serves requests that name no bucket; \
+             nothing was changed"
         );
         return Err(Failure::Refused { reason });
     }
@@ -88,8 +88,8 @@ fn fresh(entropy: &mut Entropy, state: &ClusterState) -> Result<BucketId, Failur
     let (now, ever) = (state.buckets.len(), state.buckets.len() + state.retired.len());
     if now >= BUCKETS_MAX || ever >= BUCKETS_EVER_MAX {
         let reason = format!(
-            "there are {now} buckets, and {} were deleted: a cluster has {BUCKETS_MAX} at most, and {BUCKETS_EVER_MAX} in \
-             all its time, since ids of deleted ones are kept for ever; nothing was changed",
+            "too many buckets ({now} exist, {} deleted): the limit is {BUCKETS_MAX}, or \
+             {BUCKETS_EVER_MAX} including deleted ones; nothing was changed",
             ever - now
         );
         return Err(Failure::Refused { reason });
@@ -109,15 +109,17 @@ fn check(state: &ClusterState, patch: &BucketPatch) -> Result<(), Failure> {
     if let Some(bytes) = value_bytes_max.filter(|bytes| !(1..=state.value_bytes_max).contains(bytes)) {
         let max = state.value_bytes_max;
         return refuse(format!(
-            "a value limit of {bytes} bytes: it lies between 1 and the cluster's own limit, {max}"
+            "invalid value limit of {bytes} bytes: must be between 1 and the cluster's limit, {max}"
         ));
     }
     if patch.time_to_live_ms.flatten() == Some(0) {
-        return refuse("a time to live of 0 ms: it is at least 1, or none is set".to_owned());
+        return refuse("invalid TTL of 0 ms: must be at least 1 ms, or unset".to_owned());
     }
     let siblings_max = patch.siblings_max.flatten();
     if let Some(siblings) = siblings_max.filter(|siblings| !(1..=SIBLINGS_MAX_MOST).contains(siblings)) {
-        return refuse(format!("a limit of {siblings} siblings: it lies between 1 and {SIBLINGS_MAX_MOST}"));
+        return refuse(format!(
+            "invalid sibling limit {siblings}: must be between 1 and {SIBLINGS_MAX_MOST}"
+        ));
     }
     Ok(())
 }
@@ -159,7 +161,7 @@ mod tests {
             cluster: ClusterId(1),
             name: name("c"),
             lineage: 1,
-            members: crate::small::BTreeMap::new(),
+            members: std::collections::BTreeMap::new(),
             partitions: Partitions::new(8).unwrap(),
             ring: Ring::new(vec![Vec::new(); 8]),
             quorum: Quorum::DEFAULT,

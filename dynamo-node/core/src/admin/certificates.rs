@@ -1,7 +1,6 @@
-//! Certificates that are believed no more, as a part of the declared state: so they reach every member, and outlive everyone.
+//! Records certificate revocations in the cluster metadata.
 //!
-//! Turning away whoever shows one is for whoever holds the links; here is decided that it is so. There is no way back: whoever
-//! is to be believed again is issued another certificate.
+//! The transport enforces them. A revocation is permanent: the holder needs a new certificate.
 
 use shared::error::Failure;
 use shared::wire::admin::{Done, RevokedCertificate};
@@ -31,15 +30,15 @@ pub(super) fn revoke(
     for RevokedCertificate { serial, holder } in certificates {
         if !is_serial(serial) {
             return refuse(format!(
-                "`{serial}` is no serial number: lower-case hexadecimal digits are wanted"
+                "invalid serial number `{serial}`: expected lower-case hexadecimal digits"
             ));
         }
         if holder.as_ref().is_some_and(|holder| holder.len() > TEXT_BYTES_MAX) {
-            return refuse("the name of a holder is too long".to_owned());
+            return refuse("the certificate holder's name is too long".to_owned());
         }
         if *serial == author.serial {
             return refuse(
-                "this is the certificate that you use yourself: another administrator has to revoke it"
+                "cannot revoke the certificate you are using: ask another administrator to revoke it"
                     .to_owned(),
             );
         }

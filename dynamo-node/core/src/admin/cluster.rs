@@ -1,7 +1,7 @@
-//! Cluster: what holds where a bucket or a request says nothing else, as a version to come (rule P12).
+//! Changes the cluster-wide defaults for buckets and requests (rule P12).
 //!
-//! A changed setting is for what is asked from then on. What was acknowledged at a smaller W is on as few replicas as that until
-//! they were compared, and R+W<=N is allowed: whoever asks for it is told. N and Q stay: those are changes of the ring.
+//! Changes apply to later requests only: a write acknowledged at a smaller W may stay on that few replicas
+//! until it is repaired. R+W<=N is allowed. N and Q are fixed.
 
 use shared::error::Failure;
 use shared::key::VALUE_BYTES_MAX;
@@ -33,7 +33,8 @@ pub(super) fn set(
     let is = next.version - 1;
     if let Some(read) = version.filter(|&read| read != is) {
         let reason = format!(
-            "the declared state has version {is} by now, not {read}; nothing was changed: look at it again"
+            "the cluster metadata is now at version {is}, not {read}; nothing was changed: review it \
+             and try again"
         );
         return Err(Failure::Conflict { reason });
     }
@@ -61,7 +62,8 @@ pub(super) fn tune(next: &mut ClusterState, before: Tuning, after: Tuning) -> Re
 }
 
 fn changed_meanwhile() -> Failure {
-    let reason = "the cluster's settings were changed meanwhile; nothing was changed: look at them again";
+    let reason =
+        "the cluster settings were changed concurrently; nothing was changed: review them and try again";
     Failure::Conflict { reason: reason.to_owned() }
 }
 
@@ -70,17 +72,17 @@ fn check(state: &ClusterState, after: ClusterSettings) -> Result<(), Failure> {
     let ClusterSettings { value_bytes_max, siblings_max, .. } = after;
     if !(1..=VALUE_BYTES_MAX as u64).contains(&value_bytes_max) {
         return refuse(format!(
-            "a value limit of {value_bytes_max} bytes: it lies between 1 and {VALUE_BYTES_MAX}"
+            "invalid value limit of {value_bytes_max} bytes: must be between 1 and {VALUE_BYTES_MAX}"
         ));
     }
     let own = |bucket: &&shared::map::Bucket| bucket.value_bytes_max.is_some_and(|own| own > value_bytes_max);
     if let Some(bucket) = state.buckets.values().find(own) {
-        let reason = format!("the bucket {} allows longer values than {value_bytes_max} bytes", bucket.name);
+        let reason = format!("bucket {} allows values larger than {value_bytes_max} bytes", bucket.name);
         return refuse(reason);
     }
     if !(1..=SIBLINGS_MAX_MOST).contains(&siblings_max) {
         return refuse(format!(
-            "a limit of {siblings_max} siblings: it lies between 1 and {SIBLINGS_MAX_MOST}"
+            "invalid sibling limit {siblings_max}: must be between 1 and {SIBLINGS_MAX_MOST}"
         ));
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! Draft: the version that an administrator's wish would make of the one in force, or why it may not.
+//! Validates an administrator's request and builds the metadata version that it would produce.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ pub(crate) fn draft(
     let version = next.version;
     let done = match admin {
         Admin::Init(_) => {
-            let reason = format!("{} belongs to the cluster {} already", cx.me.name, next.name);
+            let reason = format!("{} already belongs to cluster {}", cx.me.name, next.name);
             return Err(Failure::Conflict { reason });
         }
         Admin::Stage { changes } => {
@@ -55,10 +55,9 @@ pub(crate) fn draft(
         }
         &Admin::Limit { bytes_per_second, partitions_at_once } => {
             if partitions_at_once == Some(0) {
-                let reason =
-                    "at least 1 partition may be on the move at once; `transfer pause` stops all of \
-                              them; nothing was changed"
-                        .to_owned();
+                let reason = "the limit on concurrent transfers must be at least 1 partition (use `transfer \
+                     pause` to stop them all); nothing was changed"
+                    .to_owned();
                 return Err(Failure::Refused { reason });
             }
             let limits = &mut next.limits;
@@ -81,7 +80,7 @@ pub(crate) fn draft(
         | Admin::SendHints { .. }
         | Admin::DropHints { .. }
         | Admin::Drain { .. } => {
-            let reason = "this is answered elsewhere in the node".to_owned();
+            let reason = "internal error: the request reached the wrong handler".to_owned();
             return Err(Failure::Malformed { reason });
         }
         &Admin::Pause { pause } => {
@@ -124,7 +123,7 @@ fn stage(
 fn clear(next: &mut ClusterState, numbers: &[u64]) -> Result<Vec<u64>, Failure> {
     let is_staged = |number: &u64| next.staged.iter().any(|staged| staged.number == *number);
     if let Some(missing) = numbers.iter().find(|number| !is_staged(number)) {
-        let reason = format!("no change number {missing} is staged; nothing was cleared");
+        let reason = format!("there is no staged change number {missing}; nothing was cleared");
         return Err(Failure::Conflict { reason });
     }
     let goes = |staged: &Staged| numbers.is_empty() || numbers.contains(&staged.number);
@@ -143,7 +142,8 @@ fn commit_to(
     let state = view.state();
     if let Some(transition) = &state.transition {
         let reason = format!(
-            "operation {} is under way, and there is one at a time; nothing was committed: wait for it, or cancel it",
+            "operation {} is in progress, and only one can run at a time; nothing was committed: wait \
+             for it or cancel it",
             transition.operation
         );
         return Err(Failure::Conflict { reason });
@@ -155,8 +155,8 @@ fn commit_to(
     let Target { members, lost, ring, plan, .. } = plan::make(&ground, &changes)?;
     if plan.id != commit.plan {
         let reason = format!(
-            "plan {} is stale: what is staged, or the ring, has changed since (it would be plan {} now, of ring version {}); \
-             nothing was committed: look at it again",
+            "plan {} is stale: the staged changes or the ring have changed (the current plan is {}, \
+             for ring version {}); nothing was committed: review the plan again",
             commit.plan, plan.id, plan.base_ring_version
         );
         return Err(Failure::Conflict { reason });

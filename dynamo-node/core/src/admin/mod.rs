@@ -1,17 +1,16 @@
-//! What administrators declare: the founding of a cluster, and changes of the one that there is.
+//! Administrative operations: cluster bootstrap and changes to the cluster metadata.
 //!
-//! `plan` says what changes would do, `draft` makes them a version to come (`buckets` those of buckets,
-//! `cluster` those of settings, `certificates` those that are revoked, `upgrade` the protocol that all have to speak), `agenda` has it
-//! decided, and `conductor` takes the steps that follow. What is decided is the state's (`state/transition`).
+//! `plan` previews ring changes, `draft` turns a request into the next metadata version, and `proposals` runs
+//! that through consensus. `rebalance` then drives the steps defined in `state/transition`.
 
 mod access;
-pub(crate) mod agenda;
+pub(crate) mod bootstrap;
 mod buckets;
 mod certificates;
 mod cluster;
 mod command;
-pub(crate) mod conductor;
 pub(crate) mod draft;
-pub(crate) mod founding;
 pub(crate) mod plan;
+pub(crate) mod proposals;
+pub(crate) mod rebalance;
 mod upgrade;

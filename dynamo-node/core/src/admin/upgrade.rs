@@ -1,7 +1,7 @@
-//! Upgrade: while members run different releases, the cluster does what all of them understand. Once all run the new one and nobody wants
-//! to go back, an administrator says so, and the declared state names the newer protocol.
+//! Finishes a rolling upgrade by raising the protocol version in the cluster metadata.
 //!
-//! From that version on every member has to speak it: an older release can neither open a member's store nor take part.
+//! Until then the cluster uses only features of the older protocol. Afterwards an older release can neither
+//! join nor open a member's store.
 
 use shared::error::Failure;
 use shared::id::{Name, NodeId};
@@ -23,7 +23,7 @@ pub(super) fn finish(
 ) -> Result<Done, Failure> {
     if to <= next.protocol {
         let reason =
-            format!("the cluster is at protocol {} already; there is no upgrade to finish", next.protocol);
+            format!("the cluster is already at protocol {}; there is no upgrade to finish", next.protocol);
         return Err(Failure::Refused { reason });
     }
     let members = next.members.iter().filter(|(_, member)| member.status != Status::Lost);
@@ -40,11 +40,11 @@ pub(super) fn finish(
 fn hindrance(cx: &Context<'_>, view: View<'_>, node: NodeId, name: &Name, to: Protocol) -> Option<String> {
     let program = if node == cx.me.node { Some(&cx.me.program) } else { view.members.programs.get(&node) };
     let Some(Program { version, speaks }) = program else {
-        return Some(format!("{name} has not said yet which release it runs: is it up?"));
+        return Some(format!("{name} has not reported its release yet: check that it is up"));
     };
     (*speaks < to).then(|| {
         format!(
-            "{name} runs release {version}, which speaks no newer protocol than {speaks}: upgrade it first"
+            "{name} runs release {version}, which only supports up to protocol {speaks}: upgrade it first"
         )
     })
 }
@@ -52,7 +52,8 @@ fn hindrance(cx: &Context<'_>, view: View<'_>, node: NodeId, name: &Name, to: Pr
 /// What is asked takes more than some member may understand.
 pub(super) fn unfinished(needs: Protocol, protocol: Protocol) -> Failure {
     let reason = format!(
-        "this takes protocol {needs}, and the cluster is at protocol {protocol} until its upgrade is finished; nothing was changed"
+        "this requires protocol {needs}, but the cluster is at protocol {protocol} until its upgrade \
+         is finished; nothing was changed"
     );
     Failure::Refused { reason }
 }
@@ -71,8 +72,8 @@ pub(super) fn check_joiners(view: View<'_>, cx: &Context<'_>, changes: &[Change]
         let Program { version, speaks } = newcomer.program.clone().unwrap_or_else(Program::first);
         if speaks < state.protocol && joins(&newcomer.name) {
             let reason = format!(
-                "{} runs release {version}, which speaks no newer protocol than {speaks}, and the members of {} speak protocol {}: \
-                 install their release there; nothing was staged",
+                "{} runs release {version}, which only supports up to protocol {speaks}, but cluster \
+                 {} requires protocol {}: upgrade the node first; nothing was staged",
                 newcomer.name, state.name, state.protocol
             );
             return Err(Failure::Refused { reason });

@@ -1,4 +1,4 @@
-//! The side that is asked: it reads, answers, and remembers nothing of it.
+//! The stateless responder of an anti-entropy exchange.
 
 use shared::id::NodeId;
 use shared::token::PartitionId;
@@ -115,7 +115,7 @@ fn lie_within(view: View<'_>, partition: PartitionId, spans: &[Span]) -> bool {
 }
 
 fn refuse(cx: &mut Context<'_>, to: NodeId, op: OpId) -> Option<Compare> {
-    let reason = "the spans do not lie in a partition that is held here".to_owned();
+    let reason = "the requested ranges are not in a partition that this node holds".to_owned();
     cx.send(to, Body::Compare(Compare::Unable { op, reason }));
     None
 }

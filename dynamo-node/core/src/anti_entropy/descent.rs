@@ -1,7 +1,6 @@
-//! Descent: the way down one partition's tree to the leaves that differ (Dynamo §4.7), depth first.
+//! Walks a partition's Merkle tree depth first, down to the leaves that differ (Dynamo §4.7).
 //!
-//! It is walked in steps that fit a message each, and what is still ahead stays small however much differs: a step opens a
-//! few spans, and what it finds is walked to the end before the next few are opened.
+//! Each step expands a few spans and fits one message. Memory stays bounded however much differs.
 
 use crate::store::Span;
 
@@ -62,7 +61,7 @@ impl Descent {
     /// Some of the children of spans that were opened differ. `own`: what lies under each of them here; `places`: which of them.
     pub(super) fn apart(&mut self, under: &[Span], own: &[u128], places: &[u16]) {
         let mut places: Vec<u16> = places.to_vec();
-        places.sort();
+        places.sort_unstable();
         let mut sums = (0_u16..).zip(own).map(|(place, &own)| (own, places.binary_search(&place).is_ok()));
         let mut found = Vec::new();
         for &parent in under {

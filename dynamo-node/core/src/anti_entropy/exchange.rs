@@ -1,7 +1,7 @@
-//! Exchange: one comparison of this node's partitions with one peer, level by level, by which this node takes in what it lacks.
+//! One anti-entropy exchange: compares Merkle trees with a peer and pulls the missing records.
 //!
-//! It need not catch the two sides equal at one instant: it is enough that everything the peer held when it was asked
-//! is held here, synced.
+//! The two replicas need never be equal at one instant. The exchange is complete when everything the peer
+//! held at the time of the request is durable here.
 
 mod stream;
 
@@ -83,12 +83,12 @@ pub(super) struct Exchange {
     begun: Instant,
     /// When anything last moved.
     moved: Instant,
-    pub(super) patience: Patience,
+    pub(super) timeouts: Timeouts,
 }
 
 /// For how long one answer is awaited, in milliseconds.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Patience {
+pub(super) struct Timeouts {
     /// Any other than records.
     pub(super) answer_ms: u64,
     /// Records, which may be large.
@@ -101,14 +101,14 @@ pub(super) struct Plan {
     pub(super) peer: NodeId,
     pub(super) purpose: Purpose,
     pub(super) partitions: Vec<PartitionId>,
-    /// The one partition that it is about, if another room wants it.
+    /// The one partition that it is about, if another module wants it.
     pub(super) want: Option<Want>,
     pub(super) bucket: Option<BucketId>,
 }
 
 impl Exchange {
     /// Begins with the roots of some partitions.
-    pub(super) fn begin(cx: &mut Context<'_>, view: View<'_>, plan: Plan, patience: Patience) -> Self {
+    pub(super) fn begin(cx: &mut Context<'_>, view: View<'_>, plan: Plan, timeouts: Timeouts) -> Self {
         let Plan { peer, purpose, partitions, want, bucket } = plan;
         let arcs = partitions.iter().map(|&partition| (partition, view.arc(partition))).collect();
         let id = cx.ids.operation();
@@ -135,11 +135,11 @@ impl Exchange {
             course: Course::default(),
             begun: cx.now.monotonic,
             moved: cx.now.monotonic,
-            patience,
+            timeouts,
         }
     }
 
-    /// What it was wanted for, if another room wanted it.
+    /// What it was wanted for, if another module wanted it.
     pub(super) fn want(&self) -> Option<Want> {
         self.want
     }
@@ -393,7 +393,7 @@ impl Exchange {
 
     /// When it is given up, if nothing moves before.
     pub(super) fn deadline(&self) -> Instant {
-        let Patience { answer_ms, records_ms } = self.patience;
+        let Timeouts { answer_ms, records_ms } = self.timeouts;
         let records_ms = records_ms + self.oversize_ms();
         self.moved.plus_ms(if self.awaits_records() { records_ms } else { answer_ms })
     }

@@ -1,13 +1,13 @@
-//! Anti-entropy (Dynamo §4.7): this node compares partitions with other owners and takes in what it lacks.
+//! Anti-entropy repair with Merkle trees (Dynamo §4.7). It runs:
 //!
-//! - after a start, until its "not found" counts (rule P7);
-//! - as a new owner, until it is complete; and once more with an old copy before that goes (rule P14);
-//! - on a schedule, when another owner returns, and when one has found a difference (`schedule`);
+//! - after a restart, until this node's "not found" counts (rule P7);
+//! - on a new owner until it is complete, and again before an old copy is deleted (rule P14);
+//! - periodically, when a peer returns, and when a peer reports a difference (`schedule`);
 //! - on demand (`repair`).
 //!
-//! Roots first, so that equal replicas cost a number for each partition; then down the tree (`descent`), and only the records
-//! that differ. Each side asks for itself, and who has found a difference invites the other. What a comparison is for, and what
-//! follows, is `membership/caught_up`'s, `transfer`'s and `repair`'s to know.
+//! Replicas compare roots, descend where they differ (`descent`), and transfer only differing records. Each
+//! side pulls for itself and notifies the other of differences. Results go to `membership/caught_up`,
+//! `transfer` and `repair`.
 
 mod answer;
 mod catch_up;
@@ -33,7 +33,7 @@ use crate::store::{Outcome, StoreFailure, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
 
-use exchange::{Exchange, Patience, Plan};
+use exchange::{Exchange, Plan, Timeouts};
 use schedule::Schedule;
 
 /// The most bytes of streamed pages between request and sync. A larger record travels alone.
@@ -76,7 +76,7 @@ impl AntiEntropy {
             // Only silence says that the peer may need longer. A failure of this node's own store does not.
             if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records())
 // Pages that time out side by side double the wait once.
-&& exchange.patience.records_ms >= self.backoff.wait_ms(exchange.peer, 0, cx.config)
+&& exchange.timeouts.records_ms >= self.backoff.wait_ms(exchange.peer, 0, cx.config)
             {
                 self.backoff.gave_up(exchange.peer);
             }
@@ -111,7 +111,7 @@ impl AntiEntropy {
         self.put_off = peers.collect();
     }
 
-    /// Begins a comparison that another room wants, unless it is under way.
+    /// Begins a comparison that another module wants, unless it is under way.
     pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, want: Want) {
         if !self.is_under_way(want) {
             let Want { peer, partition, purpose, .. } = want;
@@ -206,7 +206,7 @@ impl AntiEntropy {
         std::mem::take(&mut self.taken)
     }
 
-    /// When this room next wants to look: when what does not move is begun again.
+    /// When this module needs its next tick: when what does not move is begun again.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         let moving = self.exchanges.values().filter(|exchange| !exchange.is_held());
         moving.map(Exchange::deadline).min()
@@ -314,8 +314,8 @@ impl AntiEntropy {
     fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, plan: Plan) {
         cx.counters.exchanges += u64::from(plan.purpose.is_repair());
         let answer_ms = cx.config.retry_after_ms;
-        let patience = Patience { answer_ms, records_ms: self.backoff.wait_ms(plan.peer, 0, cx.config) };
-        let exchange = Exchange::begin(cx, view, plan, patience);
+        let timeouts = Timeouts { answer_ms, records_ms: self.backoff.wait_ms(plan.peer, 0, cx.config) };
+        let exchange = Exchange::begin(cx, view, plan, timeouts);
         self.exchanges.insert(exchange.id, exchange);
     }
 

@@ -1,8 +1,8 @@
-//! Schedule: when partitions are compared with their other owners, without anybody asking for it.
+//! Schedules background anti-entropy repair.
 //!
-//! Each node goes round the partitions that it shares with each peer, once in an interval, some of them in a message; and begins
-//! with a peer that has returned as soon as its hints are home. Partitions that a peer has found to differ go before. Those that
-//! this node is still catching up in wait: it is comparing them anyway.
+//! Once per interval, a node compares the partitions that it shares with each peer. A returning peer is
+//! compared as soon as its hints are delivered. Partitions reported to differ go first. Those still catching
+//! up are skipped, since they are being compared already.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ pub(super) struct Schedule {
     turns: BTreeMap<NodeId, Turn>,
     /// The partitions that this node shares with each peer, of those that have any. In a large cluster most have none.
     shared: BTreeMap<NodeId, Vec<PartitionId>>,
-    /// The version of the declared state by which that is so.
+    /// The version of the cluster metadata by which that is so.
     edition: Option<Edition>,
 }
 

@@ -1,7 +1,7 @@
-//! Forward: a request that this node should not coordinate goes to one that should, and its answer comes back.
+//! Forwards a request to a node that should coordinate it, and relays the response.
 //!
-//! The request keeps its own id, so that trying the next owner after a silence cannot write twice (rule P3). A
-//! forwarded request is never forwarded again.
+//! The request keeps its id, so a retry on the next owner cannot write twice (rule P3). A request is
+//! forwarded one hop at most.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Get: ask the owners, answer after R, return every causally unrelated sibling, and repair stale replicas afterwards
-//! (Dynamo §4.5, §5). A busy node asks only the R quickest at first. The reader never waits for a repair.
+//! Coordinates a quorum read (Dynamo §4.5, §5): responds after R replicas with all concurrent siblings, then
+//! runs read repair in the background. A busy node queries only the R fastest replicas at first.
 
 mod repair;
 mod spares;
@@ -300,7 +300,7 @@ impl Get {
                 self.tally.discount(node);
             }
             Event::Misplaced { from } if self.tally.awaits(from) => {
-                self.log.failed(cx.now, from, &"it places the partition otherwise, and is asked again");
+                self.log.failed(cx.now, from, &"ring version mismatch; retrying");
                 self.misplaced.insert(from);
                 self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
             }

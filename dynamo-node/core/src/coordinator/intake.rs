@@ -1,5 +1,5 @@
-//! Intake: what a client asks to be written, made into a write: its context opened, its time taken as far as it is near this
-//! node's own, and how far it may let a record grow.
+//! Turns a client's put into a write: verifies its context, clamps its time and sets the record's size
+//! limits.
 
 use shared::error::Failure;
 use shared::id::{NodeId, RequestId};

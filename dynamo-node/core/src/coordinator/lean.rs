@@ -1,7 +1,8 @@
-//! Lean gets: a busy shard asks only as many owners as a get needs, those that have answered first lately. The others are *spares*, and are
-//! asked when an answer is late or gives a reason to (`get/spares`).
+//! Hedged reads (*lean gets*): a busy shard queries only as many replicas as it needs, preferring the
+//! fastest. The others are queried if a response is late, differs or does not count (`get/spares`).
 //!
-//! For one millisecond in sixteen, gets ask everybody all the same. That shows who is quickest now, and repairs the spares.
+//! For one millisecond in sixteen, gets query every replica. That updates the ranking and gives the others
+//! read repair.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Coordinator: the operations that this node runs for clients (Dynamo §4.5). Each is a small machine that handles exactly
-//! one request, as in section 5 of the paper; this room keeps them, wakes them, and knows nothing of their insides.
+//! Coordinates client requests (Dynamo §4.5). Each request has its own state machine, as in §5 of the paper.
+//! This module owns them and routes responses and timers to them.
 
 mod confirm;
 mod forward;
@@ -110,7 +110,7 @@ enum Event {
     Unreachable {
         node: NodeId,
     },
-    /// Another version of the declared state is in force.
+    /// Another version of the cluster metadata is in force.
     Moved,
     Woken,
 }
@@ -315,7 +315,7 @@ impl Coordinator {
         }
     }
 
-    /// Another version of the declared state is in force: operations go by it from now on.
+    /// Another version of the cluster metadata is in force: operations go by it from now on.
     pub(crate) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.end_retired(cx, view);
         for op in self.names(|_| true) {
@@ -391,9 +391,8 @@ impl Coordinator {
     fn end_if_it_spins(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let spins = self.operations.get(op.number()).is_some_and(|entry| entry.wake <= cx.now.monotonic);
         if spins && let Some(operation) = self.remove(cx, op) {
-            let what = format!(
-                "an operation asked to be woken at a moment that has passed, and was ended: {operation:?}"
-            );
+            let what =
+                format!("internal error: aborted an operation whose timer did not advance: {operation:?}");
             cx.publish(Notice::Defect(what));
             let failure = Failure::DeadlinePassed { needed: 0, reached: 0, uncompared: 0 };
             operation.end(cx, view.state().version, &failure);
@@ -406,7 +405,7 @@ impl Coordinator {
     }
 
     fn happen(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
-        // An answer to an earlier life of this node may have the same number.
+        // An answer to an earlier incarnation of this node may have the same number.
         let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
         let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
         // A put does not mind being woken early, and mostly ends before: that is cheaper than moving its wake at each step.

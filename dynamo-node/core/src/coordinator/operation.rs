@@ -1,4 +1,4 @@
-//! Operation: one machine of whatever kind, from the request that starts it to its end.
+//! The common interface of the per-request state machines.
 
 use shared::error::Failure;
 use shared::wire::rpc::{Request, Stamping, Verb};
@@ -126,6 +126,8 @@ pub(super) fn start(
             let (scan, step) = Scan::start(cx, view, op, &charge, verb)?;
             Ok((Operation::Scan(scan), step))
         }
-        _ => Err(Failure::Malformed { reason: "it is dealt with elsewhere".to_owned() }),
+        _ => Err(Failure::Malformed {
+            reason: "internal error: the request reached the wrong handler".to_owned(),
+        }),
     }
 }

@@ -1,10 +1,12 @@
-//! Overload: how many requests may wait at once, so that a node past saturation refuses some instead of delaying all.
+//! Load shedding: an adaptive concurrency limit, so that a saturated node rejects some requests instead of
+//! delaying all.
 //!
-//! A burst drains by itself; a standing queue does not. It shows in that even the fastest request of a period is late. The limit then
-//! falls until the queue is short, and rises again while it stays so. Requests that wait for a dead replica do not lower it, as long as
+//! A standing queue, unlike a burst, delays even the fastest request of a period. The limit then falls until
+//! the queue is short, and rises while it stays so. Requests waiting for a dead replica do not lower it while
 //! others are fast.
 //!
-//! All that is learnt from answers. A flood would be taken on before the first of them, so the queue may only double between two judgements.
+//! The limit learns only from completed requests. To withstand a sudden flood, the queue may at most double
+//! between evaluations.
 
 use crate::config::Config;
 use crate::time::Instant;

@@ -1,7 +1,7 @@
-//! Put: mint at home, send the merged record to the others as soon as it is applied, count what is synced
-//! (Dynamo §4.5, §4.6).
+//! Coordinates a quorum write (Dynamo §4.5, §4.6): creates the version locally, replicates the merged record
+//! once it is applied, and counts durable acknowledgements.
 //!
-//! After the client has its answer the machine lingers until every owner has the write or a hint is kept for it.
+//! After responding, it continues until every owner has the write or a hint is stored for it.
 
 use std::sync::Arc;
 
@@ -247,11 +247,11 @@ impl Put {
                 self.reroute(cx, view, op);
             }
             Event::Misplaced { from } if self.spread.misplace(from) => {
-                self.log.failed(cx.now, from, &"it places the partition otherwise, and is asked again");
+                self.log.failed(cx.now, from, &"ring version mismatch; retrying");
                 self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
             }
             Event::Outdated { from, raised } if self.spread.misplace(from) => {
-                self.log.failed(cx.now, from, &"it was read too early for a reaping, and is read again");
+                self.log.failed(cx.now, from, &"the record was read before a tombstone collection; retrying");
                 cx.follow_epoch(view.raise(self.partition, raised));
                 self.is_outdated = true;
                 self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
@@ -300,7 +300,7 @@ impl Put {
             return;
         }
         for target in targets {
-            self.log.failed(cx.now, target.node, &"the write is not here any more, and was not sent again");
+            self.log.failed(cx.now, target.node, &"the coordinator no longer has the write; not retried");
             self.spread.discount(target.node);
             self.spread.cover(target.node);
         }

@@ -1,4 +1,4 @@
-//! Settings of one request: its own, else its bucket's, else the cluster's, in that order.
+//! Resolves a request's settings: its own override the bucket's, which override the cluster's.
 
 use shared::error::Failure;
 use shared::id::BucketId;

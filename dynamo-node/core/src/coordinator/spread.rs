@@ -1,5 +1,5 @@
-//! Spread: who was sent a write, who has confirmed it, and where its quorum stands; for one list of replicas, or for two
-//! while the partition moves (rule P14). Sends nothing itself.
+//! Tracks a write's targets, acknowledgements and quorum, over two replica lists while the partition moves
+//! (rule P14).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Stopwatch: how long an operation has taken, told as measures. Decides nothing.
+//! Times an operation for the latency metrics.
 
 use shared::error::{Failure, Outcome};
 use shared::id::NodeId;

@@ -1,7 +1,7 @@
-//! Log: what one traced request did, noted while the ordinary machines run it. Decides nothing, and asks nobody.
+//! Records the events of a traced request. An untraced request pays only a null check.
 //!
-//! A request that nobody traces has an empty log: noting something there costs a look at a null. A traced one is answered when
-//! its machine has nothing left to do for the key, and at the latest when its client stops waiting.
+//! The response to a traced request is delayed until its background work is done, or until the client's
+//! deadline.
 
 use std::fmt;
 
@@ -75,7 +75,7 @@ impl Log {
     /// Owners that are down are not asked.
     pub(super) fn absent(&mut self, now: Now, view: View<'_>, owners: &[NodeId]) {
         for &owner in owners.iter().filter(|&&owner| !view.members.is_not_down(owner)) {
-            self.failed(now, owner, &"it is down, and was not asked");
+            self.failed(now, owner, &"down; not contacted");
         }
     }
 
@@ -88,12 +88,12 @@ impl Log {
             Held::Nothing | Held::Unreadable => (Vec::new(), Vec::new()),
         };
         let note = match (said.held, said.standing) {
-            (Held::Unreadable, _) => Some("cannot read it"),
-            _ if said.is_outdated => Some("brought back from a copy"),
+            (Held::Unreadable, _) => Some("unreadable record"),
+            _ if said.is_outdated => Some("restored from an old copy"),
             (_, Standing::Compared) => None,
-            (_, Standing::Uncompared) => Some("not compared since it started"),
+            (_, Standing::Uncompared) => Some("not caught up since it started"),
             (_, Standing::LostData) => Some("lost data"),
-            (_, Standing::Fallback) => Some("stands in for others"),
+            (_, Standing::Fallback) => Some("fallback replica"),
         };
         let (same, counts, note) = (said.same, said.counts, note.map(str::to_owned));
         self.note(now, node, || TraceStep::Answered { clock, dots, same, counts, note });
@@ -130,7 +130,7 @@ impl Log {
     /// A node is not counted on any more; worth a word if its answer is awaited.
     pub(super) fn unreachable(&mut self, now: Now, node: NodeId) {
         if self.0.as_deref().is_some_and(|account| account.awaits(node)) {
-            self.failed(now, node, &"it cannot be reached any more");
+            self.failed(now, node, &"became unreachable");
         }
     }
 
@@ -141,7 +141,7 @@ impl Log {
         asked.sort();
         asked.dedup();
         asked.retain(|&node| account.awaits(node));
-        asked.into_iter().for_each(|node| self.failed(now, node, &"it has not answered"));
+        asked.into_iter().for_each(|node| self.failed(now, node, &"no response"));
     }
 
     /// An owner that held less is sent what the others hold.

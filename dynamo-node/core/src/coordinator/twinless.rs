@@ -1,7 +1,8 @@
-//! Twinless: the puts that were minted once and never will be again, so that a record need not remember them (rule P3).
+//! Tracks puts that cannot have a duplicate (*twin*), so that records need not keep their request ids (rule
+//! P3).
 //!
-//! Two have to know that. The client knows that it sent the put once and has the answer. This node knows that it coordinated the put itself,
-//! and forwarded it to nobody. Whatever is forgotten here, or never said, only leaves an id in a record.
+//! The client must confirm that it sent the put once and got the response, and this node must have
+//! coordinated it without forwarding. If either is unknown the id is kept, which is always safe.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,8 @@
-//! Handoff: what was kept for one owner goes home, page by page: delivered, confirmed, and forgotten.
+//! Delivers the hints for one node in pages, and deletes them once acknowledged.
 //!
-//! Where the owner is none any more, or where this node is leaving and cannot wait for it, the record goes to all present
-//! owners instead, and is forgotten after W of them have synced it (rule P8). Who leaves has others stand in for owners that are
-//! away, as whoever coordinates a write does.
+//! If the target no longer owns the key, or this node is leaving and cannot wait, the record goes to all
+//! current owners and needs W durable acknowledgements (rule P8). A leaving node uses fallbacks for
+//! unreachable owners, as a put does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use shared::token::Partitions;
 use shared::wire::Protocol;
 use smallvec::smallvec;
 
-use super::giving_up::GivingUp;
+use super::discard::Discard;
 use crate::config::Config;
 use crate::context::Context;
 use crate::ids::OpId;
@@ -93,7 +93,7 @@ pub(super) struct Handoff {
     /// When anything last moved.
     pub(super) moved: Instant,
     /// `Some`: what is kept is given up, rather than brought home.
-    giving_up: Option<GivingUp>,
+    discard: Option<Discard>,
 }
 
 impl Handoff {
@@ -101,7 +101,7 @@ impl Handoff {
     pub(super) fn new(
         owner: NodeId,
         partitions: Partitions,
-        giving_up: Option<GivingUp>,
+        discard: Option<Discard>,
         cx: &mut Context<'_>,
     ) -> Self {
         let mut handoff = Self {
@@ -118,7 +118,7 @@ impl Handoff {
             delivered: 0,
             untaken: 0,
             moved: cx.now.monotonic,
-            giving_up,
+            discard,
         };
         handoff.read_on(cx);
         handoff
@@ -203,8 +203,7 @@ impl Handoff {
     fn pass_over(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row) {
         cx.damaged.push(row.clone());
         self.unreadable.insert(row.clone());
-        let accepts_loss =
-            view.is_retired(&row) || self.giving_up.as_ref().is_some_and(GivingUp::accepts_loss);
+        let accepts_loss = view.is_retired(&row) || self.discard.as_ref().is_some_and(Discard::accepts_loss);
         self.forget_by(cx, view, row, OpKind::ForgetUnreadable { owner: self.owner, accepts_loss });
     }
 
@@ -214,11 +213,11 @@ impl Handoff {
             // Its bucket was deleted: there is nobody to take it in.
             return Destined::Forgotten;
         }
-        if let Some(giving_up) = &mut self.giving_up {
-            if giving_up.accepts_loss() {
+        if let Some(discard) = &mut self.discard {
+            if discard.accepts_loss() {
                 return Destined::Forgotten;
             }
-            let confirmers = giving_up.confirmers(view, row);
+            let confirmers = discard.confirmers(view, row);
             return confirmers.map_or(Destined::Stays, |(nodes, tallies)| {
                 Destined::For(nodes.into_iter().map(as_owner).collect(), tallies)
             });
@@ -262,7 +261,7 @@ impl Handoff {
     /// What was sent was read too early for a reaping: it is found again by the next delivery. Gives its row.
     pub(super) fn outdated(&mut self, now: Instant, op: OpId) -> Option<Row> {
         self.moved = now;
-        if self.giving_up.is_some() {
+        if self.discard.is_some() {
             // It counts as left.
             return self.sent.get(&op).map(|delivery| delivery.row.clone());
         }
@@ -300,24 +299,24 @@ impl Handoff {
         if is_gone {
             self.unreadable.remove(row);
         }
-        if let Some(giving_up) = self.giving_up.as_mut().filter(|_| is_gone) {
-            giving_up.forgot();
+        if let Some(discard) = self.discard.as_mut().filter(|_| is_gone) {
+            discard.forgot();
         }
     }
 
     /// What is given up, if that is what this is.
-    pub(super) fn giving_up(&self) -> Option<&GivingUp> {
-        self.giving_up.as_ref()
+    pub(super) fn discard(&self) -> Option<&Discard> {
+        self.discard.as_ref()
     }
 
     /// It is over. `reason`: why it is before everything was looked at.
-    pub(super) fn into_given_up(self, now: Now, reason: Option<&str>) -> Option<GivingUp> {
+    pub(super) fn into_given_up(self, now: Now, reason: Option<&str>) -> Option<Discard> {
         let left = self.sent.len() + self.forgetting.union(&self.unreadable).count();
-        let unreadable = "some of it cannot be read, and goes only if its loss is accepted";
+        let unreadable = "some hints are corrupt and can only be dropped by accepting their loss";
         let reason = reason.or((!self.unreadable.is_empty()).then_some(unreadable));
-        self.giving_up.map(|mut giving_up| {
-            giving_up.end(now, left, reason);
-            giving_up
+        self.discard.map(|mut discard| {
+            discard.end(now, left, reason);
+            discard
         })
     }
 

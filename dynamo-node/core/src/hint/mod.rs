@@ -1,10 +1,10 @@
-//! Hints: what is kept here for absent owners, and its way home (Dynamo §4.6).
+//! Hinted handoff (Dynamo §4.6). `replica` and `coordinator/put` store hints; this module delivers them.
 //!
-//! An acknowledged hint is a replica (rule P8): it never expires and is never evicted, and it is forgotten only when the
-//! owner has synced exactly what was kept; if that is none any more, when W of the present owners have. Taking hints in is
-//! `replica` and `coordinator/put`; this room delivers them.
+//! An acknowledged hint counts as a replica (rule P8), so it never expires and is never evicted. It is
+//! deleted only when its target has synced exactly that record or, after a ring change, when W current owners
+//! have.
 
-mod giving_up;
+mod discard;
 mod handoff;
 mod task;
 
@@ -24,7 +24,7 @@ use crate::store::{Found, Outcome, Query};
 use crate::time::{Instant, Now};
 use crate::view::View;
 
-use giving_up::GivingUp;
+use discard::Discard;
 use handoff::Handoff;
 
 /// All deliveries.
@@ -55,7 +55,7 @@ pub(crate) struct Hints {
     /// Since when something has been kept for whom, without a break; and whether it was there at the start.
     kept_since: BTreeMap<NodeId, (Instant, bool)>,
     /// What administrators have had given up, for each owner the last time.
-    given_up: BTreeMap<NodeId, GivingUp>,
+    given_up: BTreeMap<NodeId, Discard>,
     has_looked: bool,
 }
 
@@ -120,7 +120,7 @@ impl Hints {
             HandoffStep::Page { owner }
             | HandoffStep::Forget { owner, .. }
             | HandoffStep::Merge { owner, .. } => {
-                self.end(now, *owner, Some("the store could not read or write some of it"));
+                self.end(now, *owner, Some("the store failed to read or write some hints"));
             }
         }
     }
@@ -186,8 +186,8 @@ impl Hints {
         let names: Vec<String> = owners.map(|(&owner, _)| view.state().name_of(owner)).collect();
         let names = names.join(", ");
         Some(format!(
-            "it keeps {count} records for {names}, and too few others answer that could take them; start {names}, or if that is \
-             lost, cancel and plan `node remove`"
+            "it holds {count} hints for {names}, and too few other nodes are reachable to take them; \
+             start {names}, or if permanently lost, cancel the operation and stage `node remove`"
         ))
     }
 
@@ -227,7 +227,7 @@ impl Hints {
         let stuck = self.handoffs.iter().filter(|(owner, handoff)| is_stuck(**owner, handoff));
         for owner in stuck.map(|(&owner, _)| owner).collect::<Vec<_>>() {
             self.backoff.gave_up(owner);
-            self.end(cx.now, owner, Some("some of the other owners have not confirmed in time"));
+            self.end(cx.now, owner, Some("timed out waiting for other replicas to acknowledge"));
         }
         if self.looked_at.is_none_or(|looked| now >= looked.plus_ms(retry_after_ms)) {
             self.look(cx);
@@ -244,7 +244,7 @@ impl Hints {
         }
     }
 
-    /// When this room next wants to look.
+    /// When this module needs its next tick.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
         self.looked_at.map(|looked| looked.plus_ms(retry_after_ms))
     }
@@ -269,7 +269,7 @@ impl Hints {
         let asked: Vec<NodeId> = self.asked.iter().copied().collect();
         for member in asked {
             let count = owners.iter().find(|(owner, _)| *owner == member).map_or(0, |&(_, count)| count);
-            let your_start = view.members.lives.of(member);
+            let your_start = view.members.incarnations.of(member);
             cx.send(member, Body::HintsHeld { count, your_start });
             if count == 0 {
                 self.asked.remove(&member);
@@ -286,7 +286,7 @@ impl Hints {
         if handoff.is_at_end && handoff.is_idle() {
             let is_whole = !handoff.met_outdated;
             let (delivered_any, brought_home) =
-                (handoff.delivered > 0, handoff.giving_up().is_none() && is_whole);
+                (handoff.delivered > 0, handoff.discard().is_none() && is_whole);
             let untaken = handoff.untaken;
             self.end(cx.now, owner, None);
             if brought_home {

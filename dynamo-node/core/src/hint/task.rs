@@ -1,11 +1,11 @@
-//! What administrators ask of the hints that are kept here, and what onlookers are shown of them.
+//! Handles administrative requests about hints, and reports their status.
 
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::hint::{HintsKept, HintsView};
 
-use super::{GivingUp, Handoff, Hints};
+use super::{Discard, Handoff, Hints};
 use crate::context::Context;
 use crate::effect::Reply;
 use crate::ids::CallId;
@@ -13,7 +13,7 @@ use crate::time::Instant;
 use crate::view::View;
 
 impl Hints {
-    /// Whether this room answers it.
+    /// Whether this module answers it.
     pub(crate) fn is_asked_for(admin: &Admin) -> bool {
         matches!(admin, Admin::SendHints { .. } | Admin::DropHints { .. })
     }
@@ -26,7 +26,9 @@ impl Hints {
                 Ok(())
             }
             Admin::DropHints { owner, accepts_loss } => self.give_up(cx, view, owner, accepts_loss),
-            _ => Err(Failure::Malformed { reason: "this is answered elsewhere in the node".to_owned() }),
+            _ => Err(Failure::Malformed {
+                reason: "internal error: the request reached the wrong handler".to_owned(),
+            }),
         };
         cx.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
     }
@@ -45,14 +47,14 @@ impl Hints {
         accepts_loss: bool,
     ) -> Result<(), Failure> {
         let under_way = self.handoffs.get(&owner);
-        if under_way.is_some_and(|handoff| handoff.giving_up().is_some()) {
+        if under_way.is_some_and(|handoff| handoff.discard().is_some()) {
             let name = view.state().name_of(owner);
-            let reason = format!("what is kept here for {name} is being given up already");
+            let reason = format!("the hints for {name} are already being dropped");
             return Err(Failure::Conflict { reason });
         }
-        let giving_up = GivingUp::begin(cx, view, owner, accepts_loss)?;
+        let discard = Discard::begin(cx, view, owner, accepts_loss)?;
         self.given_up.remove(&owner);
-        let handoff = Handoff::new(owner, view.state().partitions, Some(giving_up), cx);
+        let handoff = Handoff::new(owner, view.state().partitions, Some(discard), cx);
         self.handoffs.insert(owner, handoff);
         Ok(())
     }
@@ -61,7 +63,7 @@ impl Hints {
     pub(crate) fn show(&mut self, now: Instant, owners: &[(NodeId, u64)]) -> HintsView {
         let kept = owners.iter().map(|&(owner, count)| {
             let (since, is_older) = self.kept_since.get(&owner).copied().unwrap_or((now, false));
-            let bringing_home = self.handoffs.get(&owner).filter(|handoff| handoff.giving_up().is_none());
+            let bringing_home = self.handoffs.get(&owner).filter(|handoff| handoff.discard().is_none());
             HintsKept {
                 owner,
                 count,
@@ -71,7 +73,7 @@ impl Hints {
                 delivered: bringing_home.map(|handoff| handoff.delivered),
             }
         });
-        let under_way = self.handoffs.values().filter_map(Handoff::giving_up);
+        let under_way = self.handoffs.values().filter_map(Handoff::discard);
         let mut drops: Vec<_> =
             under_way.chain(self.given_up.values()).map(|drop| drop.shown().clone()).collect();
         drops.sort_by_key(|drop| drop.owner);

@@ -1,4 +1,4 @@
-//! The cluster as one node knows it, put into the operators' words.
+//! Builds this node's view of the cluster for status requests.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, RingView, Status as Shown};
 use shared::wire::operation::Operation;
 
-use crate::admin::conductor::Conductor;
+use crate::admin::rebalance::Rebalance;
 use crate::context::Context;
 use crate::membership::liveness::Seen;
 use crate::ring::placement::{self, Candidate};
@@ -15,7 +15,7 @@ use crate::state::{ClusterState, Member, Status};
 use crate::view::View;
 
 /// Everything but the ring's lists.
-pub(super) fn show(cx: &Context<'_>, view: View<'_>, conductor: &Conductor) -> ClusterView {
+pub(super) fn show(cx: &Context<'_>, view: View<'_>, rebalance: &Rebalance) -> ClusterView {
     let state = view.state();
     ClusterView {
         cluster: state.cluster,
@@ -27,7 +27,7 @@ pub(super) fn show(cx: &Context<'_>, view: View<'_>, conductor: &Conductor) -> C
         partitions: state.partitions.count(),
         nodes: nodes(cx, view),
         staged: state.staged.clone(),
-        operations: operations(view, conductor),
+        operations: operations(view, rebalance),
         limits: state.limits,
         history: state.history.clone(),
         revoked: state.revoked.values().cloned().collect(),
@@ -69,13 +69,13 @@ pub(super) fn bytes_per_partition(view: View<'_>) -> u64 {
     bytes.checked_div(held).unwrap_or(0)
 }
 
-fn operations(view: View<'_>, conductor: &Conductor) -> Vec<Operation> {
+fn operations(view: View<'_>, rebalance: &Rebalance) -> Vec<Operation> {
     let state = view.state();
     let running = state.transition.as_ref().map(|transition| Operation {
         stalled: if state.limits.is_paused {
-            Some("transfers are paused; `transfer resume` lets them go on".to_owned())
+            Some("transfers are paused; run `transfer resume` to continue".to_owned())
         } else {
-            conductor.stalled(view)
+            rebalance.stalled(view)
         },
         ..transition.describe()
     });

@@ -1,4 +1,4 @@
-//! What a node says of itself and of the cluster to an onlooker. Changes nothing.
+//! Answers read-only status requests (*looks*) about this node and the cluster.
 
 pub(crate) mod background;
 mod cluster;
@@ -11,9 +11,9 @@ use shared::wire::look::{DrainStatus, Look, NodeStatus, PeerStatus, Seen, StoreS
 use shared::wire::plan::Change;
 use shared::wire::repair::{Comparison, Reaping, RepairStatus};
 
-use crate::admin::conductor::Conductor;
 use crate::admin::draft::Surroundings;
 use crate::admin::plan;
+use crate::admin::rebalance::Rebalance;
 use crate::anti_entropy::AntiEntropy;
 use crate::context::Context;
 use crate::effect::Reply;
@@ -26,10 +26,10 @@ use crate::time::Instant;
 use crate::transfer::Transfers;
 use crate::view::View;
 
-/// Rooms that have something to show.
-pub(crate) struct Rooms<'a> {
+/// Modules that have something to show.
+pub(crate) struct Modules<'a> {
     pub(crate) transfers: &'a Transfers,
-    pub(crate) conductor: &'a Conductor,
+    pub(crate) rebalance: &'a Rebalance,
     pub(crate) reaper: &'a Reaper,
     pub(crate) anti_entropy: &'a AntiEntropy,
     pub(crate) repairs: &'a Repairs,
@@ -40,13 +40,13 @@ pub(crate) struct Rooms<'a> {
 pub(crate) fn ask(
     cx: &mut Context<'_>,
     view: Option<View<'_>>,
-    rooms: &Rooms<'_>,
+    modules: &Modules<'_>,
     call: CallId,
     look: &Look,
 ) {
     let seen = match (look, view) {
         (Look::Whoami, view) => Ok(Seen::Whoami(whoami(cx, view))),
-        (_, None) if rooms.has_left => Err(Failure::Left { node: cx.name() }),
+        (_, None) if modules.has_left => Err(Failure::Left { node: cx.name() }),
         (_, None) => Err(Failure::Waiting { node: cx.name() }),
         (Look::Status, Some(_)) => return cx.query(Query::HintedOwners, Pending::Look(call)),
         (Look::Hints, Some(_)) => return cx.query(Query::HintedOwners, Pending::LookAtHints(call)),
@@ -57,19 +57,19 @@ pub(crate) fn ask(
         (Look::Quarantine { after, limit }, Some(_)) => {
             return pages::quarantine(cx, call, after.clone(), *limit);
         }
-        (look, Some(view)) => show(cx, view, rooms, look),
+        (look, Some(view)) => show(cx, view, modules, look),
     };
     cx.reply(call, Reply::Look(seen));
 }
 
-fn show(cx: &Context<'_>, view: View<'_>, rooms: &Rooms<'_>, look: &Look) -> Result<Seen, Failure> {
+fn show(cx: &Context<'_>, view: View<'_>, modules: &Modules<'_>, look: &Look) -> Result<Seen, Failure> {
     let state = view.state();
     let (me, now) = (cx.me.node, cx.now);
     let surroundings = || Surroundings::of(view, me, now);
     let staged = || -> Vec<Change> { state.staged.iter().map(|staged| staged.change.clone()).collect() };
     Ok(match look {
         Look::Map => Seen::Map(Box::new(state.to_map())),
-        Look::Cluster => Seen::Cluster(Box::new(cluster::show(cx, view, rooms.conductor))),
+        Look::Cluster => Seen::Cluster(Box::new(cluster::show(cx, view, modules.rebalance))),
         Look::Tokens(()) => Seen::Tokens(state.access_tokens.values().cloned().collect()),
         Look::Ring => Seen::Ring(Box::new(cluster::ring(state))),
         Look::Plan { changes } => {
@@ -87,20 +87,20 @@ fn show(cx: &Context<'_>, view: View<'_>, rooms: &Rooms<'_>, look: &Look) -> Res
             Seen::Proposals(plan::propose(&surroundings.ground(state), &staged(), *objective, *moves_max)?)
         }
         Look::Transfers => {
-            let expected = if rooms.transfers.is_active() { cluster::bytes_per_partition(view) } else { 0 };
-            Seen::Transfers(rooms.transfers.show(view, me, now.monotonic, expected))
+            let expected = if modules.transfers.is_active() { cluster::bytes_per_partition(view) } else { 0 };
+            Seen::Transfers(modules.transfers.show(view, me, now.monotonic, expected))
         }
         Look::Repair => Seen::Repair(Box::new(RepairStatus {
-            tasks: rooms.repairs.tasks(),
+            tasks: modules.repairs.tasks(),
             interval_ms: cx.config.repair_interval_ms,
-            rounds: rooms.anti_entropy.rounds(now.monotonic),
-            comparisons: rooms.anti_entropy.under_way(now.monotonic),
-            reaping: rooms.reaper.show(now.monotonic),
+            rounds: modules.anti_entropy.rounds(now.monotonic),
+            comparisons: modules.anti_entropy.under_way(now.monotonic),
+            reaping: modules.reaper.show(now.monotonic),
             // Filled in by whoever holds the store.
             quarantined: 0,
         })),
         _ => {
-            let reason = "this is answered elsewhere in the node".to_owned();
+            let reason = "internal error: the request reached the wrong handler".to_owned();
             return Err(Failure::Malformed { reason });
         }
     })
@@ -132,7 +132,7 @@ pub(crate) fn status(
         since_ms: now.since_ms(seen.since),
         hints: hints_for(seen.node),
         state_version: seen.edition.map(|edition| edition.version),
-        machines: view.members.whereabouts.machines_of(seen.node, now),
+        machines: view.members.addresses.machines_of(seen.node, now),
     });
     let answering = hints.iter().filter(|(owner, _)| view.members.is_up(*owner));
     let drain = view.members.draining_since.map(|since| DrainStatus {

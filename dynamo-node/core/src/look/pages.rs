@@ -1,6 +1,6 @@
-//! Pages: the lists that an onlooker leafs through, which the store keeps: the conflict index, and what was set aside.
+//! Paginates the conflict index and the quarantine.
 //!
-//! A page costs a bounded amount of work, whatever the filter: one that found nothing still says where to go on.
+//! Work per page is bounded whatever the filter, so an empty page can still have a continuation.
 
 use shared::error::Failure;
 use shared::id::BucketId;

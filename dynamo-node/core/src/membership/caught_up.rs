@@ -1,9 +1,9 @@
-//! Caught up: whose "not found" counts (rule P7).
+//! Tracks in which partitions this node's "not found" counts towards a read quorum (rule P7).
 //!
-//! A replica that has just started may have missed writes that were acknowledged by others. Absence is evidence only from
-//! one who would know: one that has since been compared with enough other owners, and for whom no reachable
-//! member keeps hints. After lost data none of its answers count until then. Being compared needs no serving peer, so
-//! that a cluster which was wholly down comes back by itself.
+//! A restarted replica may have missed acknowledged writes. It has caught up once it has run anti-entropy
+//! with enough other owners and no reachable member holds hints for it. After data loss, none of its
+//! responses count until then. Peers need not have caught up themselves, so a cluster recovers from a full
+//! outage unaided.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +53,7 @@ pub(crate) struct Rebuild {
 #[derive(Debug, Default)]
 pub(crate) struct CaughtUp {
     lost_data: bool,
-    /// Whether this start began without a declared state. Its disk may be new, though the first version that it heard gives it nothing.
+    /// Whether this start began without a metadata version. Its disk may be new, though the first version that it heard gives it nothing.
     began_empty: bool,
     /// Partitions whose data was set aside since the start (rule P9).
     lost: BTreeSet<PartitionId>,
@@ -76,7 +76,7 @@ pub(crate) struct CaughtUp {
 }
 
 impl CaughtUp {
-    /// Begins a start on a declared state: nothing is compared yet.
+    /// Begins a start on a metadata version: nothing is compared yet.
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.lost_data = lost_data;
         self.answered = state.answered_by(me).collect();
@@ -137,7 +137,7 @@ impl CaughtUp {
     }
 
     /// Begins with a cluster that was founded this moment: there is nothing that could have been missed.
-    pub(crate) fn begin_founded(&mut self, state: &ClusterState, me: NodeId) {
+    pub(crate) fn begin_bootstrapped(&mut self, state: &ClusterState, me: NodeId) {
         self.begin(state, me, false);
         self.waiting.clear();
     }

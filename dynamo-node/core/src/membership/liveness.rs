@@ -1,16 +1,15 @@
-//! Liveness: Up, Suspect or Down, as this node observes it. Never gossiped (Dynamo §4.8.3: local knowledge suffices), and
-//! never a reason to change the ring: that is declared.
+//! The failure detector. Its verdicts (up, suspect, down) are local: they are not gossiped (Dynamo §4.8.3)
+//! and never change the ring.
 //!
-//! A node is suspected when a probe has gone unanswered for longer than its link usually takes (`patience`), so that nobody
-//! needs to be probed all the time. A silence counts only while this node itself was awake: one that was frozen must not
-//! call the others down. A node that flaps has to answer for a while before it is called up again.
+//! A peer becomes suspect when a probe outlasts its link's timeout (`timeouts`). Time during which this node
+//! was paused does not count. A flapping peer must respond for a while before it is marked up.
 
 use std::collections::BTreeMap;
 
 use shared::id::{Boot, NodeId};
 use shared::wire::look::Liveness;
 
-use super::patience::Patience;
+use super::timeouts::Timeouts;
 use crate::config::Config;
 use crate::context::Context;
 use crate::effect::Notice;
@@ -37,7 +36,7 @@ struct Observed {
     asked: Option<Instant>,
     /// When it was last probed.
     pinged: Instant,
-    patience: Patience,
+    timeouts: Timeouts,
     liveness: Liveness,
     since: Instant,
     /// Falls that are not forgotten yet.
@@ -79,7 +78,7 @@ impl LivenessTable {
                 heard: now,
                 asked: Some(now),
                 pinged: Instant(0),
-                patience: Patience::default(),
+                timeouts: Timeouts::default(),
                 liveness: Liveness::Suspect,
                 since: now,
                 flaps: 0,
@@ -130,7 +129,7 @@ impl LivenessTable {
         self.peers.get(&node).is_some_and(|peer| peer.is_draining)
     }
 
-    /// The version of the declared state that a node was last heard to have stored.
+    /// The version of the cluster metadata that a node was last heard to have stored.
     pub(crate) fn edition_of(&self, node: NodeId) -> Option<Edition> {
         self.peers.get(&node)?.edition
     }
@@ -205,7 +204,7 @@ impl LivenessTable {
         downed
     }
 
-    /// When the table next wants to look.
+    /// When the table needs its next tick.
     pub(crate) fn deadline(&self, config: &Config) -> Option<Instant> {
         let looked = self.looked?;
         (!self.peers.is_empty()).then(|| looked.plus_ms(config.ping_interval_ms))
@@ -258,7 +257,7 @@ impl Observed {
         if let Some(asked) = self.asked.take()
             && self.liveness == Liveness::Up
         {
-            self.patience.answered_after(now.0.saturating_sub(asked.0));
+            self.timeouts.answered_after(now.0.saturating_sub(asked.0));
         }
         self.heard = now;
         if self.liveness == Liveness::Up {
@@ -285,7 +284,7 @@ impl Observed {
             self.fell = now;
         }
         let silent_ms = self.asked.map_or(0, |asked| now.since_ms(asked));
-        let suspect_after_ms = self.patience.suspect_after_ms(cx.config);
+        let suspect_after_ms = self.timeouts.suspect_after_ms(cx.config);
         let liveness = match self.liveness {
             _ if silent_ms >= cx.config.down_after_ms.max(suspect_after_ms) => Liveness::Down,
             Liveness::Up if silent_ms >= suspect_after_ms => Liveness::Suspect,

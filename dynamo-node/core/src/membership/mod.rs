@@ -1,33 +1,32 @@
-//! Members, as this node sees them: whether they answer, and what their answers are worth.
+//! This node's observations of the members: liveness, clocks, addresses and catch-up status.
 //!
-//! Who belongs is declared (`state`) and never inferred from what is observed here (Dynamo §4.8.1).
+//! Membership itself is explicit in the cluster metadata (`state`), and is never inferred from these (Dynamo
+//! §4.8.1).
 
+pub(crate) mod addresses;
 pub(crate) mod caught_up;
 mod clocks;
+pub(crate) mod incarnations;
 pub(crate) mod liveness;
-pub(crate) mod lives;
-pub mod load;
-mod patience;
+mod timeouts;
 pub(crate) mod unheard;
 pub(crate) mod waiting;
-pub(crate) mod whereabouts;
 
+pub(crate) use addresses::Addresses;
 pub(crate) use caught_up::CaughtUp;
 pub(crate) use clocks::Clocks;
+pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
-pub(crate) use lives::Lives;
 pub(crate) use unheard::Unheard;
-pub(crate) use waiting::WaitingRoom;
-pub(crate) use whereabouts::Whereabouts;
+pub(crate) use waiting::WaitingNodes;
 
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
 use shared::wire::cluster::Program;
 
-use load::Load;
-
 use crate::context::Context;
+use crate::load::Load;
 use crate::state::ClusterState;
 use crate::time::Instant;
 
@@ -38,15 +37,15 @@ pub(crate) struct Members {
     pub(crate) liveness: LivenessTable,
     pub(crate) caught_up: CaughtUp,
     pub(crate) clocks: Clocks,
-    pub(crate) waiting: WaitingRoom,
+    pub(crate) waiting: WaitingNodes,
     pub(crate) unheard: Unheard,
-    pub(crate) lives: Lives,
+    pub(crate) incarnations: Incarnations,
     /// What the others report of their stores, and this node of its own.
     pub(crate) loads: BTreeMap<NodeId, Load>,
     /// The releases that the others run, as they say.
     pub(crate) programs: BTreeMap<NodeId, Program>,
     /// Who is somewhere else than declared.
-    pub(crate) whereabouts: Whereabouts,
+    pub(crate) addresses: Addresses,
     /// Since when this node has left its work to others; `None`: it does its share.
     pub(crate) draining_since: Option<Instant>,
 }

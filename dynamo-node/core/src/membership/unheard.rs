@@ -1,11 +1,8 @@
-//! Unheard: partitions of which this node has not heard yet how far they were reaped (rule P9).
+//! Tracks the partitions whose tombstone collection epoch this node has yet to learn (rule P9).
 //!
-//! A member with nothing in a partition takes on the first reap epoch that it hears of. One that has just joined, or was
-//! wiped, has heard of none. If it kept writes for absent owners all the same, the owners would take them for an old copy
-//! later, and an acknowledged write would be set aside. So it asks one owner of each partition first, and until then keeps
-//! nothing of it for others.
-//!
-//! It asks by the first question of a comparison, which any owner answers with its epochs.
+//! A new or wiped member knows no epochs. Owners would mistake its hints for a restored copy, and an
+//! acknowledged write would be quarantined. So it accepts no hints for a partition until an owner has told it
+//! the epoch, in response to a request for Merkle roots.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -77,7 +74,7 @@ impl Unheard {
     }
 
     /// An owner says where it stands: the partitions in which this node has to follow it, and to which epoch. `None`: it was not
-    /// asked by this room.
+    /// asked by this module.
     pub(crate) fn hear(&mut self, said: &Compare) -> Option<Vec<(PartitionId, u64)>> {
         let partitions = self.asked.remove(&said.op()?)?;
         // What an owner says that lost data may be as old as its copy.

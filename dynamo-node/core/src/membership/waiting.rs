@@ -1,7 +1,7 @@
-//! Waiting: nodes of this cluster's authority that are no members, and would be (Dynamo §4.8.1).
+//! Tracks nodes that have a certificate of this cluster and are waiting to join (Dynamo §4.8.1).
 //!
-//! They knock at their seeds, and members tell each other by gossip how long ago; one that has not knocked for a while is
-//! forgotten. Knowing of them admits nobody: that is declared.
+//! They contact their seeds, and members gossip when they were last seen. Entries expire. Only an
+//! administrator can admit a node.
 
 use std::collections::BTreeMap;
 
@@ -18,11 +18,11 @@ const WAITING_MAX: usize = 256;
 
 /// Who waits, and when it last knocked, here or elsewhere.
 #[derive(Debug, Default)]
-pub(crate) struct WaitingRoom {
+pub(crate) struct WaitingNodes {
     nodes: BTreeMap<NodeId, (Newcomer, Instant)>,
 }
 
-impl WaitingRoom {
+impl WaitingNodes {
     /// A waiting node has knocked so long ago.
     pub(crate) fn heard_of(&mut self, node: NodeId, newcomer: Newcomer, ago_ms: u64, now: Instant) {
         let at = Instant(now.0.saturating_sub(ago_ms.saturating_mul(1_000)));

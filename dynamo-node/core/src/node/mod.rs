@@ -1,12 +1,12 @@
-//! Node: the switchboard. It routes each input to one room and decides nothing itself.
+//! The top-level state machine. It routes each input to the module that handles it.
 //!
-//! What happens from outside is here; what other nodes say is `hearing`, what the store has done `completing`, what a new
-//! version of the declared state means `entering`, and what this node lacks `catching_up`. Gets and puts run in a [`Shard`].
+//! `messages` routes peer messages and `completions` store results. `lifecycle` applies new cluster metadata,
+//! and `catch_up` handles missing data. Gets and puts run in a [`Shard`].
 
-mod catching_up;
-mod completing;
-mod entering;
-mod hearing;
+mod catch_up;
+mod completions;
+mod lifecycle;
+mod messages;
 mod operating;
 mod shard;
 
@@ -20,9 +20,9 @@ use shared::wire::admin::{Admin, Done};
 use shared::wire::control::Received;
 use shared::wire::look::Counters;
 
-use crate::admin::agenda::{Agenda, base_of};
-use crate::admin::conductor::Conductor;
-use crate::admin::founding::Founding;
+use crate::admin::bootstrap::Bootstrap;
+use crate::admin::proposals::{Proposals, base_of};
+use crate::admin::rebalance::Rebalance;
 use crate::admission::Admission;
 use crate::anti_entropy::AntiEntropy;
 use crate::config::Config;
@@ -35,19 +35,22 @@ use crate::hint::Hints;
 use crate::ids::{CallId, Ids};
 use crate::input::Input;
 use crate::look;
-use crate::membership::{CaughtUp, Clocks, LivenessTable, Lives, Members, Unheard, WaitingRoom, Whereabouts};
+use crate::membership::{
+    Addresses, CaughtUp, Clocks, Incarnations, LivenessTable, Members, Unheard, WaitingNodes,
+};
 use crate::message::{Body, Progress};
+use crate::metadata::acceptor;
+use crate::metadata::durable_state::DurableState;
+use crate::metadata::gossip::{Gossip, Known};
+use crate::metadata::memory::Naming;
+use crate::metadata::relocation::Relocating;
 use crate::pending::PendingTable;
 use crate::reap::Reaper;
 use crate::repair::Repairs;
 use crate::retire::Retirement;
 use crate::row::Row;
 use crate::state::Declared;
-use crate::state::consensus::memory::Naming;
-use crate::state::consensus::{Base, acceptor};
-use crate::state::durable_state::DurableState;
-use crate::state::gossip::{Gossip, Known};
-use crate::state::relocation::Relocating;
+use crate::state::consensus::Base;
 use crate::store::Ticket;
 use crate::time::{Instant, Now, Timestamp};
 use crate::transfer::Transfers;
@@ -85,9 +88,9 @@ pub struct Node {
     naming: Naming,
     relocating: Relocating,
     gossip: Gossip,
-    founding: Founding,
-    agenda: Agenda,
-    conductor: Conductor,
+    bootstrap: Bootstrap,
+    proposals: Proposals,
+    rebalance: Rebalance,
     /// Empty while they are lent.
     shards: Vec<Shard>,
     hints: Hints,
@@ -99,7 +102,7 @@ pub struct Node {
     meter: look::meter::Meter,
 }
 
-/// Borrows, of distinct fields, the context and the view that rooms are given, and what gossip speaks of.
+/// Borrows, of distinct fields, the context and the view that modules are given, and what gossip speaks of.
 macro_rules! cx {
     ($node:expr, $now:expr, $effects:expr) => {
         $crate::context::Context {
@@ -157,12 +160,14 @@ impl Node {
             liveness: LivenessTable::default(),
             caught_up: CaughtUp::default(),
             clocks: Clocks::default(),
-            waiting: WaitingRoom::default(),
+            waiting: WaitingNodes::default(),
             unheard: Unheard::default(),
-            lives: Lives::new(durable.kept.as_ref().map(|kept| kept.lives.clone()).unwrap_or_default()),
+            incarnations: Incarnations::new(
+                durable.kept.as_ref().map(|kept| kept.lives.clone()).unwrap_or_default(),
+            ),
             loads: BTreeMap::new(),
             programs: BTreeMap::new(),
-            whereabouts: Whereabouts::default(),
+            addresses: Addresses::default(),
             draining_since: None,
         };
         let mut node = Self {
@@ -188,9 +193,9 @@ impl Node {
             naming: Naming::default(),
             relocating: Relocating::default(),
             gossip: Gossip::default(),
-            founding: Founding::default(),
-            agenda: Agenda::default(),
-            conductor: Conductor::default(),
+            bootstrap: Bootstrap::default(),
+            proposals: Proposals::default(),
+            rebalance: Rebalance::default(),
             shards,
             hints: Hints::default(),
             anti_entropy: AntiEntropy::default(),
@@ -218,10 +223,10 @@ impl Node {
     /// Where each member is to be dialled: where it says that it is, else where it is declared.
     pub fn addresses(&self) -> BTreeMap<NodeId, SocketAddr> {
         let declared = self.declared.as_ref();
-        declared.map(|declared| self.members.whereabouts.addresses(&declared.state)).unwrap_or_default()
+        declared.map(|declared| self.members.addresses.current(&declared.state)).unwrap_or_default()
     }
 
-    /// The declared state in force here; `None`: the node waits for one.
+    /// The cluster metadata in force here; `None`: the node waits for one.
     pub fn declared(&self) -> Option<&Arc<Declared>> {
         self.declared.as_ref()
     }
@@ -260,14 +265,14 @@ impl Node {
         }
     }
 
-    /// The earliest moment at which a room wants to be told the time, and which room that is.
+    /// The earliest moment at which a module wants to be told the time, and which module that is.
     fn wanted_deadline(&self) -> Option<(Instant, &'static str)> {
         let retry_after_ms = self.config.retry_after_ms;
         let gossip = self.gossip.deadline(self.config.gossip_interval_ms).filter(|_| !self.has_left);
         let always = [
             (gossip, "gossip"),
             (self.shards.iter().filter_map(Shard::deadline).min(), "coordinator"),
-            (self.founding.deadline(), "founding"),
+            (self.bootstrap.deadline(), "bootstrap"),
             (self.admission.deadline(self.longest_wait_ms()), "admission"),
         ];
         let of_members = view!(self).map(|view| {
@@ -277,8 +282,8 @@ impl Node {
                 (self.members.caught_up.deadline(retry_after_ms), "caught_up"),
                 (self.members.unheard.deadline(retry_after_ms), "unheard"),
                 (self.anti_entropy.deadline(), "anti_entropy"),
-                (self.agenda.deadline(), "agenda"),
-                (self.conductor.deadline(view.state()).filter(|_| self.agenda.is_free()), "conductor"),
+                (self.proposals.deadline(), "proposals"),
+                (self.rebalance.deadline(view.state()).filter(|_| self.proposals.is_free()), "rebalance"),
                 (self.transfers.deadline(), "transfer"),
                 (self.reaper.deadline(retry_after_ms), "reap"),
                 (self.repairs.deadline(), "repair"),
@@ -286,7 +291,7 @@ impl Node {
             ]
         });
         let all = always.into_iter().chain(of_members.into_iter().flatten());
-        all.filter_map(|(deadline, room)| Some((deadline?, room))).min()
+        all.filter_map(|(deadline, module)| Some((deadline?, module))).min()
     }
 
     /// Tells the node one thing that happened; pushes what the world must now do.
@@ -357,13 +362,12 @@ impl Node {
         if self.members.caught_up.is_waiting() { 0 } else { self.config.retry_after_ms / 4 }
     }
 
-    /// A room that was told the time and still wants to be told it at a moment that has passed would keep this node busy with
+    /// A module that was told the time and still wants to be told it at a moment that has passed would keep this node busy with
     /// nothing else. It is a defect of this program, and costs a little time now and then.
     fn notice_spinning(&mut self, now: Now, effects: &mut Effects) {
         let late = self.wanted_deadline().filter(|(wanted, _)| *wanted <= now.monotonic);
-        if let (Some((_, room)), None) = (late, self.spun) {
-            let what =
-                format!("`{room}` was told the time, and wants to be told it at a moment that has passed");
+        if let (Some((_, module)), None) = (late, self.spun) {
+            let what = format!("internal error: the timer of `{module}` did not advance after a tick");
             effects.push(Effect::Publish(Notice::Defect(what)));
         }
         self.spun = late.map(|_| now.monotonic);
@@ -394,19 +398,19 @@ impl Node {
     }
 
     fn look(&mut self, now: Now, call: CallId, asked: &shared::wire::look::Look, effects: &mut Effects) {
-        let rooms = look::Rooms {
+        let modules = look::Modules {
             transfers: &self.transfers,
-            conductor: &self.conductor,
+            rebalance: &self.rebalance,
             reaper: &self.reaper,
             anti_entropy: &self.anti_entropy,
             repairs: &self.repairs,
             has_left: self.has_left,
         };
-        look::ask(&mut cx!(self, now, effects), view!(self), &rooms, call, asked);
+        look::ask(&mut cx!(self, now, effects), view!(self), &modules, call, asked);
     }
 
     fn tick(&mut self, now: Now, effects: &mut Effects) {
-        self.founding.tick(&mut cx!(self, now, effects));
+        self.bootstrap.tick(&mut cx!(self, now, effects));
         self.gossip_round(now, effects);
         if view!(self).is_none() {
             return;
@@ -445,18 +449,20 @@ impl Node {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
         let above = acceptor::promised(&self.durable_state, view.base);
-        self.agenda.tick(&mut cx, view, above);
-        if self.agenda.is_free() {
+        self.proposals.tick(&mut cx, view, above);
+        if self.proposals.is_free() {
             let begun = cx.counters.hints_kept;
             let own = || progress(&self.transfers, &self.hints, &self.shards, view, begun);
-            if let Some(next) = self.conductor.tick(&mut cx, view, own) {
-                self.agenda.step(&mut cx, view, above, next, "the ring cannot move on");
+            if let Some(next) = self.rebalance.tick(&mut cx, view, own) {
+                self.proposals.step(&mut cx, view, above, next, "the ring change is stalled");
             } else if let Some(next) = self.naming.tick(&mut cx, &mut self.durable_state, view) {
-                let without = "the votes of this node were lost with its store, and do not count yet";
-                self.agenda.step(&mut cx, view, above, next, without);
+                let without = "this node lost its voting state with its data, and its votes on cluster metadata \
+                     do not count yet";
+                self.proposals.step(&mut cx, view, above, next, without);
             } else if let Some(next) = self.relocating.tick(&mut cx, view) {
-                let without = "members have other addresses than the declared state says, and clients do not learn of it";
-                self.agenda.step(&mut cx, view, above, next, without);
+                let without = "cannot record changed member addresses in the cluster metadata, so clients still \
+                     see the old ones";
+                self.proposals.step(&mut cx, view, above, next, without);
             }
         }
     }

@@ -29,7 +29,7 @@ impl Node {
             Base(Admin::Init(init)) => {
                 let belongs_to = self.declared.as_ref().map(|declared| &declared.state.name);
                 let mut cx = cx!(self, now, effects);
-                self.founding.init(&mut cx, &mut self.durable_state, call, &init, belongs_to);
+                self.bootstrap.init(&mut cx, &mut self.durable_state, call, &init, belongs_to);
             }
             _ if self.declared.is_none() => {
                 let failure = Failure::Waiting { node: self.me.name.to_string() };
@@ -42,7 +42,7 @@ impl Node {
             Base(admin) if Repairs::is_asked_for(&admin) => self.repair(now, call, admin, effects),
             Base(Admin::Drain { drain }) => self.drain(now, call, drain, effects),
             Base(admin) if Hints::is_asked_for(&admin) => self.hints(now, call, &admin, effects),
-            request => self.agenda.ask(&mut cx!(self, now, effects), call, author, request),
+            request => self.proposals.ask(&mut cx!(self, now, effects), call, author, request),
         }
         self.put_to_the_vote(now, effects);
     }

@@ -1,8 +1,8 @@
-//! Shard: the gets and puts of some partitions. Each shard can run on a thread of its own.
+//! A shard runs the gets and puts of some partitions, optionally on its own thread.
 //!
-//! A shard changes only itself, and reads the rest of the node. It notes what the node has to learn in a report, which the node takes
-//! before it does anything else. So shards that run side by side, between two turns of the node, do what they would do one after the
-//! other.
+//! It mutates only itself and reads the rest of the node. Updates for the node go into a report, which the
+//! node applies before its next input. So running shards in parallel is equivalent to running them in
+//! sequence.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -17,10 +17,10 @@ use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
 use crate::input::Input;
 use crate::message::{Body, Envelope};
+use crate::metadata::acceptor;
 use crate::pending::{Pending, PendingTable, ReplicaStep};
 use crate::replica;
 use crate::row::Row;
-use crate::state::consensus::acceptor;
 use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
 use crate::view::View;

@@ -1,4 +1,4 @@
-//! Steps: what each room needs to know to go on when the store is done.
+//! The state that each module needs to resume after a store operation.
 
 use std::sync::Arc;
 
@@ -134,7 +134,7 @@ pub(crate) enum RepairStep {
 /// What follows when the node's own row is synced.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum AfterSync {
-    /// A declared state is in force.
+    /// A metadata version is in force.
     Adopt {
         /// Which.
         declared: Arc<Declared>,
@@ -154,15 +154,15 @@ pub(crate) enum AfterSync {
     Nothing,
 }
 
-/// Where a declared state came from.
+/// Where a metadata version came from.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Origin {
     /// This node founds the cluster.
-    Founder,
-    /// A founder, who wants to hear that it is adopted.
-    Founded {
+    Initiator,
+    /// An initiator, who wants to hear that it is adopted.
+    Bootstrapped {
         /// Who.
-        founder: NodeId,
+        initiator: NodeId,
         /// Under which of its operations.
         op: OpId,
     },

@@ -1,7 +1,7 @@
-//! Held back: partitions whose reaping has met hints or an old copy, and is not tried again at once.
+//! Backs off tombstone collection in partitions where it found hints or an old copy.
 //!
-//! Each attempt raises the partition's epoch, and what was read before it has to be read and sent again. Hints that take longer
-//! to go home than a round takes would else never get there, and would be met by every round.
+//! Each attempt raises the epoch, which invalidates records in flight. Without backoff, a slow hinted handoff
+//! would never finish and would block every round.
 
 use std::collections::BTreeMap;
 

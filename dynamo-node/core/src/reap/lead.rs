@@ -1,16 +1,14 @@
-//! Lead: one reaping of one partition, led by its first owner.
+//! Leads one round of tombstone collection in one partition.
 //!
-//! 1. All members stand at one epoch.
-//! 2. All owners hold the same of what is to go.
-//! 3. All members go to the next epoch. Who kept hints of the partition, or an old copy, may hold something older, and says so:
-//!    this reaping ends.
-//! 4. All members go to the epoch after that.
-//! 5. The owners let go.
+//! 1. All members are at the same epoch.
+//! 2. All owners hold identical copies of the records to purge.
+//! 3. All members advance one epoch. The round aborts if any holds hints or an old copy of the partition.
+//! 4. All members advance another epoch.
+//! 5. The owners purge the records.
 //!
-//! What was read before step 3 is refused by everybody after it; what is read after it is no older than what the owners agreed
-//! on. A store that is brought back from before step 3 is two epochs behind by the time anything goes.
-//!
-//! Given up at any point, it has cost an epoch or two and nothing else.
+//! Records read before step 3 are rejected after it, and those read later are at least as new as the agreed
+//! ones. A store restored from before step 3 is two epochs behind before anything is purged. Aborting is safe
+//! at any step.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -171,7 +169,7 @@ impl Lead {
         self.asked += 1;
         self.asked_at = cx.now.monotonic;
         match self.awaited.first() {
-            Some(&silent) if self.asked >= ASKED_MAX => self.give_up(silent, "has not answered"),
+            Some(&silent) if self.asked >= ASKED_MAX => self.give_up(silent, "has not responded"),
             None if self.asked >= ASKED_MAX => self.stage = LeadState::Over,
             _ => self.ask(cx, view),
         }
@@ -184,7 +182,7 @@ impl Lead {
         }
         match (self.stage, said) {
             (_, Reap::Stand { behind, .. }) if !behind.is_empty() => {
-                self.give_up(from, "was brought back from a copy, and is being refilled");
+                self.give_up(from, "was restored from an old copy and is being rebuilt");
             }
             (LeadState::Gather(epoch), Reap::Stand { epochs, .. }) => {
                 for (_, stands) in epochs {
@@ -221,7 +219,7 @@ impl Lead {
                 Some((_, stands)) if stands.raised != to => self.stage = LeadState::Over,
                 Some((_, stands)) if stands.had_leftovers && !cx.config.flaws.reaps_over_leftovers => {
                     self.met_leftovers = true;
-                    self.give_up(from, "keeps hints of a partition with deleted keys, or an old copy of it");
+                    self.give_up(from, "still holds hints or an old copy of a partition with tombstones");
                 }
                 _ => self.answered(cx, view, from, LeadState::Confirm(to + 1)),
             },

@@ -1,4 +1,5 @@
-//! The side that is asked: it goes where a leader wants it, says what it holds, lets go, and remembers nothing of it.
+//! The stateless participant in tombstone collection: advances its epoch, reports its records and purges on
+//! request.
 
 use shared::id::NodeId;
 use shared::level::Durability;

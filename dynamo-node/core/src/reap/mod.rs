@@ -1,12 +1,11 @@
-//! Reap: what was deleted goes, at all owners, once nothing older can come back (rule P9); and so do the clock entries of dead
-//! actors (rule P6), and what has expired beside siblings that live on. No timer decides: a member that is away holds it up, and status says who.
+//! Tombstone collection (*reaping*, rule P9). It also removes expired siblings and obsolete vector clock
+//! entries (rule P6).
 //!
-//! The first owner of a partition that is up leads (`lead`): all members stand at one epoch; all owners hold the same; all members go to
-//! the next epoch, and say whether anything older lay there; all go to the one after; then it goes. The step between makes a
-//! store that was brought back from a copy known for what it is: it is more than one epoch behind. What it holds is set aside
-//! (`quarantine`), and it is refilled.
+//! A tombstone is purged only when no older version can arrive. That takes every member, not just a timer, so
+//! an unreachable member blocks collection and is named in the status.
 //!
-//! Deliberately absent: what may be stamped and taken in, which is the store's (`store/epoch`).
+//! The first live owner of a partition runs the protocol (`lead`). A store more than one epoch behind was
+//! restored from a copy: it is quarantined (`quarantine`) and rebuilt. `store/epoch` enforces the epochs.
 
 mod dead;
 mod held_back;
@@ -80,7 +79,7 @@ impl Reaper {
         }
     }
 
-    /// When this room next wants to look.
+    /// When this module needs its next tick.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
         let leads = self.leads.values().map(|lead| lead.asked_at().plus_ms(retry_after_ms));
         let next_round = self.next_round.filter(|_| self.is_between_rounds());
@@ -96,7 +95,7 @@ impl Reaper {
         !self.leads.values().any(Lead::is_reading) && (may_begin || self.leads.values().any(Lead::is_paused))
     }
 
-    /// Another version of the declared state is in force: what was agreed on under another is not gone on with.
+    /// Another version of the cluster metadata is in force: what was agreed on under another is not gone on with.
     pub(crate) fn moved(&mut self, view: View<'_>, me: NodeId) {
         self.leads.clear();
         self.ahead.clear();
@@ -224,12 +223,12 @@ impl Reaper {
         let state = view.state();
         let me = cx.me.node;
         if let Some(transition) = &state.transition {
-            let reason = format!("the ring is changing (operation {})", transition.operation);
+            let reason = format!("a ring change is in progress (operation {})", transition.operation);
             self.held_up.insert(None, reason);
         }
         for (&node, member) in &state.members {
             if node != me && !view.members.is_up(node) {
-                self.held_up.insert(Some(node), format!("{} does not answer", member.name));
+                self.held_up.insert(Some(node), format!("{} is unreachable", member.name));
             }
         }
         self.dead.retain(|partition, _| leads(view, *partition, me));

@@ -1,4 +1,4 @@
-//! What this node's store holds of partitions in which it was brought back from a copy, on its way out of the way.
+//! Quarantines the partitions in which this node's store turns out to be an old copy.
 
 use std::collections::BTreeMap;
 
@@ -38,8 +38,8 @@ impl Quarantining {
             begun.push(partition);
         }
         for partition in begun {
-            let what = "was brought back from a copy: what it held is set aside, and it is refilled";
-            cx.publish(Notice::Warning(format!("this node's store of partition {partition} {what}")));
+            let what = "was restored from an old copy: its records are quarantined and it will be rebuilt";
+            cx.publish(Notice::Warning(format!("this node's replica of partition {partition} {what}")));
             self.step(cx, view, partition);
         }
     }

@@ -1,4 +1,4 @@
-//! Conflict: what the index says of a record with siblings. A function of the record alone, so that every replica says the same.
+//! Derives a record's conflict index entry. It depends only on the record, so all replicas agree.
 
 use shared::wire::conflict::{Cause, ConflictNote};
 
@@ -11,7 +11,7 @@ impl Record {
             return None;
         }
         let mut stamps: Vec<u64> = self.siblings.values().map(|sibling| sibling.stamp.wall.0).collect();
-        stamps.sort();
+        stamps.sort_unstable();
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let deleted = self.siblings.values().filter(|sibling| sibling.content == Content::Tombstone);
         Some(ConflictNote {

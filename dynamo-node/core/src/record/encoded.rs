@@ -1,6 +1,6 @@
-//! Encoded: a record as it is stored, so that the node that made it is the only one to encode and hash it.
+//! A record in its stored encoding, so that only its coordinator has to encode and hash it.
 //!
-//! It is the very memory that the storage engine keeps. An owner copies it once, out of the frame that it came in.
+//! The buffer is shared with the storage engine. A replica copies it once, out of the network frame.
 
 use std::fmt;
 
@@ -43,10 +43,7 @@ impl Encoded {
     /// The record. Its hash is not checked here: a store does that whenever it loads the bytes.
     pub fn decode(&self) -> Result<Record, NotAMessage> {
         if self.0.first() != Some(&Self::FORMAT) {
-            return Err(NotAMessage::Malformed {
-                what: "record",
-                reason: "its format is unknown".to_owned(),
-            });
+            return Err(NotAMessage::Malformed { what: "record", reason: "unknown format".to_owned() });
         }
         decode_plain("record", self.bytes())
     }

@@ -1,5 +1,4 @@
-//! Garbage: what of a record could go, once nothing older than it can arrive any more (rules P9, P6). Whether that is so, this
-//! room does not know.
+//! Finds the parts of a record that can be collected (rules P9, P6). `reap` decides when that is safe.
 
 use serde::{Deserialize, Serialize};
 

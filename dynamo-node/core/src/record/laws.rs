@@ -1,4 +1,4 @@
-//! Laws of records over random histories (`history`).
+//! Property tests of records over random histories (`history`).
 
 mod history;
 
@@ -12,9 +12,9 @@ use shared::wire::conflict::Cause;
 use shared::wire::protocol::decode_plain;
 
 use super::mint::EXPIRED_TIMES_MAX;
-use super::superseded::NAMELESS;
 use super::*;
 use crate::version::Actor;
+use crate::version::superseded::NAMELESS;
 
 use history::{CUTTING, Step, World, history, live, merged, what};
 

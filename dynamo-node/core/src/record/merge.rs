@@ -1,8 +1,8 @@
-//! Merge: two replicas' records of one key become what either would be had it seen everything the other saw.
+//! Merges two replicas' records of one key.
 //!
-//! Two kinds of sibling, two joins that do not touch each other. Those that are kept side by side live and die by
-//! the clock. Those written under last-writer-wins live and die by their stamps alone: were coverage by a clock
-//! allowed to drop them too, two replicas could each drop the other's winner and be left with nothing.
+//! There are two independent joins. Ordinary siblings are ordered by the vector clock, and last-writer-wins
+//! versions by their stamps alone. If the clock could drop those too, two replicas could each drop the
+//! other's winner.
 
 use std::collections::BTreeMap;
 

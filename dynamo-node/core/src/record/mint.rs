@@ -1,4 +1,4 @@
-//! Mint: a client's write becomes a sibling with a dot of its own.
+//! Applies a client's write to a record, creating (*minting*) a sibling with a new dot.
 
 use std::collections::BTreeSet;
 
@@ -7,11 +7,11 @@ use shared::id::RequestId;
 use shared::map::ConflictPolicy;
 use shared::wire::conflict::Circumstances;
 
-use super::superseded::NAMELESS;
 use super::{Content, Losses, Record, Sibling};
 use crate::time::Timestamp;
 use crate::version::actor::Minter;
 use crate::version::context::Past;
+use crate::version::superseded::NAMELESS;
 use crate::version::{Actor, Dot, Stamp};
 
 /// A client's write, with its context opened.

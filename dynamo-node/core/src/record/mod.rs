@@ -1,17 +1,15 @@
-//! Record: the siblings of one key under one vector clock, and the two ways in which it changes: a write is minted,
-//! or another replica's record is merged in. Pure.
+//! A record: the siblings of one key under one vector clock. It changes by a client's write or by a merge.
 //!
-//! A merge is a join: commutative, associative, idempotent (invariant C2), as long as the superseded request
-//! ids stay within their bound and no clock was cut. Where one was, two records still agree after one exchange, and any number
-//! after some. It reads records only, never settings: the policy that a sibling was
-//! written under is stamped in it (rule P5), so that a changed setting never re-judges what was written before.
+//! Merging is commutative, associative and idempotent (invariant C2), unless the superseded request ids
+//! overflow or a clock was pruned. Even then two replicas converge after one exchange, and more after
+//! several. Merging never reads settings: each sibling stores the conflict policy that it was written under
+//! (rule P5).
 
 mod conflict;
 mod encoded;
 mod garbage;
 mod merge;
 mod mint;
-mod superseded;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,11 +25,11 @@ use crate::time::Timestamp;
 use crate::version::context::Past;
 use crate::version::{Dot, Stamp, VectorClock};
 
+pub use crate::version::superseded::{SUPERSEDED_MAX, Superseded};
 pub use encoded::Encoded;
 pub use garbage::{Garbage, SPARE_ENTRIES_MAX, STAMP_AGE_MAX_MS};
 pub use merge::Losses;
 pub use mint::{Bounds, Minted, Overgrown, Write};
-pub use superseded::{SUPERSEDED_MAX, Superseded};
 
 /// What a write wrote.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

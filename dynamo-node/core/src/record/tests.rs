@@ -1,5 +1,5 @@
-//! Stories of records: writes replace what they saw and nothing else, twins of a retry are one write. What holds of all
-//! histories is `laws`.
+//! Example tests of records: a write replaces only what it saw, and retries are deduplicated. Property tests
+//! are in `laws`.
 
 use shared::id::RequestId;
 use shared::map::ConflictPolicy;

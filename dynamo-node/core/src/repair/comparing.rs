@@ -1,4 +1,4 @@
-//! Comparing: an administrator has this node compare its partitions with their other owners, all of them once.
+//! Manual anti-entropy repair: compares each selected partition once with its other owners.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +42,7 @@ impl Comparing {
             return Err(Failure::Refused { reason: nothing(cx, view, scope) });
         }
         if let Some(peer) = scope.peer.filter(|&peer| !view.members.is_not_down(peer)) {
-            let reason = format!("{} does not answer; nothing was begun", state.name_of(peer));
+            let reason = format!("{} is unreachable; no repair was started", state.name_of(peer));
             return Err(Failure::Refused { reason });
         }
         let total = ahead.values().map(BTreeSet::len).sum();
@@ -76,9 +76,9 @@ impl Comparing {
                 continue;
             }
             if !view.members.is_not_down(peer) {
-                missed.push((peer, "does not answer"));
+                missed.push((peer, "is unreachable"));
             } else if tries > TRIES_MAX {
-                missed.push((peer, "does not get on with a comparison"));
+                missed.push((peer, "made no progress"));
             } else if is_free(peer) {
                 let partitions = partitions.iter().copied().take(AT_ONCE).collect();
                 demands.push(Demand { peer, partitions, bucket: self.task.scope.bucket });
@@ -107,13 +107,13 @@ impl Comparing {
         let tries = self.tries.entry(peer).or_default();
         *tries = if compared + absent > 0 { 0 } else { *tries + given_up };
         if absent > 0 {
-            self.miss(view, peer, "has no whole copy", absent);
+            self.miss(view, peer, "has incomplete data", absent);
         }
     }
 
     fn miss(&mut self, view: View<'_>, peer: NodeId, why: &str, partitions: usize) {
         let what =
-            format!("{} {why}: partitions not compared with it: {partitions}", view.state().name_of(peer));
+            format!("{} {why} (partitions not repaired with it: {partitions})", view.state().name_of(peer));
         self.task.stalled = Some(match self.task.stalled.take() {
             Some(before) => format!("{before}; {what}"),
             None => what,
@@ -127,8 +127,8 @@ fn nothing(cx: &Context<'_>, view: View<'_>, scope: Scope) -> String {
         (Some(partition), Some(peer)) => {
             format!("{me} does not share partition {partition} with {}", name_of(peer))
         }
-        (Some(partition), None) => format!("{me} does not share partition {partition} with anybody"),
-        (_, peer) => format!("{me} shares no partition with {}", peer.map_or("anybody".to_owned(), name_of)),
+        (Some(partition), None) => format!("{me} does not share partition {partition} with any node"),
+        (_, peer) => format!("{me} shares no partition with {}", peer.map_or("any node".to_owned(), name_of)),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Forgetting: records that were set aside go for good, because an administrator has looked at them.
+//! Permanently deletes quarantined records at an administrator's request.
 
 use std::collections::BTreeSet;
 
@@ -66,7 +66,7 @@ impl Forgetting {
             let result = match &self.failure {
                 None => Ok(Done::Dropped { records: self.forgotten }),
                 Some(failure) => {
-                    let reason = format!("{failure}; {} were forgotten", self.forgotten);
+                    let reason = format!("{failure}; records deleted so far: {}", self.forgotten);
                     Err(Failure::StoreFailed { node: cx.name(), reason })
                 }
             };

@@ -1,10 +1,7 @@
-//! Repair: what an administrator has one node do by itself, without the others having to agree: compare its partitions with their
-//! other owners (`comparing`), read everything back (`verifying`), let go what was set aside (`forgetting`).
+//! Maintenance tasks on one node: anti-entropy repair (`comparing`), scrubbing (`verifying`) and emptying the
+//! quarantine (`forgetting`). It also repairs corrupt rows that other modules find, by issuing a get.
 //!
-//! Damaged rows that anybody here meets are refilled, too.
-//!
-//! Tasks live in memory: a restart ends them, and compares everything anyway. Deliberately absent: how partitions are
-//! compared, which is `anti_entropy`'s, and how a damaged row is refilled, which is a get's.
+//! Tasks are not persisted. A restart cancels them, and triggers anti-entropy anyway.
 
 mod comparing;
 mod forgetting;
@@ -49,7 +46,7 @@ pub(crate) struct Repairs {
 }
 
 impl Repairs {
-    /// Whether this room answers it.
+    /// Whether this module answers it.
     pub(crate) fn is_asked_for(admin: &Admin) -> bool {
         matches!(admin, Admin::Repair(_) | Admin::Verify(_) | Admin::DropQuarantined { .. })
     }
@@ -64,7 +61,9 @@ impl Repairs {
                 self.forgetting.extend(forgetting.map(|forgetting| (call, forgetting)));
                 return;
             }
-            _ => Err(Failure::Malformed { reason: "this is answered elsewhere in the node".to_owned() }),
+            _ => Err(Failure::Malformed {
+                reason: "internal error: the request reached the wrong handler".to_owned(),
+            }),
         };
         cx.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
     }
@@ -83,7 +82,7 @@ impl Repairs {
         comparing.map(|comparing| comparing.go_on(cx, view, is_free)).unwrap_or_default()
     }
 
-    /// When this room next wants to look.
+    /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.verifying.as_ref().and_then(Verifying::deadline)
     }
@@ -214,7 +213,7 @@ fn refuse_second(task: Option<&Task>) -> Result<(), Failure> {
         TaskKind::Repair => "a repair",
         TaskKind::Verify => "a verification",
     };
-    let reason = format!("{what} is under way here already: {} of {} done", task.done, task.total);
+    let reason = format!("{what} is already running on this node: {} of {} done", task.done, task.total);
     Err(Failure::Conflict { reason })
 }
 

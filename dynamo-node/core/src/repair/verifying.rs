@@ -1,7 +1,5 @@
-//! Verifying: an administrator has this node read everything back that it holds. What is damaged is refilled from the other
-//! owners, as a get does it; leaves that are not the sum of their rows are set right.
-//!
-//! One page at a time, with a pause after each: clients come first.
+//! Scrubs this node's data in throttled pages. Corrupt rows are repaired from the other owners, and wrong
+//! Merkle leaves are recomputed.
 
 use std::collections::BTreeSet;
 
@@ -85,7 +83,7 @@ impl Verifying {
     /// Begins, if this node holds anything in that scope.
     pub(super) fn begin(cx: &Context<'_>, view: View<'_>, scope: Scope, id: u64) -> Result<Self, Failure> {
         if scope.peer.is_some() {
-            let reason = "a node verifies what it holds itself: there is no other node to name".to_owned();
+            let reason = "verification checks a node's own data and takes no peer".to_owned();
             return Err(Failure::Refused { reason });
         }
         let is_meant = |partition: &PartitionId| scope.partition.is_none_or(|only| only == *partition);
@@ -123,7 +121,7 @@ impl Verifying {
         std::mem::take(&mut self.damaged)
     }
 
-    /// When it next wants to look.
+    /// When it needs its next tick.
     pub(super) fn deadline(&self) -> Option<Instant> {
         match &self.stage {
             VerifyState::Pause { until } => Some(*until),
@@ -202,7 +200,7 @@ impl Verifying {
         self.failures += 1;
         let partition = self.ahead.last().map(PartitionId::to_string).unwrap_or_default();
         self.task.stalled = Some(format!(
-            "partition {partition} cannot be read to its end: {failure}; the log of this node says what is the matter with its disk"
+            "cannot read all of partition {partition}: {failure}; check this node's log for disk errors"
         ));
         if self.failures >= FAILURES_MAX {
             self.failures = 0;

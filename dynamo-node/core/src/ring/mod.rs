@@ -1,7 +1,7 @@
-//! Ring: which nodes hold each partition, in order (Dynamo §4.2, §6.2 strategy 3).
+//! Consistent hashing with Q fixed, equal partitions (Dynamo §4.2, §6.2 strategy 3).
 //!
-//! The ring is cut into Q equal partitions for good, and each has an explicit, ordered list of replicas; so who holds what
-//! can be read and moved partition by partition, and the placement rule may change without moving anything.
+//! Each partition has an explicit, ordered replica list. So partitions move independently, and the placement
+//! algorithm can change without moving data.
 
 pub mod phase;
 pub mod placement;

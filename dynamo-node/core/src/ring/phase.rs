@@ -1,15 +1,15 @@
-//! Phase: where a moving partition stands, and who is asked meanwhile (rule P14).
+//! The phases of a moving partition, and their quorums (rule P14).
 //!
-//! *Old*: the old list. *Joint*: writes need W of the old and W of the new list, reads R of the old. *Handover*: the new
-//! list is complete and answers reads; writes still go to both, until enough old owners refuse requests of the joint
-//! phase, so that nobody can read the old list any more. Then the partition is where it was going.
+//! - *Old*: requests use the old replica list.
+//! - *Joint*: writes need W of the old list and W of the new one. Reads use the old list.
+//! - *Handover*: reads use the new list. Writes go to both until enough old owners reject joint requests.
 
 use shared::id::NodeId;
 use shared::wire::cluster::Phase;
 
 use super::Nodes;
 
-/// A partition's place in one version of the declared state.
+/// A partition's place in one version of the cluster metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placed<'a> {
     /// The list that it is moving from, or the only one.

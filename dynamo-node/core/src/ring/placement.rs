@@ -1,19 +1,16 @@
-//! Placement: who should hold what (rule P13). Deterministic: the same members give the same ring everywhere, in whatever
-//! order they are named.
+//! Assigns replicas to nodes (rule P13). The result is deterministic and independent of the members' order.
 //!
-//! Three things are always kept: a list has N distinct nodes; it spans as many zones as there can be; and every node
-//! holds its weighted share, within one replica, as far as these two permit (the quota). Of all rings that keep them,
-//! the one that moves least from the ring before is looked for, in steps, each with a room of its own:
+//! Each list has N distinct nodes in as many zones as possible. Subject to that, each node holds its weighted
+//! share to within one replica. These steps look for the valid ring with the fewest moves:
 //!
-//! 1. the *quota* of every member;
-//! 2. the *layout* keeps of the ring before whatever breaks no rule;
-//! 3. empty places are *filled* with those that are short of their quotas;
-//! 4. members above theirs *shed* replicas to members below;
-//! 5. *chains* of members pass replicas on where the zones allow no direct hand-over; with them the quotas are met exactly;
-//! 6. *leaders*: first positions are balanced, for nothing.
+//! 1. `quota` computes each member's share.
+//! 2. `layout` keeps the previous assignments that are still valid.
+//! 3. `fill` gives empty slots to members below quota.
+//! 4. `shed` moves replicas from members above quota to members below.
+//! 5. `chain` moves replicas through intermediaries where zones forbid a direct move.
+//! 6. `leaders` balances the primaries, which moves no data.
 //!
-//! Steps 3 to 5 are a shortest-path minimum-cost flow whose first paths are found without a search. What this room does not
-//! do: say in which order replicas travel, or how a list changes while it is in use.
+//! Steps 3 to 5 solve a minimum-cost flow by shortest paths, the first of which need no search.
 
 mod chain;
 mod fill;
@@ -54,7 +51,7 @@ pub struct Candidate {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoPlacement {
     /// Fewer nodes than replicas.
-    #[error("{n} replicas need {n} distinct nodes, and there are {nodes}")]
+    #[error("replication factor {n} needs {n} distinct nodes, found {nodes}")]
     TooFewNodes {
         /// N.
         n: u8,
@@ -62,7 +59,7 @@ pub enum NoPlacement {
         nodes: usize,
     },
     /// A member that would hold nothing.
-    #[error("node {0} has weight 0: a weight is at least 1")]
+    #[error("node {0} has weight 0: must be at least 1")]
     NoWeight(NodeId),
 }
 

@@ -1,4 +1,4 @@
-//! Places: where in the ring each node stands, so that the next one clockwise is found without a walk.
+//! Indexes each node's positions on the ring, to find the next node clockwise without a scan.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;

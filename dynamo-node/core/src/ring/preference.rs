@@ -1,5 +1,4 @@
-//! Preference list: the nodes for a key, in order: its owners, then the fallbacks that stand in for absent ones
-//! (Dynamo §4.3, §4.6).
+//! A key's preference list: its owners, then the fallback nodes for a sloppy quorum (Dynamo §4.3, §4.6).
 
 use shared::id::NodeId;
 use shared::token::PartitionId;

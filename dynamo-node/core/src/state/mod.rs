@@ -1,16 +1,12 @@
-//! The declared cluster state: members, replica lists, buckets, settings, operations: one document with a version (rule P12).
+//! The cluster metadata: members, replica lists, buckets, settings and operations in one versioned document
+//! (rule P12).
 //!
-//! Declared by administrators and never inferred; what a node observes of others is `membership/liveness`. Each version
-//! is agreed on by the voters of the one before (`consensus`), then gossiped (`gossip`). What a transition does to the
-//! document, step by step, is `transition`; who takes the steps is `admin/conductor`. How few replicas an acknowledged write
-//! may be on is `quorums`.
+//! This module has only types and pure functions. `metadata` replicates the document and `admin` changes it.
+//! Local observations, such as liveness, are in `membership`.
 
 pub mod consensus;
-pub(crate) mod durable_state;
-pub(crate) mod gossip;
 pub mod packed;
 mod quorums;
-pub(crate) mod relocation;
 pub mod transition;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -79,7 +75,7 @@ pub struct Edition {
     pub version: u64,
 }
 
-/// One version of the declared state.
+/// One version of the cluster metadata.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterState {
     /// The cluster's id, which every certificate carries.
@@ -96,7 +92,7 @@ pub struct ClusterState {
     pub ancestors: Vec<Edition>,
     /// Every member.
     pub members: BTreeMap<NodeId, Member>,
-    /// Which memory of its votes a member has, where that is not its first (`consensus/memory`).
+    /// Which memory of its votes a member has, where that is not its first (`metadata/memory`).
     pub memories: BTreeMap<NodeId, u64>,
     /// Former members. Neither id nor name is used again (invariant M5).
     pub left: BTreeMap<NodeId, Name>,

@@ -1,10 +1,9 @@
-//! Packed lists: how the declared state says its replica lists from protocol 2 on.
+//! The compact encoding of replica lists, from protocol 2 on.
 //!
-//! Lists are most of the document, which every step of a change encodes, sends and stores many times. They name the same few nodes over and
-//! over, and an id takes ten bytes. So each id is written once, and later places refer to it.
+//! Lists make up most of the metadata and repeat a few ten-byte node ids, so each id is written once.
 //!
-//! A list is a label, its length and its places, all as LEB128 numbers. A place counts nodes in the order in which they first occur. The
-//! first place of a node is followed by its id.
+//! A list is a label, a length and its entries, all in LEB128. An entry is a node's index in order of first
+//! occurrence. That first occurrence is followed by the node's id.
 
 use std::collections::BTreeMap;
 
@@ -187,7 +186,7 @@ pub(super) fn deserialize<'de, T: Packs, D: Deserializer<'de>>(from: D) -> Resul
     if Protocol::spoken() == Protocol::FIRST {
         return T::deserialize(from);
     }
-    T::unpack(T::Packed::deserialize(from)?).ok_or_else(|| D::Error::custom("replica lists that are damaged"))
+    T::unpack(T::Packed::deserialize(from)?).ok_or_else(|| D::Error::custom("corrupt replica lists"))
 }
 
 #[cfg(test)]

@@ -1,13 +1,10 @@
-//! Quorums: how few replicas an acknowledged write may be on, over all settings that requests go by.
+//! The smallest R and W over the cluster's and all buckets' settings.
 //!
-//! A bucket may have an R and a W of its own, and every partition holds rows of every bucket. So whatever is done to a partition
-//! as a whole reckons with the least of them: the fence of a moving partition (rule P14), the number of old owners that a new one
-//! is compared with, and of owners that a restarted one is compared with before its "not found" counts (rule P7).
+//! Every partition holds rows of every bucket. So these minimums determine the fence of a moving partition
+//! (rule P14), and how many owners a new or restarted replica must catch up with (rule P7).
 //!
-//! What is promised is promised of the cluster's settings and the buckets'. A request that goes below them by an `r` or `w` of its
-//! own has chosen for itself: while the ring moves, and after a start, it may be answered by a replica that others have left
-//! behind, and its write may be on that one alone. Nor does a changed setting reach back: what was acknowledged at a smaller W is
-//! on as few replicas as that until they have been compared.
+//! The guarantees do not cover a request with a lower `r` or `w` of its own: during a ring change or after a
+//! restart, it may reach only a stale replica. Nor does raising W affect earlier writes.
 
 use shared::id::BucketId;
 
@@ -75,7 +72,7 @@ pub(super) mod tests {
             cluster: ClusterId(1),
             name: "c".parse().unwrap(),
             lineage: 1,
-            members: crate::small::BTreeMap::new(),
+            members: std::collections::BTreeMap::new(),
             partitions,
             ring: Ring::new(vec![Vec::new(); 8]),
             quorum: Quorum::new(quorum.0, quorum.1, quorum.2).unwrap(),

@@ -1,7 +1,7 @@
-//! Transition: one change of the ring on its way through the document, partition by partition (rule P14).
+//! The state machine of a ring change, partition by partition (rule P14).
 //!
-//! Pure: it says which step may follow from what is known, never how that is found out. Steps only go forwards; taking a
-//! transition back is another way forwards: what was not handed over stays, what was is moved back like anything else.
+//! Steps are pure and only go forwards. So does cancellation: partitions not yet handed over stay, and the
+//! others move back by the usual steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -201,16 +201,16 @@ impl ClusterState {
     pub fn cancel(&mut self, operation: OperationId) -> Result<(), Failure> {
         let conflict = |reason: String| Err(Failure::Conflict { reason });
         let Some(transition) = &mut self.transition else {
-            return conflict(format!("operation {operation} is not under way; nothing was changed"));
+            return conflict(format!("operation {operation} is not in progress; nothing was changed"));
         };
         if transition.operation != operation {
             let other = transition.operation;
             return conflict(format!(
-                "operation {operation} is not under way, {other} is; nothing was changed"
+                "operation {operation} is not in progress (operation {other} is); nothing was changed"
             ));
         }
         if transition.is_cancelled {
-            return conflict(format!("operation {operation} is being taken back already"));
+            return conflict(format!("operation {operation} is already being cancelled"));
         }
         transition.is_cancelled = true;
         // They may keep what was acknowledged for others, and have to hand it on before they are dismissed.
@@ -388,8 +388,8 @@ impl ClusterState {
         if !keepers.is_empty() {
             operation.dropping.clear();
             operation.stalled = Some(format!(
-                "{} stays a member: it keeps records for owners that are away, and too few others could take them; `node leave` is \
-                 possible when those owners are back, or removed",
+                "{} remains a member: it holds hints for unreachable nodes, and too few others could \
+                 take them; stage `node leave` once those nodes are back or removed",
                 keepers.join(", ")
             ));
         }

@@ -1,4 +1,4 @@
-//! Answer: finds what a query asks for. Pure: it reads a store, and changes nothing.
+//! Executes read-only queries against a store.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Change: the rows that one operation writes, all in one atomic batch.
+//! The row changes of one operation, written as one atomic batch.
 
 use std::sync::{Arc, LazyLock};
 

@@ -1,11 +1,9 @@
-//! Reap epochs (rule P9): how far each partition has come in this store, and what may come in from others.
+//! Per-partition tombstone collection epochs, which fence off stale records (rule P9). `reap` advances them.
 //!
-//! What was read from a store is stamped with the epoch that the store stood at before it was read, and nobody takes in what is
-//! stamped with less than their own. A cluster goes from one epoch to the next only when every member stands at it, durably. So
-//! a store that is one epoch behind another was not asked yet, and follows; a store that is further behind is not the store that
-//! once answered: it was brought back from a copy, and what it holds may have been deleted and reaped meanwhile.
-//!
-//! Deliberately absent: when to go on, and what may go then. That is `reap`'s.
+//! A record is tagged with the epoch in effect before it was read, and a store rejects tags below its own
+//! epoch. The cluster advances only when every member has durably reached the current epoch. So a store one
+//! epoch behind simply follows. One further behind was restored from a copy, and may hold data whose
+//! tombstones are gone.
 
 use super::types::{ReapEpoch, StoreFailure, TokenRange};
 use shared::token::PartitionId;

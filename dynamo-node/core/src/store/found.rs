@@ -1,4 +1,4 @@
-//! Found: what a [`Query`] brings.
+//! The results of a [`Query`].
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Rows in memory, as the simulator's disks, the tests' stages and the model of the real store hold them. Nobody ships it.
+//! An in-memory store for the simulator and for tests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -195,7 +195,7 @@ impl StoreView for MemoryStore {
     fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
         match self.damaged.contains(row) {
             true if self.damage_is_absence => Ok(None),
-            true => Err(Damaged(format!("{row:?} was damaged"))),
+            true => Err(Damaged(format!("{row:?} is corrupt"))),
             false => Ok(self.objects.get(row).cloned()),
         }
     }
@@ -203,7 +203,7 @@ impl StoreView for MemoryStore {
     fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Damaged> {
         let Some(body) = self.hints.get(&owner).and_then(|rows| rows.get(row)) else { return Ok(None) };
         let readable = self.readable(owner, row, body);
-        readable.map(Some).ok_or_else(|| Damaged(format!("what is kept of {row:?} was damaged")))
+        readable.map(Some).ok_or_else(|| Damaged(format!("the hint for {row:?} is corrupt")))
     }
 
     fn hinted_owners(&self) -> Vec<(NodeId, u64)> {

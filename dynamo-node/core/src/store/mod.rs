@@ -1,11 +1,10 @@
-//! What the core asks of a store, and the pure functions that answer it.
+//! The storage interface, and the pure functions behind its operations.
 //!
-//! The lane merges, the core decides (rule P2): an operation is a whole read-merge-write, run in its partition's
-//! lane by the functions here, over a [`StoreView`] that shows everything applied so far. The real store and the simulated
-//! disk run the same functions; they differ only in where rows lie and in what a crash forgets.
+//! An operation is a whole read-merge-write (rule P2). It runs in its partition's store shard (*lane*), over
+//! a [`StoreView`] of everything applied so far. The real store and the simulated disk share these functions.
 //!
-//! An operation has two completions. *Applied*: reads see it, and other replicas may be told. *Synced*: it has
-//! reached the durability that was asked for, and counts.
+//! An operation completes twice. Once *applied*, it is visible to reads and may be replicated. Once *synced*,
+//! it has the requested durability and counts towards a quorum.
 
 mod answer;
 pub mod change;
@@ -17,8 +16,8 @@ mod page;
 pub mod quarantine;
 pub mod query;
 pub mod removal;
-pub mod room;
 mod scan;
+mod space;
 pub mod span;
 pub mod sweep;
 mod types;
@@ -35,8 +34,8 @@ pub use page::{NextPage, PageRead, RecordPage};
 pub use quarantine::{Quarantine, QuarantineProgress, quarantine};
 pub use query::Query;
 pub use removal::mend_leaf;
-pub use room::takes_room;
 pub use scan::{ScanChunk, ScanEntry};
+pub use space::takes_room;
 pub use span::Span;
 pub use sweep::{Sweep, Swept, sweep};
 pub use types::{QuarantineEntry, ReapEpoch, StoreFailure, TokenRange};

@@ -1,4 +1,4 @@
-//! The read-merge-writes that lanes run (rule P2). Pure: rows in, changes out.
+//! The read-merge-write operations, as pure functions from rows to changes (rule P2).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -500,7 +500,7 @@ pub(super) fn put_object<S: StoreView + ?Sized>(
 }
 
 fn unfit(row: &Row, why: &dyn std::fmt::Display) -> StoreFailure {
-    StoreFailure::Damaged(format!("the record of {row:?} must not be stored: {why}"))
+    StoreFailure::Damaged(format!("refusing to store an invalid record for {row:?}: {why}"))
 }
 
 /// Writes a hint unless it is what is there.

@@ -1,8 +1,7 @@
-//! Quarantine: what a returned store holds of a partition goes out of the way, to where people can look at it (rule P9).
+//! Moves a restored store's copy of a partition into quarantine (rule P9).
 //!
-//! The store was brought back from a copy, so that what it alone holds may have been deleted and reaped while it was away. The
-//! partition begins anew, empty, and is refilled by its other owners. Nothing is thrown away: an administrator puts back by hand
-//! what should not have gone.
+//! It may hold deleted data whose tombstones were purged, so the partition is rebuilt from the other owners.
+//! An administrator can inspect and restore the quarantined records.
 
 use std::collections::BTreeMap;
 

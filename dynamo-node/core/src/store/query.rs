@@ -1,4 +1,4 @@
-//! Query: the reads that change nothing.
+//! The read-only store queries.
 
 use shared::id::NodeId;
 use shared::token::{PartitionId, Partitions, Token};

@@ -1,5 +1,4 @@
-//! Removal: how objects leave a store other than by a sweep: reaped, or dropped with their bucket. And how a leaf is set right
-//! that does not add up.
+//! Purges tombstones, removes the rows of deleted buckets, and corrects Merkle leaves.
 
 use std::sync::Arc;
 

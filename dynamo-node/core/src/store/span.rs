@@ -1,7 +1,7 @@
-//! Span: Merkle leaves side by side. A partition's tree is what becomes of its span when it is cut into sixteen again and again
+//! A span is a range of Merkle leaves. Splitting a partition's span recursively into sixteen gives its tree
 //! (rule P15).
 //!
-//! No inner node is kept anywhere: the value of a span is the sum of its leaves, which are in memory, mod 2^128.
+//! Inner nodes are not stored: a span's hash is the sum of its in-memory leaves, mod 2^128.
 
 use super::types::TokenRange;
 use serde::{Deserialize, Serialize};

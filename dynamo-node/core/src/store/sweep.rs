@@ -1,10 +1,7 @@
-//! Sweep: the old copy of a partition that was given up goes, step by step (rule P14: it goes last).
+//! Deletes the old copy of a moved partition in batches. The caller decides when that is safe (rule P14).
 //!
-//! A step removes the next objects of the partition's arc with everything that stands for them: their Merkle shares,
-//! their places in the conflict index, and the marks that were kept beside them. Whole hints stay: they are replicas
-//! of their own (rule P8), and go home as always.
-//!
-//! Deliberately absent: whether the copy may go. That is for whoever asks.
+//! Each object's Merkle contribution, conflict index entry and hint marks go with it. Full hints stay,
+//! because they are replicas (rule P8).
 
 use std::collections::BTreeSet;
 

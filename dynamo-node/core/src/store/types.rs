@@ -50,7 +50,7 @@ pub struct QuarantineEntry {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum StoreFailure {
     /// A row cannot be read: its checksum or its form is wrong. Never "not found" (invariant C4).
-    #[error("a damaged record: {0}")]
+    #[error("corrupt record: {0}")]
     Damaged(String),
     /// No room: the disk's low-water mark, or the hint store's limit, is reached.
     #[error("{0}")]
@@ -59,7 +59,7 @@ pub enum StoreFailure {
     #[error("{0}")]
     Broken(String),
     /// It was read before the reap epoch that stands here (rule P9): whoever sent it reads again.
-    #[error("what was read in reap epoch {stamped} is not taken in at {raised}")]
+    #[error("stale record: read in tombstone collection epoch {stamped}, but the store is at {raised}")]
     Outdated {
         /// With what it was stamped.
         stamped: u64,
@@ -68,7 +68,8 @@ pub enum StoreFailure {
     },
     /// This store is too far behind the one that it came from: it was brought back from a copy.
     #[error(
-        "this store stands at reap epoch {raised}, and others at {heard}: what it holds may have been deleted meanwhile"
+        "this store is at tombstone collection epoch {raised} and its peers at {heard}: it may hold \
+         deleted data"
     )]
     Behind {
         /// Which partition.

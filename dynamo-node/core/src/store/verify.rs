@@ -1,6 +1,6 @@
-//! Verify: objects read back whole, page by page, and the Merkle leaves that they add up to.
+//! Reads objects back in pages and checks them against their Merkle leaves, without repairing anything.
 //!
-//! Pages end where leaves do, so that every row is read once and its leaf is judged along with it. Nothing is set right here.
+//! Pages end at leaf boundaries, so each row is read once.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Store view: what a lane can see of the store.
+//! The read interface that store operations and queries run against.
 
 use std::sync::Arc;
 

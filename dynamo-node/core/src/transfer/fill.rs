@@ -1,8 +1,8 @@
-//! Fill: this node as a new owner of one partition, until it holds everything that was ever acknowledged (rule P14).
+//! Streams a partition to its new owner until that has every acknowledged write (rule P14).
 //!
-//! Writes come to it from the beginning. What was there before it gets by comparing itself with the old owners, but only
-//! after enough of them refuse requests of the old phase: a comparison that began before could miss a write that only old
-//! owners were asked for. For the same reason only comparisons with fenced owners count: any other may still take such a write.
+//! New writes arrive directly. Earlier ones are pulled from the old owners, once enough of those are fenced,
+//! that is, reject requests of the old phase. Only fenced sources count, because any other could still accept
+//! a write that bypasses the new owner.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -121,7 +121,8 @@ impl Fill {
         }
         if lacking.is_empty() {
             let reason = format!(
-                "{} of the {enough} old owners that are needed answer and have stored the new ring",
+                "only {} of the {enough} required source replicas are reachable and have stored the \
+                 new ring",
                 sources.len().min(counted)
             );
             self.turn(TransferStage::Stalled { reason }, now);
@@ -157,7 +158,8 @@ impl Fill {
             Some(&[(source, records), ..]) => {
                 let name = view.state().name_of(source);
                 let reason = format!(
-                    "{name} cannot read {records} of its records, which are refilled when enough of their other owners answer"
+                    "{name} cannot read {records} of its records; they will be repaired once enough \
+                     other replicas are reachable"
                 );
                 TransferStage::Stalled { reason }
             }

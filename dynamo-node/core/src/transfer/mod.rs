@@ -1,8 +1,8 @@
-//! Transfer: partitions on the move, as one node takes part in it (Dynamo §4.9, rule P14). As a new owner it fills itself
-//! (`fill`); as a former one it gives its copy up (`old_copy`); as either it says how far it is.
+//! This node's part in a ring change (Dynamo §4.9, rule P14): receiving partitions (`fill`), cleaning up
+//! (`old_copy`), and reporting progress to `admin/rebalance`.
 //!
-//! Nothing of this is kept: after a crash all of it follows from the declared state and from what lies in the store, so that
-//! either side may die at any byte. When a partition goes from one phase to the next is `admin/conductor`'s to decide.
+//! Nothing is persisted. After a crash on either side, the work is derived from the cluster metadata and the
+//! store's contents.
 
 mod fill;
 mod old_copy;
@@ -28,7 +28,7 @@ use fill::{Fill, Rules};
 use old_copy::{CopyState, OldCopy};
 use pace::Pace;
 
-/// How often this room looks while there is something to do, in milliseconds.
+/// How often this module looks while there is something to do, in milliseconds.
 const LOOK_MS: u64 = 100;
 
 /// How many old copies are verified or deleted at once: each is a comparison at every one of its owners, and with too many none ends in time.
@@ -146,7 +146,7 @@ impl Transfers {
         !(self.fills.is_empty() && self.copies.is_empty() && self.verifications.is_empty())
     }
 
-    /// When this room next wants to look.
+    /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.looked.filter(|_| self.is_active()).map(|looked| looked.plus_ms(LOOK_MS))
     }

@@ -1,5 +1,5 @@
-//! Old copy: what lies here of a partition that others hold by now. It goes last (rule P14): all its owners compare
-//! themselves with it once more first, since a write may have reached no other old owner but this one.
+//! Cleans up a partition that has moved away (rule P14). All current owners first run anti-entropy against
+//! this copy, since it may hold a write that no other old owner received.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Pace: how many bytes a second transfers may take in here. A bucket that fills with time and may go into debt once: what
-//! is on its way is let in, and the next request waits for it to be paid.
+//! A token bucket that limits incoming transfer bandwidth. Data in flight may overdraw it, which delays the
+//! next request.
 
 use crate::time::Instant;
 

@@ -1,8 +1,8 @@
-//! Actor: whoever mints dots.
+//! An actor: the identity of a writer in a vector clock (rule P1).
 //!
-//! An actor never outlives what it knows (rule P1): it is random, lives in the memory of one start of one node for
-//! one partition, and is given up whenever that partition may have forgotten a write. It is never read back
-//! from a disk to mint again, so a wiped, restored or truncated disk cannot make a dot twice (riak_kv #679).
+//! It is random, belongs to one partition in one incarnation of a node, and is replaced whenever the
+//! partition may have lost a write. It is never reloaded from disk, so a wiped, restored or truncated store
+//! cannot reuse a dot (`riak_kv` #679).
 
 use std::fmt;
 

@@ -1,7 +1,6 @@
-//! Vector clock: which writes of a key have been seen.
+//! The vector clock: which writes of a key have been seen.
 //!
-//! Each entry also says when its last write was made, as the paper has it, so that the oldest can be cut off when there are too
-//! many. Causality never looks at that time.
+//! As in the paper, each entry has the time of its last write. That is used for pruning, never for causality.
 
 use std::collections::BTreeMap;
 

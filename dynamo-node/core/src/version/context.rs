@@ -1,7 +1,7 @@
-//! Seals what a get has seen into the opaque context, and opens what a put brings back (rule P4).
+//! Encodes and verifies the opaque causal context that a get returns and a put passes back (rule P4).
 //!
-//! A context is bound to its key and carries a MAC under a secret that only nodes have: a forged, changed or
-//! foreign one is refused, since a clock that claims writes nobody made would drop live values.
+//! A context is bound to its key by a MAC under a secret that only nodes have. A forged clock could otherwise
+//! drop live values.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +11,8 @@ use shared::id::RequestId;
 use shared::token::Token;
 use shared::wire::protocol::{decode_plain, with_plain};
 
+use super::superseded::Superseded;
 use super::{Dot, Stamp, VectorClock};
-use crate::record::Superseded;
 
 /// The cluster's secret for sealing: 256 random bits made when the cluster was created.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ struct Sealed {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Unsealed {
     /// Not sealed with this cluster's secret, or changed since.
-    #[error("the context was not sealed by this cluster, or it was changed since")]
+    #[error("the context was not issued by this cluster, or has been modified")]
     Forged,
     /// Sealed, but for another key or bucket.
     #[error("the context belongs to another key or bucket")]

@@ -1,7 +1,7 @@
-//! Directory: which node each actor belongs to, so that operators read `(node-a, 3)` and not 64 random bits.
+//! Maps actors to nodes, for display only.
 //!
-//! Names only: nothing that is decided depends on it. An actor tells its node by its tag. Those of release 0.1 are all
-//! random; its stores list them, and members tell each other of them by gossip. Nothing is added to those lists.
+//! An actor's tag identifies its node. Actors of release 0.1 have no tag: stores list them, and members
+//! gossip those lists, which no longer grow.
 
 use std::collections::{BTreeMap, BTreeSet};
 

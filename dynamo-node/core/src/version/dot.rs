@@ -1,4 +1,4 @@
-//! Dot: one write by one actor.
+//! A dot identifies one write: an actor and a counter.
 
 use std::fmt;
 

@@ -1,9 +1,8 @@
-//! Causality (Dynamo §4.4): who wrote (actor), which write (dot), what a record has seen (clock), when (stamp), and
-//! how a client carries it (context).
+//! Data versioning with dotted version vectors (Dynamo §4.4).
 //!
-//! The paper's vector clock alone cannot tell two clients that write through one coordinator apart: the second
-//! write looks like a successor of the first. So every sibling carries its dot, the one write that made it (dotted
-//! version vectors), and the clock says only what has been seen.
+//! A plain vector clock cannot distinguish two clients that write through one coordinator: the second write
+//! appears to follow the first. So each sibling carries the dot of its own write, and the clock records only
+//! what has been seen.
 
 pub mod actor;
 pub mod clock;
@@ -11,6 +10,7 @@ pub mod context;
 pub mod directory;
 pub mod dot;
 pub mod stamp;
+pub(crate) mod superseded;
 
 pub use actor::Actor;
 pub use clock::{Order, VectorClock};

@@ -1,4 +1,4 @@
-//! Stamp: a hybrid logical clock's reading, for last-writer-wins and for people (rule P5).
+//! Hybrid logical clock timestamps, for last-writer-wins and for display (rule P5).
 
 use serde::{Deserialize, Serialize};
 use shared::id::RequestId;

@@ -403,12 +403,12 @@ fn what_cannot_be_done_is_refused_in_words() {
     let oneself = Scope { peer: Some(NodeId(1)), ..Scope::default() };
     assert_eq!(refused(&mut fixture, Admin::Repair(oneself)), "node-1 shares no partition with node-1");
     let other = Scope { peer: Some(NodeId(2)), ..Scope::default() };
-    assert!(refused(&mut fixture, Admin::Verify(other)).contains("no other node"));
+    assert!(refused(&mut fixture, Admin::Verify(other)).contains("takes no peer"));
     let nowhere = Scope { bucket: Some(BucketId(4_711)), ..Scope::default() };
     assert_eq!(fixture.admin(1, Admin::Repair(nowhere)), Err(Failure::UnknownBucket));
     fixture.stop(2);
     fixture.pass(6_000);
-    assert_eq!(refused(&mut fixture, Admin::Repair(other)), "node-2 does not answer; nothing was begun");
+    assert_eq!(refused(&mut fixture, Admin::Repair(other)), "node-2 is unreachable; no repair was started");
 }
 
 #[test]
@@ -419,14 +419,14 @@ fn a_second_task_of_a_kind_waits_for_the_first_to_end() {
     let answers = fixture.admins(&tasks);
     assert_eq!(answers[0], Ok(Done::Begun));
     assert!(
-        matches!(&answers[1], Err(Failure::Conflict { reason }) if reason.starts_with("a repair is under way")),
+        matches!(&answers[1], Err(Failure::Conflict { reason }) if reason.starts_with("a repair is already running")),
         "{answers:?}"
     );
     // One that does not answer is called down, and is left out.
     fixture.pass(10_000);
     let ended = task(&mut fixture, 1, TaskKind::Repair);
     assert_eq!((ended.total, ended.done), (32, 16));
-    assert!(ended.stalled.unwrap().starts_with("node-2 does not answer"));
+    assert!(ended.stalled.unwrap().starts_with("node-2 is unreachable"));
     fixture.heal();
     fixture.pass(3_000);
     assert_eq!(repair(&mut fixture, 1).done, 32);

@@ -100,7 +100,7 @@ fn a_hint_stays_where_too_few_confirm_it_unless_its_loss_is_accepted_and_no_owne
     fixture.pass(6_000);
     let given_up = drop(&mut fixture, keeper, 1, false);
     assert_eq!((given_up.forgotten, given_up.stays), (0, 1));
-    assert!(given_up.reason.unwrap().contains("fewer than 2 other owners"));
+    assert!(given_up.reason.unwrap().contains("fewer than 2 other replicas"));
     assert_eq!(fixture.hints(keeper, 1), 1);
 
     fixture.start(second);
@@ -120,7 +120,7 @@ fn a_hint_stays_where_too_few_confirm_it_unless_its_loss_is_accepted_and_no_owne
     fixture.pass(6_000);
     let refused = fixture.admin(keeper, Admin::DropHints { owner: NodeId(1), accepts_loss: true });
     assert!(
-        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("node-1 answers")),
+        matches!(&refused, Err(Failure::Refused { reason }) if reason.contains("node-1 is up")),
         "{refused:?}"
     );
 }
@@ -176,7 +176,7 @@ fn a_damaged_hint_stays_unless_its_loss_is_accepted() {
 
     let given_up = drop(&mut fixture, keeper, 1, false);
     assert_eq!((given_up.forgotten, given_up.stays), (0, 1));
-    assert!(given_up.reason.unwrap().contains("cannot be read"));
+    assert!(given_up.reason.unwrap().contains("are corrupt"));
     let lossy = drop(&mut fixture, keeper, 1, true);
     assert_eq!((lossy.forgotten, lossy.stays, lossy.reason), (1, 0, None));
     assert_eq!(fixture.hints(keeper, 1), 0);

@@ -5,21 +5,21 @@
 
 mod anti_entropy;
 mod background;
+mod bootstrap;
 mod buckets;
-mod declared;
 mod decoders;
 mod fixture;
-mod founding;
 mod hints;
 mod lean;
 mod losing;
+mod metadata;
+mod modules;
 mod moving;
 mod pages;
 mod paper;
 mod pauses;
 mod reaping;
 mod ring;
-mod rooms;
 mod scan;
 mod standing_in;
 mod starts;

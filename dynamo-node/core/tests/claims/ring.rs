@@ -331,7 +331,7 @@ fn a_voter_that_lost_its_votes_decides_nothing_over_again() {
     assert_eq!(versions(&fixture, &[2, 3]), [1, 1], "3 has the version before");
     let second = fixture.admin(2, Admin::Limit { bytes_per_second: Some(1), partitions_at_once: None });
     let Err(Failure::NoMajority { silent, .. }) = &second else { panic!("{second:?}") };
-    assert!(silent.contains("node-1") && silent.contains("node-3 (whose votes were lost"), "{silent}");
+    assert!(silent.contains("node-1") && silent.contains("node-3 (lost its voting state"), "{silent}");
 
     fixture.start(1);
     fixture.pass(60_000);
@@ -490,7 +490,7 @@ fn a_joiner_that_alone_can_keep_what_was_acknowledged_stays_and_the_lost_member_
     assert!(fixture.hints(joiner, lost) > 0, "nobody else could take it");
     assert_eq!(status(&mut fixture, 1, joiner), Some(Status::Active), "so it stays");
     let why = fixture.cluster(1).operations[0].stalled.clone().unwrap();
-    assert!(why.contains("node-4 stays a member"), "{why}");
+    assert!(why.contains("node-4 remains a member"), "{why}");
 
     let operation = fixture.change(1, &[Change::Remove { node: name(lost) }]);
     assert_eq!(fixture.wait(1, operation), OperationState::Done);

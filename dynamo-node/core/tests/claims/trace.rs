@@ -124,13 +124,13 @@ fn a_fallback_is_told_with_the_owner_that_it_stands_in_for() {
     let trace = fixture.trace_put(owners[1], "cart", "milk", &How::default());
     let told = lines(&trace);
     let absent = owners[0];
-    assert!(told.contains(&format!("{absent} failed: it is down, and was not asked")), "{told:?}");
+    assert!(told.contains(&format!("{absent} failed: down; not contacted")), "{told:?}");
     let fallback = (1..=5).find(|&node| fixture.hints(node, absent) == 1).unwrap();
     assert!(told.contains(&format!("{fallback} asked for {absent}")), "{told:?}");
     assert!(told.contains(&format!("{fallback} stored for {absent}, counts")), "{told:?}");
 
     let read = fixture.trace_get(owners[1], "cart", &How::default());
-    let kept = format!("{fallback} holds 1, the same, counts: stands in for others");
+    let kept = format!("{fallback} holds 1, the same, counts: fallback replica");
     assert!(lines(&read).contains(&kept), "{:?}", lines(&read));
 }
 
@@ -167,7 +167,7 @@ fn an_answer_that_does_not_count_is_told_with_its_reason() {
     fixture.start(3);
     let trace = fixture.trace_get(3, "cart", &How { r: Some(1), ..How::default() });
     let told = lines(&trace);
-    let uncompared = "3 holds 0, the same, does not count: not compared since it started";
+    let uncompared = "3 holds 0, the same, does not count: not caught up since it started";
     assert!(told.contains(&uncompared.to_owned()), "{told:?}");
     for node in [1, 2] {
         assert!(told.iter().any(|line| line.starts_with(&format!("{node} failed: "))), "{told:?}");
@@ -213,7 +213,7 @@ fn a_request_that_cannot_reach_its_quorum_tells_who_is_down() {
     {
         let mut told = lines(&trace);
         told.sort();
-        let down = |node: u64| format!("{node} failed: it is down, and was not asked");
+        let down = |node: u64| format!("{node} failed: down; not contacted");
         assert_eq!(told, [down(2), down(3)]);
         assert!(matches!(trace.result, Err(Failure::QuorumNotMet { needed: 2, .. })), "{trace:?}");
     }

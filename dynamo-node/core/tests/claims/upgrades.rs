@@ -64,7 +64,7 @@ fn an_upgrade_is_finished_only_when_every_member_is_known_to_be_upgraded() {
     install(&mut fixture, 1, Program::this());
     let Err(Failure::Blocked { reasons }) = finish(&mut fixture) else { panic!("one was not heard of") };
     assert!(
-        matches!(reasons.as_slice(), [silent] if silent.starts_with("node-3 has not said yet")),
+        matches!(reasons.as_slice(), [silent] if silent.starts_with("node-3 has not reported")),
         "{reasons:?}"
     );
     install(&mut fixture, 3, Program::this());

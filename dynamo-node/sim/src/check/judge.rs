@@ -1,4 +1,4 @@
-//! Judge: goes once through the history, in the order of the world's time.
+//! Checks the history in one pass, in simulated time order.
 
 mod listing;
 

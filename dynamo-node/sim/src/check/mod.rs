@@ -1,7 +1,7 @@
-//! Check: what must hold, judged from what clients saw. One pass over the history.
+//! Checks safety properties against the clients' history.
 //!
-//! A write is in the causal past of another if whoever wrote the other had seen it, directly or through what they
-//! had seen; no clock of the cluster is believed. The convergence of disks is judged by whoever can see the disks (`run`).
+//! Causality is derived from what each writer had seen, transitively, and never from the cluster's clocks.
+//! `run` checks that the disks converge.
 
 mod judge;
 mod past;

@@ -1,4 +1,4 @@
-//! Past: who had seen what, and what may be gone without a trace. Judged from what clients attempted and were told.
+//! Derives the causal past of each write, and which writes may have disappeared, from the clients' history.
 
 use crate::history::{History, WriteId, WriteOutcome};
 use crate::set::Set;

@@ -1,7 +1,7 @@
-//! Session: what each client has seen of each place when it asked all owners.
+//! Checks monotonic reads for clients that read from all owners.
 //!
-//! Only that is promised to be seen again: what a smaller quorum shows may lie on one replica, and the next reader asks two
-//! others. And only while nobody forgets: what is applied is shown, and what is shown may not be synced yet.
+//! Smaller quorums have no such guarantee. It also lapses when a node loses data, since reads can see writes
+//! that are not yet synced.
 
 use std::collections::BTreeMap;
 

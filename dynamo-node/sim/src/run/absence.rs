@@ -1,5 +1,4 @@
-//! Absence: when everything is healed and equal, one member goes away and stays away, another is restarted, and the store has to
-//! serve. What is right only as soon as everybody is there is found here.
+//! Checks availability after convergence, with one member down for good and another restarted.
 
 use crate::check::{Check, Violation};
 use crate::disk::Stop;

@@ -1,4 +1,4 @@
-//! Listing: whoever asks an owner for its keys is told of every key that lives.
+//! Checks that a listing returns every live key.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,4 @@
-//! Repose: what has to be true of a cluster in which everybody is there and nobody asks for anything: it believes in itself, it
-//! is quiet, and one clock that is wrong hides nothing.
+//! Checks an idle, healed cluster: it reports itself healthy, stays quiet and tolerates one wrong clock.
 
 use crate::check::{Check, Violation};
 use crate::manners::{Deed, Job};

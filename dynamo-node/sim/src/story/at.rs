@@ -1,4 +1,4 @@
-//! One node of a story: what may happen to it, what it is asked, and what lies on its disk.
+//! One node of a scripted scenario: faults, requests and disk inspection.
 
 use dynamo_core::effect::Reply;
 use dynamo_core::input::Input;

@@ -1,7 +1,7 @@
-//! The language in which stories are told of a cluster. `let mut t = Cluster::of(3); t.node(2).stop();`
+//! An API for scripted scenarios: `let mut t = Cluster::of(3); t.node(2).stop();`
 //!
-//! Nodes are counted from one, keys and values are short texts, and time only passes while something is awaited.
-//! Nothing goes wrong here unless the story says so. A story that asks for what cannot be panics: it is a test.
+//! Nodes are numbered from one. Time advances only while the script waits, and faults occur only on request.
+//! Misuse panics.
 
 mod at;
 mod ring;

@@ -1,4 +1,4 @@
-//! The ring of a story: who is a member, what administrators ask for, how far an operation is.
+//! Membership and ring changes in a scripted scenario.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
-//! Addressing: a node reaches another only if it knows where that one is.
+//! Simulates address discovery: a node reaches only peers whose address it knows.
 //!
-//! Each machine keeps an address book as the daemon's `peers` does: from the declared state, from what the core introduces, and from one
-//! seed, whose name always leads to a member. In runs where no machine moves, everybody knows where everybody is.
+//! As in the daemon, addresses come from the cluster metadata, the core and one seed. All are known in runs
+//! where no machine moves.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

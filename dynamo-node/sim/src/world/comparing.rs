@@ -1,8 +1,7 @@
-//! Comparing: when a node says that its "not found" counts now, the world looks behind the scenes whether it may (rule P7).
+//! Checks a node's claim to have caught up (rule P7).
 //!
-//! At its start the clocks of what the other owners held, safely, were written down. By the time it calls itself compared
-//! it must hold all that enough of them held then: N-W of them, one more if its own disk had been wiped.
-//! What it holds need not be safe yet: if it is lost again, so is the standing.
+//! It must hold everything that N-W other owners had synced when it started, or one owner more after a wipe.
+//! Its copy need not be synced, since a crash also resets the claim.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Hearsay: what nodes tell an operator of each other and of themselves, held against what is true.
+//! Checks the nodes' status reports against the simulation's true state.
 
 use dynamo_core::message::{Body, Transfer};
 use shared::wire::look::{Liveness, NodeStatus};

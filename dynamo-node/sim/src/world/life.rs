@@ -1,4 +1,4 @@
-//! Life: how a machine starts, stops, freezes and loses its disk, and what its node counted meanwhile.
+//! Starts, stops, pauses and wipes machines, and collects their counters.
 
 use dynamo_core::durable::Recovery;
 use dynamo_core::input::Input;
@@ -119,7 +119,7 @@ impl World {
     ///
     /// Where the ring or addresses change, its files were copied one by one, which a store notices when it is opened. Elsewhere the whole disk is
     /// brought back to an earlier state, and only others can tell: votes that were given since would be given anew, and two versions of
-    /// one number be decided, if nobody who knows is in reach (seeds 41274 and 73000963; a limit that `README.md` of this crate tells).
+    /// one number be decided, if nobody who knows is in reach (seeds 41274 and 73000963; see `shared/docs/contributing.md`).
     pub fn restore(&mut self, position: usize) {
         let Some((copy, boot)) = self.machine_mut(position).copy.take() else { return };
         let is_known = self.setup.spares > 0 || self.setup.learns_addresses;

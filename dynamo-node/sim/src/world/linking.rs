@@ -1,4 +1,4 @@
-//! Linking: when links rise and fall, and who is told.
+//! Opens and closes connections, and notifies the nodes.
 
 use dynamo_core::input::Input;
 use shared::id::NodeId;

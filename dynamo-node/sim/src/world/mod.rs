@@ -1,8 +1,7 @@
-//! World: the machines, the network between them, and the queue of what happens next. One thread, one seed.
+//! The simulated environment: machines, network and event queue, on one thread.
 //!
-//! The world does to nodes what the real one does: it carries messages as bytes of the real codec, runs their disks, tells
-//! them the time, and stops them. It knows nothing of clients and misfortunes; whoever drives it does, by
-//! [`World::step`], which hands back what concerns them.
+//! The caller supplies clients and faults. It drives [`World::step`], which returns the events that concern
+//! them.
 
 mod addressing;
 mod comparing;

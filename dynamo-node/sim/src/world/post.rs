@@ -1,4 +1,4 @@
-//! Post: a message on its way: through the codec, over a link, by the rules of the network.
+//! Delivers a message through the codec, a connection and the network's rules.
 
 use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, ReplicateEncoded};
 use dynamo_core::store::Ticket;

@@ -1,4 +1,4 @@
-//! Storage: a node's operations in its disk's lanes, and what is told of them when.
+//! Runs a node's store operations and delivers their completions.
 
 use std::collections::BTreeSet;
 

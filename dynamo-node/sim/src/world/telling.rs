@@ -1,4 +1,4 @@
-//! Telling: what happens to one machine reaches its node, and what the node asks for is begun.
+//! Feeds inputs to a node and executes its effects.
 
 use dynamo_core::effect::{Effect, Effects, Notice, Reply};
 use dynamo_core::input::Input;

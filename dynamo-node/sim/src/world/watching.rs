@@ -1,5 +1,4 @@
-//! Watching: which declared states come into force, and whether they may; whether new owners have what they answer for, and
-//! old copies go when they may (invariants M1 to M5, X1 to X5). The world looks behind the scenes for all of this.
+//! Checks metadata versions and partition transfers against the disks (invariants M1 to M5, X1 to X5).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

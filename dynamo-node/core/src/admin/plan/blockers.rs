@@ -1,4 +1,4 @@
-//! Blockers: what stands in the way of a commit, node by node, and whether an operator may insist all the same.
+//! Finds the conditions that block a commit, and whether an operator may override each.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use shared::wire::plan::Blocker;
 use super::draft::Draft;
 use super::estimate::Flow;
 use super::ground::Ground;
-use super::misfit::THREE;
+use super::rejection::WAYS_TO_LEAVE;
 use super::survey::EXAMPLES;
 
 /// Everything that stands in the way, the cluster as a whole first, then by name.
@@ -30,8 +30,8 @@ fn transfer(ground: &Ground<'_>) -> Option<Blocker> {
     Some(of_cluster(
         "transfer",
         format!(
-            "operation {operation} is under way, and there is one change of the ring at a time: wait for it (`op wait \
-             {operation}`), or take it back (`op cancel {operation}`)"
+            "operation {operation} is in progress, and only one ring change can run at a time: wait \
+             for it (`op wait {operation}`) or cancel it (`op cancel {operation}`)"
         ),
         false,
     ))
@@ -43,8 +43,9 @@ fn replicas(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Blocker> {
         of_cluster(
             "replicas",
             format!(
-                "{after} of {before} nodes stay, and N={n} replicas need {n} distinct nodes: every partition would have \
-                 {after}, and lose acknowledged writes sooner; join nodes along with it, or insist"
+                "only {after} of {before} nodes would remain for replication factor {n}: every \
+                 partition would be under-replicated, with a higher risk of losing acknowledged \
+                 writes; add nodes in the same plan"
             ),
             true,
         )
@@ -65,8 +66,8 @@ fn sources(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Option<Blocke
     let gone: Vec<String> = gone.into_iter().map(|node| ground.name_of(node)).collect();
     let partitions = short.iter().map(|moved| moved.partition).take(EXAMPLES).collect();
     let reason = format!(
-        "{} of the partitions that move have too few old owners left ({} lost or down): writes that only those \
-         acknowledged may be gone; bring one of them back, or insist and accept that",
+        "too few source replicas remain for {} of the moving partitions ({} lost or down): writes \
+         acknowledged only by those nodes may be lost; bring one of them back",
         short.len(),
         gone.join(", ")
     );
@@ -80,8 +81,8 @@ fn alive(ground: &Ground<'_>, draft: &Draft<'_>, node: NodeId) -> Option<Blocker
     }
     let name = name_of(ground, draft, node)?;
     let reason = format!(
-        "{name} is up, and this plan gives its copy up for lost: clear that change and stage `node leave {name}`, or stop \
-         {name} first, or insist {THREE}"
+        "{name} is up, but this plan treats its data as lost: clear that change and stage `node leave \
+         {name}`, or stop {name} first {WAYS_TO_LEAVE}"
     );
     Some(of_node(name, "alive", reason, Vec::new(), true))
 }
@@ -96,23 +97,19 @@ fn unreachable(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId
     }
     let seen = match ground.liveness(node) {
         Liveness::Up => return None,
-        Liveness::Suspect => "has not answered yet, or not lately",
+        Liveness::Suspect => "has not responded recently",
         Liveness::Down => "is down",
     };
     let name = name_of(ground, draft, node)?;
     let reason = if joins {
-        format!(
-            "{name} {seen}, and a node that is not there cannot take its share in: start it, or clear its change"
-        )
+        format!("{name} {seen}, so it cannot receive its partitions: start it, or clear its change")
     } else if draft.leaving.contains(&node) {
         format!(
-            "{name} {seen}, and a node that leaves hands over itself what it holds: start it; if it is lost for good, \
-             clear that change and replace or remove it; or insist, and it waits for {name} to come back {THREE}"
+            "{name} {seen}, and the plan would wait for it to stream its data: start it; if it is \
+             permanently lost, clear that change and replace or remove it {WAYS_TO_LEAVE}"
         )
     } else {
-        format!(
-            "{name} {seen}, and the plan moves replicas to or from it: start it, or insist, and they wait for it"
-        )
+        format!("{name} {seen}, and transfers to or from it would wait until it is back: start it")
     };
     let partitions = examples(flow, node);
     Some(of_node(name, "unreachable", reason, partitions, !joins))
@@ -128,8 +125,8 @@ fn disk(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId) -> Op
     }
     let name = name_of(ground, draft, node)?;
     let reason = format!(
-        "{name} would take in about {bytes} bytes, and has room for {room} ({free} free, less a tenth): give it a smaller \
-         weight or a larger disk, join more nodes, or insist"
+        "{name} would receive about {bytes} bytes but has space for {room} ({free} free, minus a 10% \
+         reserve): lower its weight, give it a larger disk, or add more nodes"
     );
     Some(of_node(name, "disk", reason, examples(flow, node), true))
 }

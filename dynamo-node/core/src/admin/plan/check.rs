@@ -1,4 +1,4 @@
-//! Check: whether changes may be staged. What was staged before is not judged again, except where it no longer fits.
+//! Validates changes before they are staged. Earlier changes are only checked for whether they still apply.
 
 use shared::error::Failure;
 use shared::id::Name;
@@ -7,7 +7,7 @@ use shared::wire::plan::Change;
 
 use super::draft::Draft;
 use super::ground::Ground;
-use super::misfit::{Misfit, THREE};
+use super::rejection::{Rejection, WAYS_TO_LEAVE};
 
 const UNDONE: &str = "nothing was staged";
 
@@ -16,19 +16,20 @@ const UNDONE: &str = "nothing was staged";
 /// # Errors
 /// [`Failure::Conflict`] where they do not fit what is there, [`Failure::Refused`] where they are not allowed.
 pub(crate) fn check(ground: &Ground<'_>, staged: &[Change], new: &[Change]) -> Result<(), Failure> {
-    Draft::of(ground, staged.iter()).map_err(|misfit| {
-        misfit.into_failure("what was staged earlier no longer fits, and nothing was staged on top of it")
+    Draft::of(ground, staged.iter()).map_err(|rejection| {
+        rejection
+            .into_failure("an earlier staged change is no longer valid, so nothing was staged on top of it")
     })?;
     Draft::of(ground, staged.iter().chain(new))
         .and_then(Draft::with_enough_members)
-        .map_err(|misfit| misfit.into_failure(UNDONE))?;
+        .map_err(|rejection| rejection.into_failure(UNDONE))?;
     new.iter()
         .try_for_each(|change| check_liveness(ground, change))
-        .map_err(|misfit| misfit.into_failure(UNDONE))
+        .map_err(|rejection| rejection.into_failure(UNDONE))
 }
 
 /// Leave is for the living, replace and remove are for the dead, and who comes must be there.
-fn check_liveness(ground: &Ground<'_>, change: &Change) -> Result<(), Misfit> {
+fn check_liveness(ground: &Ground<'_>, change: &Change) -> Result<(), Rejection> {
     match change {
         Change::Join { node, .. } => check_newcomer(ground, node),
         Change::Leave { node } => check_alive(ground, node),
@@ -41,45 +42,45 @@ fn check_liveness(ground: &Ground<'_>, change: &Change) -> Result<(), Misfit> {
     }
 }
 
-fn check_newcomer(ground: &Ground<'_>, name: &Name) -> Result<(), Misfit> {
+fn check_newcomer(ground: &Ground<'_>, name: &Name) -> Result<(), Rejection> {
     let is_down = |&(node, _): &(_, _)| ground.liveness(node) == Liveness::Down;
     if ground.newcomers(name).iter().any(is_down) {
-        return Err(Misfit::refused(
-            format!("{name} waits, but cannot be reached"),
-            format!("start {name}, or see to the network between it and the members, and stage this again"),
+        return Err(Rejection::refused(
+            format!("{name} is waiting to join but is unreachable"),
+            format!("start {name} or check its network connection to the members, then try again"),
         ));
     }
     Ok(())
 }
 
-fn check_alive(ground: &Ground<'_>, name: &Name) -> Result<(), Misfit> {
+fn check_alive(ground: &Ground<'_>, name: &Name) -> Result<(), Rejection> {
     if ground.member(name).is_some_and(|(node, _)| !ground.is_not_down(node)) {
-        return Err(Misfit::refused(
-            format!("{name} is down, and a node that leaves hands over itself what it holds"),
+        return Err(Rejection::refused(
+            format!("{name} is down, and a leaving node must stream its own data"),
             format!(
-                "start {name} and stage the leave again; if it is lost for good, stage `node replace {name}` with a node \
-                 that waits, or `node remove {name}` if there is none {THREE}"
+                "start {name} and try again; if it is permanently lost, stage `node replace {name}` \
+                 with a waiting node, or `node remove {name}` if there is none {WAYS_TO_LEAVE}"
             ),
         ));
     }
     Ok(())
 }
 
-fn check_dead(ground: &Ground<'_>, name: &Name, verb: &str) -> Result<(), Misfit> {
+fn check_dead(ground: &Ground<'_>, name: &Name, verb: &str) -> Result<(), Rejection> {
     match ground.member(name).map(|(node, _)| ground.liveness(node)) {
-        Some(Liveness::Up) => Err(Misfit::refused(
-            format!("{name} is up, and {verb} would give its copy up for lost"),
+        Some(Liveness::Up) => Err(Rejection::refused(
+            format!("{name} is up, and `node {verb}` would treat its data as lost"),
             format!(
-                "stage `node leave {name}`, which hands that copy over; if {name} is not to be trusted with that, stop it \
-                 first, and stage this again when it is down {THREE}"
+                "stage `node leave {name}` to stream its data to the other nodes; if that data cannot \
+                 be trusted, stop {name} and try again once it is down {WAYS_TO_LEAVE}"
             ),
         )),
-        Some(Liveness::Suspect) => Err(Misfit::refused(
+        Some(Liveness::Suspect) => Err(Rejection::refused(
             format!(
-                "{name} has missed answers, but it is not known to be down, and {verb} would give its copy up for lost"
+                "{name} is suspect but not confirmed down, and `node {verb}` would treat its data as lost"
             ),
             format!(
-                "wait until {name} is up, and stage `node leave {name}`, or down, and stage this again {THREE}"
+                "if {name} comes back up, stage `node leave {name}`; if it goes down, try again {WAYS_TO_LEAVE}"
             ),
         )),
         Some(Liveness::Down) | None => Ok(()),

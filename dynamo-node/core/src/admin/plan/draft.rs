@@ -1,5 +1,5 @@
-//! Draft: changes carried out on the members, on paper. Judges by what is declared alone, so that every node judges alike;
-//! whether the nodes answer is `check`'s and `blockers`' business.
+//! Applies staged changes to a copy of the member list. The result does not depend on liveness, which `check`
+//! and `blockers` handle, so every node computes the same one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use shared::id::{Name, NodeId};
 use shared::wire::plan::Change;
 
 use super::ground::{Ground, Newcomer};
-use super::misfit::{Misfit, THREE};
+use super::rejection::{Rejection, WAYS_TO_LEAVE};
 use crate::ring::Ring;
 use crate::ring::placement::Candidate;
 use crate::state::{Member, Status};
@@ -52,7 +52,7 @@ impl<'a> Draft<'a> {
     pub(super) fn of(
         ground: &'a Ground<'a>,
         changes: impl Iterator<Item = &'a Change> + Clone,
-    ) -> Result<Self, Misfit> {
+    ) -> Result<Self, Rejection> {
         let mut draft = Self {
             ground,
             members: ground.members.clone(),
@@ -71,7 +71,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Refuses what leaves fewer members than a quorum: no operator can insist on that, since nothing would be served.
-    pub(super) fn with_enough_members(self) -> Result<Self, Misfit> {
+    pub(super) fn with_enough_members(self) -> Result<Self, Rejection> {
         let quorum = self.ground.quorum;
         let least = usize::from(quorum.r().max(quorum.w()));
         if self.members.len() >= least {
@@ -81,11 +81,12 @@ impl<'a> Draft<'a> {
             self.leaving.iter().chain(&self.lost).map(|&node| self.ground.name_of(node)).collect();
         let left = self.members.len();
         let (gone, members) = (gone.join(", "), if left == 1 { "member" } else { "members" });
-        Err(Misfit::refused(
+        Err(Rejection::refused(
             format!(
-                "without {gone} there would be {left} {members} left, and {quorum} needs {least} to serve anything"
+                "without {gone} there would be {left} {members} left, and {quorum} needs {least} to \
+                 serve requests"
             ),
-            format!("stage joins along with it, or replace nodes that are dead {THREE}"),
+            format!("stage joins in the same plan, or replace the dead nodes {WAYS_TO_LEAVE}"),
         ))
     }
 
@@ -100,7 +101,7 @@ impl<'a> Draft<'a> {
         Ring::new(self.ground.ring.lists().iter().map(|list| list.iter().map(heir).collect()).collect())
     }
 
-    fn add(&mut self, change: &'a Change) -> Result<(), Misfit> {
+    fn add(&mut self, change: &'a Change) -> Result<(), Rejection> {
         match change {
             Change::Join { node, weight, zone } => self.join(change, node, *weight, zone.as_ref()),
             Change::Leave { node } => self.leave(change, node),
@@ -117,16 +118,17 @@ impl<'a> Draft<'a> {
         name: &Name,
         weight: u32,
         zone: Option<&Name>,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), Rejection> {
         let (node, newcomer) = self.newcomer(name)?;
         self.say(node, change)?;
         check_weight(name, weight)?;
         let zone = zone.unwrap_or(&newcomer.zone);
         if !self.zones.contains(zone) {
-            return Err(Misfit::refused(
-                format!("no member is in zone {zone}, and {name} itself is configured for {}", newcomer.zone),
+            return Err(Rejection::refused(
+                format!("no member is in zone {zone}, and {name} is configured for zone {}", newcomer.zone),
                 format!(
-                    "check the zone's name against `node list`; if it is a new zone, say so in the configuration of {name}"
+                    "check the zone name in `node list`; for a new zone, set it in the configuration \
+                     of {name}"
                 ),
             ));
         }
@@ -135,7 +137,7 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    fn leave(&mut self, change: &'a Change, name: &Name) -> Result<(), Misfit> {
+    fn leave(&mut self, change: &'a Change, name: &Name) -> Result<(), Rejection> {
         let (node, _) = self.member(name, change)?;
         self.members.remove(&node);
         self.leaving.insert(node);
@@ -143,7 +145,7 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    fn replace(&mut self, change: &'a Change, name: &Name, by: &Name) -> Result<(), Misfit> {
+    fn replace(&mut self, change: &'a Change, name: &Name, by: &Name) -> Result<(), Rejection> {
         let (node, lost) = self.member(name, change)?;
         let (heir, newcomer) = self.newcomer(by)?;
         self.say(heir, change)?;
@@ -155,7 +157,7 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    fn remove(&mut self, change: &'a Change, name: &Name) -> Result<(), Misfit> {
+    fn remove(&mut self, change: &'a Change, name: &Name) -> Result<(), Rejection> {
         let (node, _) = self.member(name, change)?;
         self.members.remove(&node);
         self.lost.insert(node);
@@ -163,13 +165,13 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    fn weigh(&mut self, change: &'a Change, name: &Name, weight: u32) -> Result<(), Misfit> {
+    fn weigh(&mut self, change: &'a Change, name: &Name, weight: u32) -> Result<(), Rejection> {
         check_weight(name, weight)?;
         let (node, before) = self.member(name, change)?;
         if before.weight == weight {
-            return Err(Misfit::conflict(
-                format!("{name} has the weight {weight} already"),
-                "give another weight, or leave it",
+            return Err(Rejection::conflict(
+                format!("{name} already has weight {weight}"),
+                "specify a different weight",
             ));
         }
         if let Some(member) = self.members.get_mut(&node) {
@@ -179,25 +181,31 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    fn rezone(&mut self, change: &'a Change, name: &Name, zone: &Name, is_new: bool) -> Result<(), Misfit> {
+    fn rezone(
+        &mut self,
+        change: &'a Change,
+        name: &Name,
+        zone: &Name,
+        is_new: bool,
+    ) -> Result<(), Rejection> {
         let (node, before) = self.member(name, change)?;
         let inhabitant = self.ground.members.values().find(|member| member.zone == *zone);
         if before.zone == *zone {
-            return Err(Misfit::conflict(
-                format!("{name} is in zone {zone} already"),
-                "name another zone, or leave it",
+            return Err(Rejection::conflict(
+                format!("{name} is already in zone {zone}"),
+                "specify a different zone",
             ));
         }
         if let (true, Some(inhabitant)) = (is_new, inhabitant) {
-            return Err(Misfit::refused(
-                format!("{name} is to be the first in zone {zone}, but {} is in it already", inhabitant.name),
-                "leave `--new` away if that very zone is meant, or name another one",
+            return Err(Rejection::refused(
+                format!("cannot create zone {zone} for {name}: {} is already in it", inhabitant.name),
+                "omit `--new` to use the existing zone, or choose another name",
             ));
         }
         if !self.zones.contains(zone) {
-            return Err(Misfit::refused(
-                format!("no member is in zone {zone}, where {name} is to be"),
-                "check the zone's name against `node list`; if it is a new zone, say so with `--new`",
+            return Err(Rejection::refused(
+                format!("cannot move {name}: no member is in zone {zone}"),
+                "check the zone name in `node list`; to create a new zone, add `--new`",
             ));
         }
         if let Some(member) = self.members.get_mut(&node) {
@@ -214,32 +222,35 @@ impl<'a> Draft<'a> {
     }
 
     /// The member that a change is about, and notes that something was said of it.
-    fn member(&mut self, name: &Name, change: &'a Change) -> Result<(NodeId, &'a Member), Misfit> {
+    fn member(&mut self, name: &Name, change: &'a Change) -> Result<(NodeId, &'a Member), Rejection> {
         let ground = self.ground;
         let Some((node, member)) = ground.member(name) else { return Err(self.no_member(name)) };
         if member.status != Status::Active {
-            return Err(Misfit::conflict(
-                format!("{name} is in the middle of a change that was committed"),
-                "wait until that is done (`op list`, `op wait`), or cancel it",
+            return Err(Rejection::conflict(
+                format!("{name} is part of a ring change in progress"),
+                "wait for it to finish (`op list`, `op wait`) or cancel it",
             ));
         }
         self.say(node, change)?;
         Ok((node, member))
     }
 
-    fn no_member(&self, name: &Name) -> Misfit {
+    fn no_member(&self, name: &Name) -> Rejection {
         let (what, hint) = if self.ground.left.values().any(|former| former == name) {
-            (format!("{name} has left the cluster"), "`ring history` tells when".to_owned())
+            (format!("{name} has left the cluster"), "see `ring history`".to_owned())
         } else if !self.ground.newcomers(name).is_empty() {
-            (format!("{name} waits, and is no member yet"), format!("stage `node join {name}` to admit it"))
+            (
+                format!("{name} is waiting to join and is not a member yet"),
+                format!("stage `node join {name}` to add it"),
+            )
         } else {
-            (format!("no member is called {name}"), "`node list` names them".to_owned())
+            (format!("no member is named {name}"), "see `node list`".to_owned())
         };
-        Misfit::conflict(what, format!("{hint} {THREE}"))
+        Rejection::conflict(what, format!("{hint} {WAYS_TO_LEAVE}"))
     }
 
     /// The waiting node of a name, which must be fit to become a member.
-    fn newcomer(&self, name: &Name) -> Result<(NodeId, &'a Newcomer), Misfit> {
+    fn newcomer(&self, name: &Name) -> Result<(NodeId, &'a Newcomer), Rejection> {
         let ground = self.ground;
         let newcomers = ground.newcomers(name);
         // It may have been named by its id.
@@ -248,14 +259,14 @@ impl<'a> Draft<'a> {
             return Err(taken(name, !newcomers.is_empty()));
         }
         if ground.left.values().any(|former| former == name) {
-            return Err(Misfit::conflict(
-                format!("{name} was a member and has left; its name and its id are never used again"),
+            return Err(Rejection::conflict(
+                format!("{name} has left the cluster, and its name and id cannot be reused"),
                 "issue a certificate with another name, and start the node with an empty store",
             ));
         }
         match newcomers.as_slice() {
-            [] => Err(Misfit::conflict(
-                format!("no waiting node called {name} was heard of lately"),
+            [] => Err(Rejection::conflict(
+                format!("no waiting node named {name} has been seen recently"),
                 format!(
                     "start it with an empty store, with a certificate of this cluster ({}), and with `seeds` that reach \
                      a member; it then shows as waiting in `node list`",
@@ -265,9 +276,9 @@ impl<'a> Draft<'a> {
             &[(node, _)]
                 if self.members.iter().any(|(&other, member)| other != node && member.name == *name) =>
             {
-                Err(Misfit::conflict(
+                Err(Rejection::conflict(
                     format!("another node is staged to join as {name}"),
-                    "take that back with `plan clear` if this one is meant",
+                    "run `plan clear` first to join this node instead",
                 ))
             }
             &[(node, newcomer)]
@@ -275,19 +286,19 @@ impl<'a> Draft<'a> {
             {
                 Ok((node, newcomer))
             }
-            [_] => Err(Misfit::conflict(
-                format!("the waiting node {name} has the id of a member, or of one that left"),
-                "issue a new certificate for it: ids are never used again",
+            [_] => Err(Rejection::conflict(
+                format!("waiting node {name} has the id of a current or former member"),
+                "issue a new certificate for it: ids cannot be reused",
             )),
-            _ => Err(Misfit::conflict(
-                format!("{} waiting nodes call themselves {name}", newcomers.len()),
-                "name the one that is meant by its id, which `node list -o wide` has",
+            _ => Err(Rejection::conflict(
+                format!("{} waiting nodes are named {name}", newcomers.len()),
+                "specify the node by its id, shown by `node list -o wide`",
             )),
         }
     }
 
     /// Only a member's weight and its zone may change together; anything else said twice is a contradiction.
-    fn say(&mut self, node: NodeId, change: &'a Change) -> Result<(), Misfit> {
+    fn say(&mut self, node: NodeId, change: &'a Change) -> Result<(), Rejection> {
         let said = self.said.entry(node).or_default();
         let goes_with = |other: &Change| {
             matches!(
@@ -298,13 +309,13 @@ impl<'a> Draft<'a> {
         if let Some(other) = said.iter().find(|other| !goes_with(other)) {
             let name = self.ground.name_of(node);
             let what = if *other == change {
-                format!("`{change}` is staged already")
+                format!("`{change}` is already staged")
             } else {
-                format!("`{change}` contradicts `{other}`, which is staged already")
+                format!("`{change}` conflicts with `{other}`, which is already staged")
             };
-            return Err(Misfit::conflict(
+            return Err(Rejection::conflict(
                 what,
-                format!("take what is staged of {name} back with `plan clear` if the other is meant {THREE}"),
+                format!("to stage a different change for {name}, run `plan clear` first {WAYS_TO_LEAVE}"),
             ));
         }
         said.push(change);
@@ -317,29 +328,29 @@ pub(super) fn candidates(members: &BTreeMap<NodeId, Member>) -> Vec<Candidate> {
     members.iter().map(|(&node, member)| member.candidate(node)).collect()
 }
 
-fn taken(name: &Name, is_another: bool) -> Misfit {
+fn taken(name: &Name, is_another: bool) -> Rejection {
     if is_another {
-        Misfit::conflict(
-            format!("the name {name} is taken: a member has it, and another node that waits"),
-            "issue a certificate with another name for the one that waits",
+        Rejection::conflict(
+            format!("the name {name} is taken: both a member and a waiting node use it"),
+            "issue a certificate with another name for the waiting node",
         )
     } else {
-        Misfit::conflict(
-            format!("{name} is a member already"),
+        Rejection::conflict(
+            format!("{name} is already a member"),
             format!("to change its share, stage `node weight {name} WEIGHT`"),
         )
     }
 }
 
-fn check_weight(name: &Name, weight: u32) -> Result<(), Misfit> {
+fn check_weight(name: &Name, weight: u32) -> Result<(), Rejection> {
     if (1..=WEIGHT_MAX).contains(&weight) {
         return Ok(());
     }
     let hint =
-        if weight == 0 { "a node that is to hold nothing has to leave" } else { "weights are relative" };
-    Err(Misfit::refused(
-        format!("a weight of {weight} for {name}: it lies between 1 and {WEIGHT_MAX}"),
-        format!("give a weight in that range; {hint}"),
+        if weight == 0 { "to move all data off a node, use `node leave`" } else { "weights are relative" };
+    Err(Rejection::refused(
+        format!("invalid weight {weight} for {name}: must be between 1 and {WEIGHT_MAX}"),
+        format!("specify a weight in that range; {hint}"),
     ))
 }
 

@@ -1,7 +1,7 @@
-//! Estimate: which replicas go where, and how many bytes that is, by what the nodes report of themselves.
+//! Estimates which replicas move where, and their size.
 //!
-//! Nodes report bytes altogether, not by partition: a replica counts for the average of its owners' replicas. What nobody
-//! reports is not known, and counts for nothing.
+//! Nodes report only total bytes, so a replica is assumed to have the average size on its owners. Without any
+//! report it counts as zero.
 
 use std::collections::BTreeMap;
 

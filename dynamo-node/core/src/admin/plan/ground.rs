@@ -1,4 +1,4 @@
-//! Ground: what a plan starts from, declared and observed. It looks things up, and decides nothing.
+//! The inputs of planning: the cluster metadata and this node's observations.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -8,7 +8,7 @@ use shared::quorum::Quorum;
 use shared::wire::cluster::TransferLimits;
 use shared::wire::look::Liveness;
 
-use crate::membership::load::Load;
+use crate::load::Load;
 use crate::ring::Ring;
 use crate::state::Member;
 

@@ -1,17 +1,16 @@
-//! Plan: what staged changes would do, before anybody commits to them (Dynamo §4.9).
+//! Previews staged ring changes (Dynamo §4.9).
 //!
-//! Pure functions of what is declared and what the answering node observes ([`Ground`]): [`check()`] says whether changes may
-//! be staged, [`make`] what they would do, [`propose()`] which others might do better. Nothing is staged, committed or
-//! moved here. Observations give estimates and blockers, and never touch the result or its id: every node names the same
-//! plan alike (invariant M2).
+//! These are pure functions of a [`Ground`]: [`check()`] validates changes, [`make`] computes their plan, and
+//! [`propose()`] suggests alternatives. Local observations affect only estimates and blockers, so every node
+//! computes the same ring and plan id (invariant M2).
 
 mod blockers;
 mod check;
 mod draft;
 mod estimate;
 mod ground;
-mod misfit;
 mod propose;
+mod rejection;
 mod survey;
 mod warnings;
 mod weights;
@@ -60,7 +59,7 @@ pub(crate) struct Target {
 pub(crate) fn make(ground: &Ground<'_>, changes: &[Change]) -> Result<Target, Failure> {
     let draft = Draft::of(ground, changes.iter())
         .and_then(Draft::with_enough_members)
-        .map_err(|misfit| misfit.into_failure("nothing was planned"))?;
+        .map_err(|rejection| rejection.into_failure("nothing was planned"))?;
     let candidates = draft.candidates();
     let n = survey::replicas(ground, candidates.len());
     let placement = rearrange(&draft.inherited(), &candidates, n)

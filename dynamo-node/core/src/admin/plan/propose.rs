@@ -1,7 +1,7 @@
-//! Propose: ways to balance, side by side. Each is a list of changes that can be staged, and the plan that they give.
+//! Suggests alternative ways to balance the ring, each as a list of changes with its plan.
 //!
-//! A proposal's changes are the whole list, what is staged included: where it gives staged nodes another weight, it says
-//! that it takes the place of what is staged. Nothing is proposed that would lead to the same ring as another proposal.
+//! Each list is complete, including what is already staged. Suggestions that lead to the same ring are
+//! deduplicated.
 
 use shared::error::Failure;
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
@@ -29,8 +29,8 @@ pub(crate) fn propose(
     moves_max: Option<u32>,
 ) -> Result<Vec<Proposal>, Failure> {
     let first = make(ground, staged)?.plan;
-    let draft =
-        Draft::of(ground, staged.iter()).map_err(|misfit| misfit.into_failure("nothing was proposed"))?;
+    let draft = Draft::of(ground, staged.iter())
+        .map_err(|rejection| rejection.into_failure("nothing was proposed"))?;
     let mut gathered = Gathered { ground, staged, draft: &draft, moves_max, found: Vec::new() };
     gathered.as_staged();
     gathered.fewest_moves();
@@ -48,8 +48,8 @@ pub(crate) fn propose(
     if proposals.is_empty() {
         return Err(Failure::Refused {
             reason: format!(
-                "nothing was proposed: what is staged moves {} replicas, {} of them at the least, and no part of it \
-                 stays within {}; allow more, or stage less at a time",
+                "nothing was proposed: the staged changes move {} replicas (minimum {}), and no \
+                 partial step fits the limit of {}; raise the limit or stage fewer changes",
                 first.replicas_moved,
                 first.replicas_moved_least,
                 moves_max.unwrap_or(u32::MAX)
@@ -71,9 +71,9 @@ struct Gathered<'a> {
 impl Gathered<'_> {
     fn as_staged(&mut self) {
         let (title, why) = if self.staged.is_empty() {
-            ("as it is", "No weight changes; evens out what is there, as far as that is needed.")
+            ("as it is", "Keeps the current weights and rebalances where needed.")
         } else {
-            ("as staged", "What is staged, with every share as even as its weight says.")
+            ("as staged", "Applies the staged changes, with each node's share proportional to its weight.")
         };
         self.offer(title, why, self.staged);
     }
@@ -85,8 +85,8 @@ impl Gathered<'_> {
         let cheapest = self.found.iter().map(|(_, proposal)| proposal.plan.replicas_moved).min();
         let Ok(target) = make(self.ground, &changes) else { return };
         if cheapest.is_none_or(|cheapest| target.plan.replicas_moved < cheapest) {
-            let why = "Weights follow what the members hold now, so that only what must move does; they stay as uneven as \
-                       they are.";
+            let why = "Sets weights to match the current shares, which minimises data movement but keeps \
+                 any imbalance.";
             self.offer("fewest moves", why, &changes);
         }
     }
@@ -103,8 +103,8 @@ impl Gathered<'_> {
         };
         let Some(step) = step.filter(|&step| step < STEPS) else { return };
         let why = format!(
-            "Nodes that join or change weight get {} % of the way to their new share now: less to move at once; stage \
-             their weights again later.",
+            "Takes joining and reweighted nodes {}% of the way to their new share, to move less at \
+             once. Stage their weights again later.",
             step * 100 / STEPS
         );
         self.offer("part of the way", &why, &self.changes(&now.towards(&staged, step, STEPS)));
@@ -112,27 +112,26 @@ impl Gathered<'_> {
 
     fn by_disk(&mut self) {
         let Some(wanted) = Weights::staged(self.draft).by_disk(self.ground) else { return };
-        let why = "Weights follow the room on the disks, so that all of them fill up at the same time.";
+        let why = "Sets weights by disk capacity, so that all disks fill up at the same time.";
         self.lean("by disk", why, &wanted);
     }
 
     fn by_load(&mut self) {
         let Some(wanted) = Weights::staged(self.draft).by_load(self.ground, self.draft) else { return };
-        let why =
-            "Weights make up for what the nodes report to store: their loads differ by more than a tenth.";
+        let why = "Adjusts weights to even out stored bytes, which differ by more than 10% between nodes.";
         self.lean("by load", why, &wanted);
     }
 
     fn with_who_waits(&mut self) {
         let joins = self.ground.waiting.iter().filter(|(node, _)| !self.draft.members.contains_key(node));
         let mut members: Vec<u32> = self.draft.members.values().map(|member| member.weight).collect();
-        members.sort();
+        members.sort_unstable();
         let weight = members.get(members.len() / 2).copied().unwrap_or(FIRST_WEIGHT);
         let joins: Vec<Change> = joins
             .map(|(_, newcomer)| Change::Join { node: newcomer.name.clone(), weight, zone: None })
             .collect();
         if !joins.is_empty() {
-            let why = "Every node that waits joins too, with the middle weight of the members.";
+            let why = "Also joins every waiting node, at the members' median weight.";
             let changes: Vec<Change> = self.staged.iter().cloned().chain(joins).collect();
             self.offer("with who waits", why, &changes);
         }
@@ -144,8 +143,7 @@ impl Gathered<'_> {
             return;
         }
         let Some(weights) = Weights::staged(self.draft).finer() else { return };
-        let why =
-            "The same shares in larger numbers: moves nothing more, and later weights can differ by less.";
+        let why = "Scales all weights up to allow finer adjustments later. Moves no extra data.";
         let changes = self.changes(&weights);
         if let Ok(target) = make(self.ground, &changes)
             && self.fits(&target.plan)
@@ -161,7 +159,7 @@ impl Gathered<'_> {
             Some(STEPS) => self.offer(title, why, &self.changes(wanted)),
             Some(step) => {
                 let why =
-                    format!("{why} This is {} % of the way, for the bound on moves.", step * 100 / STEPS);
+                    format!("{why} Goes {}% of the way, to stay within the move limit.", step * 100 / STEPS);
                 self.offer(title, &why, &self.changes(&staged.towards(wanted, step, STEPS)));
             }
             None => {}
@@ -202,7 +200,7 @@ impl Gathered<'_> {
 
     fn push(&mut self, title: &str, why: &str, ring: Ring, plan: Plan) {
         let extends = self.staged.iter().all(|change| plan.changes.contains(change));
-        let instead = if extends { "" } else { " Takes the place of what is staged: clear that first." };
+        let instead = if extends { "" } else { " Replaces the staged changes: clear them first." };
         let why = format!("{why}{instead}");
         self.found.push((ring, Proposal { title: title.to_owned(), why, plan }));
     }

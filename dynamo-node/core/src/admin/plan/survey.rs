@@ -1,4 +1,4 @@
-//! Survey: how well a ring stands: live replicas on the way, zones, evenness. It counts, and judges nothing.
+//! Measures a ring: live replicas during the change, zone spread and balance.
 
 use std::collections::{BTreeMap, BTreeSet};
 

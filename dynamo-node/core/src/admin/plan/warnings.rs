@@ -1,4 +1,4 @@
-//! Warnings: what an operator should know of a plan, and what stands in nobody's way.
+//! Warnings about a plan that do not block its commit.
 
 use std::collections::BTreeSet;
 
@@ -21,20 +21,15 @@ pub(super) fn warnings(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> V
 fn few_replicas(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<String> {
     let (n, nodes) = (ground.quorum.n(), draft.members.len());
     (nodes < usize::from(n)).then(|| {
-        format!(
-            "every partition has {nodes} replicas, not N={n}: there are only {nodes} members; join more nodes"
-        )
+        format!("every partition will be under-replicated ({nodes} of {n} replicas): add more nodes")
     })
 }
 
 fn few_zones(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<String> {
     let (n, before, zones) = (ground.quorum.n(), zone_count(ground.members), zone_count(&draft.members));
     let fewer = if zones < before { format!("{zones}, down from {before}") } else { zones.to_string() };
-    (zones < usize::from(n) && draft.members.len() >= usize::from(n)).then(|| {
-        format!(
-            "zones: {fewer}; N={n} replicas need {n} of them, so that partitions have several replicas in one zone"
-        )
-    })
+    (zones < usize::from(n) && draft.members.len() >= usize::from(n))
+        .then(|| format!("too few zones ({fewer}) for replication factor {n}: replicas will share a zone"))
 }
 
 fn paused(ground: &Ground<'_>, flow: &Flow) -> Option<String> {
@@ -45,9 +40,9 @@ fn paused(ground: &Ground<'_>, flow: &Flow) -> Option<String> {
 fn nothing(draft: &Draft<'_>, flow: &Flow) -> Option<String> {
     draft.steps.is_empty().then(|| {
         if flow.moves.is_empty() {
-            "nothing is staged, and the replicas lie as they should: there is nothing to do".to_owned()
+            "nothing is staged, and the ring is balanced: there is nothing to do".to_owned()
         } else {
-            "nothing is staged: this only evens out what is there".to_owned()
+            "nothing is staged: this plan only rebalances the ring".to_owned()
         }
     })
 }
@@ -56,7 +51,7 @@ fn other_zone(ground: &Ground<'_>, lost: NodeId, heir: NodeId) -> Option<String>
     let (lost, heir) = (ground.members.get(&lost)?, ground.waiting.get(&heir)?);
     (lost.zone != heir.zone).then(|| {
         format!(
-            "{} takes the place of {} in zone {}, but its own configuration says {}: if that is where it is, stage `node \
+            "{} replaces {} in zone {} but is configured for zone {}: if that is correct, stage `node \
              zone {} {}` afterwards",
             heir.name, lost.name, lost.zone, heir.zone, heir.name, heir.zone
         )
@@ -66,7 +61,7 @@ fn other_zone(ground: &Ground<'_>, lost: NodeId, heir: NodeId) -> Option<String>
 fn new_zones(ground: &Ground<'_>, draft: &Draft<'_>) -> Vec<String> {
     let known: BTreeSet<&Name> = ground.members.values().map(|member| &member.zone).collect();
     let new = draft.members.values().filter(|member| !known.contains(&member.zone));
-    new.map(|member| format!("{} brings a new zone, {}", member.name, member.zone)).collect()
+    new.map(|member| format!("{} adds a new zone, {}", member.name, member.zone)).collect()
 }
 
 /// Without its report a node's copies are guessed by the others', and its disk is not looked at.
@@ -76,7 +71,7 @@ fn unknown_sizes(ground: &Ground<'_>, flow: &Flow) -> Option<String> {
     let silent: Vec<String> = silent.into_iter().map(|node| ground.name_of(node)).collect();
     (!silent.is_empty()).then(|| {
         format!(
-            "bytes are guessed, and disks not looked at, where nodes have not reported: {}",
+            "sizes are estimated and free space is unchecked for nodes that have not reported: {}",
             silent.join(", ")
         )
     })

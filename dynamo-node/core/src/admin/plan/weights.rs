@@ -1,6 +1,6 @@
-//! Weights: other shares for the same members, by what they hold, and the changes that would say so.
+//! Computes alternative weights for the members, and the changes that set them.
 //!
-//! Weights are whole and relative. What is worked out here is finer (millionths), and made whole at the end.
+//! Weights are relative integers. Calculations use millionths and round at the end.
 
 use std::collections::BTreeMap;
 

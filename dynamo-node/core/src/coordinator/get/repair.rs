@@ -1,4 +1,4 @@
-//! Read repair: what a get does for owners that answered with less than others, after its client has its answer.
+//! Read repair: updates stale replicas after the client has its response.
 
 use std::sync::Arc;
 

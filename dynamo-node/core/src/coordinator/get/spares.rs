@@ -1,4 +1,4 @@
-//! Spares: the owners that a lean get does not ask at first. It is answered by the same R answers as any get.
+//! Hedge targets (*spares*): the replicas that a lean get queries only if needed. The quorum is still R.
 
 use std::cmp::Reverse;
 

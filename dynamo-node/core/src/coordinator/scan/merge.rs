@@ -36,7 +36,7 @@ impl Versions {
     /// The merged record with its values; `None` if one of them was not sent.
     pub(super) fn with_values(&self) -> Option<Record> {
         let mut record = Record::clone(self.record.as_ref()?);
-        for (dot, sibling) in self.record.as_ref()?.siblings.iter() {
+        for (dot, sibling) in &self.record.as_ref()?.siblings {
             if matches!(sibling.content, Content::Value(_)) {
                 let mut sent = self.whole.iter().filter_map(|whole| whole.siblings.get(dot));
                 let sent = sent.find(|sent| matches!(sent.content, Content::Value(_)))?;

@@ -288,7 +288,7 @@ impl Scan {
                     Err(_) if owners.len() == 1 => true,
                     Err(node) => {
                         let reason = format!(
-                            "its copy of key {} is corrupt, and too few other owners have one",
+                            "its copy of key {} is corrupt, and too few other replicas have one",
                             row.key()
                         );
                         return Err((partition, store_failed(view, node, reason)));

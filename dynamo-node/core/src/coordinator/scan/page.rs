@@ -93,7 +93,7 @@ impl Page {
                 Form::Listing,
                 of_list(partitions, asked.bucket, asked.partitions, asked.after, asked.limit)?,
             ),
-            _ => return Err(Failure::Malformed { reason: "it is not a listing".to_owned() }),
+            _ => return Err(Failure::Malformed { reason: "not a listing request".to_owned() }),
         };
         rest.limit = rest.limit.clamp(1, KEYS_PAGE_MAX);
         ahead.retain(|&partition| rest.first <= rest.last.min(partitions.last_token(partition)));
@@ -225,7 +225,7 @@ fn of_list(
 ) -> Result<(Scan, VecDeque<PartitionId>), Failure> {
     if list.len() > LISTING_PARTITIONS_MAX as usize || !list.is_sorted() {
         let reason =
-            format!("at most {LISTING_PARTITIONS_MAX} partitions are listed at once, in their order");
+            format!("a listing takes at most {LISTING_PARTITIONS_MAX} partitions, in ascending order");
         return Err(Failure::Malformed { reason });
     }
     let (last, count) = (list.last().copied().unwrap_or(PartitionId(0)), partitions.count());

@@ -1,6 +1,5 @@
-//! Random histories of one key: three replicas that are written to, exchange what they hold, restart under new actors, are trimmed
-//! and reaped behind a barrier, and cut clocks that have grown too long; clients that write blindly, with what they have read long
-//! ago, or once more.
+//! Generates random histories of one key on three replicas: writes (blind, stale or retried), merges,
+//! restarts, tombstone collection and vector clock pruning.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
-//! Chains: where a member above its quota cannot hand a replica straight to one below, others pass theirs on in between.
+//! Augmenting paths (*chains*): moves replicas through intermediaries where no direct move is allowed.
 //!
-//! In rounds: find how far everyone is ([`Layers`]), then carry out chains of that length, the shortest there are, until
-//! none is left. As the quotas can be met, there is a chain while anyone holds too much.
+//! Each round computes distances ([`Layers`]) and applies all shortest chains. The quotas are feasible, so a
+//! chain exists while any member is above its quota.
 
 use super::layers::Layers;
 use super::layout::Layout;

@@ -1,8 +1,7 @@
-//! Filling empty places with whoever is short of its quota.
+//! Assigns empty slots to members below quota.
 //!
-//! Every member that is short wishes for one place in each of as many parts of the way round, somewhere in it, so that no
-//! two members always meet; whoever's wish is due takes the place. So newcomers are spread over the whole ring, neighbouring
-//! lists differ, and members that hold a partition together are many.
+//! A member that needs k slots aims for one in each k-th of the ring, with jitter. That spreads new members
+//! over the ring and varies which members share partitions.
 
 use super::layout::Layout;
 use super::members::NOBODY;

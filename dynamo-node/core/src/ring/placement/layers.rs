@@ -1,9 +1,8 @@
-//! Layers: how far every member is from those that hold too much, in replicas that would have to move and, among equals,
-//! in hand-overs. The chains of fewest moves are those that go from layer to layer.
+//! Computes each member's distance from the members above quota: in replicas moved, then in hops.
 //!
-//! A hand-over costs nothing where the place is moving anyway, or where it goes back to a member that held the partition
-//! before; else it is one move. (Going back from a place that is moving would even save one. That is counted as nothing:
-//! it comes up where zones change, and is worth less than what negative distances cost.)
+//! A hop is free if the slot is moving anyway or returns to a previous owner, and otherwise costs one move. A
+//! hop that is both would save a move. It counts as free, because it only arises when zones change and does
+//! not justify negative distances.
 
 use super::layout::{Gap, Layout};
 use super::members::NOBODY;

@@ -1,7 +1,7 @@
-//! Layout: who holds what while placement works on it, and which member may take which place.
+//! The working assignment during placement, and which member may take which slot.
 //!
-//! Invariants: a list never holds a member twice, and never so many of one zone that it could not span as many zones as
-//! there can be. Some places may be empty until they are filled.
+//! Slots may be empty. A list never has a member twice, nor so many of one zone that it could not reach the
+//! maximum zone spread.
 
 use shared::id::NodeId;
 

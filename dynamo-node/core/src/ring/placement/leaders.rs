@@ -1,8 +1,8 @@
-//! First positions: whoever stands first on a list usually coordinates its requests, so each member should be first on
-//! one in N of the partitions that it holds. Reordering a list moves no data.
+//! Balances primaries. The first node of a list usually coordinates, so each member should be first in 1/N of
+//! its lists.
 //!
-//! That can always be met but for rounding: give each of a partition's holders one N-th of its first position. It is met
-//! by chains, as the quotas are: a member that is first too often gives way to another holder, who gives way elsewhere.
+//! Reordering a list moves no data. The target is feasible up to rounding, and is reached by augmenting
+//! paths.
 
 use std::collections::VecDeque;
 

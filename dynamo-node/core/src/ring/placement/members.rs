@@ -1,5 +1,4 @@
-//! Members by number: nodes and zones counted from zero in the order of their identities, so that the order in which
-//! candidates are named cannot matter.
+//! Numbers nodes and zones in sorted order, so that the input order cannot affect placement.
 
 use std::collections::BTreeSet;
 

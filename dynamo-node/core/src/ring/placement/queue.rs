@@ -1,4 +1,4 @@
-//! A queue of members by urgency, zone by zone, so that a list that may not take some zones passes over them at once.
+//! A priority queue of members, grouped by zone so that excluded zones are cheap to skip.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,8 @@
-//! Quotas: how many replicas each member should hold.
+//! Computes how many replicas each member should hold: its weighted share of Q*N, within bounds.
 //!
-//! A member's ideal is its weighted share of Q*N replicas, as far as distinctness permits: it holds at most one replica of
-//! a partition, so at most Q; where there are N zones or more, so does a zone; where there are fewer, every zone holds
-//! at least one. What one of them may not hold the others share by weight. Quotas that keep these bounds can
-//! always be met exactly: give every partition the same fraction of every member, and that flow can be made whole.
+//! A member holds at most Q. A zone holds at most Q if there are N zones or more, and otherwise at least Q.
+//! Any excess is shared by weight. Such quotas are always feasible: the uniform fractional assignment is a
+//! flow, so an integral one exists.
 
 use super::members::Members;
 use super::table::Table;

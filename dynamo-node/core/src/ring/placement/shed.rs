@@ -1,7 +1,6 @@
-//! Shedding: members above their quotas hand replicas straight to members below theirs, the fullest and the emptiest first.
+//! Moves replicas directly from members above quota to members below, largest imbalance first.
 //!
-//! Each hand-over is one move and brings two members nearer to their quotas, so nothing can be cheaper. What the zones
-//! of the lists do not allow directly is left to the chains.
+//! Each move helps two members, which is optimal. `chain` handles what zone constraints forbid.
 
 use std::collections::BTreeSet;
 

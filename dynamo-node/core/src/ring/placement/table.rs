@@ -1,5 +1,4 @@
-//! A column of values by index, read and written without a panic: placement counts members, zones, partitions and places
-//! from zero, and looks things up by these numbers millions of times.
+//! A vector with non-panicking indexing, for placement's inner loops.
 
 /// Values by index. Invariant: nobody asks beyond the length it was made with.
 #[derive(Debug, Clone)]

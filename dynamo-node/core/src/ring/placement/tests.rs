@@ -1,4 +1,4 @@
-//! What placement promises: by example here, and as laws over histories.
+//! Example tests of placement. Property tests are in `laws`.
 
 mod check;
 mod history;

@@ -1,4 +1,4 @@
-//! What stands in the way of a commit, node by node.
+//! Tests of the conditions that block a commit.
 
 use shared::id::OperationId;
 use shared::wire::look::Liveness;
@@ -27,7 +27,7 @@ fn a_joiner_that_is_not_there_blocks_for_good_and_others_may_be_waited_for() {
     assert_eq!((joiner.node, joiner.may_insist), (Some(called(5)), false));
     let leaver = blocker(&fixture.clone().down(1), &[leave(1)], "unreachable").unwrap();
     assert_eq!((leaver.node, leaver.may_insist), (Some(called(1)), true));
-    assert!(!leaver.partitions.is_empty() && leaver.reason.contains("is struck off"), "{}", leaver.reason);
+    assert!(!leaver.partitions.is_empty() && leaver.reason.contains("drop a dead node"), "{}", leaver.reason);
     assert_eq!(blocker(&fixture.down(4), &[remove(4)], "unreachable"), None, "the dead take no part");
 }
 
@@ -41,7 +41,7 @@ fn a_member_that_nobody_has_heard_yet_is_not_taken_for_present() {
         plan.blockers.iter().all(|blocker| blocker.node != Some(called(5))),
         "who waits was heard of lately"
     );
-    assert!(plan.blockers[0].reason.contains("has not answered yet"), "{:?}", plan.blockers);
+    assert!(plan.blockers[0].reason.contains("has not responded"), "{:?}", plan.blockers);
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn fewer_members_than_n_want_insistence_once() {
     let target = fixture.target(&[leave(3)]);
     let two = Fixture { ring: target.ring, members: target.members, ..fixture };
     assert_eq!(blocker(&two, &[weigh(1, 2)], "replicas"), None, "that was insisted on before");
-    assert!(two.plan(&[weigh(1, 2)]).warnings.iter().any(|warning| warning.contains("2 replicas, not N=3")));
+    assert!(two.plan(&[weigh(1, 2)]).warnings.iter().any(|warning| warning.contains("2 of 3 replicas")));
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn too_few_zones_are_a_warning_and_no_blocker() {
     let fixture = Fixture::of(4, 16, (3, 2, 2)).in_zone(4, "z3");
     let plan = fixture.plan(&[leave(1)]);
     assert!(
-        plan.warnings.iter().any(|warning| warning.contains("zones: 2, down from 3")),
+        plan.warnings.iter().any(|warning| warning.contains("zones (2, down from 3)")),
         "{:?}",
         plan.warnings
     );

@@ -1,4 +1,4 @@
-//! A small cluster on paper: `n1` to `nX`, each in a zone of its own unless told otherwise, all up, evenly laid out.
+//! A small test cluster, `n1` to `nX`: all up, balanced, and by default in separate zones.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,7 +10,7 @@ use shared::wire::look::Liveness;
 use shared::wire::plan::{Change, Plan, Share};
 
 use super::super::{Ground, Newcomer, Observed, Target, make};
-use crate::membership::load::Load;
+use crate::load::Load;
 use crate::ring::Ring;
 use crate::state::{Member, Status};
 
@@ -71,8 +71,7 @@ impl Fixture {
     }
 
     pub(super) fn seen(mut self, node: u64, liveness: Liveness) -> Self {
-        self.observed.get_or_insert_with(NodeId(node), || Observed { liveness, load: None }).liveness =
-            liveness;
+        self.observed.entry(NodeId(node)).or_insert(Observed { liveness, load: None }).liveness = liveness;
         self
     }
 
@@ -83,7 +82,7 @@ impl Fixture {
     pub(super) fn reports(mut self, node: u64, stored_bytes: u64, free_bytes: u64) -> Self {
         let unseen = Observed { liveness: Liveness::Up, load: None };
         let load = Some(Load { stored_bytes, free_bytes });
-        self.observed.get_or_insert_with(NodeId(node), || unseen).load = load;
+        self.observed.entry(NodeId(node)).or_insert(unseen).load = load;
         self
     }
 

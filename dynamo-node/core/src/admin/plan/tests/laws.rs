@@ -1,4 +1,4 @@
-//! Laws that hold for whatever is staged, on whatever cluster, seen by whatever node.
+//! Property tests over random clusters, staged changes and observers.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! What plans promise, as examples and as laws.
+//! Tests of ring change planning.
 
 mod blocked;
 mod fixture;

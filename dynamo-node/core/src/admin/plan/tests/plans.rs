@@ -1,4 +1,4 @@
-//! What a plan tells of each kind of change.
+//! Tests of the plan for each kind of change.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +25,7 @@ fn a_joiner_takes_its_share_from_everybody() {
     assert_eq!((plan.live_replicas_least, plan.zoned_before, plan.zoned_after), (3, 64, 64));
     assert_eq!((plan.skew_before_permille, plan.base_ring_version), (0, 3));
     assert!(plan.blockers.is_empty(), "{:?}", plan.blockers);
-    assert!(plan.warnings.iter().any(|warning| warning.contains("n5 brings a new zone, z5")));
+    assert!(plan.warnings.iter().any(|warning| warning.contains("n5 adds a new zone, z5")));
 }
 
 #[test]
@@ -70,7 +70,11 @@ fn a_successor_gets_every_place_of_whom_it_replaces_with_its_weight_and_zone() {
         plan.pairs
     );
     assert_eq!(plan.live_replicas_least, 2);
-    assert!(plan.warnings.iter().any(|warning| warning.contains("n5") && warning.contains("says other")));
+    assert!(
+        plan.warnings
+            .iter()
+            .any(|warning| warning.contains("n5") && warning.contains("configured for zone other"))
+    );
 }
 
 #[test]

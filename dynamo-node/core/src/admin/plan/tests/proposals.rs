@@ -1,4 +1,4 @@
-//! Ways to balance: each can be staged, and they differ in what they lead to.
+//! Tests that suggested plans can be staged and lead to different rings.
 
 use shared::wire::plan::{Change, Objective, Proposal};
 
@@ -18,7 +18,7 @@ fn proposals(
         assert_eq!(check(&fixture.ground(), &[], &plan.changes), Ok(()), "{title}");
         assert!(moves_max.is_none_or(|most| plan.replicas_moved <= most), "{title}");
         let extends = staged.iter().all(|change| plan.changes.contains(change));
-        assert_eq!(extends, !why.contains("clear that first"), "{title}: {why}");
+        assert_eq!(extends, !why.contains("clear them first"), "{title}: {why}");
     }
     proposals
 }
@@ -77,7 +77,7 @@ fn a_bound_on_moves_is_kept() {
 fn a_bound_that_nothing_keeps_is_said() {
     let fixture = Fixture::of(5, 64, (3, 2, 2));
     let reason = propose(&fixture.ground(), &[leave(1)], Objective::Moves, Some(3)).unwrap_err().to_string();
-    assert!(reason.contains("nothing was proposed") && reason.contains("within 3"), "{reason}");
+    assert!(reason.contains("nothing was proposed") && reason.contains("limit of 3"), "{reason}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Bad input: refused with the reason, what was not done and what to try; nothing staged by halves.
+//! Tests that invalid changes are rejected as a whole, with a reason and a hint.
 
 use shared::error::Failure;
 use shared::id::NodeId;
@@ -39,8 +39,7 @@ fn says(reason: &str, words: &[&str]) {
 }
 
 /// What tells leave, replace and remove apart.
-const ALL_THREE: [&str; 3] =
-    ["alive hands over what it holds", "gets a successor with the same partitions", "is struck off"];
+const ALL_THREE: [&str; 3] = ["decommission a live node", "partitions to a new node", "drop a dead node"];
 
 #[test]
 fn what_fits_is_taken() {
@@ -63,7 +62,7 @@ fn what_fits_is_taken() {
 
 #[test]
 fn a_member_cannot_join() {
-    conflicts(&fixture(), &[], &[join(1)], &["n1 is a member already", "node weight n1"]);
+    conflicts(&fixture(), &[], &[join(1)], &["n1 is already a member", "node weight n1"]);
 }
 
 #[test]
@@ -75,18 +74,18 @@ fn a_name_that_another_member_has_is_taken() {
 
 #[test]
 fn neither_the_name_nor_the_id_of_a_former_member_comes_back() {
-    conflicts(&fixture(), &[], &[join(9)], &["n9 was a member and has left", "never used again"]);
-    conflicts(&fixture().down(4), &[], &[replace(4, 9)], &["n9 was a member and has left"]);
+    conflicts(&fixture(), &[], &[join(9)], &["n9 has left the cluster", "cannot be reused"]);
+    conflicts(&fixture().down(4), &[], &[replace(4, 9)], &["n9 has left the cluster"]);
     let mut renamed = fixture().waits(9, "z9");
     renamed.left.values_mut().for_each(|former| *former = called(8));
-    conflicts(&renamed, &[], &[join(9)], &["n9 has the id of", "never used again"]);
+    conflicts(&renamed, &[], &[join(9)], &["n9 has the id of", "cannot be reused"]);
     conflicts(&fixture(), &[], &[leave(9)], &["n9 has left"]);
 }
 
 #[test]
 fn a_node_that_nobody_heard_of_or_that_is_of_another_cluster_cannot_join() {
     let words = [
-        "no waiting node called n6",
+        "no waiting node named n6",
         "certificate of this cluster (00000000000000000000000000000007)",
         "seeds",
     ];
@@ -98,7 +97,7 @@ fn a_node_that_nobody_heard_of_or_that_is_of_another_cluster_cannot_join() {
 fn two_nodes_that_wait_under_one_name_are_told_apart_first() {
     let mut fixture = fixture().waits(6, "z6");
     fixture.waiting.values_mut().for_each(|newcomer| newcomer.name = called(5));
-    conflicts(&fixture, &[], &[join(5)], &["2 waiting nodes call themselves n5", "by its id"]);
+    conflicts(&fixture, &[], &[join(5)], &["2 waiting nodes are named n5", "by its id"]);
     let by_id =
         |id: u64| Change::Join { node: NodeId(id).to_string().parse().unwrap(), weight: 1, zone: None };
     assert_eq!(check(&fixture.ground(), &[], &[by_id(6)]), Ok(()));
@@ -107,36 +106,41 @@ fn two_nodes_that_wait_under_one_name_are_told_apart_first() {
 
 #[test]
 fn a_node_that_cannot_be_reached_cannot_join() {
-    refused(&fixture().down(5), &[], &[join(5)], &["n5 waits, but cannot be reached", "start n5"]);
-    refused(&fixture().down(5).down(4), &[], &[replace(4, 5)], &["n5 waits, but cannot be reached"]);
+    refused(&fixture().down(5), &[], &[join(5)], &["n5 is waiting to join but is unreachable", "start n5"]);
+    refused(&fixture().down(5).down(4), &[], &[replace(4, 5)], &["n5 is waiting to join but is unreachable"]);
 }
 
 #[test]
 fn who_is_no_member_can_neither_leave_nor_change() {
     for change in [leave(6), remove(6), replace(6, 5), weigh(6, 2), rezone(6, "z1", false)] {
-        conflicts(&fixture(), &[], &[change], &["no member is called n6", "node list"]);
+        conflicts(&fixture(), &[], &[change], &["no member is named n6", "node list"]);
     }
-    conflicts(&fixture(), &[], &[leave(5)], &["n5 waits, and is no member yet", "node join n5"]);
+    conflicts(&fixture(), &[], &[leave(5)], &["n5 is waiting to join and is not a member", "node join n5"]);
 }
 
 #[test]
 fn weights_lie_between_one_and_a_thousand() {
-    refused(&fixture(), &[], &[weigh(1, 0)], &["weight of 0 for n1", "between 1 and 1000", "has to leave"]);
-    refused(&fixture(), &[], &[weigh(1, 1001)], &["weight of 1001 for n1", "between 1 and 1000"]);
+    refused(
+        &fixture(),
+        &[],
+        &[weigh(1, 0)],
+        &["invalid weight 0 for n1", "between 1 and 1000", "node leave"],
+    );
+    refused(&fixture(), &[], &[weigh(1, 1001)], &["invalid weight 1001 for n1", "between 1 and 1000"]);
     for weight in [0, 1001] {
         let join = Change::Join { node: called(5), weight, zone: None };
         refused(&fixture(), &[], &[join], &["for n5", "between 1 and 1000"]);
     }
-    conflicts(&fixture(), &[], &[weigh(1, 1)], &["n1 has the weight 1 already"]);
+    conflicts(&fixture(), &[], &[weigh(1, 1)], &["n1 already has weight 1"]);
 }
 
 #[test]
 fn a_mistyped_zone_does_not_pass_for_a_new_one() {
     refused(&fixture(), &[], &[rezone(1, "z44", false)], &["no member is in zone z44", "n1", "--new"]);
-    refused(&fixture(), &[], &[rezone(1, "z4", true)], &["first in zone z4", "n4 is in it already"]);
-    conflicts(&fixture(), &[], &[rezone(1, "z1", false)], &["n1 is in zone z1 already"]);
+    refused(&fixture(), &[], &[rezone(1, "z4", true)], &["create zone z4", "n4 is already in it"]);
+    conflicts(&fixture(), &[], &[rezone(1, "z1", false)], &["n1 is already in zone z1"]);
     let into = |zone| Change::Join { node: called(5), weight: 1, zone: Some(name(zone)) };
-    refused(&fixture(), &[], &[into("z44")], &["no member is in zone z44", "n5", "configured for z5"]);
+    refused(&fixture(), &[], &[into("z44")], &["no member is in zone z44", "n5", "configured for zone z5"]);
     for zone in ["z5", "z1"] {
         assert_eq!(check(&fixture().ground(), &[], &[into(zone)]), Ok(()), "its own, or a member's");
     }
@@ -145,7 +149,7 @@ fn a_mistyped_zone_does_not_pass_for_a_new_one() {
 #[test]
 fn nothing_is_staged_twice_nor_against_what_is_staged() {
     let fixture = fixture().waits(6, "z6").down(4);
-    conflicts(&fixture, &[join(5)], &[join(5)], &["`join n5 (weight 1)` is staged already", "plan clear"]);
+    conflicts(&fixture, &[join(5)], &[join(5)], &["`join n5 (weight 1)` is already staged", "plan clear"]);
     let against: [(&[Change], Change); 9] = [
         (&[leave(1)], weigh(1, 2)),
         (&[weigh(1, 2)], leave(1)),
@@ -158,14 +162,14 @@ fn nothing_is_staged_twice_nor_against_what_is_staged() {
         (&[rezone(4, "z1", false)], remove(4)),
     ];
     for (staged, new) in against {
-        conflicts(&fixture, staged, &[new], &["contradicts", "staged already", "plan clear"]);
+        conflicts(&fixture, staged, &[new], &["conflicts with", "already staged", "plan clear"]);
         assert_eq!(check(&fixture.ground(), &[], staged), Ok(()), "alone it is fine");
     }
 }
 
 #[test]
 fn one_bad_change_spoils_the_good_ones_given_with_it() {
-    conflicts(&fixture(), &[], &[weigh(1, 2), join(5), leave(6)], &["no member is called n6"]);
+    conflicts(&fixture(), &[], &[weigh(1, 2), join(5), leave(6)], &["no member is named n6"]);
 }
 
 #[test]
@@ -196,11 +200,11 @@ fn what_is_alive_is_not_given_up_for_lost() {
             &fixture(),
             &[],
             std::slice::from_ref(&change),
-            &["n4 is up", "give its copy up", "node leave n4"],
+            &["n4 is up", "treat its data as lost", "node leave n4"],
         );
         refused(&fixture(), &[], std::slice::from_ref(&change), &ALL_THREE);
         let suspect = fixture().seen(4, Liveness::Suspect);
-        refused(&suspect, &[], &[change], &["n4 has missed answers", "wait"]);
+        refused(&suspect, &[], &[change], &["n4 is suspect", "try again"]);
     }
 }
 
@@ -209,5 +213,5 @@ fn a_member_in_the_middle_of_a_plan_that_has_lost_its_ground_is_named() {
     let fixture = fixture();
     let reason = make(&fixture.ground(), &[join(6)]).unwrap_err().to_string();
     assert!(reason.contains("nothing was planned") && reason.contains("n6"), "{reason}");
-    conflicts(&fixture, &[join(6)], &[weigh(1, 2)], &["what was staged earlier no longer fits", "n6"]);
+    conflicts(&fixture, &[join(6)], &[weigh(1, 2)], &["an earlier staged change is no longer valid", "n6"]);
 }

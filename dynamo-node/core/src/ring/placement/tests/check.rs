@@ -1,4 +1,4 @@
-//! What a ring must be like, checked naively.
+//! Naive checks of a ring's invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Histories: real sequences of joins, leaves, replacements, weight and zone changes, from a founded ring on.
+//! Generates sequences of joins, leaves, replacements, and weight and zone changes.
 
 use proptest::prelude::*;
 use shared::id::NodeId;

@@ -1,4 +1,4 @@
-//! Laws that hold at every step of every history.
+//! Properties that hold at every step of every history.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! The naive twin: fewest moves to given quotas, by a minimum-cost flow with a node for every partition, every partition's
-//! zone and every member, one Bellman-Ford search a replica. Far too slow for real rings.
+//! A slow reference solver: the fewest moves to given quotas, by minimum-cost flow with one Bellman-Ford
+//! search per replica.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,14 +1,13 @@
-//! What a version of the declared state means for this node: at its start, when another one is in force, when it is a member no
-//! more.
+//! Handles startup, the adoption of a metadata version, and removal from the cluster.
 
 use super::{
-    Agenda, AntiEntropy, Arc, CaughtUp, Conductor, Coordinator, Declared, Effects, Hints, LivenessTable,
-    Node, Notice, Now, Reaper, Repairs, Retirement, Transfers, base_of, cx, view,
+    AntiEntropy, Arc, CaughtUp, Coordinator, Declared, Effects, Hints, LivenessTable, Node, Notice, Now,
+    Proposals, Reaper, Rebalance, Repairs, Retirement, Transfers, base_of, cx, view,
 };
 use crate::durable::{Farewell, Kept};
 use crate::effect::Effect;
-use crate::membership::{Unheard, Whereabouts};
-use crate::message::{Body, Founding as FoundingSaid};
+use crate::membership::{Addresses, Unheard};
+use crate::message::{Body, Founding};
 use crate::pending::{AfterSync, Origin, Pending, PendingTable};
 
 impl Node {
@@ -72,7 +71,7 @@ impl Node {
                     self.members.caught_up.begin_empty(state, me, lacks_data);
                     self.members.unheard.begin(state);
                 }
-                _ => self.members.caught_up.begin_founded(state, me),
+                _ => self.members.caught_up.begin_bootstrapped(state, me),
             }
         }
         self.enter(now, declared, effects);
@@ -82,16 +81,16 @@ impl Node {
         }
         let mut cx = cx!(self, now, effects);
         match origin {
-            Origin::Founder => self.founding.stored(&mut cx, &mut self.durable_state),
-            Origin::Founded { founder, op } => {
-                cx.send(founder, Body::Founding(FoundingSaid::Adopted { op }));
+            Origin::Initiator => self.bootstrap.stored(&mut cx, &mut self.durable_state),
+            Origin::Bootstrapped { initiator, op } => {
+                cx.send(initiator, Body::Founding(Founding::Adopted { op }));
             }
             Origin::Decided => {}
         }
         self.tick(now, effects);
     }
 
-    /// A version is in force: every room goes by it.
+    /// A version is in force: every module goes by it.
     fn enter(&mut self, now: Now, declared: Arc<Declared>, effects: &mut Effects) {
         let before = self.declared.take();
         let (state, me) = (&declared.state, self.me.node);
@@ -103,7 +102,7 @@ impl Node {
         self.members.clocks.retain(|node| state.members.contains_key(node));
         self.members.programs.retain(|node, _| state.members.contains_key(node));
         state.members.keys().chain(state.left.keys()).for_each(|&node| self.actors.meet(node));
-        self.members.whereabouts.entered(state);
+        self.members.addresses.entered(state);
         if before.is_some() {
             let transfers = &self.transfers;
             let memory = self.durable_state.submitted().and_then(|kept| kept.memory);
@@ -123,7 +122,7 @@ impl Node {
             self.hints.moved(&mut cx);
             self.tell_coordinators(now, effects, &Coordinator::moved);
         }
-        self.agenda.entered(&mut cx!(self, now, effects), base);
+        self.proposals.entered(&mut cx!(self, now, effects), base);
     }
 
     /// This node is a member no more, and remembers that. Who left serves nothing from now on; who was dismissed waits
@@ -146,9 +145,9 @@ impl Node {
                 self.members.caught_up = CaughtUp::default();
                 self.members.unheard = Unheard::default();
                 self.members.liveness = LivenessTable::default();
-                self.members.whereabouts = Whereabouts::default();
-                self.agenda = Agenda::default();
-                self.conductor = Conductor::default();
+                self.members.addresses = Addresses::default();
+                self.proposals = Proposals::default();
+                self.rebalance = Rebalance::default();
                 self.hints = Hints::default();
                 self.anti_entropy = AntiEntropy::default();
                 self.reaper = Reaper::default();

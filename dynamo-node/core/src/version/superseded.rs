@@ -1,12 +1,10 @@
-//! Superseded: the ids of requests whose writes were replaced (rule P3).
+//! The request ids of overwritten writes, kept to deduplicate retries (rule P3).
 //!
-//! A retried put may have been minted twice, by two coordinators. When one of the twins has been replaced, the other
-//! may still arrive, by a hint or a slow message, with a dot that no clock covers. Its request id tells.
+//! Two coordinators may each apply a retried put. After one duplicate (*twin*) is overwritten, the other can
+//! still arrive with a dot that no clock covers. Only its request id identifies it.
 //!
-//! Age is counted in replacements of the key, never in time: a clock that jumps makes everything look old, or new, at once
-//! (invariant E1).
-//!
-//! A write that can have no twin leaves no id, and only counts as a replacement. So a key that is often written carries next to none.
+//! Ids age by overwrites, not by time, because clocks can jump (invariant E1). A write that cannot have a
+//! duplicate leaves no id, so most hot keys carry almost none.
 
 use std::fmt;
 
@@ -19,11 +17,11 @@ use shared::id::RequestId;
 pub const SUPERSEDED_MAX: usize = 64;
 
 /// Stands for all replaced writes that can have no twin. To release 0.1 it is an id like any other.
-pub(super) const NAMELESS: RequestId = RequestId(u64::from_be_bytes(*b"nameless") as u128);
+pub(crate) const NAMELESS: RequestId = RequestId(u64::from_be_bytes(*b"nameless") as u128);
 
 /// An id goes when a nameless write was replaced so many generations after it. A write that replaces only what others have replaced makes a
 /// generation too, so it is more than [`SUPERSEDED_MAX`].
-pub(super) const GENERATIONS_MAX: u64 = 128;
+pub(crate) const GENERATIONS_MAX: u64 = 128;
 
 /// Request ids, each with the generation in which it was replaced: the newest [`SUPERSEDED_MAX`], unless they are too old.
 ///
@@ -60,13 +58,13 @@ impl Superseded {
     }
 
     /// The generation after all that are known.
-    pub(super) fn next_generation(&self) -> u64 {
+    pub(crate) fn next_generation(&self) -> u64 {
         let newest = self.0.iter().map(|&(_, generation)| generation).max();
         newest.map_or(1, |newest| newest.saturating_add(1))
     }
 
     /// Adds a request whose write was replaced in this generation.
-    pub(super) fn insert(&mut self, request: RequestId, generation: u64) {
+    pub(crate) fn insert(&mut self, request: RequestId, generation: u64) {
         // As they are when they are decoded.
         if self.0.last().is_none_or(|(last, _)| *last < request) {
             return self.0.push((request, generation));
@@ -82,7 +80,7 @@ impl Superseded {
     }
 
     /// Unites two sets and says how many ids were dropped.
-    pub(super) fn unite(&mut self, other: &Self) -> u64 {
+    pub(crate) fn unite(&mut self, other: &Self) -> u64 {
         // Both are ordered and nearly the same: one walk finds every place.
         let mut at = 0;
         for &(request, generation) in &other.0 {
@@ -96,7 +94,7 @@ impl Superseded {
     }
 
     /// Brings the set back within its bound and says how many ids were dropped.
-    pub(super) fn bound(&mut self) -> u64 {
+    pub(crate) fn bound(&mut self) -> u64 {
         let before = self.0.len();
         if let Some(&(_, latest)) = self.position(NAMELESS).ok().and_then(|at| self.0.get(at)) {
             self.0.retain(|&(_, generation)| latest.saturating_sub(generation) < GENERATIONS_MAX);

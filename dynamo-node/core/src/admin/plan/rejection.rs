@@ -1,15 +1,16 @@
-//! Misfit: why changes are not taken, in words: what is wrong, that nothing was done, and what to try.
+//! The error for a rejected change: what is wrong, that nothing was done, and what to try.
+//!
+//! `dynamo-ctl` splits off the hint at `: nothing was staged; `, so that text must not change.
 
 use shared::error::Failure;
 
 /// What tells leave, replace and remove apart; said wherever one may have been meant for another.
-pub(super) const THREE: &str = "(leave: a node that is alive hands over what it holds, and goes; replace: a node \
-    that is dead gets a successor with the same partitions; remove: a node that is dead is struck off, and the others \
-    make its copies anew)";
+pub(super) const WAYS_TO_LEAVE: &str = "(leave: decommission a live node after streaming its data; replace: give a dead node's \
+     partitions to a new node; remove: drop a dead node and rebuild its replicas on the others)";
 
 /// Why changes are not taken.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Misfit {
+pub(super) struct Rejection {
     kind: Kind,
     what: String,
     hint: String,
@@ -21,7 +22,7 @@ enum Kind {
     Refused,
 }
 
-impl Misfit {
+impl Rejection {
     /// They do not fit what is there.
     pub(super) fn conflict(what: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { kind: Kind::Conflict, what: what.into(), hint: hint.into() }

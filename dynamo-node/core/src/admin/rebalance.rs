@@ -1,8 +1,7 @@
-//! Conductor: whoever takes the next step of a transition (rule P14). Any member can: the first voter that is up takes it, and
-//! where two believe that they are the first, consensus lets one of them.
+//! The rebalance coordinator: polls the participants of a ring change and proposes its next step (rule P14).
 //!
-//! It asks those that take part how far they are, and puts the steps that are due to the vote. It keeps nothing: if it dies,
-//! the next one asks anew.
+//! The first voter that is up has this role. If two nodes assume it, consensus picks one proposal. It stores
+//! nothing, so a successor just polls again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +22,7 @@ const POLL_MS_MAX: u64 = 250;
 
 /// What the others said.
 #[derive(Debug, Default)]
-pub(crate) struct Conductor {
+pub(crate) struct Rebalance {
     /// With the version that they had stored when they said it.
     reports: BTreeMap<NodeId, (u64, Progress)>,
     polled: Option<Instant>,
@@ -31,7 +30,7 @@ pub(crate) struct Conductor {
     idle_polls: u32,
 }
 
-impl Conductor {
+impl Rebalance {
     /// Whether this node is the one to take the next step.
     pub(crate) fn is_first(view: View<'_>, me: NodeId) -> bool {
         let mut voters = view.state().voters();
@@ -172,8 +171,11 @@ fn away(view: View<'_>) -> Option<String> {
     let name = state.name_of(down);
     let is_joiner = !transition.origin.contains_key(&down);
     Some(if is_joiner {
-        format!("{name} is down; start it, or take the operation back with `op cancel`")
+        format!("{name} is down; start it, or cancel the operation with `op cancel`")
     } else {
-        format!("{name} is down; start it, or if it is lost, cancel and plan `node remove {name}`")
+        format!(
+            "{name} is down; start it, or if it is lost, cancel the operation and stage `node remove \
+             {name}`"
+        )
     })
 }

@@ -1,12 +1,14 @@
-//! Acceptor: promises and accepts for the version after the one that is in force here. Stored before it is said.
+//! The Paxos acceptor for the next metadata version. It syncs each promise and acceptance before responding.
 
 use shared::id::NodeId;
 
-use super::super::durable_state::DurableState;
-use super::{Answer, Ballot, Base, Consensus, Vote, memory};
+use super::durable_state::DurableState;
+use super::memory;
 use crate::context::Context;
 use crate::message::{Body, KnownVersion};
 use crate::pending::AfterSync;
+use crate::state::Edition;
+use crate::state::consensus::{Answer, Ballot, Base, Consensus, Vote};
 
 /// Takes a proposer's question. `base`: the version that is in force here.
 pub(crate) fn hear(
@@ -66,7 +68,7 @@ pub(crate) fn known_version(durable_state: &DurableState, base: Base) -> KnownVe
     KnownVersion { decided, has_accepted_next: accepted.is_some_and(|(_, state)| state.version > decided) }
 }
 
-fn edition(base: Option<Base>) -> Option<super::Edition> {
+fn edition(base: Option<Base>) -> Option<Edition> {
     base.map(|base| base.edition)
 }
 

@@ -1,8 +1,9 @@
-//! Agenda: what this node wants the cluster to decide, one thing at a time: administrators' changes, and the steps of a
-//! transition that it conducts.
+//! Queues this node's proposals to change the cluster metadata, and runs them through consensus one at a
+//! time.
 //!
-//! A wish is drafted anew on every version that it meets: what was decided meanwhile may make it needless, or forbid it. So
-//! of two administrators one is told what stands in the way (rule P12).
+//! They come from administrators and from the rebalance coordinator. A proposal that loses is drafted again
+//! on the winning version, which may make it redundant or invalid. So one of two conflicting administrators
+//! gets an error (rule P12).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -19,26 +20,26 @@ use crate::context::Context;
 use crate::effect::{Notice, Reply};
 use crate::ids::CallId;
 use crate::message::{Body, Delta};
-use crate::state::consensus::memory::Electorate;
-use crate::state::consensus::proposer::{Proposer, Verdict};
+use crate::metadata::gossip::farewell;
+use crate::metadata::memory::Electorate;
+use crate::metadata::proposer::{Proposer, Verdict};
 use crate::state::consensus::{Answer, Ballot, Base};
-use crate::state::gossip::farewell;
 use crate::state::{ClusterState, Declared, Edition};
 use crate::time::Instant;
 use crate::view::View;
 
-/// How often a wish is drafted anew on a newer version before its administrator is told to try again.
+/// How often a proposal is drafted anew on a newer version before its administrator is told to try again.
 const TRIES_MAX: usize = 20;
 
-/// Most wishes of administrators that wait.
-const WISHES_MAX: usize = 64;
+/// Most proposals of administrators that wait.
+const QUEUED_MAX: usize = 64;
 
-/// How long a wish waits for the version that overtook it, in milliseconds.
+/// How long a proposal waits for the version that overtook it, in milliseconds.
 const CATCH_UP_MS: u64 = 50;
 
 /// What is wanted.
 #[derive(Debug)]
-enum Wish {
+enum Proposal {
     Admin {
         call: CallId,
         author: Author,
@@ -51,17 +52,17 @@ enum Wish {
     },
 }
 
-/// A version that was put to the vote for a wish. Losing sight of it is not losing: another proposer may have finished it.
+/// A version that was put to the vote for a proposal. Losing sight of it is not losing: another proposer may have finished it.
 #[derive(Debug, Clone)]
 struct Tried {
     version: Base,
     done: Done,
 }
 
-/// A wish that is being put to the vote.
+/// A proposal that is being put to the vote.
 #[derive(Debug)]
 struct Motion {
-    wish: Wish,
+    proposal: Proposal,
     /// What is put to the vote, and what its administrator is told; `None`: nobody waits for it.
     tried: Option<Tried>,
     proposer: Proposer,
@@ -77,8 +78,8 @@ struct Waiting {
 
 /// What waits, and what is under way.
 #[derive(Debug, Default)]
-pub(crate) struct Agenda {
-    wishes: VecDeque<Wish>,
+pub(crate) struct Proposals {
+    queue: VecDeque<Proposal>,
     motion: Option<Motion>,
     waiting: Vec<Waiting>,
     /// The last versions that were in force here.
@@ -86,20 +87,20 @@ pub(crate) struct Agenda {
     not_before: Instant,
 }
 
-/// How many versions are remembered: more than can come into force while a wish is tried.
+/// How many versions are remembered: more than can come into force while a proposal is tried.
 const PAST_MAX: usize = 256;
 
 /// A version that was decided, and is to be kept and told.
 pub(crate) type Decision = Arc<Declared>;
 
-impl Agenda {
+impl Proposals {
     /// An administrator wants a change.
     pub(crate) fn ask(&mut self, cx: &mut Context<'_>, call: CallId, author: Author, admin: AdminRequest) {
-        if self.wishes.len() >= WISHES_MAX {
+        if self.queue.len() >= QUEUED_MAX {
             let node = cx.name();
             return cx.reply(call, Reply::Admin(Err(Failure::Busy { node })));
         }
-        self.wishes.push_back(Wish::Admin { call, author, admin, tried: Vec::new() });
+        self.queue.push_back(Proposal::Admin { call, author, admin, tried: Vec::new() });
     }
 
     /// A step of the transition is due, or something that this node wants itself. `without`: what it means if too few agree.
@@ -113,16 +114,16 @@ impl Agenda {
     ) {
         if self.is_free() {
             let proposer = Proposer::begin(cx, view.base, Electorate::of(view.state()), above, next);
-            self.motion = Some(Motion { wish: Wish::Step { without }, tried: None, proposer });
+            self.motion = Some(Motion { proposal: Proposal::Step { without }, tried: None, proposer });
         }
     }
 
     /// Whether nothing is under way or waits.
     pub(crate) fn is_free(&self) -> bool {
-        self.motion.is_none() && self.wishes.is_empty()
+        self.motion.is_none() && self.queue.is_empty()
     }
 
-    /// Puts the next wish to the vote, and says again what was not answered. `above`: the highest ballot that is promised.
+    /// Puts the next proposal to the vote, and says again what was not answered. `above`: the highest ballot that is promised.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>, above: Option<Ballot>) {
         if let Some(motion) = &mut self.motion
             && let Some(verdict) = motion.proposer.tick(cx, view.base)
@@ -131,16 +132,16 @@ impl Agenda {
         }
         while self.motion.is_none()
             && cx.now.monotonic >= self.not_before
-            && let Some(wish) = self.wishes.pop_front()
+            && let Some(proposal) = self.queue.pop_front()
         {
-            self.begin(cx, view, above, wish);
+            self.begin(cx, view, above, proposal);
         }
     }
 
-    /// When this room next wants to look.
+    /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         let motion = self.motion.as_ref().map(|motion| motion.proposer.deadline());
-        motion.or_else(|| (!self.wishes.is_empty()).then_some(self.not_before))
+        motion.or_else(|| (!self.queue.is_empty()).then_some(self.not_before))
     }
 
     /// An acceptor has answered. Returns a version that is decided.
@@ -172,8 +173,8 @@ impl Agenda {
         }
     }
 
-    fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, above: Option<Ballot>, wish: Wish) {
-        let Wish::Admin { call, author, admin, tried } = &wish else { return };
+    fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, above: Option<Ballot>, proposal: Proposal) {
+        let Proposal::Admin { call, author, admin, tried } = &proposal else { return };
         let has_come_true = |tried: &&Tried| self.has_come_true(view.state(), author, admin, tried);
         if let Some(came_true) = tried.iter().find(has_come_true) {
             return cx.reply(*call, Reply::Admin(Ok(came_true.done.clone())));
@@ -200,11 +201,11 @@ impl Agenda {
         }
         let tried = Tried { version: Base { edition: next.edition(), hash }, done };
         let proposer = Proposer::begin(cx, view.base, electorate, above, next);
-        self.motion = Some(Motion { wish, tried: Some(tried), proposer });
+        self.motion = Some(Motion { proposal, tried: Some(tried), proposer });
     }
 
     fn end(&mut self, cx: &mut Context<'_>, view: View<'_>, verdict: Verdict) -> Option<Decision> {
-        let Motion { wish, tried, .. } = self.motion.take()?;
+        let Motion { proposal, tried, .. } = self.motion.take()?;
         match verdict {
             Verdict::Decided { state, is_own } => {
                 let edition = state.edition();
@@ -213,23 +214,23 @@ impl Agenda {
                     secret: view.declared.secret.clone(),
                 });
                 tell_everybody(cx, view, &declared);
-                match (is_own, wish, tried) {
-                    (true, Wish::Admin { call, .. }, Some(Tried { done, .. })) => {
+                match (is_own, proposal, tried) {
+                    (true, Proposal::Admin { call, .. }, Some(Tried { done, .. })) => {
                         self.waiting.push(Waiting { call, done, edition });
                     }
-                    (false, wish, tried) => self.again(cx, wish, tried),
+                    (false, proposal, tried) => self.again(cx, proposal, tried),
                     _ => {}
                 }
                 Some(declared)
             }
             Verdict::Overtaken => {
-                self.again(cx, wish, tried);
+                self.again(cx, proposal, tried);
                 None
             }
             Verdict::NoMajority { silent, forgetful: forgot, needed, voters } => {
                 let name = |node: &NodeId| view.state().name_of(*node);
                 let forgetful =
-                    |node: &NodeId| format!("{} (whose votes were lost with its store)", name(node));
+                    |node: &NodeId| format!("{} (lost its voting state with its data)", name(node));
                 let silent: Vec<String> =
                     silent.iter().map(name).chain(forgot.iter().map(forgetful)).collect();
                 let failure = Failure::NoMajority {
@@ -237,9 +238,9 @@ impl Agenda {
                     voters: u32::try_from(voters).unwrap_or(u32::MAX),
                     silent: silent.join(", "),
                 };
-                match wish {
-                    Wish::Admin { call, .. } => cx.reply(call, Reply::Admin(Err(failure))),
-                    Wish::Step { without } => {
+                match proposal {
+                    Proposal::Admin { call, .. } => cx.reply(call, Reply::Admin(Err(failure))),
+                    Proposal::Step { without } => {
                         cx.publish(Notice::Warning(format!("{without}: {failure}")));
                     }
                 }
@@ -248,18 +249,18 @@ impl Agenda {
         }
     }
 
-    /// A wish that lost is drafted anew on what won. Steps are found anew anyway.
-    fn again(&mut self, cx: &mut Context<'_>, wish: Wish, last: Option<Tried>) {
-        let Wish::Admin { call, author, admin, mut tried } = wish else { return };
+    /// A proposal that lost is drafted anew on what won. Steps are found anew anyway.
+    fn again(&mut self, cx: &mut Context<'_>, proposal: Proposal, last: Option<Tried>) {
+        let Proposal::Admin { call, author, admin, mut tried } = proposal else { return };
         self.not_before = cx.now.monotonic.plus_ms(CATCH_UP_MS);
         tried.extend(last);
         if tried.len() >= TRIES_MAX {
-            let reason = "other changes were decided before this one, again and again; nothing was changed, \
-                          try again"
-                .to_owned();
+            let reason =
+                "too many concurrent changes to the cluster metadata; nothing was changed, try again"
+                    .to_owned();
             return cx.reply(call, Reply::Admin(Err(Failure::Conflict { reason })));
         }
-        self.wishes.push_front(Wish::Admin { call, author, admin, tried });
+        self.queue.push_front(Proposal::Admin { call, author, admin, tried });
     }
 
     /// Whether a version that was put to the vote was decided after all, by somebody else: it was in force here, or what is in

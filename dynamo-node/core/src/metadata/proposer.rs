@@ -1,7 +1,6 @@
-//! Proposer: brings one version to a decision. It finishes what it finds accepted before it may propose its own.
+//! The Paxos proposer. It completes any value already accepted before proposing its own.
 //!
-//! One proposal at a time in a node. Who wanted it is told what came of it: that it was decided, that another version was,
-//! or that no majority answered.
+//! A node runs one proposal at a time. It is decided, loses to another version, or finds no majority.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,11 +8,11 @@ use std::sync::Arc;
 use shared::id::NodeId;
 
 use super::memory::Electorate;
-use super::{Answer, Ballot, Base, Consensus};
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::Body;
 use crate::state::ClusterState;
+use crate::state::consensus::{Answer, Ballot, Base, Consensus};
 use crate::time::Instant;
 
 /// After how long what was not answered is said again, in milliseconds. A state is said again after twice as long each time, up to this: that
@@ -22,7 +21,7 @@ const AGAIN_MS: u64 = 300;
 const AGAIN_MS_MAX: u64 = 2_400;
 
 /// How long a proposal is tried for, in milliseconds: an administrator waits for it.
-const PATIENCE_MS: u64 = 8_000;
+const TIMEOUT_MS: u64 = 8_000;
 
 /// How long an outbid proposer waits at least, and at most, before it tries again, in milliseconds. Drawn anew each time, so
 /// that two proposers do not outbid each other for ever.
@@ -90,13 +89,13 @@ impl Proposer {
             stage: ProposerState::BackingOff,
             again_at: now,
             pause_ms: AGAIN_MS,
-            until: now.plus_ms(PATIENCE_MS),
+            until: now.plus_ms(TIMEOUT_MS),
         };
         proposer.prepare(cx, above.map_or(0, |above| above.round));
         proposer
     }
 
-    /// When it next wants to look.
+    /// When it needs its next tick.
     pub(crate) fn deadline(&self) -> Instant {
         self.again_at.min(self.until)
     }

@@ -1,4 +1,4 @@
-//! What the store has done, on its way to the room that asked for it.
+//! Routes store completions to the modules that wait for them.
 
 use shared::error::Failure;
 use shared::level::Durability;
@@ -128,14 +128,14 @@ impl Node {
                 cx.reply(call, Reply::Look(Err(failure)));
             }
             (Pending::Keep(_), _) => {
-                let what = "what this node knows of the cluster could not be stored";
+                let what = "failed to store the cluster metadata";
                 cx.publish(Notice::Warning(format!("{what}: {failure}")));
             }
             _ => {}
         }
     }
 
-    /// The store is done with something. Says for which room it was.
+    /// The store is done with something. Says for which module it was.
     fn ended(&mut self, now: Now, ticket: Ticket) -> Option<Pending> {
         self.admission.ended(now.monotonic, ticket);
         self.pending.remove(ticket).map(|(pending, _)| pending)

@@ -1,12 +1,12 @@
-//! Relocation: has the declared state say where members are that have moved (`membership/whereabouts`).
+//! Records changed member addresses (`membership/addresses`) in the cluster metadata.
 
 use std::net::SocketAddr;
 
 use shared::id::NodeId;
 
-use super::ClusterState;
-use super::consensus::Base;
 use crate::context::Context;
+use crate::state::ClusterState;
+use crate::state::consensus::Base;
 use crate::time::Instant;
 use crate::view::View;
 
@@ -24,7 +24,7 @@ const FORGOTTEN_AFTER_MS: u64 = 120_000;
 /// Who wants the same at the same moment spreads over so many milliseconds.
 const SPREAD_MS: usize = 300;
 
-/// The wish for a version that says where members are.
+/// Proposes a metadata version with the changed addresses.
 #[derive(Debug, Default)]
 pub(crate) struct Relocating {
     next: Option<Next>,
@@ -46,7 +46,7 @@ impl Relocating {
         let (state, now) = (view.state(), cx.now.monotonic);
         let own = state.members.get(&cx.me.node)?;
         let has_moved = own.address != cx.me.address;
-        let mut moved = view.members.whereabouts.moved();
+        let mut moved = view.members.addresses.moved();
         moved.extend(has_moved.then_some((cx.me.node, cx.me.address)));
         if moved.is_empty() || !state.voters().any(|voter| voter == cx.me.node) {
             self.next = None;
@@ -55,8 +55,8 @@ impl Relocating {
         let rested = self.last.map_or(now, |(last, pause_ms)| last.plus_ms(pause_ms));
         let same = self.next.take().filter(|next| next.base == view.base && next.moved == moved);
         let next = same.unwrap_or_else(|| {
-            let patience_ms = if has_moved { 0 } else { FOR_OTHERS_MS };
-            let at = now.plus_ms(patience_ms + cx.entropy.draw_below(SPREAD_MS) as u64);
+            let delay_ms = if has_moved { 0 } else { FOR_OTHERS_MS };
+            let at = now.plus_ms(delay_ms + cx.entropy.draw_below(SPREAD_MS) as u64);
             Next { at, base: view.base, moved }
         });
         if now < next.at || now < rested {

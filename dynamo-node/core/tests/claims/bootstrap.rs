@@ -1,4 +1,4 @@
-//! Founding, and what may overtake it on its way.
+//! Cluster bootstrap, and messages that race with it.
 
 use crate::fixture::Fixture;
 use dynamo_core::message::{Body, Delta, Envelope, Founding};
@@ -87,7 +87,7 @@ fn a_founder_names_whom_it_does_not_reach_and_a_corrected_attempt_is_taken_at_on
     let refused = fixture.admin(4, init(&[4, 5, 6]));
     assert!(
         matches!(&refused, Err(Failure::Refused { reason })
-            if reason.contains("node-4 does not reach node-6 (127.0.0.1:7006): no cluster was created")),
+            if reason.contains("node-4 cannot reach node-6 (127.0.0.1:7006): no cluster was created")),
         "{refused:?}"
     );
     assert!(matches!(fixture.admin(5, init(&[5, 4])), Ok(Done::Initialised { .. })));

@@ -1,7 +1,8 @@
-//! Gossip: a digest to a random member, a delta back; so everyone learns the newest declared state (Dynamo §4.8.1).
+//! Spreads the cluster metadata by gossip: a digest to a random member, a delta in return (Dynamo §4.8.1).
 //!
-//! Liveness is not gossiped. The state goes to members only: who waits is noted, who has left is told so. A state of
-//! another line is taken only where that line says that it branched off ours, and where; anything else is told.
+//! Only members receive the metadata. Waiting nodes are recorded, and removed ones get an eviction notice
+//! (`Farewell`). Metadata of another lineage is adopted only if it records branching from ours; other
+//! mismatches are reported.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,13 +10,13 @@ use std::sync::Arc;
 use shared::id::NodeId;
 use shared::wire::cluster::Program;
 
-use super::consensus::Base;
-use super::{ClusterState, Declared, Edition};
 use crate::context::Context;
 use crate::durable::Me;
 use crate::effect::{Effect, Notice};
 use crate::membership::Members;
 use crate::message::{ActorsKnown, Body, Delta, Digest, Newcomer};
+use crate::state::consensus::Base;
+use crate::state::{ClusterState, Declared, Edition};
 use crate::time::Instant;
 use crate::version::directory::ActorDirectory;
 
@@ -150,11 +151,11 @@ impl Gossip {
                     send_digest(cx, member, known, members, false);
                 }
             }
-            let Members { whereabouts, liveness, .. } = members;
-            whereabouts.hear(cx, &declared.state, (from, liveness.boot_of(from)), theirs.sender.address);
+            let Members { addresses, liveness, .. } = members;
+            addresses.hear(cx, &declared.state, (from, liveness.boot_of(from)), theirs.sender.address);
             // Who lacks a version may have missed where they went next.
             if theirs.state.is_some_and(|base| base.edition.version >= declared.state.version) {
-                whereabouts.hear_of(cx, &declared.state, &theirs.moved, |node| liveness.is_up(node));
+                addresses.hear_of(cx, &declared.state, &theirs.moved, |node| liveness.is_up(node));
             }
         }
         let asks_back = answer_digest(cx, from, theirs, known);
@@ -294,9 +295,9 @@ fn send_digest(cx: &mut Context<'_>, to: NodeId, known: Known<'_>, members: &Mem
         ancestors: state.map(|state| state.ancestors.clone()).unwrap_or_default(),
         actors,
         sender: newcomer(cx, members),
-        your_boot: members.liveness.boot_of(to).max(members.lives.boot_of(to)),
+        your_boot: members.liveness.boot_of(to).max(members.incarnations.boot_of(to)),
         waiting: waiting.map(|(node, newcomer, ago_ms)| (node, newcomer.clone(), ago_ms)).collect(),
-        moved: members.whereabouts.moved(),
+        moved: members.addresses.moved(),
     };
     cx.send(to, Body::Digest(Box::new(digest)));
 }

@@ -1,4 +1,4 @@
-//! Load: what a node reports of its own store, so that others can plan. An observation, never declared.
+//! The storage usage that a node gossips for planning. It is not part of the cluster metadata.
 
 use serde::{Deserialize, Serialize};
 

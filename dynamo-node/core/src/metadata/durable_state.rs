@@ -1,16 +1,15 @@
-//! Durable state: the one row that a node keeps of itself, and what follows when the store has it.
+//! Persists the node's own state (cluster metadata, votes, incarnations) as one row.
 //!
-//! What is submitted goes to the disk whole and in order, so each change is made on what was submitted last, never on what
-//! is in force: an adoption that is on its way must not be undone by a vote that follows it.
+//! The row is written whole and in order. Each change builds on the last submitted row, not the last synced
+//! one, so that a vote cannot undo an adoption still in flight.
 
 use std::sync::Arc;
 
 use crate::context::Context;
 use crate::durable::{Farewell, Kept};
 use crate::pending::{AfterSync, Origin, Pending};
+use crate::state::Declared;
 use crate::store::StoreOp;
-
-use super::Declared;
 
 /// The row as it was last given to the store; `None`: none yet.
 #[derive(Debug, Default)]
@@ -37,7 +36,7 @@ impl DurableState {
         }
     }
 
-    /// Gives a declared state to the store. Votes on versions before it are of no more use.
+    /// Gives a metadata version to the store. Votes on versions before it are of no more use.
     pub(crate) fn adopt(
         &mut self,
         cx: &mut Context<'_>,
@@ -50,7 +49,7 @@ impl DurableState {
             (Some(kept), _) => kept.memory,
             // A node that has nothing is new, or was wiped; it cannot tell.
             (None, Origin::Decided) => Some(cx.entropy.draw_u64()),
-            (None, Origin::Founder | Origin::Founded { .. }) => None,
+            (None, Origin::Initiator | Origin::Bootstrapped { .. }) => None,
         };
         let mut lives = self.submitted.as_ref().map(|kept| kept.lives.clone()).unwrap_or_default();
         lives.retain(|node, _| declared.state.members.contains_key(node));
@@ -60,7 +59,7 @@ impl DurableState {
         self.submit(cx, kept, AfterSync::Adopt { declared, origin });
     }
 
-    /// Gives a change of the row to the store. Without a declared state there is no row, and nothing to change.
+    /// Gives a change of the row to the store. Without a metadata version there is no row, and nothing to change.
     pub(crate) fn change(&mut self, cx: &mut Context<'_>, change: impl FnOnce(&mut Kept), step: AfterSync) {
         if let Some(mut kept) = self.submitted.clone() {
             change(&mut kept);

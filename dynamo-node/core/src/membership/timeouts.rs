@@ -1,13 +1,13 @@
-//! Patience: for how long a probe may go unanswered on one link, by what that link usually does.
+//! Adaptive probe timeouts for one link.
 //!
-//! The mean and the mean deviation of answers are followed as TCP follows its round trips (RFC 6298); a link that is slow, or
-//! uneven, is given more time, within bounds that the configuration sets.
+//! The mean and mean deviation of round trips are tracked as in TCP (RFC 6298). A slow or jittery link gets
+//! more time, up to a multiple of the configured timeout.
 
 use crate::config::Config;
 
 /// What one link usually does, in microseconds; `None` until an answer was timed.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Patience {
+pub(crate) struct Timeouts {
     usual: Option<(u64, u64)>,
 }
 
@@ -17,7 +17,7 @@ const DEVIATIONS: u64 = 8;
 /// How far above the configured time a slow link may stretch it.
 const STRETCH_MAX: u64 = 4;
 
-impl Patience {
+impl Timeouts {
     /// A probe was answered.
     pub(crate) fn answered_after(&mut self, after_us: u64) {
         self.usual = Some(match self.usual {
@@ -45,8 +45,8 @@ mod tests {
     #[test]
     fn a_slow_link_is_given_more_time_and_a_fast_one_the_configured() {
         let config = Config::default();
-        let mut fast = Patience::default();
-        let mut slow = Patience::default();
+        let mut fast = Timeouts::default();
+        let mut slow = Timeouts::default();
         for answer in 0..50 {
             fast.answered_after(300);
             slow.answered_after(if answer % 2 == 0 { 150_000 } else { 600_000 });

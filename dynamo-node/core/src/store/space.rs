@@ -1,4 +1,5 @@
-//! Room: what is still done when a disk is at its low-water mark. Whatever makes room has to go on, or nobody could make any.
+//! Decides which writes need free space. The others must succeed on a nearly full disk, or space could never
+//! be reclaimed.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,8 @@
-//! Giving up what is kept for an owner that is away, because an administrator wants the room, or knows that it never returns.
+//! Discards the hints for an unreachable node at an administrator's request.
 //!
-//! A hint that was acknowledged may be one of the W copies that a client was promised (rule P8). So each record is first
-//! given to the other owners of its row, and forgotten only when W of them have synced it: then the promise holds without
-//! the hint, and whoever is away finds the record at whomever it compares itself with (rule P7). Forgetting it unconfirmed has
-//! to be asked for by name; what is lost by that is the administrator's to answer for.
+//! A hint may be one of a write's W copies (rule P8). So each record is first sent to the other owners, and
+//! deleted only when W of them have synced it. The absent node later gets it by anti-entropy (rule P7).
+//! Deleting unconfirmed hints can lose data and must be requested explicitly.
 
 use shared::error::Failure;
 use shared::id::NodeId;
@@ -17,9 +16,9 @@ use crate::view::View;
 
 /// One giving up, as it is shown.
 #[derive(Debug, Clone)]
-pub(super) struct GivingUp(HintDrop);
+pub(super) struct Discard(HintDrop);
 
-impl GivingUp {
+impl Discard {
     /// Begins, unless its owner is there: what is kept for it is on its way home.
     pub(super) fn begin(
         cx: &Context<'_>,
@@ -29,8 +28,7 @@ impl GivingUp {
     ) -> Result<Self, Failure> {
         if view.members.is_up(owner) {
             let name = view.state().name_of(owner);
-            let reason =
-                format!("{name} answers, and what is kept for it goes home to it; nothing was given up");
+            let reason = format!("{name} is up, and its hints are being delivered; nothing was dropped");
             return Err(Failure::Refused { reason });
         }
         Ok(Self(HintDrop {
@@ -59,7 +57,7 @@ impl GivingUp {
         others.iter().for_each(|&node| tallies.await_node(node, node));
         if tallies.verdict() == Verdict::Lost {
             self.0.stays += 1;
-            let few = format!("some rows have fewer than {needed} other owners that answer");
+            let few = format!("some keys have fewer than {needed} other replicas reachable");
             self.0.reason.get_or_insert(few);
             return None;
         }

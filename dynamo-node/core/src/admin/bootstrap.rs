@@ -1,11 +1,11 @@
-//! Founding: the first declared state, made out of nodes that wait with empty stores.
+//! Bootstraps a cluster: creates the first metadata version from waiting nodes with empty stores.
 //!
-//! Every node is asked first and promises itself to one founder; only when all have is the state adopted, and only when all
-//! have stored it is the administrator told. A node that belongs to a cluster refuses, so that nothing is re-founded.
+//! Every node first promises itself to one initiator. Then all store the metadata, and only then does the
+//! request succeed. A node that already belongs to a cluster refuses.
 //!
-//! Should the founder die between two adoptions, those that have the state gossip it to those that have not. Until then a
-//! node that is promised takes the state from its founder alone: what comes by gossip to a node without a state is what
-//! a wiped node gets, and it would be taken for one.
+//! If the initiator crashes halfway, gossip delivers the metadata to the rest. While its promise lasts, a
+//! node accepts metadata only from the initiator: receiving it by gossip would make it look like a wiped
+//! member.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,15 +20,15 @@ use crate::context::Context;
 use crate::effect::{Effect, Reply};
 use crate::ids::{CallId, OpId};
 use crate::message::{Body, Founding as Said};
+use crate::metadata::durable_state::DurableState;
 use crate::pending::Origin;
 use crate::ring::placement::{Candidate, place};
-use crate::state::durable_state::DurableState;
 use crate::state::{Declared, First, Member, Status};
 use crate::time::Instant;
 use crate::version::context::Secret;
 
-/// How long all of it may take, and how long a promise to a founder holds, in milliseconds.
-const FOUNDING_MS: u64 = 20_000;
+/// How long all of it may take, and how long a promise to an initiator holds, in milliseconds.
+const BOOTSTRAP_MS: u64 = 20_000;
 
 /// How long all may take to promise themselves, in milliseconds: less than an administrator waits, who is to be told who is missing.
 const PROMISES_MS: u64 = 7_000;
@@ -37,9 +37,9 @@ const PROMISES_MS: u64 = 7_000;
 /// again after twice as long each time: those who have it would else get copies faster than they can look at them.
 const AGAIN_MS: u64 = 300;
 
-/// The founding that this node conducts, and the promise that it has given.
+/// The bootstrap that this node coordinates, and the promise that it has given.
 #[derive(Debug, Default)]
-pub(crate) struct Founding {
+pub(crate) struct Bootstrap {
     own: Option<Own>,
     promised: Option<(OpId, Instant)>,
 }
@@ -61,7 +61,7 @@ struct Own {
     until: Instant,
 }
 
-impl Founding {
+impl Bootstrap {
     /// An administrator asks this node to found a cluster.
     pub(crate) fn init(
         &mut self,
@@ -105,7 +105,7 @@ impl Founding {
         }
     }
 
-    /// The founder's own store has the state.
+    /// The initiator's own store has the state.
     pub(crate) fn stored(&mut self, cx: &mut Context<'_>, durable_state: &mut DurableState) {
         if let Some(own) = &mut self.own {
             own.is_stored = true;
@@ -119,7 +119,8 @@ impl Founding {
         let now = cx.now.monotonic;
         if let Some(own) = self.own.as_ref().filter(|own| !own.is_storing() && now >= own.promised_until) {
             let reason = format!(
-                "{} does not reach {}: no cluster was created; are these addresses right, and is the way open for UDP?",
+                "{} cannot reach {}: no cluster was created; check the addresses, and that firewalls \
+                 allow UDP",
                 cx.me.name,
                 own.silent(cx)
             );
@@ -134,7 +135,9 @@ impl Founding {
             let silent = self.own.as_ref().map(|own| own.silent(cx)).unwrap_or_default();
             self.end(
                 cx,
-                Err(Failure::Refused { reason: format!("no answer from {silent}; nothing is served yet") }),
+                Err(Failure::Refused {
+                    reason: format!("no response from {silent}; the cluster is not serving requests yet"),
+                }),
             );
         }
         if self.own.as_ref().is_some_and(|own| now >= own.again_at) {
@@ -142,12 +145,12 @@ impl Founding {
         }
     }
 
-    /// When this room next wants to look.
+    /// When this module needs its next tick.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.own.as_ref().map(|own| own.again_at.min(own.until))
     }
 
-    /// Whether a founder has this node's promise.
+    /// Whether an initiator has this node's promise.
     pub(crate) fn is_promised(&self, now: Instant) -> bool {
         self.promised.is_some_and(|(_, until)| now < until)
     }
@@ -160,17 +163,17 @@ impl Founding {
         belongs_to: Option<&Name>,
     ) -> Result<Own, Failure> {
         if let Some(name) = belongs_to {
-            let reason = format!("{} belongs to the cluster {name} already", cx.me.name);
+            let reason = format!("{} already belongs to cluster {name}", cx.me.name);
             return Err(Failure::Conflict { reason });
         }
         if self.own.is_some() {
             return Err(Failure::Conflict {
-                reason: format!("{} is founding a cluster already", cx.me.name),
+                reason: format!("{} is already bootstrapping a cluster", cx.me.name),
             });
         }
         let declared = Box::new(declare(cx, init)?);
         let op = cx.ids.operation();
-        self.promised = Some((op, cx.now.monotonic.plus_ms(FOUNDING_MS)));
+        self.promised = Some((op, cx.now.monotonic.plus_ms(BOOTSTRAP_MS)));
         let others: Vec<&InitMember> =
             init.members.iter().filter(|member| member.node != cx.me.node).collect();
         for member in &others {
@@ -188,23 +191,23 @@ impl Founding {
             again_at: cx.now.monotonic,
             pause_ms: AGAIN_MS,
             promised_until: cx.now.monotonic.plus_ms(PROMISES_MS),
-            until: cx.now.monotonic.plus_ms(FOUNDING_MS),
+            until: cx.now.monotonic.plus_ms(BOOTSTRAP_MS),
         })
     }
 
-    /// Promises this node to a founder, if it waits and is promised to no other.
+    /// Promises this node to an initiator, if it waits and is promised to no other.
     fn promise(&mut self, cx: &Context<'_>, op: OpId, current: Option<&Declared>) -> Said {
         let now = cx.now.monotonic;
         let refuse = |reason| Said::Refused { op, failure: Failure::Conflict { reason } };
         if let Some(current) = current {
-            return refuse(format!("{} belongs to the cluster {} already", cx.me.name, current.state.name));
+            return refuse(format!("{} already belongs to cluster {}", cx.me.name, current.state.name));
         }
         match self.promised {
             Some((other, until)) if other != op && now < until => {
-                refuse(format!("{} is promised to another founder at this moment", cx.me.name))
+                refuse(format!("{} is reserved by another bootstrap in progress", cx.me.name))
             }
             _ => {
-                self.promised = Some((op, now.plus_ms(FOUNDING_MS)));
+                self.promised = Some((op, now.plus_ms(BOOTSTRAP_MS)));
                 Said::Waiting { op, speaks: cx.me.program.speaks }
             }
         }
@@ -214,7 +217,7 @@ impl Founding {
         &mut self,
         cx: &mut Context<'_>,
         durable_state: &mut DurableState,
-        (founder, op): (NodeId, OpId),
+        (initiator, op): (NodeId, OpId),
         declared: Box<Declared>,
         current: Option<&Declared>,
     ) {
@@ -222,15 +225,15 @@ impl Founding {
             Some(current) if *current == *declared => Said::Adopted { op },
             Some(_) => self.promise(cx, op, current),
             None if self.promised.is_some_and(|(promised, _)| promised == op) => {
-                let origin = Origin::Founded { founder, op };
+                let origin = Origin::Bootstrapped { initiator, op };
                 return durable_state.adopt(cx, Arc::new(*declared), false, origin);
             }
             None => {
-                let reason = format!("{} gave no promise to this founder", cx.me.name);
+                let reason = format!("{} is not reserved for this bootstrap", cx.me.name);
                 Said::Refused { op, failure: Failure::Conflict { reason } }
             }
         };
-        cx.send(founder, Body::Founding(answer));
+        cx.send(initiator, Body::Founding(answer));
     }
 
     fn note(
@@ -247,7 +250,7 @@ impl Founding {
         }
     }
 
-    /// Whether this is the founding of another node that this one is promised to.
+    /// Whether this is the bootstrap of another node that this one is promised to.
     fn is_promised_to(&self, op: OpId) -> bool {
         self.own.is_none() && self.promised.is_some_and(|(promised, _)| promised == op)
     }
@@ -269,7 +272,7 @@ impl Founding {
             own.again_at = cx.now.monotonic.plus_ms(AGAIN_MS);
             own.waiting.insert(cx.me.node);
             own.declared.state.protocol = own.speaks;
-            durable_state.adopt(cx, Arc::new(Declared::clone(&own.declared)), false, Origin::Founder);
+            durable_state.adopt(cx, Arc::new(Declared::clone(&own.declared)), false, Origin::Initiator);
         }
     }
 
@@ -300,7 +303,7 @@ impl Founding {
 }
 
 impl Own {
-    /// The founder counts itself among the waiting once its own store has been asked.
+    /// The initiator counts itself among the waiting once its own store has been asked.
     fn is_storing(&self) -> bool {
         self.waiting.len() > self.others.len()
     }
@@ -355,18 +358,18 @@ fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {
     let max = shared::key::VALUE_BYTES_MAX as u64;
     if init.value_bytes_max == 0 || init.value_bytes_max > max {
         return refuse(format!(
-            "a value limit of {} bytes: it lies between 1 and {max}",
+            "invalid value limit of {} bytes: must be between 1 and {max}",
             init.value_bytes_max
         ));
     }
     if !init.members.iter().any(|member| member.node == cx.me.node) {
-        return refuse(format!("{} itself is not among the members", cx.me.name));
+        return refuse(format!("{} runs the bootstrap, so it must be one of the members", cx.me.name));
     }
     let mut nodes: BTreeMap<NodeId, &Name> = BTreeMap::new();
     let mut names: BTreeSet<&Name> = BTreeSet::new();
     for member in &init.members {
         if nodes.insert(member.node, &member.name).is_some() {
-            return refuse(format!("{} is named twice", member.name));
+            return refuse(format!("{} is listed twice", member.name));
         }
         if !names.insert(&member.name) {
             return refuse(format!("two nodes have the name {}", member.name));

@@ -1,4 +1,4 @@
-//! What this node has lost or may have missed, and the comparisons that make its answers count again (rule P7).
+//! Starts and completes catch-up after a restart or data loss (rule P7).
 
 use shared::token::PartitionId;
 

@@ -1,9 +1,8 @@
-//! Whereabouts: members that are somewhere else than the declared state has them, by their own word. A node is who its certificate says,
-//! wherever it is.
+//! Tracks members that advertise another address than the cluster metadata has. A node's identity is its
+//! certificate, not its address.
 //!
-//! Whoever hears a member from elsewhere dials it there, tells the others, and wants a version of the state that says so; the member itself wants
-//! one too. So a member that moved is reached again at once, and clients learn of it with the next version. If all have moved, one that all can find
-//! is enough.
+//! Peers use and gossip the new address at once. Clients learn it once `metadata/relocation` has recorded it.
+//! If all members move, one that the others can find is enough.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -23,7 +22,7 @@ const SETTLED_AFTER_MS: u64 = 60_000;
 
 /// Who has moved.
 #[derive(Debug, Default)]
-pub(crate) struct Whereabouts {
+pub(crate) struct Addresses {
     /// Where members said that they are, and in which start.
     told: BTreeMap<NodeId, (Boot, SocketAddr)>,
     /// From where each was heard last, and before.
@@ -54,7 +53,7 @@ impl Way {
     }
 }
 
-impl Whereabouts {
+impl Addresses {
     /// Notes from where a member speaks. A copy of its machine speaks from elsewhere, and the two are heard by turns.
     fn follow(&mut self, cx: &mut Context<'_>, (from, name): (NodeId, &Name), address: SocketAddr) {
         let now = cx.now.monotonic;
@@ -63,7 +62,7 @@ impl Whereabouts {
         let before = way.here;
         if way.goes_to(address, now) {
             cx.publish(Notice::Warning(format!(
-                "two machines run as the member {name}, at {before} and at {address}: stop the copy"
+                "two machines are running as member {name}, at {before} and {address}: stop the clone"
             )));
         }
     }
@@ -121,7 +120,7 @@ impl Whereabouts {
     }
 
     /// Where every member is to be dialled.
-    pub(crate) fn addresses(&self, state: &ClusterState) -> BTreeMap<NodeId, SocketAddr> {
+    pub(crate) fn current(&self, state: &ClusterState) -> BTreeMap<NodeId, SocketAddr> {
         let declared = state.members.iter().map(|(&node, member)| (node, member.address));
         declared
             .map(|(node, declared)| (node, self.told.get(&node).map_or(declared, |told| told.1)))

@@ -1,4 +1,4 @@
-//! What other nodes say, and what this node says to itself, on its way to the rooms.
+//! Routes messages from peers, and from this node to itself.
 
 use shared::id::{Boot, NodeId};
 use shared::token::PartitionId;
@@ -6,10 +6,10 @@ use shared::token::PartitionId;
 use super::{Arc, Body, Declared, Effects, Known, Node, Notice, Now, cx, known, progress, view};
 use crate::durable::{Farewell, Kept};
 use crate::input::shard_of_body;
-use crate::message::{Delta, Digest, Envelope, Founding as FoundingSaid, Progress, Transfer};
+use crate::message::{Delta, Digest, Envelope, Founding, Progress, Transfer};
+use crate::metadata::{acceptor, gossip, memory};
 use crate::pending::{AfterSync, Origin};
-use crate::state::consensus::{Consensus, acceptor, memory};
-use crate::state::gossip;
+use crate::state::consensus::Consensus;
 use crate::view::View;
 
 impl Node {
@@ -35,7 +35,7 @@ impl Node {
         match body {
             Body::Ping => cx!(self, now, effects).send(from, Body::Pong),
             Body::Pong | Body::Machine(_) => {}
-            Body::Founding(said) => self.hear_founding(now, from, said, effects),
+            Body::Founding(said) => self.hear_bootstrap(now, from, said, effects),
             Body::Digest(digest) => self.hear_digest(now, from, &digest, effects),
             Body::Delta(delta) => self.hear_delta(now, delta, effects),
             Body::Farewell { version, for_good } => self.hear_farewell(now, version, for_good, effects),
@@ -81,7 +81,8 @@ impl Node {
         memory::renew(&mut cx, &mut self.durable_state);
         self.durable_state.change(&mut cx, note, AfterSync::Nothing);
         if lost_data {
-            let what = "others know of a later start of this node: its store was brought back from a copy, and is refilled";
+            let what = "peers have seen a later incarnation of this node: its store was restored from an old \
+                 copy and will be rebuilt";
             cx.publish(Notice::Warning(what.to_owned()));
         }
     }
@@ -90,7 +91,7 @@ impl Node {
         for (node, of_node) in delta.actors {
             of_node.into_iter().for_each(|actor| self.actors.learn(node, actor));
         }
-        if self.has_left || (self.declared.is_none() && self.founding.is_promised(now.monotonic)) {
+        if self.has_left || (self.declared.is_none() && self.bootstrap.is_promised(now.monotonic)) {
             return;
         }
         let dismissed_at = self.durable_state.dismissed_at().unwrap_or(0);
@@ -121,22 +122,22 @@ impl Node {
         }
     }
 
-    fn hear_founding(&mut self, now: Now, from: NodeId, said: FoundingSaid, effects: &mut Effects) {
+    fn hear_bootstrap(&mut self, now: Now, from: NodeId, said: Founding, effects: &mut Effects) {
         let declared = self.declared.clone();
         let mut cx = cx!(self, now, effects);
-        self.founding.hear(&mut cx, &mut self.durable_state, from, said, declared.as_deref());
+        self.bootstrap.hear(&mut cx, &mut self.durable_state, from, said, declared.as_deref());
     }
 
-    /// A member asks for its hints, and says which life this start of it is. It may have been started again since: then others have
+    /// A member asks for its hints, and says which incarnation this start of it is. It may have been started again since: then others have
     /// said so already.
     fn hear_hints_asked(&mut self, now: Now, from: NodeId, (boot, life): (Boot, u64), effects: &mut Effects) {
         if view!(self).is_none_or(|view| !view.state().members.contains_key(&from)) {
             return;
         }
-        let is_new = self.members.lives.note(from, boot, life);
+        let is_new = self.members.incarnations.note(from, boot, life);
         let mut cx = cx!(self, now, effects);
         if is_new {
-            let lives = self.members.lives.all();
+            let lives = self.members.incarnations.all();
             self.durable_state.change(&mut cx, |kept| kept.lives.clone_from(lives), AfterSync::Nothing);
         }
         self.hints.asked_by(&mut cx, from);
@@ -202,7 +203,7 @@ impl Node {
         let Consensus::Answer(answer) = said else {
             return acceptor::hear(&mut cx, &mut self.durable_state, Some(view.base), from, said);
         };
-        let decision = self.agenda.hear(&mut cx, view, from, answer);
+        let decision = self.proposals.hear(&mut cx, view, from, answer);
         if let Some(declared) = decision {
             if declared.state.members.contains_key(&self.me.node) {
                 self.learn(now, declared, effects);
@@ -227,7 +228,7 @@ impl Node {
                 let progress = Progress { memory, ..progress };
                 cx.send(from, Body::Transfer(Transfer::Progress(progress)));
             }
-            Transfer::Progress(progress) => self.conductor.hear(view, from, progress),
+            Transfer::Progress(progress) => self.rebalance.hear(view, from, progress),
             Transfer::Verify { op, partition } => {
                 self.transfers.verify_for(&cx, view, from, op, partition);
                 self.move_partitions(now, effects);

@@ -1,13 +1,6 @@
-//! Consensus: one decree for each version of the declared state, agreed on by a majority of the voters of its base (rule P12).
+//! The ballots, votes and messages of Paxos (rule P12). Their handlers are in `metadata`.
 //!
-//! Paxos in its plainest form: a proposer prepares a ballot, finishes what it finds accepted, else proposes its own; an
-//! acceptor stores what it promises and accepts before it says so (`acceptor`, `proposer`); one that may have lost that with
-//! its store says so too, and does not count (`memory`). Reading and writing data
-//! never wait for it. How the outcome travels is gossip.
-
-pub(crate) mod acceptor;
-pub(crate) mod memory;
-pub(crate) mod proposer;
+//! Each metadata version is one decree, decided by a majority of the previous version's voters.
 
 use std::sync::Arc;
 
@@ -25,7 +18,7 @@ pub struct Ballot {
     pub round: u64,
     /// Who proposes.
     pub node: NodeId,
-    /// In which of its lives.
+    /// In which of its incarnations.
     pub life: u64,
 }
 
@@ -109,4 +102,13 @@ pub enum Answer {
         /// What it has.
         edition: Option<Edition>,
     },
+}
+
+impl ClusterState {
+    /// Names the memory of a member; those of former members go.
+    pub(crate) fn remember_votes(&mut self, node: NodeId, memory: u64) {
+        self.memories.insert(node, memory);
+        let members = &self.members;
+        self.memories.retain(|node, _| members.contains_key(node));
+    }
 }

@@ -1,40 +1,37 @@
-//! Memory: whether a voter still knows what it has promised and accepted, and what that is worth to a proposer.
+//! Keeps Paxos safe when a voter loses its stored votes.
 //!
-//! A store that was wiped, cut short or brought back from a copy has lost votes, and its node does not know which. Were they given
-//! anew, two versions could be decided after one: of three voters, A and C have decided one that B has not heard of; C is wiped,
-//! hears the version before from B, and with it decides another.
+//! A wiped, truncated or restored voter could vote twice. Suppose A and C decide a version without B. If C is
+//! then wiped, it could decide a different one with B.
 //!
-//! So a node draws a *memory*, 64 random bits kept beside its votes, whenever it may have lost some, and its votes count only for
-//! versions that follow one which names that memory: these were made after the loss, so that it has never voted on them before.
-//! The node itself proposes such a version; so does whoever conducts a transition, for joiners, which cannot tell that they are new
-//! and not wiped. Until then its answers are marked as forgetful.
+//! So a node that may have lost votes draws a new *memory*, a random 64-bit id. Its responses are marked
+//! *forgetful* until a metadata version records that id; it cannot have voted on any later version. The node
+//! proposes that version itself. The rebalance coordinator does so for joiners, which cannot tell being new
+//! from being wiped.
 //!
-//! A proposer goes on with as many answers of others as are a majority of all voters. Of any two such sets, each of which left
-//! out whoever was forgetful when it answered, at least one node in common remembers what it said to the first when it is asked
-//! for the second.
+//! A proposer needs a majority of all voters, not counting forgetful ones. Any two such quorums share a node
+//! that remembers its earlier vote.
 //!
-//! It also goes on when every voter has answered, forgetful or not: else two voters of whom one was wiped, or three of whom two were,
-//! could never agree on anything again, not even on naming their memories. What was decided before is then found unless a whole
-//! majority has lost it in one go and no voter has it in force; nobody is left then who could tell it from what was never decided.
-//! While some voter is away that is not done: a forgetful node counts as little as if it were away too.
+//! A proposer also proceeds when every voter has responded. Otherwise a cluster with a forgetful majority
+//! could never decide anything again. An earlier decision is then missed only if a whole majority lost it at
+//! once and no voter has adopted it.
 
 use std::collections::BTreeSet;
 
 use shared::id::NodeId;
 
-use super::super::ClusterState;
-use super::super::durable_state::DurableState;
-use super::Base;
+use super::durable_state::DurableState;
 use crate::context::Context;
 use crate::durable::Kept;
 use crate::pending::AfterSync;
+use crate::state::ClusterState;
+use crate::state::consensus::Base;
 use crate::time::Instant;
 use crate::view::View;
 
 /// How long the naming of a memory that found no majority rests, in milliseconds: until then somebody may be back.
 const AGAIN_MS: u64 = 30_000;
 
-/// How long it rests when another version was decided instead, in milliseconds: whoever conducts a transition may name it.
+/// How long it rests when another version was decided instead, in milliseconds: the rebalance coordinator may name it.
 const AFTER_ANOTHER_MS: u64 = 1_000;
 
 /// Who votes on the next version.
@@ -101,15 +98,6 @@ pub(crate) fn renew(cx: &mut Context<'_>, durable_state: &mut DurableState) -> u
     let memory = cx.entropy.draw_u64();
     durable_state.change(cx, |kept| kept.memory = Some(memory), AfterSync::Nothing);
     memory
-}
-
-impl ClusterState {
-    /// Names the memory of a member; those of former members go.
-    pub(crate) fn remember_votes(&mut self, node: NodeId, memory: u64) {
-        self.memories.insert(node, memory);
-        let members = &self.members;
-        self.memories.retain(|node, _| members.contains_key(node));
-    }
 }
 
 #[cfg(test)]
