@@ -1,4 +1,4 @@
-//! What every command needs: the settings of this call and where each came from, the profile, and links to the cluster.
+//! State shared by all commands: settings and their origins, the profile, and connections to the cluster.
 
 use std::time::Duration;
 
@@ -132,12 +132,12 @@ impl App {
             return Ok(());
         }
         let why = match self.origin("profile") {
-            Origin::Environment => "DYNAMO_PROFILE names it, which is easily forgotten",
-            _ => "it is the current one, which is easily forgotten",
+            Origin::Environment => "it was selected implicitly, by DYNAMO_PROFILE",
+            _ => "it was selected implicitly, as the current profile",
         };
-        Err(Problem::new(Exit::Refused, "protected-profile", format!("the profile {name} is protected"))
+        Err(Problem::new(Exit::Refused, "protected-profile", format!("profile {name} is protected"))
             .because(why)
-            .try_this(format!("spell it out to change that cluster: --profile {name}")))
+            .try_this(format!("pass --profile {name} to change this cluster")))
     }
 
     /// Connects to change data. A dry run needs no leave to.
@@ -191,8 +191,9 @@ impl App {
             return Ok(());
         }
         let error =
-            format!("profile {name} has a client's certificate: it may use data, and not see how nodes are");
-        let hint = "use a profile of an operator or an administrator: `dynamo-ctl profile list`, `cert issue --role operator`";
+            format!("profile {name} has a client certificate, which allows data access but not monitoring");
+        let hint = "use an operator or admin profile: see `dynamo-ctl profile list`, or `cert issue --role \
+            operator`";
         Err(Problem::new(Exit::NotAuthorised, "not-authorised", error).try_this(hint).into())
     }
 

@@ -1,6 +1,4 @@
-//! Whether somebody agrees to a change: asked on a terminal, said beforehand where there is none. Enter is never consent.
-//!
-//! Deliberately absent: any answer of its own; where nobody can be asked and nothing was said, nothing is done.
+//! Confirmation of changes, by a prompt on a terminal or by a flag. An empty answer never confirms.
 
 use clap::Args;
 use shared::id::Name;
@@ -10,7 +8,7 @@ use crate::output::Output;
 use crate::problem::Problem;
 use crate::stdio;
 
-/// Consent to what is severe.
+/// Confirmation of a destructive command.
 #[derive(Debug, Args)]
 pub struct Confirm {
     /// Confirm with the name of the target, instead of typing it at a prompt.
@@ -25,10 +23,14 @@ impl Confirm {
             return matches(given.as_str(), at_stake);
         }
         if !output.is_interactive {
-            return Err(Problem::new(Exit::Usage, "confirm", "this wants consent, and nobody can be asked")
-                .try_this(format!("--confirm={at_stake} gives it")));
+            return Err(Problem::new(
+                Exit::Usage,
+                "confirm",
+                "confirmation required, but there is no terminal to prompt on",
+            )
+            .try_this(format!("pass --confirm={at_stake} to confirm")));
         }
-        output.ask(&format!("type {at_stake} to go on:"));
+        output.ask(&format!("type {at_stake} to confirm:"));
         matches(&stdio::line().await?, at_stake)
     }
 }
@@ -39,8 +41,12 @@ pub async fn agreed(output: &mut Output, is_given: bool, question: &str) -> Resu
         return Ok(());
     }
     if !output.is_interactive {
-        return Err(Problem::new(Exit::Usage, "confirm", "this wants consent, and nobody can be asked")
-            .try_this("--yes gives it"));
+        return Err(Problem::new(
+            Exit::Usage,
+            "confirm",
+            "confirmation required, but there is no terminal to prompt on",
+        )
+        .try_this("pass --yes to confirm"));
     }
     output.ask(&format!("{question} [y/N]"));
     if is_yes(&stdio::line().await?) { Ok(()) } else { Err(declined()) }
@@ -57,15 +63,11 @@ fn matches(given: &str, at_stake: &Name) -> Result<(), Problem> {
     if given.is_empty() {
         return Err(declined());
     }
-    Err(Problem::new(
-        Exit::Usage,
-        "confirm",
-        format!("`{given}` was confirmed, but this is about {at_stake}"),
-    ))
+    Err(Problem::new(Exit::Usage, "confirm", format!("confirmation `{given}` does not match {at_stake}")))
 }
 
 fn declined() -> Problem {
-    Problem::new(Exit::Refused, "declined", "nobody agreed; nothing was changed")
+    Problem::new(Exit::Refused, "declined", "not confirmed; nothing was changed")
 }
 
 #[cfg(test)]

@@ -1,7 +1,4 @@
-//! Ctrl-C, and SIGTERM, which is heard as the same: it ends the program at once, unless a command has something to bring home
-//! first.
-//!
-//! Deliberately absent: what is brought home; and any third chance: the second Ctrl-C ends the program all the same.
+//! Ctrl-C and SIGTERM. The first signal exits at once unless the command handles it; the second always exits.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};

@@ -1,7 +1,7 @@
-//! Finds the node that a name or an id refers to, and the text that identifies a node.
+//! Resolves node names and ids.
 //!
-//! A machine that is set up anew under its old name waits as another node beside the member of that name. Where a command is for members
-//! only, or only for nodes that wait, the name says enough. Else an id does, or the beginning of one.
+//! A reinstalled machine appears as a pending node with the same name as a member. The name is enough for
+//! commands that apply only to members or only to pending nodes. Others need an id, or a prefix of one.
 
 use dynamo_client::near::{free_name, near};
 use shared::id::Name;
@@ -86,12 +86,13 @@ pub fn has_own_name(nodes: &[NodeView], newcomer: &NodeView) -> Result<(), Probl
     Err(if owner.status == Status::Left {
         let known: Vec<&Name> = nodes.iter().map(|node| &node.name).collect();
         let free = free_name(name, &known);
-        problem(format!("{name} is the name of a former member, which is not used again")).try_this(format!(
-            "`{issue} {free} --out {free}` makes a certificate with which the new machine can join"
+        problem(format!("{name} is the name of a former member and cannot be reused")).try_this(format!(
+            "run `{issue} {free} --out {free}` to issue the new node a certificate with an unused name"
         ))
     } else {
-        problem(format!("{name} is the name of a member, and nobody else can join under it")).try_this(format!(
-            "`{issue} {name} --node-id {} --out {name}` makes a certificate with which the new machine is that member, and is refilled",
+        problem(format!("the name {name} is already used by a member")).try_this(format!(
+            "to rebuild that member on the new machine, issue a certificate with its id: `{issue} \
+             {name} --node-id {} --out {name}`",
             owner.node
         ))
     })
@@ -118,10 +119,10 @@ fn with_id<'a>(nodes: &'a [NodeView], typed: &str) -> Vec<&'a NodeView> {
 }
 
 fn unknown(nodes: &[NodeView], typed: &Name) -> Problem {
-    let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("no node is called `{typed}` here"));
+    let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("node `{typed}` not found"));
     match near(typed.as_str(), nodes.iter().map(|node| &node.name)).first() {
         Some(near) => unknown.try_this(format!("did you mean {near}?")),
-        None => unknown.try_this("`dynamo-ctl node list` shows members and nodes that wait"),
+        None => unknown.try_this("run `dynamo-ctl node list` to see members and pending nodes"),
     }
 }
 
@@ -129,18 +130,18 @@ fn ambiguous(nodes: &[&NodeView], typed: &Name, whom: Candidates) -> Problem {
     let command = if whom == Candidates::Newcomers { "node join" } else { "node show" };
     let commands = nodes.iter().map(|node| format!("`dynamo-ctl {command} {}`", node.node));
     let commands: Vec<String> = commands.collect();
-    Problem::new(Exit::Usage, "ambiguous-node", format!("`{typed}` can mean {} nodes", nodes.len()))
+    Problem::new(Exit::Usage, "ambiguous-node", format!("`{typed}` matches {} nodes", nodes.len()))
         .because(in_words(nodes))
-        .try_this(format!("an id says which: {}", commands.join(" or ")))
+        .try_this(format!("use a node id: {}", commands.join(" or ")))
 }
 
 fn in_words(nodes: &[&NodeView]) -> String {
     let told = nodes.iter().map(|node| {
         let (name, id, address) = (&node.name, node.node, node.address);
         match node.status {
-            Status::Waiting => format!("{name} with the id {id} waits at {address}"),
-            Status::Left => format!("{name} with the id {id} was a member"),
-            _ => format!("{name} with the id {id} is a member, at {address}"),
+            Status::Waiting => format!("{name} (id {id}) is a pending node at {address}"),
+            Status::Left => format!("{name} (id {id}) is a former member"),
+            _ => format!("{name} (id {id}) is a member at {address}"),
         }
     });
     told.collect::<Vec<_>>().join("; ")

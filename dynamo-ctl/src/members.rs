@@ -1,7 +1,7 @@
-//! The cluster as its members tell it: the newest view there is, whom to ask next, and what nodes are called.
+//! The newest available cluster view, and failover between members.
 //!
-//! Any member will do, and any may be gone: whoever answered with the newest state is asked first, then the addresses of
-//! the profile, then every other member.
+//! Requests go first to the node with the newest metadata, then to the profile's addresses, then to the other
+//! members.
 
 mod queries;
 
@@ -234,7 +234,7 @@ impl Members {
             .iter()
             .find(|operation| !operation.state.is_over())
             .or_else(|| operations.first())
-            .ok_or_else(|| Problem::new(Exit::NotFound, "no-operation", "the ring was never changed"))
+            .ok_or_else(|| Problem::new(Exit::NotFound, "no-operation", "there have been no ring changes"))
     }
 
     /// What a node is called, or its id where it is not known any more.
@@ -251,7 +251,7 @@ fn change_failed(error: ClientError, where_to_look: &str) -> Stop {
             "outcome unknown: the change may or may not have been made".to_owned(),
         );
         problem.cause = problem.cause_in_words().map(|who| format!("{told}; {who}"));
-        problem.hint = Some(format!("look before asking again: {where_to_look}"));
+        problem.hint = Some(format!("check before retrying: {where_to_look}"));
     }
     problem.into()
 }
@@ -286,15 +286,15 @@ pub fn not_done_by(node: impl Display, error: ClientError) -> Problem {
         return error.into();
     }
     let why = error.cause().unwrap_or_else(|| error.to_string());
-    Problem::new(Exit::Unavailable, "node-unreachable", format!("{node} cannot be reached"))
+    Problem::new(Exit::Unavailable, "node-unreachable", format!("{node} is unreachable"))
         .because(why)
-        .try_this("`dynamo-ctl status` tells which nodes are down")
+        .try_this("run `dynamo-ctl status` to see which nodes are down")
 }
 
 /// An answer that is to another question.
 pub fn strange() -> Problem {
-    Problem::new(Exit::Other, "strange-answer", "the node answered what was not asked")
-        .try_this("do the tool and the nodes have the same version?")
+    Problem::new(Exit::Other, "strange-answer", "unexpected response from the node")
+        .try_this("check that dynamo-ctl and the nodes run the same version")
 }
 
 /// What a node is called, or its id where it is not known any more.
@@ -311,15 +311,15 @@ fn operation<'a>(operations: &'a [Operation], id: &str) -> Result<&'a Operation,
         let unknown = Problem::new(Exit::NotFound, "unknown-operation", error);
         match known.first() {
             Some(latest) => {
-                unknown.try_this(format!("the latest is {latest}; `dynamo-ctl op list` shows all"))
+                unknown.try_this(format!("the latest is {latest}; run `dynamo-ctl op list` to see all"))
             }
-            None => unknown.because("the ring was never changed"),
+            None => unknown.because("there have been no ring changes"),
         }
     };
     match (begin_so().next(), begin_so().count()) {
         (Some(found), 1) => Ok(found),
-        (Some(_), _) => Err(unknown(format!("several operations begin with `{id}`"))),
-        (None, _) => Err(unknown(format!("no operation is called `{id}` here"))),
+        (Some(_), _) => Err(unknown(format!("`{id}` matches several operations"))),
+        (None, _) => Err(unknown(format!("operation `{id}` not found"))),
     }
 }
 
@@ -346,7 +346,10 @@ const SPREAD_MAX: Duration = Duration::from_secs(3);
 pub(crate) async fn until_known(app: &mut App, members: &Members, version: u64) {
     let behind = members.until_known(version, SPREAD_MAX).await;
     if !behind.is_empty() {
-        app.output.note(&format!("not known yet to {}; they will hear of it", few(&behind, 8)));
+        app.output.note(&format!(
+            "the change has not reached {} yet; it will propagate by gossip",
+            few(&behind, 8)
+        ));
     }
 }
 
@@ -372,7 +375,7 @@ mod tests {
             Attempt { node: "127.0.0.1:7403".into(), trouble: Trouble::Failure(Failure::UnknownBucket) };
         let gone = ClientError::NoNodeReachable { attempts: Attempts(vec![refused]) };
         let problem = not_done_by("node-3", gone);
-        assert_eq!((problem.exit.code(), problem.error.as_str()), (11, "node-3 cannot be reached"));
+        assert_eq!((problem.exit.code(), problem.error.as_str()), (11, "node-3 is unreachable"));
         assert!(problem.cause.unwrap().starts_with("127.0.0.1:7403: "));
     }
 

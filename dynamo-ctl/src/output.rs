@@ -1,7 +1,7 @@
 //! All printing. Results go to standard output, everything else to standard error.
 //!
-//! A command hands over a [`Document`]: what belongs to the whole, and items. From it come the table that people read and
-//! the JSON, JSON lines, CSV and names that programs read. The table may change; the rest only grows.
+//! A command produces a [`Document`] of summary fields and items, which is rendered as a table, JSON, JSON
+//! lines, CSV or names. Tables may change between releases; the other formats only gain fields.
 
 mod colour;
 mod column;
@@ -14,7 +14,7 @@ mod shape;
 mod table;
 
 pub use colour::Colour;
-pub use column::{Cell, Column, Tone, cell, or_dash, or_unknown};
+pub use column::{Cell, Column, Heading, Tone, cell, or_dash, or_unknown};
 pub use document::{Document, Item, NoItem};
 pub use format::Format;
 pub use frame::{Frame, terminal_columns};
@@ -196,8 +196,8 @@ impl Output {
     /// One item of a stream, as a JSON line.
     pub fn json_line(&mut self, kind: &str, item: &impl Serialize) -> io::Result<()> {
         if self.shape.sort_by.is_some() {
-            let refused = Problem::usage("what comes line by line cannot be sorted");
-            return Err(refused.try_this("-o json waits for all of it").into_io());
+            let refused = Problem::usage("streamed output cannot be sorted");
+            return Err(refused.try_this("use -o json, which collects all rows first").into_io());
         }
         let text = self.json_text_of(machine::chosen(kind, to_value(item)?, &self.shape)?)?;
         self.write(text.as_bytes())

@@ -1,4 +1,4 @@
-//! What went wrong, as people and scripts are told: what, why, what to try, and the exit code.
+//! Errors for people and scripts: message, cause, hint and exit status.
 
 use std::borrow::Cow;
 use std::path::Path;
@@ -92,11 +92,7 @@ impl Problem {
         let problem =
             Self::new(exit, "file", format!("cannot {verb} {}", path.display())).because(error.to_string());
         let is_full = matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-        if is_full {
-            problem.try_this("make room on that disk, then run the same command again")
-        } else {
-            problem
-        }
+        if is_full { problem.try_this("free some disk space, then run the command again") } else { problem }
     }
 
     /// The same problem, and why.
@@ -127,7 +123,7 @@ impl Problem {
 
     /// What stands below the error.
     pub fn cause_in_words(&self) -> Option<Cow<'_, str>> {
-        let said_by = || self.said_by.as_ref().map(|node| format!("that is what {node} answers").into());
+        let said_by = || self.said_by.as_ref().map(|node| format!("reported by {node}").into());
         self.cause.as_deref().map(Cow::from).or_else(said_by)
     }
 
@@ -242,7 +238,7 @@ mod tests {
             Problem::from(error).to_string()
         };
         for attempts in [vec![said("n1")], vec![said("n1"), said("n1")]] {
-            assert_eq!(told(attempts), "error: no such zone\ncause: that is what n1 answers\n");
+            assert_eq!(told(attempts), "error: no such zone\ncause: reported by n1\n");
         }
         let attempts = Attempts(vec![said("n1")]);
         let alone = Problem::from(ClientError::Failed { failure: failure.clone(), attempts });

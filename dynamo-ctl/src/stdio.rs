@@ -1,4 +1,4 @@
-//! Values and contexts out of and into files and pipes.
+//! Reads and writes values and contexts in files and pipes.
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -17,7 +17,7 @@ use crate::problem::Problem;
 /// Most bytes of a context as text, with what may stand around it.
 const CONTEXT_TEXT_BYTES_MAX: usize = shared::context::CONTEXT_BYTES_MAX * 2;
 
-const ANYTHING: &str = "that anything may have";
+const OVER_LIMIT: &str = "exceeds the hard limit";
 
 /// Nobody types more than that in answer to a question.
 const LINE_BYTES_MAX: u64 = 1024;
@@ -40,25 +40,25 @@ pub async fn value(argument: &OsStr, is_literal: bool) -> Result<Value, Problem>
     }
 }
 
-/// Whoever shortens a value to what anything may have is refused again by most clusters.
+/// Points to the cluster's limit, which is usually lower than the hard one.
 fn name_the_limit(problem: Problem) -> Problem {
-    if problem.cause.as_ref().is_none_or(|cause| !cause.ends_with(ANYTHING)) {
+    if problem.cause.as_ref().is_none_or(|cause| !cause.contains(OVER_LIMIT)) {
         return problem;
     }
-    problem.try_this("`dynamo-ctl cluster show` tells how long values may be in this cluster: mostly 1MiB")
+    problem.try_this("run `dynamo-ctl cluster show` to see this cluster's value size limit (1MiB by default)")
 }
 
 /// The context in a file, or in standard input for `-`.
 pub async fn context_in(path: &Path) -> Result<Context, Problem> {
     let text = bytes(path, CONTEXT_TEXT_BYTES_MAX).await?;
     let wrong = |reason: String| {
-        Problem::usage(format!("{} holds no context", path.display()))
+        Problem::usage(format!("{} does not contain a valid context", path.display()))
             .because(reason)
-            .try_this("`dynamo-ctl get KEY --context-out FILE` writes one")
+            .try_this("create one with `dynamo-ctl get KEY --context-out FILE`")
     };
     let text = shared::text::decode(&text).map_err(|error| wrong(error.to_string()))?;
     if text.trim().is_empty() {
-        return Err(wrong("there is nothing in it".to_owned()));
+        return Err(wrong("the file is empty".to_owned()));
     }
     text.parse().map_err(|error: shared::context::NotAContext| wrong(error.to_string()))
 }
@@ -77,8 +77,8 @@ impl ContextFile {
     /// Opens it, and leaves what is in it.
     pub fn open(path: &Path) -> Result<Self, Problem> {
         if path == Path::new("-") {
-            return Err(Problem::usage("a context is written to a file, and `-` is none")
-                .try_this("name a file; -o json has the context in it"));
+            return Err(Problem::usage("cannot write a context to standard output")
+                .try_this("give a file name, or use -o json, which includes the context"));
         }
         let is_unused = !path.exists();
         let file = fs::OpenOptions::new().write(true).create(true).truncate(false).open(path);
@@ -118,7 +118,7 @@ impl Drop for ContextFile {
 pub async fn text(path: &Path, bytes_max: usize) -> Result<String, Problem> {
     let bytes = bytes(path, bytes_max).await?;
     shared::text::decode(&bytes).map_err(|error| {
-        Problem::usage(format!("{} cannot be read as text", path.display())).because(error.to_string())
+        Problem::usage(format!("cannot read {} as text", path.display())).because(error.to_string())
     })
 }
 
@@ -163,7 +163,7 @@ fn bounded(from: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     from.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
     if bytes.len() > bytes_max {
-        return Err(io::Error::other(format!("it has more than the {bytes_max} bytes {ANYTHING}")));
+        return Err(io::Error::other(format!("input {OVER_LIMIT} of {bytes_max} bytes")));
     }
     Ok(bytes)
 }
@@ -222,7 +222,7 @@ mod tests {
     #[tokio::test]
     async fn a_context_file_without_an_end_is_refused() {
         let endless = context_in(Path::new("/dev/zero")).await.unwrap_err();
-        assert!(endless.cause.unwrap().contains("more than the 131072 bytes"));
+        assert!(endless.cause.unwrap().contains("hard limit of 131072 bytes"));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Asks every member once, for the judge behind `status`, `health` and `doctor`.
+//! Collects the status of every member for `status`, `health` and `doctor`.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -143,7 +143,7 @@ pub(crate) fn outline(findings: &[Finding]) -> Vec<String> {
     let pointer = findings
         .iter()
         .any(|finding| !finding.is_past())
-        .then(|| "  `dynamo-ctl doctor` tells what to do".to_owned());
+        .then(|| "  run `dynamo-ctl doctor` for suggested fixes".to_owned());
     findings.iter().map(line).chain(pointer).collect()
 }
 
@@ -165,7 +165,7 @@ pub(crate) fn with_way_out(app: &App, problem: Problem) -> Problem {
             return problem;
         }
         return problem.try_this(format!(
-            "your certificate has ended; renewing it takes only the authority's key:\n  {}",
+            "your certificate has expired; renewing it requires only the CA key:\n  {}",
             lines.join("\n  ")
         ));
     }

@@ -1,4 +1,4 @@
-//! Whole commands against a cluster that is made up: what is asked of it, what is printed, and how they end.
+//! Runs commands against a fake cluster, and checks their requests, output and exit status.
 
 mod bucket;
 mod conflict;
@@ -56,7 +56,7 @@ fn programs_are_told_all_of_what_is_wrong_with_a_command_line() {
     };
     let (missing, hint) = told("dynamo-ctl put k");
     assert_eq!(missing, "the following required arguments were not provided: <VALUE>");
-    assert_eq!(hint, "--help tells what there is");
+    assert_eq!(hint, "see --help");
     let (unknown, tip) = told("dynamo-ctl statsu");
     assert!(unknown.contains("'statsu'") && tip.contains("'status'"), "{unknown}: {tip}");
 }
@@ -72,7 +72,7 @@ fn help_is_asked_for_as_elsewhere() {
 async fn a_node_is_staged_planned_committed_and_waited_for() {
     let fixture = FakeCluster::new();
     let listed = fixture.run("node list").await;
-    assert!(listed.err.contains("`dynamo-ctl node join node-4` stages who waits"), "{listed:?}");
+    assert!(listed.err.contains("`dynamo-ctl node join node-4` to stage the join"), "{listed:?}");
     assert_eq!(fixture.run("plan show").await.code, 4, "nothing is staged");
 
     let dry = fixture.run("node join node-4 --dry-run -o json").await;
@@ -88,7 +88,7 @@ async fn a_node_is_staged_planned_committed_and_waited_for() {
 
     let unasked = fixture.run("plan commit").await;
     assert_eq!(unasked.code, 2, "nobody can be asked: {unasked:?}");
-    assert!(unasked.err.contains("hint: --yes gives it"), "{unasked:?}");
+    assert!(unasked.err.contains("hint: pass --yes to confirm"), "{unasked:?}");
     let dry = fixture.run("plan commit --dry-run").await;
     assert!(dry.out.starts_with("would commit:\n"), "{dry:?}");
     assert_eq!(fixture.with(|fake| fake.told.len()), 1, "only staging so far");
@@ -122,11 +122,7 @@ async fn what_stands_in_the_way_is_told_and_may_be_overridden_where_it_may() {
     fixture.with(|fake| fake.plan.blockers = sample::plan().blockers);
     let blocked = fixture.run("plan commit --yes").await;
     assert_eq!(blocked.code, 9);
-    assert!(
-        blocked
-            .err
-            .contains("error: something stands in the way of this plan\ncause: unreachable (node-3)\n")
-    );
+    assert!(blocked.err.contains("error: the plan is blocked\ncause: unreachable (node-3)\n"));
     fixture.with(|fake| {
         let last: Blocker = Blocker { may_insist: false, ..fake.plan.blockers[0].clone() };
         fake.plan.blockers.push(last);
@@ -165,16 +161,16 @@ async fn a_plan_goes_into_a_file_and_comes_back_only_to_the_ring_that_it_was_mad
     assert_eq!(fixture.run("plan export {}/plan.json").await.code, 0);
     assert_eq!(fixture.run("plan export {}/plan.json").await.code, 9, "it is there already");
     assert_eq!(fixture.run("plan export").await.json(), fixture.run("plan show -o json").await.json());
-    assert!(fixture.run("plan apply {}/plan.json").await.err.contains("staged already"));
+    assert!(fixture.run("plan apply {}/plan.json").await.err.contains("already staged"));
     let shown = fixture.run("plan show --file {}/plan.json").await;
     assert_eq!(shown.out, fixture.run("plan show").await.out);
     assert_eq!(fixture.run("plan diff {}/plan.json {}/plan.json -o name").await.out, "");
     assert_eq!(fixture.run("plan diff -o name").await.out, "0\n1\n2\n3\n4\n5\n");
 
     let cleared = fixture.run("plan clear --dry-run").await;
-    assert!(cleared.out.starts_with("would take back:\n"), "{cleared:?}");
+    assert!(cleared.out.starts_with("would discard:\n"), "{cleared:?}");
     assert_eq!(fixture.run("plan clear 61").await.code, 4);
-    assert!(fixture.run("plan clear").await.out.starts_with("taken back:\n"));
+    assert!(fixture.run("plan clear").await.out.starts_with("discarded:\n"));
     fixture.run("node leave node-1").await;
     assert_eq!(fixture.run("plan apply {}/plan.json").await.code, 5, "another change is staged");
     fixture.run("plan clear").await;
@@ -185,7 +181,7 @@ async fn a_plan_goes_into_a_file_and_comes_back_only_to_the_ring_that_it_was_mad
     fixture.with(|fake| fake.view.ring_version = 4);
     let stale = fixture.run("plan apply {}/plan.json").await;
     assert_eq!(stale.code, 5);
-    assert!(stale.err.contains("cause: it starts from ring version 3, and the ring has version 4"));
+    assert!(stale.err.contains("cause: it is based on ring version 3, but the current version is 4"));
     fixture.with(|fake| fake.view.ring_version = 3);
     let text = std::fs::read_to_string(fixture.path("plan.json")).unwrap();
     let foreign = text.replace(&sample::view().cluster.to_string(), &"00".repeat(16));
@@ -205,12 +201,12 @@ async fn what_is_severe_wants_the_name_of_what_is_at_stake() {
     for line in ["node remove node-3", "node replace node-3 --by node-4"] {
         let unasked = fixture.run(line).await;
         assert_eq!(unasked.code, 2, "{unasked:?}");
-        assert!(unasked.err.contains("hint: --confirm=node-3 gives it"), "{unasked:?}");
+        assert!(unasked.err.contains("hint: pass --confirm=node-3 to confirm"), "{unasked:?}");
         assert_eq!(fixture.run(&format!("{line} --confirm=node-2")).await.code, 2);
         assert_eq!(fixture.run(&format!("{line} --dry-run")).await.code, 0, "looking wants no consent");
     }
     let asked = fixture.run("node remove node-3").await;
-    assert!(asked.err.contains("some of them would have 2 replicas live, of 3"), "{asked:?}");
+    assert!(asked.err.contains("some partitions will have only 2 replicas of 3"), "{asked:?}");
     assert!(fixture.with(|fake| fake.told.is_empty()));
     assert_eq!(fixture.run("node replace node-3 --by node-4 --confirm=node-3").await.code, 0);
     let (node, by) = (sample::name(3), sample::name(4));
@@ -219,8 +215,8 @@ async fn what_is_severe_wants_the_name_of_what_is_at_stake() {
 
     let risky = fixture.run("plan commit --without-majority").await;
     assert_eq!(risky.code, 2);
-    assert!(risky.err.contains("! committing without a majority begins a new lineage"), "{risky:?}");
-    assert!(risky.err.contains("hint: --confirm=prod gives it"), "{risky:?}");
+    assert!(risky.err.contains("! committing without a majority forks the cluster metadata"), "{risky:?}");
+    assert!(risky.err.contains("hint: pass --confirm=prod to confirm"), "{risky:?}");
 }
 
 #[tokio::test]
@@ -240,12 +236,12 @@ async fn names_that_are_not_known_are_answered_with_those_that_are() {
     let fixture = FakeCluster::new();
     for (code, line, said) in [
         (4, "node join node-44", "did you mean node-4?"),
-        (4, "node show nobody", "`dynamo-ctl node list` shows members"),
-        (4, "node zone node-1 z11", "did you mean z1? --new makes it a new one"),
-        (2, "node leave node-1 node-1", "node-1 is named twice"),
-        (4, "op show beef", "the ring was never changed"),
-        (4, "op wait", "the ring was never changed"),
-        (4, "ring diff 17", "the ring has the version 3 now"),
+        (4, "node show nobody", "`dynamo-ctl node list` to see members"),
+        (4, "node zone node-1 z11", "did you mean z1? Use --new to create a zone"),
+        (2, "node leave node-1 node-1", "node-1 is listed twice"),
+        (4, "op show beef", "there have been no ring changes"),
+        (4, "op wait", "there have been no ring changes"),
+        (4, "ring diff 17", "the current ring version is 3"),
         (4, "ring owners cart --bucket defualt", "did you mean default?"),
     ] {
         let ran = fixture.run(line).await;
@@ -289,7 +285,7 @@ async fn what_was_cancelled_is_no_success() {
     let fixture = FakeCluster::new();
     fixture.with(|fake| fake.view.operations = vec![sample::operation()]);
     let dry = fixture.run("op cancel 0123 --dry-run").await;
-    assert!(dry.err.contains("1 partition stay where they were, 1 move back"), "{dry:?}");
+    assert!(dry.err.contains("1 partition will stay in place, 1 will move back"), "{dry:?}");
     assert_eq!(fixture.run("op cancel 0123").await.code, 0);
     assert_eq!(fixture.with(|fake| fake.told.pop()), Some(Admin::Cancel { operation: sample::OPERATION }));
     fixture.with(|fake| fake.view.operations[0].state = OperationState::Cancelled);
@@ -306,7 +302,7 @@ async fn limits_are_shown_and_set() {
     let limits = fixture.run("transfer limit").await;
     assert_eq!(limits.out, "up to 32.0MiB/s into each node, 4 partitions at once in the cluster\n");
     let dry = fixture.run("transfer limit --bytes-per-second none --dry-run").await;
-    assert_eq!(dry.out, "would be: as fast as it goes, 4 partitions at once in the cluster\n");
+    assert_eq!(dry.out, "would be: no rate limit, 4 partitions at once in the cluster\n");
     assert!(fixture.with(|fake| fake.told.is_empty()));
     let set = fixture.run("transfer limit --bytes-per-second 20MiB --partitions 2 -o json").await;
     assert_eq!(set.json()["bytes_per_second"], 20 << 20);
@@ -325,13 +321,13 @@ async fn members_that_cannot_tell_of_their_transfers_make_the_list_partial() {
     let listed = fixture.run("transfer list").await;
     assert_eq!(listed.code, 3, "node-3 is down: {listed:?}");
     assert!(listed.out.contains("node-3  node-4  1           600B of 1000B  -     1 filling"), "{listed:?}");
-    assert!(listed.err.starts_with("error: the transfers of 1 member are missing\n"), "{listed:?}");
+    assert!(listed.err.starts_with("error: 1 member did not report transfers\n"), "{listed:?}");
 }
 
 #[tokio::test]
 async fn the_ring_is_shown_now_and_as_it_was() {
     let fixture = FakeCluster::new();
-    assert!(fixture.run("ring show").await.out.contains("1 partition on the move"));
+    assert!(fixture.run("ring show").await.out.contains("1 partition moving"));
     assert_eq!(fixture.run("ring diff -o name").await.out, "0\n1\n");
     assert_eq!(fixture.run("ring history -o name").await.out, "3\n1\n");
     let owners = fixture.run("ring owners cart:42 -o json").await.json();

@@ -12,13 +12,13 @@ use serde::{Deserialize, Serialize};
 use shared::key::Key;
 use unicode_width::UnicodeWidthStr;
 
-/// How keys are written on the command line.
+/// The encoding of keys on the command line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum KeyEncoding {
-    /// As they are, byte for byte.
+    /// Literal bytes.
     #[default]
     Utf8,
-    /// Two hexadecimal digits a byte.
+    /// Two hexadecimal digits per byte.
     Hex,
     /// Base64 with padding.
     Base64,

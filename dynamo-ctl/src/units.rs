@@ -7,7 +7,7 @@ use shared::quantity;
 /// A duration as people type it ([`quantity`]), and longer than nothing.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let duration = quantity::duration(text).map_err(|error| error.to_string())?;
-    if duration.is_zero() { Err("it must be longer than nothing".to_owned()) } else { Ok(duration) }
+    if duration.is_zero() { Err("must be greater than zero".to_owned()) } else { Ok(duration) }
 }
 
 /// The same, or `none`, which is no time at all.

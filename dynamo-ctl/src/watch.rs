@@ -1,6 +1,4 @@
-//! `--watch` and `--until`: repeats a verb, and redraws the terminal or appends to the pipe each time.
-//!
-//! Deliberately absent: anything that is looked at; that is each verb's, which runs here as it does alone.
+//! `--watch` and `--until`: repeats a command, and redraws the terminal or appends to the pipe each time.
 
 use std::time::Duration;
 
@@ -18,7 +16,7 @@ use crate::verb::AnyVerb;
 /// Between two looks where nobody said anything.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Whether to look once, or again and again.
+/// Options that repeat a command.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Watching")]
 pub(crate) struct Watching {
@@ -26,8 +24,8 @@ pub(crate) struct Watching {
     /// time to a pipe.
     #[arg(long, value_name = "INTERVAL", num_args = 0..=1, require_equals = true, default_missing_value = "2s", value_parser = duration)]
     watch: Option<Duration>,
-    /// Repeat until this jq condition holds for the JSON output, then exit 0 with the last result. --timeout limits the
-    /// whole wait: exit 8 if the condition is still false, 7 if it could not be checked.
+    /// Repeat until this jq condition is true for the JSON output, then exit 0 with the last result.
+    /// --timeout limits the whole wait: exit 8 if the condition is still false, 7 if it could not be checked.
     #[arg(long, value_name = "CONDITION")]
     until: Option<String>,
 }
@@ -106,15 +104,14 @@ fn is_in_vain(problem: &Problem) -> bool {
 fn did_not_come(condition: &str, holds: Option<bool>, looked: Option<Result<Exit, Stop>>) -> Problem {
     let why = match looked {
         Some(Err(Stop::Problem(problem))) => problem.error,
-        Some(_) => "there was nothing to judge by".to_owned(),
-        None => "nobody answered in the time that was left".to_owned(),
+        Some(_) => "the command produced no output to evaluate".to_owned(),
+        None => "no node responded before the timeout".to_owned(),
     };
     match holds {
-        Some(_) => Problem::new(Exit::NotFinished, "not-yet", format!("`{condition}` did not hold in time"))
-            .try_this("it is only waited for here, whatever it is: --timeout waits longer"),
+        Some(_) => Problem::new(Exit::NotFinished, "not-yet", format!("timed out waiting for `{condition}`"))
+            .try_this("only the wait has ended; use --timeout to wait longer"),
         None => {
-            Problem::new(Exit::Unknown, "cannot-tell", format!("whether `{condition}` holds is not known"))
-                .because(why)
+            Problem::new(Exit::Unknown, "cannot-tell", format!("cannot evaluate `{condition}`")).because(why)
         }
     }
 }
@@ -161,7 +158,7 @@ mod tests {
     #[test]
     fn what_did_not_come_is_told_from_what_nobody_could_tell() {
         let late = did_not_come(".x", Some(false), Some(Ok(Exit::Degraded)));
-        assert_eq!((late.exit.code(), late.error.as_str()), (8, "`.x` did not hold in time"));
+        assert_eq!((late.exit.code(), late.error.as_str()), (8, "timed out waiting for `.x`"));
         let nobody = Problem::new(Exit::NoNode, "no-node", "no node can be reached");
         let unknown = did_not_come(".x", None, Some(Err(nobody.into())));
         assert_eq!((unknown.exit.code(), unknown.cause.as_deref()), (7, Some("no node can be reached")));

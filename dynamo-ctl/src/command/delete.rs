@@ -1,4 +1,4 @@
-//! `delete`: a tombstone over what was seen.
+//! `delete`: replaces the versions that were read with a tombstone.
 
 use dynamo_client::{DeleteOptions, GetOptions};
 
@@ -10,9 +10,9 @@ use crate::stdio::{self, ContextFile};
 
 /// Delete a key.
 ///
-/// This reads the key and deletes the versions that it read. With `--context-in` it deletes the versions that an earlier get
-/// saw. A concurrent write survives, and is reported on standard error. Exits 4 if the key does not exist, unless
-/// `--if-exists` is given.
+/// Reads the key and deletes the versions that it read. With `--context-in` it deletes the versions that an
+/// earlier get returned. A concurrent write survives, and is reported on standard error. Exits 4 if the key
+/// does not exist, unless `--if-exists` is given.
 #[derive(Debug, Args)]
 pub(super) struct Delete {
     /// The key.
@@ -22,16 +22,17 @@ pub(super) struct Delete {
     place: Place,
     #[command(flatten)]
     write: WriteArgs,
-    /// Delete what the context in this file saw, without reading; `-` for standard input.
+    /// Delete the versions covered by the context in this file, without reading first; `-` for standard
+    /// input.
     #[arg(long, value_name = "FILE")]
     context_in: Option<PathBuf>,
-    /// Write the new context to this file. Where the key has other siblings there is none: then the exit status is 5.
+    /// Write the new context to this file. Exits 5, with no context, if the key has other siblings.
     #[arg(long, value_name = "FILE")]
     context_out: Option<PathBuf>,
     /// Succeed even if the key does not exist.
     #[arg(long)]
     if_exists: bool,
-    /// Only say where the deletion would be written.
+    /// Show where the tombstone would be written, without writing it.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -60,7 +61,7 @@ impl Verb for Delete {
             if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
                 let absent = not_found(&key, bucket);
                 if !self.if_exists {
-                    return Err(absent.try_this("--if-exists takes that for done").into());
+                    return Err(absent.try_this("use --if-exists to ignore missing keys").into());
                 }
                 app.output.note(&absent.error);
                 return Ok(Exit::Ok);

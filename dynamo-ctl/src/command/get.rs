@@ -27,10 +27,10 @@ pub(super) struct Get {
     place: Place,
     #[command(flatten)]
     read: ReadArgs,
-    /// Write the context to this file, for the put that replaces what was read.
+    /// Write the causal context to this file, for a later `put --context-in`.
     #[arg(long, value_name = "FILE")]
     context_out: Option<PathBuf>,
-    /// Print this sibling, counted from 1.
+    /// Print only this sibling (numbered from 1).
     #[arg(long, value_name = "NUMBER", conflicts_with = "all")]
     sibling: Option<usize>,
     /// Print only the value's bytes, unescaped even on a terminal.
@@ -39,7 +39,7 @@ pub(super) struct Get {
     /// Print every sibling, each followed by a newline.
     #[arg(long)]
     all: bool,
-    /// With --all: a NUL instead of each newline.
+    /// With --all: end each value with NUL instead of a newline.
     #[arg(short = '0', long, requires = "all")]
     null: bool,
 }
@@ -105,7 +105,7 @@ impl Get {
             return Err(Problem::new(
                 Exit::NotFound,
                 "deleted",
-                "this sibling is a deletion; it has no value",
+                "this sibling is a tombstone and has no value",
             )
             .into());
         };
@@ -144,23 +144,22 @@ pub(crate) fn not_found(key: &Key, bucket: &Name) -> Problem {
     Problem::new(
         Exit::NotFound,
         "not-found",
-        format!("there is no key `{}` in the bucket {bucket}", preview(key.as_bytes(), 80)),
+        format!("key `{}` not found in bucket {bucket}", preview(key.as_bytes(), 80)),
     )
 }
 
 /// What to do about siblings.
-const RESOLVE: &str =
-    "`dynamo-ctl conflict show` shows them side by side, `conflict resolve` makes one value of them";
+const RESOLVE: &str = "compare them with `dynamo-ctl conflict show`, or merge them with `conflict resolve`";
 
 fn conflict(siblings: usize) -> Problem {
     Problem::new(Exit::Conflict, "siblings", format!("the key has {siblings} siblings"))
-        .because("they were written without knowing of each other, and nobody has merged them yet")
-        .try_this(format!("{RESOLVE}; -o json prints them here, --sibling NUMBER one of them"))
+        .because("they were written concurrently and have not been resolved")
+        .try_this(format!("{RESOLVE}; -o json prints all of them, and --sibling NUMBER prints one"))
 }
 
 fn binary() -> Problem {
-    Problem::new(Exit::Refused, "binary", "the value is not text, and a terminal would obey it")
-        .try_this("use -o json, or send it into a file or a pipe; --raw prints it all the same")
+    Problem::new(Exit::Refused, "binary", "refusing to print a binary value to a terminal")
+        .try_this("redirect the output, use -o json, or pass --raw to print it anyway")
 }
 
 /// The sibling of this number, counted from 1.
@@ -168,8 +167,8 @@ pub(crate) fn chosen(got: &Got, number: usize) -> Result<&Sibling, Problem> {
     let found = number.checked_sub(1).and_then(|place| got.siblings.get(place));
     found.ok_or_else(|| {
         let count = got.siblings.len();
-        Problem::new(Exit::NotFound, "no-such-sibling", format!("there is no sibling {number}"))
-            .because(format!("the key has {count}, counted from 1"))
+        Problem::new(Exit::NotFound, "no-such-sibling", format!("sibling {number} not found"))
+            .because(format!("the key has {count}, numbered from 1"))
     })
 }
 
@@ -237,9 +236,9 @@ impl Found {
         let clock = clock_for_people(&self.clock);
         let count = match items.len() {
             1 => "1 value".to_owned(),
-            several => format!("{several} siblings: written without knowing of each other"),
+            several => format!("{several} siblings (concurrent writes)"),
         };
-        Document { kind: "siblings", lines: vec![count, format!("clock {clock}")], head: self, items }
+        Document { kind: "siblings", lines: vec![count, format!("vector clock {clock}")], head: self, items }
     }
 }
 
@@ -326,7 +325,8 @@ mod tests {
         assert_eq!(ended, Ok(0));
         assert_eq!(
             table,
-            "2 siblings: written without knowing of each other\nclock [(n1, 2)]\n\
+            "2 siblings (concurrent writes)\n\
+             vector clock [(n1, 2)]\n\
              #  WRITTEN               BY       BYTES  VALUE\n\
              1  2023-11-14T22:13:20Z  (n1, 1)  4B     milk\n\
              2  2023-11-14T22:13:20Z  (n1, 2)  4B     eggs\n"

@@ -10,14 +10,14 @@ use crate::output::Format;
 use crate::prelude::*;
 use crate::text::KeyEncoding;
 
-/// List keys, one a line.
+/// List keys, one per line.
 ///
-/// This merges the keys of at least R owners of every partition, so a stale replica hides none. Keys come in ring order, or in
-/// the order of --sort-by; --limit applies after sorting.
+/// Merges the keys from at least R replicas of each partition, so a stale replica cannot hide a key. Keys are
+/// listed in token order unless --sort-by is given; --limit applies after sorting.
 ///
-/// If some partitions have no quorum, this lists the others and exits 3. With --r 1 a single owner is enough, which may lack
-/// recent writes. It also exits 3 if a key contains the separator, newline or NUL: that key is left out, and named on standard
-/// error.
+/// If some partitions have no quorum, lists the rest and exits 3. With --r 1 one replica is enough, but it
+/// may lack recent writes. Also exits 3 if a key contains the separator (newline or NUL): that key is skipped
+/// and reported on standard error.
 #[derive(Debug, Args)]
 pub(super) struct Keys {
     #[command(flatten)]
@@ -31,10 +31,10 @@ pub(super) struct Keys {
     /// Continue an earlier list after this key.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     after: Option<OsString>,
-    /// Owners of each partition that must answer, from 1 to N [default: the bucket's].
+    /// Read quorum for each partition, from 1 to N [default: bucket setting].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
-    /// A NUL after each key instead of a newline.
+    /// End each key with NUL instead of a newline.
     #[arg(short = '0', long)]
     null: bool,
 }
@@ -103,7 +103,7 @@ impl Verb for Keys {
             .place
             .key_encoding
             .decode(&self.prefix)
-            .map_err(|wrong| Problem::usage("this is no prefix").because(wrong))?;
+            .map_err(|wrong| Problem::usage("invalid prefix").because(wrong))?;
         let after = self.after.as_ref().map(|key| self.place.key(key)).transpose()?;
         app.output.shape.check(&KeyRow::headings(true), &["key".to_owned()], app.output.format())?;
         let client = app.client().await?;
@@ -159,7 +159,7 @@ impl Keys {
     fn say_more(&self, output: &mut Output, last: Option<&Key>) {
         if let Some(last) = last {
             let go_on = going_on(&self.place.key_encoding.encode(last.as_bytes()));
-            output.note(&format!("there may be more than these; {go_on} goes on from there"));
+            output.note(&format!("there may be more keys; continue with {go_on}"));
         }
     }
 
@@ -215,7 +215,7 @@ impl Keys {
                 None => return Ok(None),
                 Some(Ok(key)) => return Ok(Some(key)),
                 Some(Err(partition)) if partition.error.failure() == Some(&Failure::UnknownBucket) => {
-                    let error = format!("there is no bucket `{}` any more", self.place.bucket);
+                    let error = format!("bucket `{}` no longer exists", self.place.bucket);
                     return Err(Problem::new(Exit::NotFound, "unknown-bucket", error).into());
                 }
                 Some(Err(partition)) => missing.note(&partition),
@@ -247,7 +247,10 @@ impl Missing {
                 format!("{count} of {partitions} partitions are missing"),
             )
             .because(first)
-            .try_this("`dynamo-ctl status` tells which nodes are down or not compared yet; with --r 1, one owner is enough"),
+            .try_this(
+                "run `dynamo-ctl status` to see which nodes are down or catching up, or use --r 1 to \
+                 read from one replica",
+            ),
         )
     }
 }

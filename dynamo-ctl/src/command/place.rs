@@ -1,4 +1,4 @@
-//! Where data verbs work: a bucket, a key in it, and how many replicas count.
+//! Options shared by the data commands: bucket, key encoding and quorum.
 
 use dynamo_client::shell::quoted;
 use dynamo_client::{Client, GetOptions};
@@ -13,13 +13,13 @@ use crate::text::{KeyEncoding, is_fit_for_a_terminal, preview};
 /// As much of a key as a note has room for.
 const KEY_TOLD_MAX: usize = 80;
 
-/// The bucket, and how keys are written.
+/// The bucket and the key encoding.
 #[derive(Debug, Clone, Args)]
 pub(super) struct Place {
     /// The bucket.
     #[arg(short, long, value_name = "NAME", default_value = "default", env = "DYNAMO_BUCKET")]
     pub bucket: Name,
-    /// How keys are written here: as they are, or in hexadecimal or base64.
+    /// Encoding of keys in arguments and output.
     #[arg(long, value_name = "ENCODING", default_value = "utf8")]
     pub key_encoding: KeyEncoding,
 }
@@ -27,7 +27,7 @@ pub(super) struct Place {
 impl Place {
     /// The key that an argument stands for.
     pub(super) fn key(&self, argument: &OsString) -> Result<Key, Problem> {
-        self.key_encoding.key(argument).map_err(|wrong| Problem::usage("this is no key").because(wrong))
+        self.key_encoding.key(argument).map_err(|wrong| Problem::usage("invalid key").because(wrong))
     }
 }
 
@@ -57,7 +57,7 @@ impl KeyLines {
         } else if is_utf8 && written.contains(&end) {
             self.left_out += 1;
             let key = preview(written, KEY_TOLD_MAX);
-            output.note(&format!("`{key}` is left out: it has a {} in it", self.end_in_words()));
+            output.note(&format!("skipped `{key}`: it contains a {}", self.end_in_words()));
             return Ok(());
         } else {
             output.bytes(written)?;
@@ -74,12 +74,12 @@ impl KeyLines {
         if self.left_out == 0 {
             return Ok(());
         }
-        let error = format!("{} left out", were(self.left_out, "key"));
-        let cause = format!("each has a {} in it, and would be taken for others", self.end_in_words());
-        let hint = if self.null { "" } else { "-0 ends keys with a NUL; " };
+        let error = format!("{} skipped", were(self.left_out, "key"));
+        let cause = format!("a key that contains a {} would be read as several keys", self.end_in_words());
+        let hint = if self.null { "" } else { "use -0 to separate keys with NUL; " };
         Err(Problem::new(Exit::Partly, "keys-left-out", error)
             .because(cause)
-            .try_this(format!("{hint}--key-encoding hex or -o jsonl writes every key")))
+            .try_this(format!("{hint}--key-encoding hex and -o jsonl can print any key")))
     }
 }
 
@@ -97,13 +97,13 @@ pub(super) fn going_on(written: &[u8]) -> String {
     format!("--key-encoding hex --after {}", String::from_utf8_lossy(&KeyEncoding::Hex.encode(written)))
 }
 
-/// Whether fallbacks count.
+/// Strict or sloppy quorum.
 #[derive(Debug, Clone, Args)]
 pub(super) struct Strictness {
-    /// Only owners of the key count, never fallbacks.
+    /// Use a strict quorum: count only the key's own replicas, not fallback nodes.
     #[arg(long, conflicts_with = "sloppy")]
     pub strict: bool,
-    /// Fallbacks count where owners are missing.
+    /// Use a sloppy quorum: count fallback nodes when replicas are unreachable.
     #[arg(long)]
     pub sloppy: bool,
 }
@@ -115,10 +115,10 @@ impl Strictness {
     }
 }
 
-/// How a read counts.
+/// Read options.
 #[derive(Debug, Clone, Args)]
 pub(super) struct ReadArgs {
-    /// Answers to wait for, from 1 to N [default: the bucket's].
+    /// Read quorum, from 1 to N [default: bucket setting].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
     #[command(flatten)]
@@ -131,16 +131,16 @@ impl ReadArgs {
     }
 }
 
-/// How a write counts.
+/// Write options.
 #[derive(Debug, Clone, Args)]
 pub(super) struct WriteArgs {
-    /// Replicas to wait for, from 1 to N [default: the bucket's].
+    /// Write quorum, from 1 to N [default: bucket setting].
     #[arg(long, value_name = "COUNT")]
     pub w: Option<u8>,
-    /// Whether fallbacks count.
+    /// Strict or sloppy quorum.
     #[command(flatten)]
     pub strictness: Strictness,
-    /// What counts as written, synced or buffered [default: the bucket's].
+    /// Write durability: synced or buffered [default: bucket setting].
     #[arg(long, value_name = "LEVEL")]
     pub durability: Option<Durability>,
 }

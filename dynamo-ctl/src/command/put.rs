@@ -1,4 +1,4 @@
-//! `put`: writes a value, over what was seen or beside what is there.
+//! `put`: writes a value, which replaces the versions in its context or becomes a sibling.
 
 use dynamo_client::{Client, GetOptions, PutOptions};
 use shared::context::Context;
@@ -14,39 +14,39 @@ use crate::units::duration_or_none;
 
 /// Write a value.
 ///
-/// A plain put replaces nothing. If the key has a value, the new one becomes its sibling, and a note on standard error says
-/// so.
+/// A plain put replaces nothing. If the key has a value, the new one becomes its sibling, and a note on
+/// standard error says so.
 ///
-/// `--update` reads the key first, and replaces the versions that it read. `--context-in` replaces the versions that an
-/// earlier get saw.
+/// `--update` reads the key first, and replaces the versions that it read. `--context-in` replaces the
+/// versions that an earlier get returned.
 #[derive(Debug, Args)]
 pub(super) struct Put {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
-    /// The value: as it stands, `-` for standard input, or @FILE for a file's bytes.
+    /// The value: a literal, `-` for standard input, or @FILE for the contents of a file.
     #[arg(value_name = "VALUE")]
     value: OsString,
-    /// Take the value as it stands, even if it is `-` or begins with @.
+    /// Treat the value as a literal, even if it is `-` or starts with @.
     #[arg(long)]
     literal: bool,
     #[command(flatten)]
     place: Place,
     #[command(flatten)]
     write: WriteArgs,
-    /// The value expires after this time; `none`: never [default: as the bucket says].
+    /// Time to live, or `none` for no expiry [default: bucket setting].
     #[arg(long, value_name = "DURATION", value_parser = duration_or_none)]
     ttl: Option<Duration>,
-    /// Read the key first, and replace what was read.
+    /// Read the key first, and replace its current versions.
     #[arg(short, long, conflicts_with = "context_in")]
     update: bool,
-    /// Replace what the context in this file saw; `-` for standard input.
+    /// Replace the versions covered by the context in this file; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     context_in: Option<PathBuf>,
-    /// Write the new context to this file. Where the key has other siblings there is none: then the exit status is 5.
+    /// Write the new context to this file. Exits 5, with no context, if the key has other siblings.
     #[arg(long, value_name = "FILE")]
     context_out: Option<PathBuf>,
-    /// Only say where it would be written.
+    /// Show where the value would be written, without writing it.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -138,7 +138,7 @@ pub(crate) fn would_write(
     whereabouts: KeyLocation,
     value_bytes: usize,
 ) -> std::io::Result<Exit> {
-    let what = if verb == "put" { bytes_for_people(value_bytes as u64) } else { "a deletion".to_owned() };
+    let what = if verb == "put" { bytes_for_people(value_bytes as u64) } else { "a tombstone".to_owned() };
     let lines = vec![format!("would write {what} to {}", whereabouts.line())];
     let head = WouldWrite { verb, value_bytes, whereabouts };
     output.document(&Document::plain("dry-run", head, lines))?;
@@ -146,7 +146,7 @@ pub(crate) fn would_write(
 }
 
 /// What to do about siblings.
-const RESOLVE: &str = "`dynamo-ctl conflict resolve` makes one value of them";
+const RESOLVE: &str = "merge siblings with `dynamo-ctl conflict resolve`";
 
 /// What a write did.
 #[derive(Debug, Serialize)]
@@ -200,10 +200,10 @@ impl Done {
 
     fn no_context(&self) -> Problem {
         let done = if self.verb == "put" { "written" } else { "deleted" };
-        let error = format!("`{}` is {done}, but there is no context to go on with", self.name);
+        let error = format!("`{}` was {done}, but no context was returned", self.name);
         Problem::new(Exit::Conflict, "no-context", error)
-            .because("the key has other siblings, and only a get sees them")
-            .try_this("`dynamo-ctl get KEY --all --context-out FILE` shows them, and writes the context that replaces them")
+            .because("the key has other siblings, which must be read first")
+            .try_this("run `dynamo-ctl get KEY --all --context-out FILE` to read them and save their context")
     }
 
     /// Half of what a key may have is the time to do something about it: at the limit, writes are refused.
@@ -211,7 +211,7 @@ impl Done {
         let (siblings, max) = (self.siblings, self.siblings_max);
         if siblings.saturating_mul(2) >= max {
             output.note(&format!(
-                "{siblings} of at most {max} siblings: beyond that, writes that replace none of them are refused"
+                "{siblings} of at most {max} siblings: at the limit, writes that add a sibling are rejected"
             ));
         }
     }
@@ -221,14 +221,17 @@ impl Done {
         if self.siblings > 1 {
             let (name, siblings) = (&self.name, self.siblings);
             output.note(&if had_context {
-                format!("`{name}` has {siblings} siblings now: somebody else wrote it at the same time; {RESOLVE}")
+                format!("`{name}` now has {siblings} siblings because of a concurrent write; {RESOLVE}")
             } else {
-                format!("`{name}` had a value; this one is a sibling of it now ({siblings} in all). --update replaces; {RESOLVE}")
+                format!(
+                    "`{name}` already had a value and now has {siblings} siblings; use --update to \
+                     replace a value, or {RESOLVE}"
+                )
             });
             self.warn_of_many(output);
         }
         output.detail(&format!(
-            "{} by {} replicas, {} of them fallbacks, {}",
+            "{} on {} replicas, {} of them fallbacks, {}",
             if self.verb == "put" { "written" } else { "deleted" },
             self.replicas,
             self.fallbacks,
@@ -281,10 +284,10 @@ mod tests {
         assert_eq!(out, "");
         assert_eq!(
             err,
-            "note: `cart:42` had a value; this one is a sibling of it now (2 in all). --update replaces; \
-             `dynamo-ctl conflict resolve` makes one value of them\n"
+            "note: `cart:42` already had a value and now has 2 siblings; use --update to replace a \
+             value, or merge siblings with `dynamo-ctl conflict resolve`\n"
         );
-        assert!(told(2, true, None).1.contains("somebody else wrote it at the same time"));
+        assert!(told(2, true, None).1.contains("because of a concurrent write"));
     }
 
     #[test]
@@ -298,13 +301,13 @@ mod tests {
         let ended = done(&written).tell_and_keep(&mut output, true, Some(receipt), &written);
         let Err(Stop::Problem(problem)) = ended else { panic!("{ended:?}") };
         assert_eq!((problem.exit.code(), problem.outcome), (5, StateAfter::Changed));
-        assert!(err.text().contains("`cart:42` has 2 siblings now"), "{}", err.text());
+        assert!(err.text().contains("`cart:42` now has 2 siblings"), "{}", err.text());
         assert_eq!(std::fs::read_to_string(&seen).unwrap(), "");
     }
 
     #[test]
     fn half_of_what_a_key_may_have_is_warned_of() {
-        let many = "32 of at most 64 siblings: beyond that, writes that replace none of them are refused\n";
+        let many = "32 of at most 64 siblings: at the limit, writes that add a sibling are rejected\n";
         assert!(told(32, false, None).1.ends_with(many));
         assert!(!told(31, false, None).1.contains("at most"));
         assert!(!told_of(1, 1, false, None).1.contains("at most"), "one value is no conflict");

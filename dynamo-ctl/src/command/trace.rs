@@ -1,4 +1,4 @@
-//! `trace`: reads or writes a key, and tells how that went.
+//! `trace`: reads or writes a key, and shows each step of the request.
 
 use dynamo_client::{Client, GetOptions, PutOptions};
 use shared::level::Durability;
@@ -13,10 +13,10 @@ use crate::stdio;
 use crate::text::preview;
 use crate::units::{duration_or_none, micros_for_people};
 
-/// Read or write a key, and show each replica's answer and when the quorum was met.
+/// Read or write a key, and show each replica's response and when the quorum was reached.
 ///
-/// The request runs like any other. The trace is printed when the coordinator has finished, which with slow nodes is later
-/// than a client would get its answer. The value itself is not printed.
+/// The request runs like any other. The trace is printed when the coordinator has finished, which with slow
+/// nodes is later than a client would get its response. The value itself is not printed.
 ///
 /// A read that finds nothing exits 0. A failed request exits as get or put would.
 #[derive(Debug, Args)]
@@ -24,35 +24,36 @@ pub(super) struct Trace {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
-    /// Write this value instead of reading: as it stands, `-` for standard input, or @FILE for a file's bytes.
+    /// Write this value instead of reading: a literal, `-` for standard input, or @FILE for the contents of a
+    /// file.
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     put: Option<OsString>,
-    /// With --put: take the value as it stands, even if it is `-` or begins with @.
+    /// With --put: treat the value as a literal, even if it is `-` or starts with @.
     #[arg(long, requires = "put")]
     literal: bool,
     #[command(flatten)]
     place: Place,
-    /// Answers that a read waits for, from 1 to N [default: the bucket's].
+    /// Read quorum, from 1 to N [default: bucket setting].
     #[arg(long, value_name = "COUNT", conflicts_with = "put")]
     r: Option<u8>,
-    /// With --put: replicas to wait for, from 1 to N [default: the bucket's].
+    /// With --put: write quorum, from 1 to N [default: bucket setting].
     #[arg(long, value_name = "COUNT", requires = "put")]
     w: Option<u8>,
     #[command(flatten)]
     strictness: Strictness,
-    /// With --put: what counts as written, synced or buffered [default: the bucket's].
+    /// With --put: write durability, synced or buffered [default: bucket setting].
     #[arg(long, value_name = "LEVEL", requires = "put")]
     durability: Option<Durability>,
-    /// With --put: the value expires after this time; `none`: never [default: as the bucket says].
+    /// With --put: time to live, or `none` for no expiry [default: bucket setting].
     #[arg(long, value_name = "DURATION", value_parser = duration_or_none, requires = "put")]
     ttl: Option<Duration>,
-    /// With --put: read the key first, and replace what was read.
+    /// With --put: read the key first, and replace its current versions.
     #[arg(short, long, conflicts_with = "context_in", requires = "put")]
     update: bool,
-    /// With --put: replace what the context in this file saw; `-` for standard input.
+    /// With --put: replace the versions covered by the context in this file; `-` for standard input.
     #[arg(long, value_name = "FILE", requires = "put")]
     context_in: Option<PathBuf>,
-    /// With --put: only say where it would be written.
+    /// With --put: show where the value would be written, without writing it.
     #[arg(short = 'n', long, requires = "put")]
     dry_run: bool,
 }
@@ -161,12 +162,12 @@ impl Trace {
         let (request, letter) = if is_write { ("put", 'W') } else { ("get", 'R') };
         let coordinator = map.name_of(trace.coordinator);
         let answered = quorum_us.map_or_else(
-            || "the quorum never stood".to_owned(),
-            |us| format!("the quorum stood after {}", micros_for_people(us)),
+            || "quorum not reached".to_owned(),
+            |us| format!("quorum reached in {}", micros_for_people(us)),
         );
         let lines = vec![
             format!(
-                "{request} {}  {}  {letter}={}  by {coordinator}",
+                "{request} {}  {}  {letter}={}  coordinator {coordinator}",
                 preview(key.as_bytes(), 40),
                 whereabouts.line(),
                 trace.needed

@@ -1,4 +1,4 @@
-//! A file that says how far something was. It is replaced as a whole: a crash leaves the old one or the new one.
+//! Checkpoint files. They are replaced atomically, so a crash leaves either the old or the new one.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Write};
@@ -23,9 +23,9 @@ pub fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Problem> {
         if error.is_io() {
             return Problem::file("read", path, &error.into());
         }
-        Problem::usage(format!("{} is no checkpoint of this command", path.display()))
+        Problem::usage(format!("{} is not a checkpoint for this command", path.display()))
             .because(error.to_string())
-            .try_this("name another file, which need not be there yet, to begin anew")
+            .try_this("to start over, give --resume a new file name")
     })
 }
 

@@ -1,4 +1,4 @@
-//! How far an export or import is.
+//! Progress of an export or import.
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
-//! A line of an export: a header that says what follows, a record for every key with all of its siblings, and an end that
-//! says whether that was all.
+//! The export format: a header, one record per key with all its siblings, and a trailer that says whether the
+//! export is complete.
 //!
-//! Whoever writes lines by hand needs neither header nor end, and may write `{"key":"cart:42","value":"milk"}`. What a
-//! record has and this version does not know makes it a bad line: nothing is left out unsaid.
+//! Hand-written input needs neither header nor trailer: `{"key":"cart:42","value":"milk"}` is enough. Unknown
+//! fields make a record invalid, so that no data is dropped silently.
 
 use std::borrow::Cow;
 
@@ -148,7 +148,7 @@ pub fn read(line: &[u8]) -> Result<Line, String> {
     }
     let Kind { schema, kind } = serde_json::from_slice(line).map_err(told)?;
     if let Some(newer) = schema.filter(|schema| *schema > SCHEMA) {
-        return Err(format!("schema {newer}; this version knows {SCHEMA}"));
+        return Err(format!("unsupported schema {newer}; this version supports {SCHEMA}"));
     }
     match kind.as_deref() {
         Some(HEADER) => serde_json::from_slice(line).map(Line::Header).map_err(told),
@@ -157,7 +157,7 @@ pub fn read(line: &[u8]) -> Result<Line, String> {
             .map_err(|error| wrong_type(line).unwrap_or_else(|| told(error)))?
             .into_record()
             .map(Line::Record),
-        Some(other) => Err(format!("`{other}` is no kind of line that is imported")),
+        Some(other) => Err(format!("cannot import a line of kind `{other}`")),
     }
 }
 
@@ -176,7 +176,7 @@ fn wrong_type(line: &[u8]) -> Option<String> {
     let record: Json = serde_json::from_slice(line).ok()?;
     ["key", "value"].into_iter().find_map(|field| match record.get(field)? {
         Json::Null if field == "key" => {
-            Some("the key is null: check the name and type of the field that it is taken from".to_owned())
+            Some("the key is null: check the name and type of its source field".to_owned())
         }
         Json::Number(_) | Json::Bool(_) | Json::Array(_) => {
             Some(format!("the {field} is not a string: convert it, for example with jq's `tostring`"))
@@ -194,9 +194,7 @@ pub fn plain(
 ) -> Result<Record, String> {
     let moment = |text: &str| {
         let moment = text.trim().parse();
-        moment.map_err(|_| {
-            format!("expires_ms is `{text}`: a whole number of milliseconds since 1970 is wanted")
-        })
+        moment.map_err(|_| format!("expires_ms is `{text}`: expected a Unix timestamp in milliseconds"))
     };
     let record = RecordIn {
         _schema: None,
@@ -217,7 +215,7 @@ pub fn plain(
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
 fn told(error: serde_json::Error) -> String {
     let what = error.to_string().replace(" at line 1 column ", " at column ");
-    if error.is_data() { what } else { format!("this is no JSON: {what}") }
+    if error.is_data() { what } else { format!("invalid JSON: {what}") }
 }
 
 impl RecordIn {
@@ -229,12 +227,12 @@ impl RecordIn {
         let siblings = match (self.value, self.siblings) {
             (Some(value), None) => vec![SiblingIn::plain(value, self.expires_ms)],
             (None, Some(siblings)) if self.expires_ms.is_none() => siblings,
-            (None, Some(_)) => return Err("expires_ms stands beside the value that it is of".to_owned()),
-            (Some(_), Some(_)) => return Err("a key has a value or siblings, not both".to_owned()),
-            (None, None) => return Err("a key without value and siblings".to_owned()),
+            (None, Some(_)) => return Err("with `siblings`, set expires_ms on each sibling".to_owned()),
+            (Some(_), Some(_)) => return Err("a record must have `value` or `siblings`, not both".to_owned()),
+            (None, None) => return Err("missing field `value` or `siblings`".to_owned()),
         };
         if siblings.is_empty() {
-            return Err("a key with no siblings at all".to_owned());
+            return Err("`siblings` is empty".to_owned());
         }
         let key = Key::new(Bytes::from(self.key.into_bytes()?)).map_err(|error| error.to_string())?;
         let siblings = siblings.into_iter().map(SiblingIn::into_wanted).collect::<Result<_, _>>()?;
@@ -250,7 +248,7 @@ fn in_milliseconds(moment: u64) -> Result<(), String> {
         1_000_000_000_000_000_000..10_000_000_000_000_000_000 => "nanoseconds",
         _ => return Ok(()),
     };
-    Err(format!("expires_ms is {moment}, which looks like {unit} since 1970: milliseconds are wanted"))
+    Err(format!("expires_ms is {moment}, which looks like {unit}: expected a Unix timestamp in milliseconds"))
 }
 
 #[cfg(test)]
@@ -332,25 +330,25 @@ mod tests {
     #[test]
     fn a_bad_line_says_what_is_bad_about_it() {
         for (line, said) in [
-            ("milk", "this is no JSON: expected value at column 1"),
-            ("{\"key\":\"a\"", "this is no JSON: EOF while parsing"),
+            ("milk", "invalid JSON: expected value at column 1"),
+            ("{\"key\":\"a\"", "invalid JSON: EOF while parsing"),
             ("7", "invalid type: integer `7`, expected an object with a key and its value at column 1"),
-            (r#"{"key":"a"}"#, "without value and siblings"),
+            (r#"{"key":"a"}"#, "missing field `value` or `siblings`"),
             (r#"{"key":null,"value":"a"}"#, "the key is null"),
             (r#"{"key":7,"value":"a"}"#, "the key is not a string"),
             (r#"{"key":"a","value":[1]}"#, "the value is not a string"),
             (r#"{"value":"a"}"#, "missing field `key`"),
-            (r#"{"key":"","value":"a"}"#, "a key has 1 to 4096 bytes"),
+            (r#"{"key":"","value":"a"}"#, "a key must be 1 to 4096 bytes"),
             (r#"{"key":"a","vlaue":"a"}"#, "unknown field `vlaue`"),
-            (r#"{"key":"a","value":{"hex":"00"}}"#, "bytes are \"text\", {"),
-            (r#"{"key":"a","value":{"base64":"?"}}"#, "that is no base64"),
-            (r#"{"key":"a","siblings":[]}"#, "no siblings at all"),
-            (r#"{"key":"a","siblings":[{}]}"#, "a sibling without a value"),
+            (r#"{"key":"a","value":{"hex":"00"}}"#, "expected \"text\", {"),
+            (r#"{"key":"a","value":{"base64":"?"}}"#, "invalid base64"),
+            (r#"{"key":"a","siblings":[]}"#, "`siblings` is empty"),
+            (r#"{"key":"a","siblings":[{}]}"#, "a sibling is missing its `value`"),
             (r#"{"key":"a","siblings":[{"value":"b","deleted":true}]}"#, "not both"),
             (r#"{"key":"a","value":"b","siblings":[]}"#, "not both"),
-            (r#"{"key":"a","bucket":"a b","value":"b"}"#, "`a b` is not a name"),
-            (r#"{"kind":"sibling","value":"b"}"#, "`sibling` is no kind of line"),
-            (r#"{"schema":2,"kind":"record","key":"a","later":1}"#, "schema 2; this version knows 1"),
+            (r#"{"key":"a","bucket":"a b","value":"b"}"#, "`a b` is not a valid name"),
+            (r#"{"kind":"sibling","value":"b"}"#, "cannot import a line of kind `sibling`"),
+            (r#"{"schema":2,"kind":"record","key":"a","later":1}"#, "schema 2; this version supports 1"),
         ] {
             let error = read(line.as_bytes()).unwrap_err();
             assert!(error.contains(said), "{line}: {error}");

@@ -9,7 +9,7 @@ const CREDIT_MAX: Duration = Duration::from_millis(100);
 
 /// A rate as people type it: `500`, `500/s`, `30/m`.
 pub fn rate(text: &str) -> Result<f64, String> {
-    per_second(text, |number| number.parse::<f64>().map_err(|_| format!("`{number}` is no number")))
+    per_second(text, |number| number.parse::<f64>().map_err(|_| format!("`{number}` is not a number")))
 }
 
 /// A rate in bytes as people type it: `10MiB`, `10MiB/s`.
@@ -24,10 +24,10 @@ fn per_second(text: &str, read: impl Fn(&str) -> Result<f64, String>) -> Result<
         "s" => 1.0,
         "m" | "min" => 60.0,
         "h" => 3600.0,
-        other => return Err(format!("`/{other}` is no rate: /s, /m or /h")),
+        other => return Err(format!("invalid unit `/{other}`: expected /s, /m or /h")),
     };
     let rate = read(number)? / seconds;
-    if rate.is_finite() && rate > 0.0 { Ok(rate) } else { Err("it must be more than nothing".to_owned()) }
+    if rate.is_finite() && rate > 0.0 { Ok(rate) } else { Err("must be greater than zero".to_owned()) }
 }
 
 /// Says when the next may go.

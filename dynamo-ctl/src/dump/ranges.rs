@@ -1,4 +1,4 @@
-//! A set of numbers that mostly follow each other: lines that are done, partitions that were read.
+//! A set of integers stored as ranges, for completed lines and partitions.
 
 use std::collections::BTreeMap;
 

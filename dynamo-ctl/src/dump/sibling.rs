@@ -1,5 +1,5 @@
-//! One version of a key, as it stands in a record: the bytes, or that somebody deleted them; until when; and when and
-//! by whom it was written. The time is restored; the node is not.
+//! One sibling in an export record: its value or tombstone, expiry, timestamp and coordinator. An import
+//! restores the timestamp but not the coordinator.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -16,7 +16,7 @@ const EXPIRY_TOLERANCE_MS: u64 = 60_000;
 
 /// Bytes as they may stand in a line: `"text"`, `{"utf8": "text"}` or `{"base64": "dGV4dA=="}`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(untagged, expecting = "bytes are \"text\", {\"utf8\": \"text\"} or {\"base64\": \"dGV4dA==\"}")]
+#[serde(untagged, expecting = "expected \"text\", {\"utf8\": \"text\"} or {\"base64\": \"dGV4dA==\"}")]
 pub enum Spelled {
     /// Text, as people write it.
     Plain(String),
@@ -30,7 +30,7 @@ impl Spelled {
         match self {
             Self::Plain(text) | Self::Bytes(JsonBytes::Utf8(text)) => Ok(text.into_bytes()),
             Self::Bytes(JsonBytes::Base64(text)) => {
-                STANDARD.decode(text).map_err(|error| format!("that is no base64: {error}"))
+                STANDARD.decode(text).map_err(|error| format!("invalid base64: {error}"))
             }
         }
     }
@@ -103,8 +103,8 @@ impl SiblingIn {
         let value = match (self.value, self.deleted) {
             (Some(value), false) => Some(Value::from(value.into_bytes()?)),
             (None, true) => None,
-            (Some(_), true) => return Err("a sibling is a value or deleted, not both".to_owned()),
-            (None, false) => return Err("a sibling without a value".to_owned()),
+            (Some(_), true) => return Err("a sibling must have `value` or `deleted`, not both".to_owned()),
+            (None, false) => return Err("a sibling is missing its `value`".to_owned()),
         };
         Ok(Wanted { value, expires_ms: self.expires_ms, written_ms: self.written_ms })
     }

@@ -1,4 +1,4 @@
-//! A bucket's settings as they are in force, each with where it comes from.
+//! A bucket's effective settings, and the origin of each.
 
 use serde::Serialize;
 use shared::id::BucketId;
@@ -167,10 +167,8 @@ impl Item for BucketForm {
         Column::new("VALUE MAX", |row| row.setting("value-max")),
         Column::new("TTL", |row| row.setting("ttl")),
         Column::new("SIBLINGS MAX", |row| row.setting("siblings-max")),
-        Column::wide(
-            "READS MEET WRITES",
-            |row| if row.overlaps { cell("yes") } else { cell("no").warning() },
-        ),
+        Column::<Self>::wide("R+W>N", |row| if row.overlaps { cell("yes") } else { cell("no").warning() })
+            .formerly("READS MEET WRITES"),
         Column::wide("ID", |row| cell(&row.id)),
     ];
 }

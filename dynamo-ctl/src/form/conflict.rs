@@ -1,4 +1,4 @@
-//! A key that has siblings, as the conflict index of its nodes tells it.
+//! A key with siblings, as reported by the nodes' conflict indexes.
 
 use dynamo_client::KnownConflict;
 use serde::Serialize;
@@ -91,8 +91,8 @@ pub fn bucket_for_people(map: &ClusterMap, bucket: BucketId) -> String {
 /// Why a key has siblings, in words.
 pub fn cause_for_people(cause: Cause) -> &'static str {
     match cause {
-        Cause::TruncatedClock => "a truncated clock",
-        Cause::Split => "a split",
+        Cause::TruncatedClock => "truncated clock",
+        Cause::Split => "partition or outage",
         Cause::NoContext => "no context",
         Cause::ConcurrentClients => "concurrent clients",
     }
@@ -104,16 +104,18 @@ impl Item for ConflictForm {
         Column::new("BUCKET", |row| cell(&row.bucket)),
         Column::new("KEY", |row| cell(preview(&row.written, KEY_SHOWN_MAX))),
         Column::new("SIBLINGS", |row| cell(row.siblings)),
-        Column::new("FOR", |row| cell(duration_for_people(row.age_ms))),
+        Column::<Self>::new("AGE", |row| cell(duration_for_people(row.age_ms))).formerly("FOR"),
         Column::new("CAUSE", |row| cell(cause_for_people(row.cause))),
         Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes))),
-        Column::new("KNOWN", |row| {
+        Column::<Self>::new("REPLICAS", |row| {
             cell(format!("{}/{}", row.nodes.len(), row.owners)).warning_if(row.nodes.len() < row.owners)
-        }),
-        Column::wide("DELETIONS", |row| cell(row.deletions)),
+        })
+        .formerly("KNOWN"),
+        Column::<Self>::wide("TOMBSTONES", |row| cell(row.deletions)).formerly("DELETIONS"),
         Column::wide("SINCE", |row| cell(&row.since)),
         Column::wide("NEWEST", |row| cell(&row.newest)),
-        Column::wide("AGREED", |row| cell(if row.is_agreed { "yes" } else { "no" })),
+        Column::<Self>::wide("IN SYNC", |row| cell(if row.is_agreed { "yes" } else { "no" }))
+            .formerly("AGREED"),
         Column::wide("NODES", |row| cell(row.nodes.join(","))),
     ];
 

@@ -1,4 +1,4 @@
-//! One of the siblings of a key: what was written, by whom, when, and how that came about.
+//! One sibling of a key: its value, dot, timestamp and the conditions of the write.
 
 use serde::Serialize;
 use shared::key::Value;
@@ -79,9 +79,9 @@ impl SiblingForm {
     /// How it came about, in words.
     pub fn how(&self) -> String {
         let Circumstances { blind, apart, truncated } = self.circumstances;
-        let words = [(truncated, "clock truncated"), (apart, "owners away"), (blind, "no context")];
+        let words = [(truncated, "clock truncated"), (apart, "replicas unreachable"), (blind, "no context")];
         let words: Vec<&str> = words.into_iter().filter(|(holds, _)| *holds).map(|(_, word)| word).collect();
-        if words.is_empty() { "with a context".to_owned() } else { words.join(", ") }
+        if words.is_empty() { "with context".to_owned() } else { words.join(", ") }
     }
 }
 
@@ -109,8 +109,8 @@ impl Item for SiblingForm {
         Column::new("DOT", |row| cell(row.dot.for_people())),
         Column::new("WRITTEN", |row| cell(&row.written)),
         Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes as u64)).dash_if(row.deleted)),
-        Column::new("AS", |row| cell(&row.shown_as)),
-        Column::new("HOW", |row| cell(row.how())),
+        Column::<Self>::new("FORMAT", |row| cell(&row.shown_as)).formerly("AS"),
+        Column::<Self>::new("CONDITIONS", |row| cell(row.how())).formerly("HOW"),
         Column::new("NODES", |row| or_unknown(row.nodes.as_ref().map(|nodes| nodes.join(",")))),
         Column::wide("ACTOR", |row| cell(&row.dot.actor)),
         Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),

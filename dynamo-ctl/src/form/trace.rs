@@ -1,4 +1,4 @@
-//! What a request did, step by step: for programs, and as a waterfall.
+//! The steps of a traced request, as JSON and as a waterfall.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::units::micros_for_people;
 const BAR: u64 = 28;
 
 /// What the marks in a bar mean.
-pub const LEGEND: &str = "> asked, = until, | answered, x failed, Q quorum, + besides";
+pub const LEGEND: &str = "> request, = waiting, | response, x failure, Q quorum, + read repair or hint";
 
 /// One thing that happened. Fields that a step does not have are null.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -144,34 +144,28 @@ impl EventForm {
         match self.step {
             "asked" => {
                 let asked = match self.part {
-                    Part::Read | Part::OwnRead => "is asked",
-                    Part::Write => "is sent the record",
-                    Part::OwnWrite => "takes the write in",
+                    Part::Read | Part::OwnRead => "read requested",
+                    Part::Write => "write sent",
+                    Part::OwnWrite => "write received",
                 };
-                for_whom.map_or_else(|| asked.to_owned(), |whom| format!("{asked}, in place of {whom}"))
+                for_whom.map_or_else(|| asked.to_owned(), |whom| format!("{asked}, as fallback for {whom}"))
             }
             "answered" => format!("{}; {}", self.holds(), self.whether_it_counts()),
             "minted" => match self.dots.as_deref() {
-                Some([dot]) => format!("mints {}; the clock is {} now", dot.for_people(), clock()),
-                _ => format!(
-                    "knows this request already, and writes it no second time; the clock is {}",
-                    clock()
-                ),
+                Some([dot]) => format!("assigned dot {}; vector clock {}", dot.for_people(), clock()),
+                _ => format!("duplicate request, not written again; vector clock {}", clock()),
             },
             "stored" => {
                 let durability = self.durability.unwrap_or_default();
                 let kept = for_whom
-                    .map_or_else(|| "has stored it".to_owned(), |whom| format!("keeps it for {whom}"));
+                    .map_or_else(|| "stored".to_owned(), |whom| format!("stored as a hint for {whom}"));
                 format!("{kept}, {durability}; {}", self.whether_it_counts())
             }
             "quorum" => {
-                format!(
-                    "the quorum stands: {} counted; the client is answered here",
-                    self.reached.unwrap_or(0)
-                )
+                format!("quorum of {} reached; response sent to the client", self.reached.unwrap_or(0))
             }
-            "repaired" => "held less than the others, and is sent what they hold".to_owned(),
-            "hinted" => "a hint is written for it".to_owned(),
+            "repaired" => "stale replica; read repair sent".to_owned(),
+            "hinted" => "write queued for hinted handoff".to_owned(),
             _ => self.reason.clone().unwrap_or_default(),
         }
     }
@@ -180,17 +174,17 @@ impl EventForm {
         let (dots, clock) =
             (self.dots.as_deref().unwrap_or_default(), self.clock.as_deref().unwrap_or_default());
         if dots.is_empty() && clock.is_empty() {
-            return "holds nothing".to_owned();
+            return "not found".to_owned();
         }
         let dots: Vec<String> = dots.iter().map(EntryForm::for_people).collect();
-        let dots = if dots.is_empty() { "no sibling".to_owned() } else { dots.join(" ") };
+        let dots = if dots.is_empty() { "no versions".to_owned() } else { dots.join(" ") };
         let same =
-            if self.same == Some(true) && self.part == Part::Read { ", as the coordinator" } else { "" };
-        format!("holds {dots} under {}{same}", clock_for_people(clock))
+            if self.same == Some(true) && self.part == Part::Read { ", same as the coordinator" } else { "" };
+        format!("has {dots}, clock {}{same}", clock_for_people(clock))
     }
 
     fn whether_it_counts(&self) -> String {
-        let counts = if self.counts == Some(true) { "counts" } else { "does not count" };
+        let counts = if self.counts == Some(true) { "counted" } else { "not counted" };
         self.note.as_ref().map_or_else(|| counts.to_owned(), |note| format!("{counts}: {note}"))
     }
 
@@ -231,7 +225,7 @@ impl Item for EventForm {
         Column::new("AT", |row| cell(&row.time)),
         Column::new("", |row| cell(&row.bar).toned(row.tone())),
         Column::new("NODE", |row| cell(&row.node)),
-        Column::new("WHAT", |row| cell(row.what()).toned(row.tone())),
+        Column::<Self>::new("EVENT", |row| cell(row.what()).toned(row.tone())).formerly("WHAT"),
         Column::wide("ID", |row| cell(&row.node_id)),
     ];
 

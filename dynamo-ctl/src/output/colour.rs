@@ -1,4 +1,4 @@
-//! Whether there is colour.
+//! Decides whether to use colour.
 
 use clap::ValueEnum;
 use dynamo_handouts::environment::has_colour;
@@ -6,7 +6,7 @@ use dynamo_handouts::environment::has_colour;
 /// Whether to use colour.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum Colour {
-    /// On a terminal that has it.
+    /// Only on a terminal that supports it.
     #[default]
     Auto,
     /// Always.

@@ -7,7 +7,7 @@ use std::io;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::column::{Cell, Column};
+use super::column::{Cell, Column, Heading};
 
 /// One row of a table. Its serialized fields are the machine output.
 pub trait Item: Serialize + Sized + 'static {
@@ -23,7 +23,7 @@ pub trait Item: Serialize + Sized + 'static {
     }
 
     /// The headings of the narrow or the wide table.
-    fn headings(wide: bool) -> Vec<&'static str> {
+    fn headings(wide: bool) -> Vec<Heading> {
         Self::COLUMNS.iter().filter(|column| column.is_shown(wide)).map(|column| column.heading).collect()
     }
 
@@ -96,7 +96,7 @@ impl Erased<'_> {
 pub(super) trait Rows {
     fn kind(&self) -> &'static str;
     fn count(&self) -> usize;
-    fn headings(&self, wide: bool) -> Vec<&'static str>;
+    fn headings(&self, wide: bool) -> Vec<Heading>;
     fn cells(&self, row: usize, wide: bool) -> Vec<Cell>;
     fn fields(&self, row: usize) -> io::Result<Map<String, Value>>;
     fn name(&self, row: usize) -> String;
@@ -111,7 +111,7 @@ impl<T: Item> Rows for Vec<T> {
         self.len()
     }
 
-    fn headings(&self, wide: bool) -> Vec<&'static str> {
+    fn headings(&self, wide: bool) -> Vec<Heading> {
         T::headings(wide)
     }
 

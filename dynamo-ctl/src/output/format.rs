@@ -2,20 +2,20 @@
 
 use clap::ValueEnum;
 
-/// How results are written.
+/// The output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people.
+    /// A human-readable table.
     Table,
-    /// For people with wide terminals.
+    /// A table with extra columns.
     Wide,
     /// One JSON document.
     Json,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Jsonl,
     /// Comma-separated values, with a header.
     Csv,
-    /// Only names, one a line.
+    /// Names only, one per line.
     Name,
 }
 

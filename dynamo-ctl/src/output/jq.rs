@@ -1,6 +1,4 @@
-//! A filter in the language of jq, compiled once and run over what programs are given.
-//!
-//! Deliberately absent: modules, and any input besides the one value.
+//! Compiles jq filters and runs them on JSON output. Modules and additional inputs are not supported.
 
 use std::fmt;
 use std::io;
@@ -38,9 +36,9 @@ impl Filter {
     /// The filter that the text is. What is none is a wrong command line.
     pub fn new(text: &str) -> Result<Self, Problem> {
         let wrong = |why: String| {
-            Problem::usage(format!("`{text}` is no filter"))
+            Problem::usage(format!("invalid filter `{text}`"))
                 .because(why)
-                .try_this("filters are those of jq, such as '.items[].name'")
+                .try_this("use jq syntax, for example '.items[].name'")
         };
         let own = load::parse(DEFINITIONS, |parser| parser.defs()).unwrap_or_default();
         let definitions = jaq_core::defs().chain(jaq_std::defs()).chain(jaq_json::defs()).chain(own);
@@ -82,9 +80,9 @@ impl Filter {
 
     fn run(&self, value: &Value) -> io::Result<Vec<Val>> {
         let failed = |why: String| {
-            Problem::new(Exit::Other, "filter-failed", format!("the filter `{}` fails here", self.text))
+            Problem::new(Exit::Other, "filter-failed", format!("filter `{}` failed", self.text))
                 .because(shortened(&why))
-                .try_this("-o json shows what it is given")
+                .try_this("use -o json without the filter to see its input")
                 .into_io()
         };
         let input =
@@ -124,11 +122,11 @@ fn shortened(reason: &str) -> String {
 fn not_read(text: &str, errors: &load::Errors<&str, ()>) -> String {
     let at = |rest: &str| {
         if rest.is_empty() {
-            return "it ends too early".to_owned();
+            return "unexpected end of filter".to_owned();
         }
         // Whatever is complained of is a part of the text.
         let place = text.len().saturating_sub(rest.len());
-        format!("it cannot be read from `{}` on", text.get(place..).unwrap_or(rest))
+        format!("syntax error at `{}`", text.get(place..).unwrap_or(rest))
     };
     let first = errors.first().map(|(_, error)| error);
     match first {
@@ -137,13 +135,13 @@ fn not_read(text: &str, errors: &load::Errors<&str, ()>) -> String {
             _ => at(rest),
         }),
         Some(load::Error::Parse(all)) => all.first().map(|(wanted, found)| match *found {
-            "" => format!("it ends where {} should follow", wanted.as_str()),
-            found => format!("{} should be where `{found}` is", wanted.as_str()),
+            "" => format!("expected {} at the end of the filter", wanted.as_str()),
+            found => format!("expected {}, found `{found}`", wanted.as_str()),
         }),
-        Some(load::Error::Io(_)) => Some("there are no modules here".to_owned()),
+        Some(load::Error::Io(_)) => Some("modules are not supported".to_owned()),
         None => None,
     }
-    .unwrap_or_else(|| "it cannot be read".to_owned())
+    .unwrap_or_else(|| "syntax error".to_owned())
 }
 
 /// Which name it uses that nobody has defined.
@@ -151,10 +149,10 @@ fn not_known(errors: &compile::Errors<&str, ()>) -> String {
     let first = errors.iter().find_map(|(_, errors)| errors.first());
     match first {
         Some((name, Undefined::Filter(arity))) if *arity > 0 => {
-            format!("there is no filter `{name}` that takes {arity}")
+            format!("undefined filter `{name}/{arity}`")
         }
-        Some((name, undefined)) => format!("there is no {} `{name}`", undefined.as_str()),
-        None => "it uses what is not defined".to_owned(),
+        Some((name, undefined)) => format!("undefined {} `{name}`", undefined.as_str()),
+        None => "undefined name".to_owned(),
     }
 }
 
@@ -226,10 +224,10 @@ mod tests {
     fn what_is_no_filter_is_told_where_it_goes_wrong() {
         for (filter, why) in [
             (".items[", "`[` is not closed"),
-            (".a |", "it ends where term should follow"),
-            ("nonsense", "there is no filter `nonsense`"),
-            ("map(1; 2)", "there is no filter `map` that takes 2"),
-            ("$x", "there is no variable `$x`"),
+            (".a |", "expected term at the end of the filter"),
+            ("nonsense", "undefined filter `nonsense`"),
+            ("map(1; 2)", "undefined filter `map/2`"),
+            ("$x", "undefined variable `$x`"),
         ] {
             let problem = Filter::new(filter).unwrap_err();
             assert_eq!((problem.exit.code(), problem.cause.unwrap().as_str()), (2, why), "{filter}");

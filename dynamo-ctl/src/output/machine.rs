@@ -1,6 +1,6 @@
-//! Documents for programs: JSON, JSON lines and CSV, all by the serializer. Nothing here knows what a document is about.
+//! Renders documents as JSON, JSON lines and CSV.
 //!
-//! Items are made into JSON one at a time, and written before the next one is made: there may be a million of them.
+//! Items are serialized and written one at a time, because there may be millions.
 
 use std::io::{self, Write};
 

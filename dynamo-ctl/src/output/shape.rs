@@ -1,7 +1,7 @@
-//! Which columns are shown, in which order the rows come, and whether headings stand above them.
+//! `--columns`, `--sort-by` and `--no-headers`.
 //!
-//! A column of a table is called by its heading or by the field of the machine output, a column of CSV and a field of JSON by
-//! the field; upper and lower case, blanks, dashes and underscores do not matter.
+//! A table column is selected by its heading, its former heading or its JSON field; CSV and JSON only by
+//! field. Matching ignores case, and treats spaces, dashes and underscores alike.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -12,20 +12,21 @@ use dynamo_client::near::near_text;
 use serde_json::{Map, Value};
 use shared::quantity;
 
+use super::column::Heading;
 use super::document::Rows;
 use super::format::Format;
 use crate::problem::Problem;
 
-/// What of a result is shown, and in which order.
+/// Column selection and row order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub struct Shape {
-    /// Only these columns, in this order: headings of a table, or fields of JSON and CSV.
+    /// Show only these columns, in this order: table headings, or JSON and CSV fields.
     #[arg(long, global = true, value_name = "COLUMN,...", value_delimiter = ',')]
     pub columns: Vec<String>,
-    /// Sort by this column; descending with a dash before it.
+    /// Sort by this column; prefix it with `-` for descending order.
     #[arg(long, global = true, value_name = "[-]COLUMN", allow_hyphen_values = true)]
     pub sort_by: Option<String>,
-    /// Leave out the headings of a table or of CSV, and what stands above them.
+    /// Omit the table or CSV header, and any summary above it.
     #[arg(long, global = true)]
     pub no_headers: bool,
 }
@@ -79,7 +80,7 @@ enum Rank {
 
 impl Shape {
     /// Whether every column that is named is one of these: headings of a table, or fields of what programs read.
-    pub fn check(&self, headings: &[&str], fields: &[String], format: Format) -> Result<(), Problem> {
+    pub fn check(&self, headings: &[Heading], fields: &[String], format: Format) -> Result<(), Problem> {
         let fields = fields.iter().cloned().collect();
         let shown = if format.is_table() { headings } else { &[] };
         for name in &self.columns {
@@ -90,7 +91,7 @@ impl Shape {
     }
 
     /// The columns of a table of these headings (of the wide one), and with these fields behind it.
-    pub(super) fn columns(&self, headings: &[&str], fields: &Fields) -> io::Result<Vec<Selector>> {
+    pub(super) fn columns(&self, headings: &[Heading], fields: &Fields) -> io::Result<Vec<Selector>> {
         let of = |name: &String| column(name, headings, &fields.names);
         self.columns.iter().map(of).collect::<Result<_, _>>().map_err(Problem::into_io)
     }
@@ -185,19 +186,22 @@ fn of_cell(text: &str) -> Rank {
     quantity::size(text).map_or_else(|_| Rank::Text(text.to_owned()), |bytes| Rank::Number(bytes as f64))
 }
 
-fn column(name: &str, headings: &[&str], fields: &BTreeSet<String>) -> Result<Selector, Problem> {
-    let heading = headings.iter().position(|heading| is_same(name, heading));
+fn column(name: &str, headings: &[Heading], fields: &BTreeSet<String>) -> Result<Selector, Problem> {
+    let is_named = |heading: &Heading| {
+        is_same(name, heading.text) || heading.former.is_some_and(|former| is_same(name, former))
+    };
+    let heading = headings.iter().position(is_named);
     let field = || fields.iter().find(|field| is_same(name, field)).cloned();
     heading.map(Selector::Cell).or_else(|| field().map(Selector::Field)).ok_or_else(|| {
         let known =
-            headings.iter().filter(|heading| !heading.is_empty()).map(|heading| (*heading).to_owned());
+            headings.iter().filter(|heading| !heading.text.is_empty()).map(|heading| heading.text.to_owned());
         let known: Vec<String> = known.chain(fields.iter().cloned()).collect();
         unknown(name, &known)
     })
 }
 
 fn unknown(name: &str, known: &[String]) -> Problem {
-    let problem = Problem::usage(format!("there is no column `{name}` here"));
+    let problem = Problem::usage(format!("unknown column `{name}`"));
     let near = near_text(&normal(name), known.iter().map(|known| normal(known)));
     if let Some(near) = near.first() {
         return problem.try_this(format!("did you mean {near}?"));
@@ -205,7 +209,7 @@ fn unknown(name: &str, known: &[String]) -> Problem {
     let mut names: Vec<String> = known.iter().map(|known| normal(known)).collect();
     names.sort_unstable();
     names.dedup();
-    problem.try_this(format!("there are {}", names.join(", ")))
+    problem.try_this(format!("available columns: {}", names.join(", ")))
 }
 
 fn is_same(one: &str, other: &str) -> bool {
@@ -274,8 +278,8 @@ mod tests {
         let crate::problem::Stop::Problem(problem) = stop else { panic!("{stop:?}") };
         assert_eq!((problem.exit.code(), problem.hint.as_deref()), (2, Some("did you mean hints?")));
         let far = Shape { columns: vec!["zzzzzz".into()], ..Shape::default() };
-        let stop = crate::problem::Stop::from(far.columns(&["NODE"], &fields).unwrap_err());
+        let stop = crate::problem::Stop::from(far.columns(&[Heading::new("NODE")], &fields).unwrap_err());
         let crate::problem::Stop::Problem(problem) = stop else { panic!("{stop:?}") };
-        assert_eq!(problem.hint.as_deref(), Some("there are hints, name, node"));
+        assert_eq!(problem.hint.as_deref(), Some("available columns: hints, name, node"));
     }
 }

@@ -46,7 +46,7 @@ pub(super) fn table(document: &Erased<'_>, wide: bool, colour: bool, shape: &Sha
 fn rows(items: &dyn Rows, wide: bool, shape: &Shape) -> io::Result<(Vec<String>, Vec<Vec<Cell>>)> {
     let order = shape.order(items)?;
     if shape.columns.is_empty() {
-        let headings = items.headings(wide).into_iter().map(str::to_owned).collect();
+        let headings = items.headings(wide).into_iter().map(|heading| heading.text.to_owned()).collect();
         return Ok((headings, order.iter().map(|row| items.cells(*row, wide)).collect()));
     }
     let fields: Vec<_> = order.iter().map(|row| items.fields(*row)).collect::<io::Result<_>>()?;
@@ -55,7 +55,7 @@ fn rows(items: &dyn Rows, wide: bool, shape: &Shape) -> io::Result<(Vec<String>,
     fields.iter().for_each(|row| known.note(row));
     let columns = shape.columns(&all, &known)?;
     let heading = |column: &Selector| match column {
-        Selector::Cell(number) => all.get(*number).copied().unwrap_or_default().to_owned(),
+        Selector::Cell(number) => all.get(*number).map_or("", |heading| heading.text).to_owned(),
         Selector::Field(field) => field.to_uppercase().replace('_', " "),
     };
     let rows = order.iter().zip(&fields).map(|(row, fields)| {

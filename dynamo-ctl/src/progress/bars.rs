@@ -1,4 +1,4 @@
-//! Bars on a terminal: one for the whole, one for each part that is under way.
+//! Progress bars: one overall, and one for each active part.
 
 use std::collections::BTreeMap;
 

@@ -1,14 +1,4 @@
-//! How far long work is, for whoever waits for it.
-//!
-//! | room | noun |
-//! |---|---|
-//! | [`tracker`] | the reckoning: from what nodes say now and said before to how far each pair of nodes is |
-//! | [`rate`] | how fast a number grows, and when it will be where it should |
-//! | `bars` | bars on a terminal |
-//! | [`report`] | the result of the reckoning, as lines and as JSON |
-//! | [`tasks`] | the same of work that nodes do each for itself |
-//!
-//! Deliberately absent: asking anybody anything. The time is handed in.
+//! Progress reporting for long operations, as bars, plain lines or JSON. The caller supplies the data.
 
 mod bars;
 pub mod rate;
@@ -33,16 +23,16 @@ const BETWEEN_LINES: Duration = Duration::from_secs(5);
 /// How progress is shown, on standard error.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum Mode {
-    /// Bars on a terminal; off it JSON where results are JSON, and plain lines where they are not.
+    /// Bars on a terminal; otherwise JSON if the output is JSON, or else plain text.
     #[default]
     Auto,
-    /// Bars, one for each pair of nodes, or each node.
+    /// Progress bars, one per node or pair of nodes.
     Bar,
-    /// A few lines every few seconds.
+    /// Plain text every few seconds.
     Plain,
     /// A JSON object every few seconds.
     Json,
-    /// Not at all.
+    /// No progress output.
     None,
 }
 

@@ -1,4 +1,4 @@
-//! How far an operation is, as lines and as JSON.
+//! Progress of a ring change, as text and JSON.
 
 use serde::Serialize;
 use shared::wire::operation::OperationState;
@@ -119,9 +119,9 @@ impl Report {
         parts.extend(self.stalled.iter().map(|reason| format!("stalled: {reason}")));
         parts.extend(pace(self.bytes_per_second, self.time_left_ms));
         if !self.dropping.is_empty() {
-            parts.push(format!("old copies on {}", self.dropping.join(", ")));
+            parts.push(format!("cleanup pending on {}", self.dropping.join(", ")));
         }
-        parts.extend(self.silent_ms.map(|ms| format!("nobody answers for {}", duration_for_people(ms))));
+        parts.extend(self.silent_ms.map(|ms| format!("no response for {}", duration_for_people(ms))));
         parts.join("  ")
     }
 }

@@ -1,4 +1,4 @@
-//! How far the tasks of several nodes are, which each of them does for itself.
+//! Progress of tasks that each node runs independently.
 
 use serde::Serialize;
 use shared::wire::repair::TaskKind;
@@ -72,9 +72,9 @@ impl TasksReport {
 impl NodeReport {
     fn text(&self) -> String {
         let mut parts = vec![format!("{}/{}", self.done, self.total), amount(self.records, self.bytes)];
-        parts.extend((self.damaged > 0).then(|| format!("{} damaged", self.damaged)));
+        parts.extend((self.damaged > 0).then(|| format!("{} corrupt", self.damaged)));
         parts.extend(self.stalled.iter().map(|reason| format!("stalled: {reason}")));
-        parts.extend(self.silent_ms.map(|ms| format!("no answer for {}", duration_for_people(ms))));
+        parts.extend(self.silent_ms.map(|ms| format!("no response for {}", duration_for_people(ms))));
         parts.join("  ")
     }
 }
@@ -150,7 +150,7 @@ mod tests {
             time_left_ms: Some(61_000),
             nodes: vec![node("node-1", 8), slow],
         };
-        let text = "2/8  3 records, 2.0KiB  stalled: node-3 is down  no answer for 5s";
+        let text = "2/8  3 records, 2.0KiB  stalled: node-3 is down  no response for 5s";
         assert_eq!(
             report.lines(),
             [

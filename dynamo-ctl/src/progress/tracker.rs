@@ -1,8 +1,7 @@
-//! Computes the progress of each pair of nodes from their present and earlier reports.
+//! Computes the progress of each pair of nodes from successive reports.
 //!
-//! Nodes tell of the partitions that they copy at this moment; what is to come and what is done with is read from the ring.
-//! A partition that is copied counts for the pair that the plan named: whose copy is given up, and who takes it in,
-//! whoever it happens to be read from.
+//! Nodes report the partitions that they are streaming; pending and finished ones are read from the ring. A
+//! partition counts for the source and target in the plan, whichever replica it is streamed from.
 
 use std::collections::BTreeMap;
 
@@ -199,7 +198,7 @@ fn is_taken_back(operation: &Operation) -> bool {
 
 fn stalled(operation: &Operation, view: &ClusterView) -> Option<String> {
     if view.limits.is_paused && !operation.state.is_over() {
-        return Some("transfers are paused; `dynamo-ctl transfer resume` lets them go on".to_owned());
+        return Some("transfers are paused; run `dynamo-ctl transfer resume` to continue".to_owned());
     }
     operation.stalled.clone()
 }
@@ -363,7 +362,7 @@ mod tests {
         tracker.note_transfers(OPERATION, &[stalled]);
         let report = tracker.report(0, &operation(), &view(), Some(9000));
         assert_eq!(report.pairs[0].stalled.as_deref(), Some("node-3 does not answer"));
-        assert!(report.text().ends_with("nobody answers for 9s"), "{}", report.text());
+        assert!(report.text().ends_with("no response for 9s"), "{}", report.text());
         tracker.note_transfers(OPERATION, &[transfer(10)]);
         assert_eq!(tracker.report(0, &operation(), &view(), None).pairs[0].stalled, None);
         let mut paused = view();

@@ -1,4 +1,4 @@
-//! Buckets against a cluster that is made up.
+//! Bucket commands against a fake cluster.
 
 use shared::error::Failure;
 use shared::id::BucketId;
@@ -21,7 +21,7 @@ async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one(
     let dry = fixture.run("bucket set clicks --conflicts lww --ttl 1h --dry-run").await;
     assert!(dry.out.starts_with("would create:\nbucket clicks\n"), "{dry:?}");
     assert!(dry.out.contains("\nttl           1h0m    bucket\n"), "{dry:?}");
-    assert!(dry.err.contains("only the newest of values"), "{dry:?}");
+    assert!(dry.err.contains("only the newest of concurrent writes"), "{dry:?}");
     assert!(fixture.with(|fake| fake.told.is_empty()));
 
     let created = fixture.run("bucket set clicks --conflicts lww --create -o json").await;
@@ -47,14 +47,14 @@ async fn a_bucket_is_created_where_there_is_none_and_changed_where_there_is_one(
         changed.err.contains("note: R=1 + W=2 <= N=3: a read may miss an acknowledged write\n"),
         "{changed:?}"
     );
-    assert!(changed.err.contains("what is there stays as it was written"), "{changed:?}");
+    assert!(changed.err.contains("existing values are not affected"), "{changed:?}");
     let Some(Admin::SetBucket { expects, patch, .. }) = fixture.with(|fake| fake.told.pop()) else {
         panic!("not told")
     };
     assert_eq!((expects, patch.w, patch.r), (BucketExpects::Either, Some(None), Some(Some(1))));
 
     let same = fixture.run("bucket set carts --w 3").await;
-    assert!(same.out.starts_with("it is so already:\n"), "{same:?}");
+    assert!(same.out.starts_with("unchanged:\n"), "{same:?}");
     assert!(fixture.with(|fake| fake.told.is_empty()), "nobody was asked for nothing");
 }
 
@@ -63,13 +63,13 @@ async fn what_cannot_be_is_refused_before_anybody_is_asked() {
     let fixture = FakeCluster::new();
     with_carts(&fixture);
     for (code, line, said) in [
-        (5, "bucket set carts --create", "there is a bucket carts already"),
+        (5, "bucket set carts --create", "bucket carts already exists"),
         (4, "bucket set cart --no-create", "did you mean carts?"),
         (4, "bucket show cart", "did you mean carts?"),
         (4, "bucket delete cart", "did you mean carts?"),
-        (2, "bucket set carts", "nothing is said to be changed of the bucket carts"),
-        (2, "bucket set carts --w 4", "w=4 is out of range: w lies between 1 and N=3"),
-        (2, "bucket set carts --value-max 2KiB", "more than this cluster allows"),
+        (2, "bucket set carts", "no settings given for existing bucket carts"),
+        (2, "bucket set carts --w 4", "w=4 is out of range: w must be between 1 and N=3"),
+        (2, "bucket set carts --value-max 2KiB", "exceeds the cluster's limit"),
     ] {
         let ran = fixture.run(line).await;
         assert_eq!((ran.code, ran.out.as_str()), (code, ""), "{line}: {ran:?}");
@@ -87,12 +87,12 @@ async fn a_bucket_is_deleted_by_its_id_once_its_name_was_confirmed() {
     with_carts(&fixture);
     let unasked = fixture.run("bucket delete carts").await;
     assert_eq!(unasked.code, 2, "{unasked:?}");
-    assert!(unasked.err.contains("hint: --confirm=carts gives it"), "{unasked:?}");
+    assert!(unasked.err.contains("hint: pass --confirm=carts to confirm"), "{unasked:?}");
     assert_eq!(fixture.run("bucket delete carts --confirm=cart").await.code, 2);
     let dry = fixture.run("bucket delete carts --dry-run").await;
     assert!(
         dry.out.starts_with(
-            "would delete the bucket carts (00000000000000ca); it holds keys that nobody could count"
+            "would delete bucket carts (00000000000000ca), which contains an unknown number of keys"
         ),
         "{dry:?}"
     );
@@ -104,7 +104,7 @@ async fn a_bucket_is_deleted_by_its_id_once_its_name_was_confirmed() {
     assert_eq!(fixture.run("bucket list -o name").await.out, "default\n");
     let gone = fixture.run("get cart:42 --bucket carts").await;
     assert_eq!(gone.code, 4);
-    assert!(gone.err.starts_with("error: there is no bucket `carts`\n"), "{gone:?}");
+    assert!(gone.err.starts_with("error: bucket `carts` does not exist\n"), "{gone:?}");
     assert_eq!(fixture.run("keys --bucket carts").await.code, 4);
 }
 
@@ -114,5 +114,5 @@ async fn a_bucket_that_goes_while_it_is_listed_is_gone() {
     fixture.with(|fake| fake.requests = Box::new(|_| Err(Failure::UnknownBucket)));
     let listed = fixture.run("keys").await;
     assert_eq!((listed.code, listed.out.as_str()), (4, ""), "{listed:?}");
-    assert!(listed.err.starts_with("error: there is no bucket `default` any more\n"), "{listed:?}");
+    assert!(listed.err.starts_with("error: bucket `default` no longer exists\n"), "{listed:?}");
 }

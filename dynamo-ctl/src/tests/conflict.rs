@@ -1,4 +1,4 @@
-//! Conflicts, against a cluster that is made up.
+//! Conflict commands against a fake cluster.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -126,19 +126,19 @@ async fn what_any_owner_knows_of_is_listed_once() {
     assert_eq!((&json["items"][0]["cause"], &json["items"][0]["owners"]), (&"split".into(), &2.into()));
 
     let table = fixture.run("conflict list").await;
-    assert!(table.out.starts_with("3 keys have siblings\nBUCKET   KEY  SIBLINGS  FOR"), "{table:?}");
+    assert!(table.out.starts_with("3 keys have siblings\nBUCKET   KEY  SIBLINGS  AGE"), "{table:?}");
     let names = fixture.run("conflict list -o name --key-encoding hex").await;
     let mut names: Vec<&str> = names.out.lines().collect();
     names.sort_unstable();
     assert_eq!(names, ["61", "62", "63"]);
     let most = fixture.run("conflict list --sort-by -siblings --limit 1 -o name").await;
     assert_eq!(most.out, "c\n", "{most:?}");
-    assert!(most.err.contains("there are more than these 1") && !most.err.contains("--after"), "{most:?}");
+    assert!(most.err.contains("showing only the first 1") && !most.err.contains("--after"), "{most:?}");
     let limited = fixture.run("conflict list --limit 2 -o jsonl").await;
     assert_eq!(limited.out.lines().count(), 2);
-    assert!(limited.err.contains("there are more than these 2"), "{limited:?}");
+    assert!(limited.err.contains("showing only the first 2"), "{limited:?}");
     let last: serde_json::Value = serde_json::from_str(limited.out.lines().last().unwrap()).unwrap();
-    let go_on = format!("--after {} goes on from there", last["key"]["utf8"].as_str().unwrap());
+    let go_on = format!("continue with --after {}", last["key"]["utf8"].as_str().unwrap());
     assert!(limited.err.contains(&go_on), "{limited:?}");
     assert_eq!(
         fixture.run("conflict list --all-buckets -o name").await.code,
@@ -172,7 +172,7 @@ async fn a_part_of_the_ring_that_nobody_told_of_is_partly() {
     silent(&[1]);
     let one = fixture.run("conflict list -o name").await;
     assert_eq!((one.code, one.out.as_str()), (0, "a\n"), "the other owner told: {one:?}");
-    assert!(one.err.starts_with("note: node-2 cannot be asked ("), "{one:?}");
+    assert!(one.err.starts_with("note: cannot query node-2 ("), "{one:?}");
     silent(&[0, 1]);
     let none = fixture.run("conflict list -o jsonl").await;
     assert_eq!((none.code, none.out.as_str()), (3, ""), "{none:?}");
@@ -192,7 +192,7 @@ async fn siblings_are_shown_and_compared_also_where_nobody_can_trace() {
     assert_eq!(shown.code, 0, "{shown:?}");
     assert!(shown.out.starts_with("default/cart: 2 siblings since 2026-11-22T12:00:02Z"), "{shown:?}");
     assert!(shown.out.contains("clock [(node-1, 1), (node-2, 1)]\n"), "{shown:?}");
-    assert!(shown.err.contains("which node holds what cannot be told"), "{shown:?}");
+    assert!(shown.err.contains("cannot determine which replicas have each sibling"), "{shown:?}");
     let json = fixture.run("conflict show cart -o json").await.json();
     assert_eq!((&json["cause"], &json["holdings"]), (&"concurrent-clients".into(), &serde_json::Value::Null));
     assert_eq!(json["items"][1]["dot"]["node"], "node-2");
@@ -230,8 +230,8 @@ async fn what_was_read_is_replaced_and_nothing_else() {
 
     let again = fixture.run("conflict resolve a --newest").await;
     assert_eq!(again.code, 0);
-    assert!(again.err.contains("`a` has no conflict any more; nothing to do"), "{again:?}");
-    assert!(fixture.run("conflict resolve nothing --newest").await.err.contains("there is no key `nothing`"));
+    assert!(again.err.contains("`a` has no conflict; nothing to do"), "{again:?}");
+    assert!(fixture.run("conflict resolve nothing --newest").await.err.contains("key `nothing` not found"));
     assert_eq!(values(&written).len(), 4);
 }
 
@@ -264,7 +264,7 @@ async fn a_sibling_that_arrives_meanwhile_survives_and_is_reported() {
     assert_eq!(survived.json()["outcome"], "sibling-survived");
     let error: serde_json::Value = serde_json::from_str(survived.err.lines().last().unwrap()).unwrap();
     assert_eq!((&error["code"], &error["exit"]), (&"sibling-survived".into(), &5.into()));
-    assert!(error["hint"].as_str().unwrap().contains("resolve it again"));
+    assert!(error["hint"].as_str().unwrap().contains("conflict resolve` again"));
 }
 
 #[tokio::test]
@@ -275,7 +275,7 @@ async fn a_command_makes_the_value_or_leaves_everything_as_it_is() {
     let failed = fixture.run("conflict resolve cart --with {}/fails").await;
     assert_eq!(failed.code, 9, "{failed:?}");
     assert!(
-        failed.err.starts_with("error: `cart` is left as it is: the command failed; nothing was written\n"),
+        failed.err.starts_with("error: cannot resolve `cart`: the command failed; nothing was written\n"),
         "{failed:?}"
     );
     assert_eq!(fixture.run("conflict resolve cart --union").await.code, 9, "they are no JSON");
@@ -297,7 +297,7 @@ async fn many_keys_are_resolved_with_a_line_each() {
     let line = |key| format!("{{\"schema\":1,\"bucket\":\"default\",\"key\":{{\"utf8\":\"{key}\"}}}}\n");
     fs::write(fixture.path("keys"), ["a", "b", "c"].map(line).concat()).unwrap();
     let named = fixture.run("conflict resolve --from {}/keys --union --yes").await;
-    assert!(named.err.contains("--from-format jsonl reads those"), "they are no keys: {named:?}");
+    assert!(named.err.contains("use --from-format jsonl"), "they are no keys: {named:?}");
     let unasked = fixture.run("conflict resolve --from {}/keys --union").await;
     assert_eq!(unasked.code, 2, "nobody can be asked: {unasked:?}");
     assert_eq!(values(&written), []);
@@ -317,7 +317,7 @@ async fn many_keys_are_resolved_with_a_line_each() {
     fs::write(fixture.path("keys"), "b\n").unwrap();
     let table = fixture.run("conflict resolve --from {}/keys --union --yes").await;
     assert_eq!(table.code, 9, "nothing was done, and for one reason: {table:?}");
-    assert!(table.out.contains("sibling 2 is no JSON"), "{table:?}");
+    assert!(table.out.contains("sibling 2 is not valid JSON"), "{table:?}");
     fs::write(fixture.path("keys"), "").unwrap();
     assert_eq!(fixture.run("conflict resolve --from {}/keys --union --yes").await.code, 0);
 }

@@ -1,4 +1,4 @@
-//! Traces, against a cluster that is made up.
+//! `trace` against a fake cluster.
 
 use shared::error::Failure;
 use shared::key::Value;
@@ -28,11 +28,11 @@ async fn a_trace_tells_what_happened_and_not_the_value() {
     assert_eq!((traced.code, traced.err.as_str()), (0, ""), "{traced:?}");
     let lines: Vec<&str> = traced.out.lines().collect();
     assert!(
-        lines[0].starts_with("get cart:42  partition ") && lines[0].ends_with("  R=2  by node-1"),
+        lines[0].starts_with("get cart:42  partition ") && lines[0].ends_with("  R=2  coordinator node-1"),
         "{traced:?}"
     );
-    assert_eq!(lines[1], "not found, by 2 replicas; the quorum stood after 905us");
-    assert!(lines.last().unwrap().starts_with("> asked"), "{traced:?}");
+    assert_eq!(lines[1], "not found on 2 replicas; quorum reached in 905us");
+    assert!(lines.last().unwrap().starts_with("> request"), "{traced:?}");
     let json = fixture.run("trace cart:42 -o json").await.json();
     assert_eq!(
         (&json["quorum_us"], &json["took_us"], &json["coordinator"]),
@@ -55,7 +55,7 @@ async fn a_request_that_failed_is_told_and_ends_as_it_would_have() {
     let traced = fixture.run("trace cart:42").await;
     assert_eq!(traced.code, 6, "{traced:?}");
     assert!(
-        traced.out.lines().nth(1).unwrap().ends_with("replicas answered; the quorum never stood"),
+        traced.out.lines().nth(1).unwrap().ends_with("replicas answered; quorum not reached"),
         "{traced:?}"
     );
     assert!(traced.err.starts_with("error: quorum not met: "), "{traced:?}");

@@ -1,4 +1,4 @@
-//! Looking again and again, filters and columns, against a cluster that is made up.
+//! `--watch`, `--until`, filters and columns against a fake cluster.
 
 use shared::wire::operation::OperationState;
 

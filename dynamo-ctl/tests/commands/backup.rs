@@ -91,7 +91,7 @@ fn a_restore_undoes_nothing_unless_asked_and_uses_nothing_damaged() {
     slow.kill().unwrap();
     slow.wait().unwrap();
     ctl(&lab, 4, "restore backups");
-    assert!(ctl(&lab, 0, "backup create backups").stderr.contains("going on"));
+    assert!(ctl(&lab, 0, "backup create backups").stderr.contains("resuming the backup"));
 
     ctl(&lab, 0, "delete k1");
     ctl(&lab, 0, "put k2 newer --update");

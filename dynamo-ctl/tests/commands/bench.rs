@@ -71,7 +71,7 @@ fn a_load_is_measured_and_cleaned_up_after() {
         "{}",
         missed.stderr
     );
-    assert!(missed.stderr.contains("--cleanup deletes them"), "{}", missed.stderr);
+    assert!(missed.stderr.contains("--cleanup to delete them"), "{}", missed.stderr);
     assert!(missed.text().contains("gate max<=0ms: missed"), "{}", missed.text());
     for (code, line) in [
         (2, &["bench", "--gate", "fast"][..]),
@@ -88,14 +88,10 @@ fn a_load_is_measured_and_cleaned_up_after() {
     let line: Vec<&str> = line.split(' ').collect();
     for line in [&line[..], &[&line[..], &["--dry-run"]].concat(), &[&line[..], &["--no-fill"]].concat()] {
         let refused = lab.ctl(line).expect_code(9);
-        assert!(
-            refused.stderr.contains("`mine:1` has a value that no bench has written"),
-            "{}",
-            refused.stderr
-        );
+        assert!(refused.stderr.contains("`mine:1` has a value not written by bench"), "{}", refused.stderr);
     }
     let line = [&line[..], &["--no-fill", "--reads", "100"]].concat();
-    assert!(lab.ctl(&line).expect_code(0).stderr.contains("left as they are"));
+    assert!(lab.ctl(&line).expect_code(0).stderr.contains("skipped 1 key with values not written by bench"));
     assert_eq!(lab.ctl(&["get", "mine:1"]).text(), "milk");
 
     // Without a quorum nothing succeeds, the cleaning neither: what was measured is told all the same.
@@ -108,13 +104,13 @@ fn a_load_is_measured_and_cleaned_up_after() {
     let line: Vec<&str> = line.into_iter().chain(["--cleanup"]).collect();
     let failed = lab.ctl(&line).expect_code(6);
     assert!(failed.text().contains("4 failed: "), "{}", failed.text());
-    let said = "note: some of the keys c:0 to c:1 may be left in the bucket default\nerror: ";
+    let said = "note: some of keys c:0 to c:1 may remain in bucket default\nerror: ";
     assert!(failed.stderr.starts_with(said), "{}", failed.stderr);
     let not_looked =
         lab.ctl(&["bench", "--keys", "2", "--prefix", "c:", "--timeout", "500ms"]).expect_code(6);
     assert!(not_looked.stderr.starts_with("error: "), "nothing was written: {}", not_looked.stderr);
     let not_filled = lab.ctl(&["bench", "--keys", "2", "--timeout", "500ms"]).expect_code(6);
-    assert!(not_filled.stderr.contains("may be left in the bucket default"), "{}", not_filled.stderr);
+    assert!(not_filled.stderr.contains("may remain in bucket default"), "{}", not_filled.stderr);
     let text = fs::read_to_string(lab.path().join("failed.hgrm")).unwrap();
     assert!(text.contains("Total count    =            0"), "{text}");
     let lines = timeline(&lab, "failed.csv");

@@ -44,7 +44,7 @@ fn a_bucket_is_made_used_changed_and_deleted_for_ever() {
 
     let unasked = expect(&lab, 2, &["bucket", "delete", "carts"]);
     assert!(
-        unasked.stderr.contains("the bucket carts holds 1 key; all of it would be gone for good"),
+        unasked.stderr.contains("bucket carts contains 1 key; deleting it cannot be undone"),
         "{unasked:?}"
     );
     expect(&lab, 9, &["bucket", "delete", "default", "--confirm=default"]);
@@ -54,7 +54,7 @@ fn a_bucket_is_made_used_changed_and_deleted_for_ever() {
         [&["get", "-b", "carts", "cart:1"][..], &["keys", "-b", "carts"], &["trace", "-b", "carts", "cart:1"]]
     {
         let gone = expect(&lab, 4, line);
-        assert!(gone.stderr.starts_with("error: there is no bucket `carts`\n"), "{line:?}: {gone:?}");
+        assert!(gone.stderr.starts_with("error: bucket `carts` does not exist\n"), "{line:?}: {gone:?}");
     }
     // The same name, and another bucket: nothing of the old one is in it.
     let anew = json(&lab, 0, &["bucket", "set", "carts"]);
@@ -69,7 +69,7 @@ fn a_bucket_of_the_last_writer_keeps_one_value_and_a_time_to_live_hides_what_is_
     let _cluster = lab.dev(&["--partitions", "16"]);
     expect(&lab, 0, &["put", "old", "before"]);
     let lww = expect(&lab, 0, &["bucket", "set", "default", "--conflicts", "lww"]);
-    assert!(lww.stderr.contains("this holds for what is written from now on"), "{lww:?}");
+    assert!(lww.stderr.contains("applies to new writes only"), "{lww:?}");
     expect(&lab, 0, &["put", "key", "first"]);
     let second = expect(&lab, 0, &["put", "key", "second"]);
     assert_eq!(second.stderr, "", "no sibling was made");
@@ -99,7 +99,7 @@ fn a_trace_tells_who_answered_and_who_was_absent() {
     assert_eq!(steps(&written, "quorum")[0]["reached"], 3);
 
     let read = expect(&lab, 0, &["trace", "cart:42", "--r", "3"]);
-    assert!(read.text().contains("found: 1 value, 4B, by 3 replicas; the quorum stood after "), "{read:?}");
+    assert!(read.text().contains("found: 1 value, 4B, from 3 replicas; quorum reached in "), "{read:?}");
     assert!(!read.text().contains("milk"), "the value is nobody's business here: {read:?}");
     let nothing = json(&lab, 0, &["trace", "cart:43"]);
     assert_eq!(nothing["verdict"]["found"], false);

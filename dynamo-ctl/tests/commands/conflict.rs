@@ -80,7 +80,7 @@ fn two_carts_that_a_split_has_parted_become_one_and_nothing_that_was_added_is_lo
     assert_eq!(listed["items"][0]["cause"], "split", "{listed}");
     let shown = expect(&lab, 0, &["conflict", "show", &key]);
     assert!(
-        shown.text().contains("2 siblings since ") && shown.text().contains("; cause: a split"),
+        shown.text().contains("2 siblings since ") && shown.text().contains("; cause: partition or outage"),
         "{shown:?}"
     );
 
@@ -122,7 +122,7 @@ fn an_item_that_was_taken_out_on_one_side_comes_back_and_that_is_explained() {
     assert_eq!((&shown["items"][0]["siblings"], &shown["items"][0]["deletions"]), (&2.into(), &1.into()));
     let resolved = expect(&lab, 0, &["conflict", "resolve", "cart", "--union"]);
     assert!(
-        resolved.stderr.contains("is a deletion and adds nothing: what it deleted is back"),
+        resolved.stderr.contains("is a tombstone and was ignored: deleted data reappears"),
         "{resolved:?}"
     );
     assert_eq!(expect(&lab, 0, &["get", "cart"]).text(), r#"["jam"]"#);
@@ -156,7 +156,7 @@ fn siblings_are_listed_counted_and_shown_with_who_holds_them() {
     assert_eq!(hex.text(), "636172743a31\n");
     let one = expect(&lab, 0, &["conflict", "list", "--limit", "1", "-o", "jsonl"]);
     assert_eq!(one.text().lines().count(), 1);
-    assert!(one.stderr.contains("there are more than these 1"), "{one:?}");
+    assert!(one.stderr.contains("showing only the first 1"), "{one:?}");
     let first = expect(&lab, 0, &["conflict", "list", "--limit", "1", "-o", "name"]);
     let rest = of(&["--after", first.text().trim()]);
     assert!(rest.len() == 1 && !rest.contains(first.text().trim()), "{first:?} and {rest:?}");
@@ -184,7 +184,7 @@ fn siblings_are_listed_counted_and_shown_with_who_holds_them() {
     };
     let boxes = drawn("xterm");
     assert!(boxes.text().contains("\n[] ┬─▶ 1 "), "{}", boxes.text());
-    assert!(boxes.stderr.contains("`dynamo-ctl conflict resolve` makes one value of them"), "{boxes:?}");
+    assert!(boxes.stderr.contains("merge siblings with `dynamo-ctl conflict resolve`"), "{boxes:?}");
     let plain = drawn("dumb");
     assert!(plain.text().contains("\n[] +-> 1 ") && plain.text().is_ascii(), "{}", plain.text());
 
@@ -192,9 +192,9 @@ fn siblings_are_listed_counted_and_shown_with_who_holds_them() {
     cluster.kill9(2);
     let listed = expect(&lab, 0, &["conflict", "list", "-o", "name", "--timeout", "3s"]);
     assert_eq!(listed.text().lines().count(), 2);
-    assert!(listed.stderr.contains("node-2 cannot be asked"), "{listed:?}");
+    assert!(listed.stderr.contains("cannot query node-2"), "{listed:?}");
     let shown = expect(&lab, 0, &[&["conflict", "show", "cart:2"], LONG].concat());
-    assert!(shown.text().contains("node-2 did not answer: what it holds is not shown"), "{shown:?}");
+    assert!(shown.text().contains("node-2 did not respond: its versions are not shown"), "{shown:?}");
     assert_eq!(
         json(&lab, &[&["conflict", "show", "cart:2"], LONG].concat())["silent"],
         serde_json::json!(["node-2"])
@@ -211,14 +211,14 @@ fn what_arrives_while_it_is_resolved_is_not_lost() {
     let meddler = format!("{ctl} put cart late 2>/dev/null && printf merged");
     let resolved = expect(&lab, 5, &["conflict", "resolve", "cart", "--with", &meddler]);
     assert!(
-        resolved.stderr.contains("`cart` has 2 siblings again: another was written meanwhile"),
+        resolved.stderr.contains("`cart` still has 2 siblings because of a concurrent write"),
         "{resolved:?}"
     );
     let all = expect(&lab, 0, &["get", "cart", "--all"]);
     assert_eq!(all.text().lines().collect::<BTreeSet<_>>(), BTreeSet::from(["late", "merged"]));
     expect(&lab, 0, &["conflict", "resolve", "cart", "--newest"]);
     let again = expect(&lab, 0, &["conflict", "resolve", "cart", "--newest"]);
-    assert!(again.stderr.contains("has no conflict any more; nothing to do"), "{again:?}");
+    assert!(again.stderr.contains("has no conflict; nothing to do"), "{again:?}");
 
     diverge(&lab, "cart", &["more"]);
     let failed = expect(&lab, 9, &["conflict", "resolve", "cart", "--with", "echo x; exit 3"]);
@@ -239,10 +239,10 @@ fn an_editor_makes_the_value_or_leaves_everything_as_it_is() {
         lab.shell(&format!("EDITOR='{editor}' {ctl} conflict resolve cart --edit"))
     };
     for (editor, said) in [
-        ("true", "it was left as it is; nothing was written"),
+        ("true", "the file was not modified; nothing was written"),
         ("false", "the editor `false` failed"),
-        ("truncate -s 0", "nothing was left of it; nothing was written"),
-        ("sed -i s/milk/cream/", "there are markers in it; nothing was written"),
+        ("truncate -s 0", "the file is empty; nothing was written"),
+        ("sed -i s/milk/cream/", "still contains conflict markers; nothing was written"),
     ] {
         let left = edit(editor);
         assert_eq!(left.code, 9, "{editor}: {left:?}");

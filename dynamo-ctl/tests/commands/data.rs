@@ -53,7 +53,7 @@ fn siblings_are_kept_until_somebody_who_saw_them_replaces_them() {
     let _cluster = lab.dev(&[]);
     expect(&lab, 0, &["put", "cart", "milk"]);
     let second = expect(&lab, 0, &["put", "cart", "eggs"]);
-    assert!(second.stderr.contains("`cart` had a value; this one is a sibling of it now (2 in all)"));
+    assert!(second.stderr.contains("`cart` already had a value and now has 2 siblings"));
 
     let siblings = expect(&lab, 5, &["get", "cart"]);
     assert_eq!(siblings.text(), "", "nothing into a pipe");
@@ -76,7 +76,7 @@ fn siblings_are_kept_until_somebody_who_saw_them_replaces_them() {
     expect(&lab, 0, &["put", "cart", "--update", "milk and eggs"]);
     assert_eq!(stdout(&lab, &["get", "cart"]), "milk and eggs");
     let late = expect(&lab, 0, &["put", "cart", "bread", "--context-in", "seen"]);
-    assert!(late.stderr.contains("somebody else wrote it at the same time"), "{}", late.stderr);
+    assert!(late.stderr.contains("because of a concurrent write"), "{}", late.stderr);
     expect(&lab, 5, &["get", "cart"]);
 
     // Deleting what was seen leaves what was not.
@@ -93,16 +93,15 @@ fn what_is_deleted_is_not_found() {
     let _cluster = lab.dev(&[]);
     expect(&lab, 0, &["put", "cart", "milk"]);
     let dry = expect(&lab, 0, &["delete", "cart", "--dry-run"]);
-    assert!(dry.text().starts_with("would write a deletion to partition "), "{}", dry.text());
+    assert!(dry.text().starts_with("would write a tombstone to partition "), "{}", dry.text());
     assert_eq!(stdout(&lab, &["get", "cart"]), "milk");
     expect(&lab, 0, &["delete", "cart"]);
     let gone = expect(&lab, 4, &["get", "cart"]);
-    assert_eq!(
-        (gone.text(), gone.stderr.as_str()),
-        ("", "error: there is no key `cart` in the bucket default\n")
-    );
+    assert_eq!((gone.text(), gone.stderr.as_str()), ("", "error: key `cart` not found in bucket default\n"));
     expect(&lab, 4, &["delete", "cart"]);
-    assert!(expect(&lab, 0, &["delete", "cart", "--if-exists"]).stderr.starts_with("note: there is no key"));
+    assert!(
+        expect(&lab, 0, &["delete", "cart", "--if-exists"]).stderr.starts_with("note: key `cart` not found")
+    );
     let gone = expect(&lab, 4, &["get", "cart", "-o", "json"]);
     let error: Value = serde_json::from_str(&gone.stderr).unwrap();
     assert_eq!((&error["code"], &error["exit"]), (&"not-found".into(), &4.into()));
@@ -126,16 +125,16 @@ fn what_cannot_be_done_is_said_with_its_own_exit_code() {
     let _cluster = lab.dev(&[]);
     expect(&lab, 0, &["put", "a", "1", "--context-out", "of-a"]);
     for (code, line, said) in [
-        (2, &["get", "a", "--r", "4"][..], "r=4, and it lies between 1 and N=3"),
-        (2, &["get", "a", "--r", "0"], "r=0, and it lies between 1 and N=3"),
-        (2, &["put", "a", "2", "--w", "9"], "w=9, and it lies between 1 and N=3"),
+        (2, &["get", "a", "--r", "4"][..], "r=4, but it must be between 1 and N=3"),
+        (2, &["get", "a", "--r", "0"], "r=0, but it must be between 1 and N=3"),
+        (2, &["put", "a", "2", "--w", "9"], "w=9, but it must be between 1 and N=3"),
         (2, &["put", "a", "-", "--context-in", "-"], "cannot both come from standard input"),
         (2, &["put", "a", "@nowhere"], "cannot read nowhere"),
         (2, &["put", "a", "1", "--context-in", "nowhere"], "cannot read nowhere"),
-        (2, &["get", ""], "a key has 1 to 4096 bytes"),
+        (2, &["get", ""], "a key must be 1 to 4096 bytes"),
         (2, &["statsu"], "'status'"),
         (4, &["get", "a", "--bucket", "defualt"], "did you mean default?"),
-        (4, &["get", "a", "--profile", "nobody"], "there is no profile `nobody`"),
+        (4, &["get", "a", "--profile", "nobody"], "profile `nobody` not found"),
         (5, &["put", "b", "1", "--context-in", "of-a"], "the context belongs to another key or bucket"),
     ] {
         let output = expect(&lab, code, line);
@@ -146,7 +145,7 @@ fn what_cannot_be_done_is_said_with_its_own_exit_code() {
     expect(&lab, 5, &["put", "a", "2", "--context-in", "forged"]);
     fs::write(lab.path().join("long"), vec![b'x'; 1024 * 1024 + 1]).unwrap();
     let long = expect(&lab, 2, &["put", "a", "@long"]);
-    assert!(long.stderr.contains("a value of 1048577 bytes; this cluster allows 1048576"), "{}", long.stderr);
+    assert!(long.stderr.contains("the value is 1048577 bytes; the limit is 1048576"), "{}", long.stderr);
     assert_eq!(stdout(&lab, &["get", "a"]), "1", "none of it was done");
 }
 

@@ -1,5 +1,4 @@
-//! Export and import, as an operator does them, against a real cluster: nothing is lost, nothing is doubled, and whatever was
-//! interrupted is gone on with.
+//! Export and import on a real cluster: no lost or duplicated data, and interrupted runs resume.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -123,7 +122,7 @@ fn what_is_exported_is_imported_as_it_was() {
     // Other values fare as was asked for.
     expect(&lab, 0, &["put", "--bucket", "copy", "empty", "--update", "full"]);
     let told = lab.ctl_with_stdin(&["import", "--bucket", "copy"], exported.as_bytes()).expect_code(3);
-    assert!(told.stderr.ends_with("--siblings writes beside it\n"), "{}", told.stderr);
+    assert!(told.stderr.ends_with("--siblings to keep both values\n"), "{}", told.stderr);
     let occupied = import(&lab, 3, &["--bucket", "copy"], &exported);
     assert_eq!((&occupied["failed"], &occupied["items"][0]["code"]), (&1.into(), &"occupied".into()));
     assert_eq!(import(&lab, 0, &["--bucket", "copy", "--if-absent"], &exported)["kept"], 1);
@@ -139,7 +138,7 @@ fn what_is_exported_is_imported_as_it_was() {
     let some_bad = "{\"key\":\"a\",\"value\":\"1\"}\nmilk\n\n{\"key\":\"b\",\"vlaue\":\"2\"}\n{\"key\":\"c\",\"value\":\"3\"}\n";
     let told = lab.ctl_with_stdin(&["import"], some_bad.as_bytes()).expect_code(3);
     assert!(
-        told.stderr.contains("line 2: this is no JSON: expected value")
+        told.stderr.contains("line 2: invalid JSON: expected value")
             && told.stderr.contains("line 4: unknown field `vlaue`")
             && told.stderr.contains("hint: correct the line; run it again: "),
         "{}",
@@ -187,7 +186,7 @@ fn what_cannot_be_shown(lab: &Lab) {
     assert!(failed.stderr.contains("the change was made"), "{}", failed.stderr);
     assert_eq!(expect(lab, 0, &["get", "d"]).text(), "5");
     let failed = shown(&["import", "-o", "jsonl", "--update", "--jq", ".line.of"], 1);
-    assert!(failed.stderr.contains("what was changed until then"), "{}", failed.stderr);
+    assert!(failed.stderr.contains("the changes made so far remain"), "{}", failed.stderr);
 }
 
 #[test]
@@ -201,13 +200,13 @@ fn what_was_interrupted_is_gone_on_with() {
     let (code, said) =
         interrupt_once_begun(start(&lab, &slow), &checkpoint, |far| far["done"][0][1].as_u64() >= Some(5));
     assert_eq!(code, 130, "{said}");
-    assert!(said.contains("the same line with --resume import.far goes on from there"), "{said}");
+    assert!(said.contains("run the same command with --resume import.far to continue"), "{said}");
     let wrong = expect(&lab, 5, &["import", "lines", "--resume", "import.far", "--update"]);
-    assert!(wrong.stderr.contains("its policy is another"), "{}", wrong.stderr);
+    assert!(wrong.stderr.contains("different policy"), "{}", wrong.stderr);
     let rest = import(&lab, 0, &line[1..], "");
     let (before, now) = (rest["done_before"].as_u64().unwrap(), rest["written"].as_u64().unwrap());
     assert!(before >= 5 && now > 0 && before + now == 400, "{rest:#}");
-    assert!(expect(&lab, 0, &line).stderr.contains("that import is finished"));
+    assert!(expect(&lab, 0, &line).stderr.contains("this import is already complete"));
 
     let checkpoint = lab.path().join("export.far");
     let line = ["export", "--to", "out", "--resume", "export.far"];
@@ -226,10 +225,10 @@ fn what_was_interrupted_is_gone_on_with() {
     assert_eq!(records(&out).len(), 400, "every key, and every key once");
     assert!(out.lines().last().unwrap().contains("\"records\":400"));
     // Whoever asks for an export every night is not left with the first one.
-    assert!(expect(&lab, 9, &line).stderr.contains("--force begins anew"));
+    assert!(expect(&lab, 9, &line).stderr.contains("--force to start over"));
     expect(&lab, 0, &["put", "later", "1"]);
     let anew = [&line[..], &["--force"]].concat();
-    assert!(expect(&lab, 0, &anew).stderr.contains("this is a new one"));
+    assert!(expect(&lab, 0, &anew).stderr.contains("starting a new one"));
     assert_eq!(records(&fs::read_to_string(lab.path().join("out")).unwrap()).len(), 401);
     expect(&lab, 0, &["delete", "later"]);
 
@@ -272,7 +271,7 @@ fn a_good_export_stays_until_the_next_is_whole_and_nobody_else_writes_there() {
     let next = start(&lab, &["export", "--to", to, "--force", "--rate", "50/s"]);
     assert!(await_until(Duration::from_mins(1), || lab.path().join("backup.partial").exists()), "not begun");
     let refused = expect(&lab, 9, &["export", "--to", to, "--force"]);
-    assert!(refused.stderr.contains("another export writes"), "{refused:?}");
+    assert!(refused.stderr.contains("another export is writing"), "{refused:?}");
     Command::new("kill").args(["-INT", &next.id().to_string()]).status().unwrap();
     let next = next.wait_with_output().unwrap();
     assert!(String::from_utf8(next.stderr).unwrap().contains("backup.partial"));
@@ -297,7 +296,7 @@ fn an_import_notices_that_a_line_is_missing() {
         .map(|(_, line)| line.to_owned() + "\n")
         .collect();
     let told = lab.ctl_with_stdin(&["import", "--dry-run"], lost.as_bytes()).expect_code(3);
-    assert!(told.stderr.contains("tells of 40 records, and 39 are there"), "{}", told.stderr);
+    assert!(told.stderr.contains("expected 40 records, found 39"), "{}", told.stderr);
     import(&lab, 0, &["--dry-run", "--allow-partial"], &lost);
     import(&lab, 0, &["--dry-run"], &(whole.clone() + &whole));
 }

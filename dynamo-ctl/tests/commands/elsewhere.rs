@@ -81,8 +81,8 @@ fn data_comes_in_from_wherever_it_is() {
     );
     assert_eq!(zipped.code, 0, "{zipped:?}");
     assert!(
-        zipped.stderr.contains("gzip, and in it a table with `;`")
-            && zipped.stderr.contains("left out: Note"),
+        zipped.stderr.contains("gzip-compressed `;`-delimited text")
+            && zipped.stderr.contains("ignored columns: Note"),
         "{zipped:?}"
     );
     assert_eq!(expect(&lab, 0, &["get", "y"]).text(), "8");
@@ -90,10 +90,7 @@ fn data_comes_in_from_wherever_it_is() {
     // Where it is not certain, nothing is written, and it is said once.
     fs::write(lab.path().join("people.csv"), format!("id,name\n{}", "1,ann\n".repeat(1000))).unwrap();
     let refused = expect(&lab, 2, &["import", "people.csv"]);
-    assert!(
-        refused.stderr.contains("there are id, name") && refused.stderr.lines().count() < 5,
-        "{refused:?}"
-    );
+    assert!(refused.stderr.contains("found id, name") && refused.stderr.lines().count() < 5, "{refused:?}");
     assert_eq!(expect(&lab, 4, &["get", "1"]).text(), "");
 }
 

@@ -41,7 +41,7 @@ fn lists_contexts_and_plans_are_read_however_they_were_saved() {
     let outcomes: Vec<&str> =
         told["items"].as_array().unwrap().iter().map(|item| item["outcome"].as_str().unwrap()).collect();
     assert_eq!(outcomes, ["failed", "resolved", "failed"], "{told:#}");
-    assert!(told["items"][2]["error"].as_str().unwrap().contains("there is no key `three `"), "{told:#}");
+    assert!(told["items"][2]["error"].as_str().unwrap().contains("key `three ` not found"), "{told:#}");
 
     expect(&lab, 0, &["get", "one", "--context-out", "context"]);
     let context = fs::read_to_string(lab.path().join("context")).unwrap();

@@ -42,10 +42,7 @@ fn a_script_can_rely_on_what_it_is_told() {
             .as_str(),
     );
     assert_eq!(whole.code, 0, "{whole:?}");
-    assert!(
-        whole.text().ends_with("done\n") && whole.text().contains("3 keys: 3 there already"),
-        "{whole:?}"
-    );
+    assert!(whole.text().ends_with("done\n") && whole.text().contains("3 keys: 3 unchanged"), "{whole:?}");
     assert_eq!(fs::read_to_string(lab.path().join("all")).unwrap(), "888");
     assert_eq!(fs::read_to_string(lab.path().join("hidden")).unwrap(), "hidden");
     for (code, line) in [
@@ -101,8 +98,7 @@ fn a_script_can_rely_on_what_it_is_told() {
     ] {
         let refused = lab.ctl(line).expect_code(9);
         assert!(
-            refused.stderr.contains("the profile dev is protected")
-                && refused.stderr.contains("--profile dev"),
+            refused.stderr.contains("profile dev is protected") && refused.stderr.contains("--profile dev"),
             "{line:?}: {}",
             refused.stderr
         );
@@ -116,7 +112,7 @@ fn a_script_can_rely_on_what_it_is_told() {
 
     // What is wrong with the file is named with its line.
     let good = lab.ctl(&["config", "check"]).expect_code(0);
-    assert!(good.text().contains("1 profile, nothing is wrong"), "{}", good.text());
+    assert!(good.text().contains("1 profile, no problems"), "{}", good.text());
     let text = fs::read_to_string(&config).unwrap();
     fs::write(&config, format!("{text}\n[profile.other]\naddresses = [\"nowhere\"]\nca = \"none.pem\"\n"))
         .unwrap();

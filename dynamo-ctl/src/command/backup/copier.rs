@@ -112,7 +112,7 @@ impl Copier<'_> {
         };
         let (deltas, problems) = self.blocking(open).await?;
         for problem in problems {
-            self.output.borrow_mut().note(&format!("{}; this backup does without it", problem.error));
+            self.output.borrow_mut().note(&format!("{}; the new backup will not use it", problem.error));
         }
         Ok(deltas)
     }

@@ -21,18 +21,19 @@ const SLICES: u32 = 64;
 /// An interrupted backup that has rested for longer is begun anew: its first slices would be too old.
 const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 
-/// Take a backup while the cluster serves.
+/// Take an online backup.
 ///
-/// It holds every key with all its siblings, and the settings of the buckets. Each key is read with a quorum, at its own
-/// moment between the start and the end. After the first backup only changes are written, and a partition is not read
-/// again if all its owners still have the same Merkle root and no hint is waiting for it.
+/// A backup contains every key with all its siblings, and the bucket settings. It is not a point-in-time
+/// snapshot: each key is read with a quorum at some time during the run. Later backups are incremental, and
+/// skip a partition if its Merkle root is unchanged on all replicas and it has no pending hints.
 ///
-/// A backup is listed only once it is complete. If it is interrupted, the same command resumes it within six hours; keys
-/// that were copied already are not read again. A bucket that is deleted during the backup is left out, unless
-/// --bucket names it. The command needs memory for a 16th of the keys, without values. The files are not encrypted.
+/// A backup is listed only once it is complete. To resume an interrupted backup, run the same command within
+/// six hours; keys already copied are not read again. A bucket deleted during the backup is skipped, or fails
+/// the backup if --bucket names it. The command needs memory for 1/16 of the keys, without values. The files
+/// are not encrypted.
 #[derive(Debug, Args)]
 pub(super) struct BackupCreate {
-    /// The folder of backups; it is made if it is missing.
+    /// The backup directory; created if missing.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Only these buckets [default: all].
@@ -44,7 +45,7 @@ pub(super) struct BackupCreate {
     /// Start over instead of resuming an interrupted backup, so that it has every write made until now.
     #[arg(long)]
     no_resume: bool,
-    /// How long to retry a read while too few replicas answer, or `none`.
+    /// How long to retry a read while too few replicas respond, or `none`.
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = units::duration_or_none)]
     retry_for: Duration,
     #[command(flatten)]
@@ -94,7 +95,7 @@ impl Verb for BackupCreate {
         let all: Vec<PartitionId> = map.partitions.iter().collect();
         let slices: Vec<&[PartitionId]> =
             all.chunks(map.partitions.count().div_ceil(SLICES) as usize).collect();
-        app.if_interrupted = Some("the backup is not finished; the same command goes on with it".to_owned());
+        app.if_interrupted = Some("the backup is incomplete; run the same command to resume".to_owned());
         let window = self.limits.read_window();
         let copier = Copier {
             folder: Arc::clone(&folder),
@@ -139,15 +140,15 @@ impl BackupCreate {
     ) -> Result<(), Problem> {
         let existing: HashSet<String> = map.buckets.keys().map(ToString::to_string).collect();
         for bucket in manifest.buckets.extract_if(.., |bucket| !existing.contains(&bucket.id)) {
-            let deleted = format!("the bucket {} was deleted during the backup", bucket.settings.name);
+            let deleted = format!("bucket {} was deleted during the backup", bucket.settings.name);
             if self.bucket.contains(&bucket.settings.name) {
                 return Err(Problem::new(
                     Exit::NotFound,
                     "unknown-bucket",
-                    format!("{deleted}; no backup was added"),
+                    format!("{deleted}; no backup was created"),
                 ));
             }
-            output.note(&format!("{deleted}, and is left out"));
+            output.note(&format!("{deleted}; skipping it"));
         }
         Ok(())
     }
@@ -199,7 +200,7 @@ fn begin(folder: &Folder, map: &ClusterMap, scope: Scope, output: &mut Output) -
     };
     if let Some(left) = folder.unfinished().filter(goes_on) {
         output.note(&format!(
-            "going on with the backup that began at {}; --no-resume starts over",
+            "resuming the backup started at {}; use --no-resume to start over",
             moment(left.began_ms)
         ));
         return Ok(left);

@@ -1,4 +1,4 @@
-//! A folder of backups. No file in it ever changes, so any tool can copy it.
+//! A backup directory. No file in it ever changes, so any tool can copy it.
 //!
 //! ```text
 //! backups/ID.json        a manifest: the buckets with their settings, and the layers of each slice; then a line with its hash
@@ -100,9 +100,12 @@ impl Manifest {
 }
 
 fn damaged(path: &Path, why: impl std::fmt::Display) -> Problem {
-    Problem::new(Exit::Other, "backup-damaged", format!("{} is damaged or missing", path.display()))
+    Problem::new(Exit::Other, "backup-damaged", format!("{} is corrupt or missing", path.display()))
         .because(why.to_string())
-        .try_this("bring the file back from another copy of the folder; `backup verify` tells which backups are whole")
+        .try_this(
+            "recover the file from another copy of the directory; `dynamo-ctl backup verify` shows which \
+             backups are intact",
+        )
 }
 
 /// The folder. While it is open to write, no other command writes.
@@ -117,9 +120,9 @@ impl Folder {
             let problem = Problem::new(
                 Exit::NotFound,
                 "unknown-backup",
-                format!("{} holds no backups", path.display()),
+                format!("no backups found in {}", path.display()),
             );
-            return Err(problem.try_this("`dynamo-ctl backup create` takes one"));
+            return Err(problem.try_this("create one with `dynamo-ctl backup create`"));
         }
         Ok(Self { path: path.to_owned(), _lock: None })
     }
@@ -158,7 +161,7 @@ impl Folder {
         self.ids()?.into_iter().rfind(|id| id.starts_with(start.unwrap_or_default())).ok_or_else(|| {
             let error = format!("{} has no backup {}", self.path.display(), start.unwrap_or("yet"));
             Problem::new(Exit::NotFound, "unknown-backup", error)
-                .try_this("`dynamo-ctl backup list` shows all")
+                .try_this("run `dynamo-ctl backup list` to see the available backups")
         })
     }
 
@@ -241,7 +244,7 @@ impl Folder {
         if hasher.finalize().to_string() == layer.hash {
             Ok(())
         } else {
-            Err(damaged(&path, "it does not have the contents that its name says"))
+            Err(damaged(&path, "checksum mismatch"))
         }
     }
 
@@ -289,8 +292,7 @@ fn read_manifest(path: &Path) -> Result<Manifest, Problem> {
     let whole =
         lines.next().filter(|first| lines.next() == Some(&format!("\"{}\"", blake3::hash(first.as_bytes()))));
     let value: serde_json::Value =
-        serde_json::from_str(whole.ok_or_else(|| damaged(path, "it does not match its hash"))?)
-            .unwrap_or_default();
+        serde_json::from_str(whole.ok_or_else(|| damaged(path, "checksum mismatch"))?).unwrap_or_default();
     if value.get("format") != Some(&FORMAT.into()) {
         return Err(Problem::new(
             Exit::Refused,

@@ -45,13 +45,19 @@ impl Item for BackupRow {
     const KIND: &str = "backup";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("BACKUP", |row| cell(&row.id)),
-        Column::new("OF", |row| cell(row.node.as_ref().map_or(row.cluster.as_str(), Name::as_str))),
+        Column::<Self>::new("SOURCE", |row| {
+            cell(row.node.as_ref().map_or(row.cluster.as_str(), Name::as_str))
+        })
+        .formerly("OF"),
         Column::new("KEYS", |row| cell(row.keys)),
         Column::new("SIZE", |row| cell(bytes_for_people(row.bytes))),
         Column::new("ADDED", |row| cell(bytes_for_people(row.added_bytes))),
         Column::new("STATE", |row| cell(row.state).bad_if(row.state == "damaged")),
         Column::new("BUCKETS", |row| cell(few(&row.buckets, 3))),
-        Column::wide("TOOK", |row| cell(duration_for_people(row.ended_ms.saturating_sub(row.began_ms)))),
+        Column::<Self>::wide("DURATION", |row| {
+            cell(duration_for_people(row.ended_ms.saturating_sub(row.began_ms)))
+        })
+        .formerly("TOOK"),
     ];
 }
 
@@ -82,12 +88,13 @@ fn report(app: &mut App, folder: &Folder, ids: Vec<String>, verifies: bool) -> R
     last.map_or(Ok(Exit::Ok), |problem| Err(problem.into()))
 }
 
-/// List the backups in a folder, the oldest first.
+/// List the backups in a directory, oldest first.
 ///
-/// SIZE is all that a backup needs, and ADDED what it wrote itself. The id is the moment at which it began, in UTC.
+/// SIZE includes files shared with other backups; ADDED counts only the files that this backup wrote. The id
+/// is its start time in UTC.
 #[derive(Debug, Args)]
 pub(super) struct BackupList {
-    /// The folder of backups.
+    /// The backup directory.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
 }
@@ -103,15 +110,15 @@ impl Verb for BackupList {
     }
 }
 
-/// Read backups, and compare every file with its hash.
+/// Verify the checksum of every backup file.
 ///
-/// Exits 1 if a file is damaged or missing, and 4 if the folder has no backup at all.
+/// Exits 1 if a file is corrupt or missing, and 4 if the directory has no backups.
 #[derive(Debug, Args)]
 pub(super) struct BackupVerify {
-    /// The folder of backups.
+    /// The backup directory.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// Only the newest backup whose id begins so, such as a date [default: all].
+    /// Verify only the newest backup with this id prefix, such as a date [default: all].
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
 }
@@ -128,9 +135,10 @@ impl Verb for BackupVerify {
     }
 }
 
-/// Print keys of a backup as JSON lines, to look at or for `import`.
+/// Print the contents of a backup as JSON lines, for inspection or `import`.
 ///
-/// Of a damaged backup it prints what is intact, names the rest on standard error and exits 3, or 1 if it printed nothing.
+/// If the backup is corrupt, prints the intact keys, reports the rest on standard error and exits 3, or 1 if
+/// nothing was readable.
 #[derive(Debug, Args)]
 pub(super) struct BackupCat {
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! The lock that keeps a folder of backups to one writer.
+//! The lock that limits a backup directory to one writer.
 
 use std::fs::{File, TryLockError};
 

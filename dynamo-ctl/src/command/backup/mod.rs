@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl backup`, and `restore`. `folder` has the format.
+//! The `backup` commands and `restore`. `folder` describes the format.
 
 mod copier;
 mod create;
@@ -18,7 +18,7 @@ use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "backup",
-    "Take, check and prune backups",
+    "Create, verify and prune backups",
     &[
         verb::<create::BackupCreate>("create"),
         verb::<inspect::BackupList>("list"),

@@ -8,26 +8,27 @@ use super::lock::Locking;
 use crate::consent::agreed;
 use crate::prelude::*;
 
-/// Remove old backups by rules.
+/// Remove old backups according to a retention policy.
 ///
-/// A backup stays if any rule keeps it, and the newest always does. The rules count for each cluster, node and choice of
-/// buckets apart; days are those of UTC. Nothing is removed unless every backup that stays is whole.
+/// A backup is kept if any rule selects it, and the newest is always kept. Rules apply separately to each
+/// cluster, node and set of buckets; days are in UTC. Nothing is removed unless all retained backups are
+/// intact.
 ///
-/// Files that no backup lists, such as those of an abandoned run, are counted and removed too. Do not prune a copy of the
-/// folder that is still being transferred: its manifests may arrive last.
+/// Unreferenced files, such as those of an abandoned run, are also counted and removed. Do not prune a
+/// directory that is still being copied: its manifests may arrive last.
 #[derive(Debug, Args)]
 pub(super) struct BackupPrune {
-    /// The folder of backups.
+    /// The backup directory.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     #[command(flatten)]
     rules: Rules,
     #[command(flatten)]
     locking: Locking,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
-    /// Only say what would be removed.
+    /// Show what would be removed, without removing it.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -35,16 +36,16 @@ pub(super) struct BackupPrune {
 #[derive(Debug, Args)]
 #[group(required = true)]
 struct Rules {
-    /// Keep the newest so many.
+    /// Keep the newest COUNT backups.
     #[arg(long = "keep-last", value_name = "COUNT")]
     last: Option<usize>,
-    /// Keep the last backup of so many days that have one.
+    /// Keep the last backup of each day, for the last COUNT days with a backup.
     #[arg(long = "keep-daily", value_name = "COUNT")]
     daily: Option<usize>,
-    /// The same for weeks, which begin on Monday.
+    /// Keep the last backup of each week (Monday to Sunday), for the last COUNT weeks with a backup.
     #[arg(long = "keep-weekly", value_name = "COUNT")]
     weekly: Option<usize>,
-    /// The same for months.
+    /// Keep the last backup of each month, for the last COUNT months with a backup.
     #[arg(long = "keep-monthly", value_name = "COUNT")]
     monthly: Option<usize>,
 }
@@ -119,7 +120,9 @@ impl Verb for BackupPrune {
                     "file-taken",
                     "the list of backups has changed; nothing was removed",
                 );
-                return Err(problem.try_this("try again when nothing else writes to the folder").into());
+                return Err(problem
+                    .try_this("retry when no other process is writing to the directory")
+                    .into());
             }
             // Manifests first: whatever is listed stays whole.
             going.iter().try_for_each(|backup| folder.remove(&format!("backups/{}.json", backup.id)))?;
@@ -140,7 +143,8 @@ impl Verb for BackupPrune {
 fn manifest(folder: &Folder, id: &str) -> Result<Manifest, Problem> {
     folder.manifest(id).map_err(|problem| match problem.code {
         "backup-damaged" => problem.try_this(
-            "nothing was removed; fetch that file from another copy, or delete it to give up that backup (no other depends on it)",
+            "nothing was removed; fetch that file from another copy, or delete it to discard that \
+             backup (no other depends on it)",
         ),
         _ => problem,
     })

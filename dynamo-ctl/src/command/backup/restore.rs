@@ -1,4 +1,4 @@
-//! `restore`: writes a backup into a cluster, and leaves alone what has happened since unless it is told otherwise.
+//! `restore`: writes a backup into a cluster. By default it preserves later writes and deletes.
 
 use std::sync::Arc;
 
@@ -24,38 +24,38 @@ use crate::prelude::*;
 /// After so many keys have failed, the cause is not theirs.
 const FAILURES_MAX: u64 = 100;
 
-/// Write a backup into a cluster.
+/// Restore a backup into a cluster.
 ///
-/// A new cluster, of any size, gets the buckets with their settings and all keys with their siblings and expiry. On the
-/// cluster that the backup is of, a missing key or bucket counts as deleted since, and stays so unless you give --deleted.
-/// That includes keys that were lost with all their replicas. A key that has other values by now keeps them unless you give
-/// --overwrite.
+/// A new cluster, of any size, gets the buckets with their settings and all keys with their siblings and
+/// expiry. On the original cluster, a missing key or bucket is assumed to have been deleted, and is not
+/// restored unless you give --deleted. That includes keys that were lost with all their replicas. A key
+/// modified since the backup keeps its values unless you give --overwrite.
 ///
-/// Applications can keep writing. Restored values keep their timestamps, so under last-writer-wins a concurrent write wins;
-/// in other buckets it becomes a sibling. If keys exceed the --value-max or --siblings-max saved with their bucket, those
-/// limits are lifted while the bucket is restored.
+/// Applications can keep writing. Restored values keep their timestamps, so under last-writer-wins a
+/// concurrent write wins; in other buckets it becomes a sibling. If keys exceed the --value-max or
+/// --siblings-max saved with their bucket, those limits are lifted while the bucket is restored.
 ///
-/// Each file is verified before it is used. Of a damaged backup, the intact parts are restored and the others are named.
-/// Exits 3 if keys could not be read or written, and 1 if none could be read. After an interruption, run the same command
-/// again.
+/// Each file is verified before it is used. If the backup is corrupt, the intact parts are restored and the
+/// rest is reported. Exits 3 if keys could not be read or written, and 1 if none could be read. After an
+/// interruption, run the same command again.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub(crate) struct Restore {
     #[command(flatten)]
     selection: Selection,
-    /// Write into this bucket instead; it is created if it is missing.
+    /// Restore into this bucket instead; created if missing.
     #[arg(long, value_name = "NAME", requires = "bucket")]
     into: Option<Name>,
-    /// Also bring back keys and buckets that were deleted since.
+    /// Also restore keys and buckets deleted since the backup.
     #[arg(long)]
     deleted: bool,
-    /// Also replace values that were written since. Asks first.
+    /// Also overwrite values written since the backup. Asks for confirmation.
     #[arg(long)]
     overwrite: bool,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
-    /// Only count what would be written.
+    /// Count what would be restored, without writing.
     #[arg(short = 'n', long)]
     dry_run: bool,
     #[command(flatten)]
@@ -127,13 +127,13 @@ impl Verb for Restore {
             agreed(
                 &mut app.output,
                 self.yes,
-                &format!("replace what was written to {} since {}?", map.name, manifest.id),
+                &format!("overwrite values written to {} since {}?", map.name, manifest.id),
             )
             .await?;
         }
         if manifest.settings != map.settings() {
             app.output.note(&format!(
-                "the cluster keeps its own settings; the backup had {}",
+                "cluster settings were not changed; the backup has {}",
                 serde_json::json!(manifest.settings)
             ));
         }
@@ -147,7 +147,7 @@ impl Verb for Restore {
         let has_bucket = |saved: &SavedBucket| map.buckets.keys().any(|id| id.to_string() == saved.id);
         let is_origin =
             members.view.lineage == manifest.scope.lineage || manifest.buckets.iter().any(has_bucket);
-        app.if_interrupted = Some("what was restored stays; the same command goes on".to_owned());
+        app.if_interrupted = Some("the restore is incomplete; run the same command to resume".to_owned());
         let mut run = Run {
             restore: self,
             reader: Reader::new(folder, &self.selection),
@@ -172,8 +172,9 @@ impl Verb for Restore {
         drop(run);
         let has_written = !self.dry_run && items.iter().any(|row| row.restored > 0);
         if items.iter().any(|row| row.deleted_since + row.changed_since > 0) {
-            app.output
-                .note("what happened since the backup was left as it is; --deleted and --overwrite undo it");
+            app.output.note(
+                "changes made since the backup were kept; use --deleted and --overwrite to revert them",
+            );
         }
         let part = manifest
             .scope
@@ -268,7 +269,7 @@ impl Run<'_> {
             for record in self.reader.records(slice) {
                 let (key, text) = record?;
                 let Ok(Line::Record(record)) = line::read(&text) else {
-                    let error = format!("the line of {key} cannot be read");
+                    let error = format!("cannot parse the record for {key}");
                     return Err(Problem::new(Exit::Other, "backup-damaged", error).after_a_change().into());
                 };
                 let bytes = text.len() as u64;
@@ -316,7 +317,7 @@ fn check_failures(throttle: &Throttle) -> Result<(), Problem> {
     if throttle.level.failed < FAILURES_MAX {
         return Ok(());
     }
-    Err(Problem::new(Exit::Partly, "keys-failed", "the restore has stopped: too many keys fail")
+    Err(Problem::new(Exit::Partly, "keys-failed", "restore aborted: too many keys failed")
         .after_a_change()
-        .try_this("what was restored stays; fix the cause, and the same command goes on"))
+        .try_this("restored keys were kept; fix the cause, then run the same command to resume"))
 }

@@ -51,7 +51,7 @@ impl<'a> Reader<'a> {
         self.found += found;
         for (problem, keys) in &damage {
             output.note(&format!(
-                "{} of bucket {bucket} cannot be read: {} ({})",
+                "cannot read {} in bucket {bucket}: {} ({})",
                 count(*keys, "key"),
                 problem.error,
                 problem.why()
@@ -71,7 +71,7 @@ impl<'a> Reader<'a> {
         if self.is_damaged {
             let exit = if self.found > 0 { Exit::Partly } else { Exit::Other };
             let error = format!(
-                "the backup is damaged: {} read, {} unreadable",
+                "the backup is corrupt: {} read, {} unreadable",
                 count(self.found, "key"),
                 self.unreadable
             );
@@ -80,8 +80,8 @@ impl<'a> Reader<'a> {
             ));
         }
         if self.found == 0 && self.selection.named_keys() > 0 {
-            return Err(Problem::new(Exit::NotFound, "not-found", "the backup has no such key")
-                .try_this("--backup names an older one"));
+            return Err(Problem::new(Exit::NotFound, "not-found", "key not found in the backup")
+                .try_this("use --backup to select an older backup"));
         }
         Ok(())
     }

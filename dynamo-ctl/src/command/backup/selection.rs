@@ -9,11 +9,11 @@ use crate::prelude::*;
 // Which backup, and what of it.
 #[derive(Debug, Args)]
 pub(super) struct Selection {
-    /// The folder of backups.
+    /// The backup directory.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// The newest backup whose id begins so, such as a date. Required if DIR has backups of several clusters, nodes or
-    /// sets of buckets [default: the newest].
+    /// Use the newest backup with this id prefix, such as a date. Required if DIR has backups of several
+    /// clusters, nodes or sets of buckets [default: the newest].
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     /// Only this bucket [default: all].
@@ -38,7 +38,7 @@ impl Selection {
                 return Err(Problem::new(
                     Exit::NotFound,
                     "unknown-bucket",
-                    format!("the backup {} has no bucket {name}", manifest.id),
+                    format!("backup {} has no bucket {name}", manifest.id),
                 ));
             }
         }

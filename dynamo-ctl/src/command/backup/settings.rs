@@ -74,7 +74,7 @@ impl<'a> Destination<'a> {
         }
         if self.current().is_some_and(|current| current != *saved) && !self.is_lifted() {
             app.output.note(&format!(
-                "the bucket {} keeps its own settings; the backup had {}",
+                "the settings of bucket {} were not changed; the backup has {}",
                 saved.name,
                 serde_json::json!(saved)
             ));
@@ -112,7 +112,7 @@ impl<'a> Destination<'a> {
             if self.is_lifted() {
                 self.set_limits(app, limits_of(&self.saved)).await?;
                 app.output
-                    .note(&format!("the limits of bucket {} are reset to those of the backup", self.name()));
+                    .note(&format!("the limits of bucket {} were reset to those of the backup", self.name()));
             }
             Ok(())
         };

@@ -116,6 +116,6 @@ impl Pages<'_> {
         let replicas = count(self.scan.r.unwrap_or_default().into(), "replica");
         Problem { error: format!("cannot read partition {partition} from {replicas}"), ..problem }
             .because(cause)
-            .try_this("no backup was added; check `dynamo-ctl health`, then run the same command to resume")
+            .try_this("no backup was created; check `dynamo-ctl health`, then run the same command to resume")
     }
 }

@@ -1,4 +1,4 @@
-//! Bounds what a backup or a restore takes from the applications, and shows how far it is.
+//! Rate limits and progress for backups and restores.
 
 use std::time::Instant;
 
@@ -11,16 +11,16 @@ use crate::progress::{Display, Mode};
 // The options of both.
 #[derive(Debug, Args)]
 pub(super) struct Limits {
-    /// At most so many keys a second, such as 500/s.
+    /// Maximum keys per second, such as 500/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
-    /// At most so many bytes a second, such as 10MiB/s.
+    /// Maximum bytes per second, such as 10MiB/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
     rate_bytes: Option<f64>,
-    /// Keys in flight at the same time [default: 2048 for a backup, 512 for a restore].
+    /// Maximum keys in flight [default: 2048 for a backup, 512 for a restore].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(super) concurrency: Option<u16>,
-    /// How progress is shown on standard error; auto: a bar on a terminal, nothing off it.
+    /// Progress display on standard error; `auto` shows progress only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
 }

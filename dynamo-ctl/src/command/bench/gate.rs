@@ -1,7 +1,7 @@
-//! A gate: what has to hold of the numbers, or the exit status says that it does not. `p99<5ms`, `write.p99.9<=20ms`,
-//! `throughput>1000`, `errors<1%`.
+//! Pass/fail thresholds for benchmark results: `p99<5ms`, `write.p99.9<=20ms`, `throughput>1000`,
+//! `errors<1%`.
 //!
-//! An operation that failed is slower than any limit: `p99<5ms` holds where 99 of 100 were done within 5 ms.
+//! A failed operation counts as slower than any limit.
 
 use std::fmt;
 use std::str::FromStr;
@@ -78,7 +78,7 @@ impl FromStr for Gate {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let bare: String = text.chars().filter(|character| !character.is_whitespace()).collect();
-        let at = bare.find(['<', '>']).ok_or("a gate is a metric, < or >, and a limit: p99<5ms")?;
+        let at = bare.find(['<', '>']).ok_or("expected a metric, < or >, and a limit, such as p99<5ms")?;
         let (left, right) = bare.split_at(at);
         let (relation, right) = [
             ("<=", Relation::AtMost),
@@ -88,7 +88,7 @@ impl FromStr for Gate {
         ]
         .into_iter()
         .find_map(|(sign, relation)| right.strip_prefix(sign).map(|right| (relation, right)))
-        .ok_or("a gate has < or > in it")?;
+        .ok_or("expected < or >")?;
         let (kind, name) = match left.split_once('.') {
             Some(("read", name)) => (Kind::Read, name),
             Some(("write", name)) => (Kind::Write, name),
@@ -112,7 +112,8 @@ fn metric(name: &str) -> Result<Metric, String> {
     match percentile {
         Some(percentile) if (0.0..=100.0).contains(&percentile) => Ok(Metric::Percentile(percentile)),
         _ => Err(format!(
-            "`{name}` is no metric: p50, p99, p99.9, mean, max, throughput or errors, of all or after read. or write."
+            "unknown metric `{name}`: expected p50, p99, p99.9, mean, max, throughput or errors, \
+             with an optional `read.` or `write.` prefix"
         )),
     }
 }
@@ -120,7 +121,7 @@ fn metric(name: &str) -> Result<Metric, String> {
 fn limit(metric: Metric, text: &str) -> Result<Limit, String> {
     let number = |text: &str| {
         let number = text.parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0);
-        number.ok_or_else(|| format!("`{text}` is no number"))
+        number.ok_or_else(|| format!("`{text}` is not a number"))
     };
     match (metric, text.strip_suffix('%')) {
         (Metric::Errors, Some(percent)) => Ok(Limit::Percent(number(percent)?)),

@@ -1,7 +1,7 @@
 //! Runs the load: a closed loop of workers, or an open loop at a fixed rate.
 //!
-//! At a fixed rate every operation has a moment at which it is to begin, and its latency counts from there, also when all
-//! workers were busy then: what a slow cluster makes wait is not left out of the numbers (coordinated omission).
+//! In an open loop, latency is measured from the scheduled start even if all workers were busy. This avoids
+//! coordinated omission.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -318,8 +318,7 @@ impl Pacer {
             let worker = workers.acquire_owned().await;
             let late = due.elapsed();
             let (is_read, ended) = if load.is_over.load(Relaxed) {
-                let cut =
-                    Problem::new(Exit::Interrupted, "interrupted", "it was interrupted before it began");
+                let cut = Problem::new(Exit::Interrupted, "interrupted", "interrupted before it started");
                 (true, Err(cut))
             } else {
                 load.operate(operation).await

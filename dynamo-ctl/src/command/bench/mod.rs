@@ -50,84 +50,86 @@ const DURATION: Duration = Duration::from_secs(10);
 /// Between two looks at how far it is.
 const TICK: Duration = Duration::from_millis(200);
 
-/// Put a load on the cluster and measure it.
+/// Benchmark the cluster's throughput and latency.
 ///
-/// Without --rate the loop is closed: each worker starts its next operation when the last one ends, so a slow cluster gets
-/// fewer requests. With --rate the loop is open: every operation has a scheduled start, and its latency counts from then.
-/// This avoids coordinated omission.
+/// Without --rate the loop is closed: each worker starts its next operation when the last one ends, so a slow
+/// cluster gets fewer requests. With --rate the loop is open: every operation has a scheduled start, and its
+/// latency counts from then. This avoids coordinated omission.
 ///
-/// A key is the prefix and a number, from 0. Each key is written once before the run, unless --no-fill is given. A write
-/// replaces the version last seen, as in an application. If none was seen it reads first, and its latency includes the read.
+/// A key is the prefix and a number, from 0. Each key is written once before the run, unless --no-fill is
+/// given. A write replaces the version last seen, as in an application. If none was seen it reads first, and
+/// its latency includes the read.
 ///
-/// The benchmark never overwrites or deletes a value that no benchmark wrote. If such a value is in the way, it stops and
-/// exits 9.
+/// The benchmark never overwrites or deletes application data. If one of its keys has a value that `bench`
+/// did not write, it stops and exits 9.
 ///
-/// A --gate is a limit that the results must meet. A failed operation counts as slower than any limit. Exits 15 if a gate is
-/// missed.
+/// A --gate is a limit that the results must meet. A failed operation counts as slower than any limit. Exits
+/// 15 if a gate is missed.
 #[derive(Debug, Args)]
 pub(super) struct Bench {
     #[command(flatten)]
     place: Place,
-    /// What every key begins with [default: bench: and a number of this run].
+    /// Key prefix [default: `bench:` and a random run id].
     #[arg(long, value_name = "PREFIX")]
     prefix: Option<OsString>,
-    /// How many keys.
+    /// Number of keys.
     #[arg(long, value_name = "COUNT", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     keys: u64,
-    /// How often each of them is used.
+    /// Key access distribution.
     #[arg(long, value_name = "HOW", default_value = "uniform")]
     distribution: Distribution,
-    /// How uneven zipf is; 0: not at all.
+    /// Skew of the zipf distribution; 0 is uniform.
     #[arg(long, value_name = "NUMBER", default_value_t = 0.99, value_parser = exponent)]
     zipf_exponent: f64,
     /// The percentage of reads.
     #[arg(long, value_name = "PERCENT", default_value_t = 50, value_parser = clap::value_parser!(u64).range(0..=100))]
     reads: u64,
-    /// How long values are: a number of bytes, or from..to.
+    /// Value size in bytes, or a range MIN..MAX.
     #[arg(long, value_name = "SIZE", default_value = "1KiB")]
     value_size: Sizes,
     /// Run at a fixed rate, such as 500/s, and measure latency from each scheduled start.
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
-    /// Operations at the same time, at most [default: 64; with --rate 1024].
+    /// Maximum concurrent operations [default: 64, or 1024 with --rate].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=65_536))]
     concurrency: Option<u32>,
-    /// How long [default: 10s, unless --count].
+    /// How long to run [default: 10s, unless --count is given].
     #[arg(long, value_name = "DURATION", value_parser = units::duration)]
     duration: Option<Duration>,
-    /// How many operations.
+    /// Number of operations to run.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
     /// How long to run before measuring.
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = quantity::duration)]
     warm_up: Duration,
-    /// Do not write every key first.
+    /// Do not preload the keys.
     #[arg(long)]
     no_fill: bool,
-    /// Delete every key afterwards, unless somebody else has a value there.
+    /// Delete the benchmark's keys afterwards, except those with application data.
     #[arg(long)]
     cleanup: bool,
     /// The random seed: the same seed repeats the keys, the sizes and their order.
     #[arg(long, value_name = "NUMBER", default_value_t = 1)]
     seed: u64,
-    /// What has to hold: p99<5ms, read.p99.9<20ms, mean, max, throughput>1000, errors<1%. May be given more than once.
+    /// A threshold that the results must meet: p99<5ms, read.p99.9<20ms, mean, max, throughput>1000,
+    /// errors<1%. May be given more than once.
     #[arg(long = "gate", value_name = "GATE")]
     gates: Vec<Gate>,
-    /// Write the latencies to this file, as percentile text that HdrHistogram's plotters read.
+    /// Write the latency distribution to this file, in HdrHistogram's percentile format.
     #[arg(long, value_name = "FILE")]
     hdr: Option<PathBuf>,
-    /// Write a line of CSV for each operation to this file: when it began, in microseconds since 1970, its latency, and its result.
+    /// Write one CSV row per operation to this file: start time (Unix microseconds), latency and result.
     #[arg(long, value_name = "FILE")]
     timeline: Option<PathBuf>,
-    /// Answers that a read waits for, from 1 to N [default: the bucket's].
+    /// Read quorum, from 1 to N [default: bucket setting].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
     #[command(flatten)]
     write: WriteArgs,
-    /// How progress is shown on standard error; auto: bars on a terminal, nothing off it.
+    /// Progress display on standard error; `auto` shows progress only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
-    /// Only say what would be done.
+    /// Show the workload without running it.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -143,7 +145,7 @@ enum Phase {
 
 fn exponent(text: &str) -> Result<f64, String> {
     let number = text.parse::<f64>().ok().filter(|number| (0.0..=10.0).contains(number));
-    number.ok_or_else(|| "it lies between 0 and 10".to_owned())
+    number.ok_or_else(|| "must be between 0 and 10".to_owned())
 }
 
 impl Verb for Bench {
@@ -165,7 +167,7 @@ impl Verb for Bench {
         let max = bucket.value_bytes_max.unwrap_or(map.value_bytes_max);
         let longest = *self.value_size.0.end();
         if longest > max {
-            let error = format!("values of {longest} bytes; this bucket allows {max}");
+            let error = format!("a value size of {longest} bytes exceeds the bucket's limit of {max}");
             return Err(Problem::usage(error).into());
         }
         let load = Arc::new(self.load(app, client)?);
@@ -217,8 +219,7 @@ impl Verb for Bench {
                 return Err(own::refused(&first.to_string(), keys).into());
             }
             let keys = count(keys as u64, "key");
-            app.output
-                .note(&format!("{keys} had values that no bench has written, and are left as they are"));
+            app.output.note(&format!("skipped {keys} with values not written by bench"));
         }
         self.judge(app, &measured, went, is_interrupted, &missed)
     }
@@ -252,10 +253,10 @@ impl Bench {
             return Ok(Exit::Interrupted);
         }
         let keys_taken = load.taken().map_or(0, |(keys, _)| keys);
-        let mut lines = vec![format!("would use {} in the bucket {}", self.keys_in_words(load), load.bucket)];
+        let mut lines = vec![format!("would use {} in bucket {}", self.keys_in_words(load), load.bucket)];
         if keys_taken > 0 {
             let keys = count(keys_taken as u64, "key");
-            lines.push(format!("{keys} have values that no bench has written, and would only be read"));
+            lines.push(format!("{keys} with values not written by bench would only be read"));
         }
         let head = BenchPlan {
             verb: "bench",
@@ -278,14 +279,14 @@ impl Bench {
 
     fn tell_what_may_be_left(&self, app: &mut App, load: &Load) {
         let keys = self.keys_in_words(load);
-        app.output.note(&format!("some of {keys} may be left in the bucket {}", load.bucket));
+        app.output.note(&format!("some of {keys} may remain in bucket {}", load.bucket));
     }
 
     fn load(&self, app: &App, client: dynamo_client::Client) -> Result<Load, Problem> {
         let decode = |prefix: &OsString| self.place.key_encoding.decode(prefix);
         let prefix = match &self.prefix {
             Some(prefix) => {
-                decode(prefix).map_err(|wrong| Problem::usage("this is no prefix").because(wrong))?
+                decode(prefix).map_err(|wrong| Problem::usage("invalid prefix").because(wrong))?
             }
             None => Bytes::from(format!("bench:{:08x}:", random()?)),
         };
@@ -318,7 +319,7 @@ impl Bench {
 
     fn keys_in_words(&self, load: &Load) -> String {
         let prefix = text::preview(&load.prefix, 80);
-        format!("the keys {prefix}0 to {prefix}{}", self.keys - 1)
+        format!("keys {prefix}0 to {prefix}{}", self.keys - 1)
     }
 
     fn concurrency(&self) -> u32 {
@@ -359,7 +360,7 @@ impl Bench {
                     Some(Ok(Ok(()))) => done += 1,
                     Some(Ok(Err(problem))) => return Err(problem.into()),
                     Some(Err(error)) => {
-                        let broke = Problem::new(Exit::Other, "internal", "an operation broke off");
+                        let broke = Problem::new(Exit::Other, "internal", "an operation failed unexpectedly");
                         return Err(broke.because(error.to_string()).into());
                     }
                 },
@@ -420,7 +421,8 @@ impl Bench {
             }
         };
         let went = went.map_err(|error| {
-            Problem::new(Exit::Other, "internal", "the load broke off").because(error.to_string())
+            Problem::new(Exit::Other, "internal", "the load generator failed unexpectedly")
+                .because(error.to_string())
         })?;
         Ok((went, is_interrupted))
     }
@@ -497,7 +499,7 @@ impl Bench {
         app.output.document_then(&Document { kind: "bench", head, lines, items: rows(measured) }, &after)?;
         if !self.cleanup {
             app.output.note(&format!(
-                "{} stay in the bucket {}; --cleanup deletes them",
+                "{} remain in bucket {}; use --cleanup to delete them",
                 self.keys_in_words(load),
                 load.bucket
             ));
@@ -515,11 +517,11 @@ impl Bench {
         missed: &[String],
     ) -> Result<Exit, Stop> {
         if is_interrupted {
-            app.output.interrupted("it was ended early: the numbers are those until then");
+            app.output.interrupted("the benchmark stopped early; results are partial");
             return Ok(Exit::Interrupted);
         }
         if went.is_too_much {
-            let error = "the cluster does not take that rate: too many operations wait to be begun";
+            let error = "the cluster cannot sustain this rate: too many operations are queued";
             return Err(Problem::new(Exit::Unavailable, "too-much", error).into());
         }
         if !missed.is_empty() {
@@ -536,8 +538,8 @@ impl Bench {
 
     fn lines(&self, load: &Load, head: &BenchHead) -> Vec<String> {
         let how = match self.rate {
-            Some(rate) => format!("open loop, {rate}/s, at most {} at a time", head.concurrency),
-            None => format!("closed loop, {} at a time", head.concurrency),
+            Some(rate) => format!("open loop, {rate}/s, concurrency up to {}", head.concurrency),
+            None => format!("closed loop, concurrency {}", head.concurrency),
         };
         let what = format!(
             "{} in {}, {}, {}% reads",
@@ -553,7 +555,7 @@ impl Bench {
 fn random() -> Result<u32, Problem> {
     let mut bytes = [0; 4];
     getrandom::fill(&mut bytes).map_err(|error| {
-        Problem::new(Exit::Other, "randomness", "this machine gives no random numbers")
+        Problem::new(Exit::Other, "randomness", "cannot read the system's random number generator")
             .because(error.to_string())
     })?;
     Ok(u32::from_be_bytes(bytes))

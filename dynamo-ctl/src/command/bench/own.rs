@@ -43,14 +43,16 @@ pub(super) fn is_taken(got: &Got, shortest: usize) -> bool {
 /// Why nothing is written there: the first of so many keys.
 pub(super) fn refused(first: &str, keys: usize) -> Problem {
     let error = match keys {
-        1 => format!("`{first}` has a value that no bench has written"),
+        1 => format!("`{first}` has a value not written by bench"),
         _ => {
-            format!("{} have values that no bench has written, such as `{first}`", count(keys as u64, "key"))
+            format!("{} have values not written by bench, such as `{first}`", count(keys as u64, "key"))
         }
     };
-    Problem::new(Exit::Refused, "keys-taken", error).because("a bench writes over its keys").try_this(
-        "name another --prefix, or leave it out: then the keys are new; --no-fill --reads 100 only reads",
-    )
+    Problem::new(Exit::Refused, "keys-taken", error)
+        .because("the benchmark would overwrite existing data")
+        .try_this(
+            "use another --prefix, omit it to get unused keys, or run read-only with --no-fill --reads 100",
+        )
 }
 
 #[cfg(test)]

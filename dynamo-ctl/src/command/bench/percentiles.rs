@@ -1,5 +1,4 @@
-//! A histogram as the percentile text that the plotters of HdrHistogram read (`.hgrm`): milliseconds, percentile, how many
-//! operations up to there.
+//! Writes a histogram in HdrHistogram's percentile format (`.hgrm`), in milliseconds.
 
 use std::fmt::Write as _;
 

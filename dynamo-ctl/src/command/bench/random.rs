@@ -8,16 +8,16 @@ use serde::Serialize;
 
 use crate::units::size;
 
-/// How often each key is used.
+/// Key access distribution.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Distribution {
-    /// All alike.
+    /// All keys are equally likely.
     #[default]
     Uniform,
-    /// A few very often, most of them hardly ever.
+    /// A few hot keys get most requests.
     Zipf,
-    /// One after the other.
+    /// Keys are used in order.
     Sequential,
 }
 
@@ -34,7 +34,11 @@ impl FromStr for Sizes {
             Some((least, most)) => (size(least)?, size(most.trim_start_matches('='))?),
             None => (size(text)?, size(text)?),
         };
-        if least <= most { Ok(Self(least..=most)) } else { Err(format!("{least} is more than {most}")) }
+        if least <= most {
+            Ok(Self(least..=most))
+        } else {
+            Err(format!("minimum {least} is greater than maximum {most}"))
+        }
     }
 }
 

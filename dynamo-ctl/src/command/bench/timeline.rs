@@ -1,4 +1,4 @@
-//! Timeline: a line of CSV for each operation, so that latencies can be laid beside whatever else happened at the time.
+//! `--timeline`: one CSV row per operation, to correlate latencies with other events.
 
 use std::fmt::Write as _;
 use std::fs::File;

@@ -26,7 +26,7 @@ pub(super) struct BucketDelete {
     bucket: Name,
     #[command(flatten)]
     confirm: Confirm,
-    /// Only say what would be lost.
+    /// Show what would be deleted, without deleting it.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -54,13 +54,11 @@ impl Verb for BucketDelete {
             version: None,
         };
         if self.dry_run {
-            let lines = vec![format!("would delete the bucket {name} ({id}); it holds {holds}")];
+            let lines = vec![format!("would delete bucket {name} ({id}), which contains {holds}")];
             app.output.fact("bucket-deleted", deleted, lines, name.as_str())?;
             return Ok(Exit::Ok);
         }
-        app.output.tell(&[format!(
-            "the bucket {name} holds {holds}; all of it would be gone for good, and nobody could bring it back."
-        )]);
+        app.output.tell(&[format!("bucket {name} contains {holds}; deleting it cannot be undone.")]);
         self.confirm.wait(&mut app.output, name).await?;
         let Done::BucketDeleted { version } =
             members.change(app, &Admin::DeleteBucket { bucket: id }).await?
@@ -69,8 +67,7 @@ impl Verb for BucketDelete {
         };
         until_known(app, &members, version).await;
         deleted.version = Some(version);
-        let lines =
-            vec![format!("the bucket {name} ({id}) is deleted; its keys are removed in the background")];
+        let lines = vec![format!("deleted bucket {name} ({id}); its keys will be removed in the background")];
         app.output.fact("bucket-deleted", deleted, lines, name.as_str())?;
         Ok(Exit::Ok)
     }
@@ -113,10 +110,10 @@ async fn counted(app: &mut App, bucket: &Name) -> Option<(u64, bool)> {
 
 fn in_words(keys: Option<(u64, bool)>) -> String {
     match keys {
-        None => "keys that nobody could count in a moment".to_owned(),
-        Some((0, _)) => "no key".to_owned(),
+        None => "an unknown number of keys".to_owned(),
+        Some((0, _)) => "no keys".to_owned(),
         Some((keys, true)) => count(keys, "key"),
-        Some((keys, false)) => format!("{} or more", count(keys, "key")),
+        Some((keys, false)) => format!("at least {}", count(keys, "key")),
     }
 }
 
@@ -126,9 +123,9 @@ mod tests {
 
     #[test]
     fn what_is_at_stake_is_said_as_far_as_it_is_known() {
-        assert_eq!(in_words(Some((0, true))), "no key");
+        assert_eq!(in_words(Some((0, true))), "no keys");
         assert_eq!(in_words(Some((1, true))), "1 key");
-        assert_eq!(in_words(Some((10_000, false))), "10000 keys or more");
-        assert_eq!(in_words(None), "keys that nobody could count in a moment");
+        assert_eq!(in_words(Some((10_000, false))), "at least 10000 keys");
+        assert_eq!(in_words(None), "an unknown number of keys");
     }
 }

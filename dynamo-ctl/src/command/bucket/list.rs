@@ -1,12 +1,12 @@
-//! `bucket list`: every bucket, with what is in force in it.
+//! `bucket list`: all buckets and their effective settings.
 
 use crate::form::bucket::BucketForm;
 use crate::prelude::*;
 
 /// List buckets and their settings.
 ///
-/// A star marks a bucket's own setting. The others come from the cluster or are defaults. Machine output names the origin of
-/// every setting.
+/// An asterisk marks a setting that the bucket overrides. The others are cluster settings or defaults. JSON
+/// and CSV output include the origin of every setting.
 #[derive(Debug, Args)]
 pub(super) struct BucketList {}
 

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl bucket`.
+//! The `bucket` commands.
 
 mod delete;
 mod list;

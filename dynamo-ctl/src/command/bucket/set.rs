@@ -11,9 +11,9 @@ use crate::prelude::*;
 
 /// Create a bucket, or change its settings.
 ///
-/// Settings that you do not name keep their values; a new bucket takes them from the cluster. R+W<=N is allowed with a
-/// warning: a read may then miss an acknowledged write. The conflict policy, the time to live and the limits apply to later
-/// writes only.
+/// Omitted settings keep their values; a new bucket inherits them from the cluster. R+W<=N is allowed with a
+/// warning: a read may then miss an acknowledged write. The conflict policy, the time to live and the limits
+/// apply to later writes only.
 #[derive(Debug, Args)]
 pub(super) struct BucketSet {
     /// The bucket.
@@ -25,7 +25,7 @@ pub(super) struct BucketSet {
     /// Only change the bucket; exit 4 if it does not exist.
     #[arg(long)]
     no_create: bool,
-    /// Only show the settings before and after.
+    /// Show the old and new settings, without changing them.
     #[arg(short = 'n', long)]
     dry_run: bool,
     #[command(flatten)]
@@ -53,8 +53,8 @@ impl Verb for BucketSet {
             return Err(self.exists().into());
         }
         if before.is_some() && patch == BucketPatch::default() {
-            let nothing = format!("nothing is said to be changed of the bucket {}", self.bucket);
-            return Err(Problem::usage(nothing).try_this("--help tells what can be").into());
+            let nothing = format!("no settings given for existing bucket {}", self.bucket);
+            return Err(Problem::usage(nothing).try_this("see `dynamo-ctl bucket set --help`").into());
         }
         check(&patch, &map)?;
         let was = before.map_or_else(|| Bucket::plain(self.bucket.clone()), |(_, bucket)| bucket.clone());
@@ -95,9 +95,9 @@ impl BucketSet {
     }
 
     fn exists(&self) -> Problem {
-        let error = format!("there is a bucket {} already", self.bucket);
+        let error = format!("bucket {} already exists", self.bucket);
         Problem::new(Exit::Conflict, "bucket-exists", error)
-            .try_this(format!("`dynamo-ctl bucket show {}` tells how it is", self.bucket))
+            .try_this(format!("run `dynamo-ctl bucket show {}` to see its settings", self.bucket))
     }
 }
 
@@ -117,7 +117,7 @@ struct BucketChange {
 impl BucketChange {
     fn lines(&self) -> Vec<String> {
         let what = match (self.changed, self.created, self.dry_run) {
-            (false, ..) => "it is so already:",
+            (false, ..) => "unchanged:",
             (_, true, true) => "would create:",
             (_, false, true) => "would change:",
             (_, true, false) => "created:",
@@ -139,13 +139,13 @@ fn warn(output: &mut Output, was: &Bucket, is: &Bucket, change: &BucketChange) {
     }
     if was.conflict_policy != is.conflict_policy && is.conflict_policy == ConflictPolicy::Lww {
         output.note(
-            "with lww only the newest of values that were written at the same time is kept, by the nodes' clocks; the others are lost",
+            "lww keeps only the newest of concurrent writes, by the nodes' clocks; the others are lost",
         );
     }
     let holds_later = was.conflict_policy != is.conflict_policy
         || was.time_to_live_ms != is.time_to_live_ms
         || was.value_bytes_max != is.value_bytes_max;
     if holds_later && !change.created {
-        output.note("this holds for what is written from now on; what is there stays as it was written");
+        output.note("the change applies to new writes only; existing values are not affected");
     }
 }

@@ -1,4 +1,4 @@
-//! The settings of a bucket as they are typed: a value, or the word that takes the bucket's own value back.
+//! Parses bucket settings: a value, or a keyword that removes the override.
 
 use clap::{Args, ValueEnum};
 use shared::key::VALUE_BYTES_MAX;
@@ -14,12 +14,12 @@ use crate::units::{bytes_for_people, duration, size};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Override<T>(Option<T>);
 
-/// What happens to concurrent values.
+/// How concurrent writes are resolved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Policy {
-    /// All are kept until somebody who saw them writes a successor.
+    /// Keep all values until a client reads and replaces them.
     Siblings,
-    /// The newest is kept; the others are lost.
+    /// Last writer wins: keep the newest value and discard the others.
     Lww,
 }
 
@@ -27,34 +27,35 @@ pub(super) enum Policy {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Settings")]
 pub(super) struct Settings {
-    /// Answers that a get waits for, from 1 to N; `default`: as the cluster says.
+    /// Read quorum, from 1 to N, or `default` for the cluster setting.
     #[arg(long, value_name = "COUNT", value_parser = replicas, allow_negative_numbers = true)]
     r: Option<Override<u8>>,
-    /// Replicas that a put waits for, from 1 to N; `default`: as the cluster says.
+    /// Write quorum, from 1 to N, or `default` for the cluster setting.
     #[arg(long, value_name = "COUNT", value_parser = replicas, allow_negative_numbers = true)]
     w: Option<Override<u8>>,
-    /// Only owners of a key count, never fallbacks; `--strict=default`: as the cluster says.
+    /// Use a strict quorum, which does not count fallback nodes; `--strict=default` restores the cluster
+    /// setting.
     #[arg(
         long, value_name = "default", value_parser = strict, num_args = 0..=1, require_equals = true,
         default_missing_value = "true", conflicts_with = "sloppy"
     )]
     strict: Option<Override<bool>>,
-    /// Fallbacks count where owners are missing.
+    /// Use a sloppy quorum: count fallback nodes when replicas are unreachable.
     #[arg(long)]
     sloppy: bool,
-    /// What counts as written: synced or buffered; `default`: as the cluster says.
+    /// Write durability: synced, buffered, or `default` for the cluster setting.
     #[arg(long, value_name = "LEVEL", value_parser = durability)]
     durability: Option<Override<Durability>>,
-    /// What happens to concurrent values.
+    /// How concurrent writes are resolved.
     #[arg(long, value_name = "POLICY")]
     conflicts: Option<Policy>,
-    /// Longest value, no more than the cluster's; `default`: the cluster's.
+    /// Maximum value size, up to the cluster's limit, or `default` for that limit.
     #[arg(long, value_name = "SIZE", value_parser = value_max)]
     value_max: Option<Override<u64>>,
-    /// Values expire after this time, unless the put says otherwise; `none`: never.
+    /// Default time to live, or `none` for no expiry. A put can override it.
     #[arg(long, value_name = "DURATION", value_parser = time_to_live)]
     ttl: Option<Override<u64>>,
-    /// Most siblings that a key may have; `default`: as the cluster says.
+    /// Maximum siblings per key, or `default` for the cluster setting.
     #[arg(long, value_name = "COUNT", value_parser = siblings, allow_negative_numbers = true)]
     siblings_max: Option<Override<u32>>,
 }
@@ -99,14 +100,13 @@ pub(super) fn check(patch: &BucketPatch, map: &ClusterMap) -> Result<(), Problem
     let wrong = |error: String| Problem::new(Exit::Usage, "bad-setting", error);
     map.quorum.with(patch.r.flatten(), patch.w.flatten()).map_err(|error| {
         let max = map.quorum.n();
-        wrong(format!("{0}={1} is out of range: {0} lies between 1 and N={max}", error.name, error.given))
+        wrong(format!("{0}={1} is out of range: {0} must be between 1 and N={max}", error.name, error.given))
     })?;
     match patch.value_bytes_max.flatten() {
-        Some(bytes) if bytes > map.value_bytes_max => Err(wrong(format!(
-            "values of up to {} are more than this cluster allows",
-            bytes_for_people(bytes)
-        ))
-        .because(format!("its limit is {}", bytes_for_people(map.value_bytes_max)))),
+        Some(bytes) if bytes > map.value_bytes_max => {
+            Err(wrong(format!("--value-max {} exceeds the cluster's limit", bytes_for_people(bytes)))
+                .because(format!("the limit is {}", bytes_for_people(map.value_bytes_max))))
+        }
         _ => Ok(()),
     }
 }
@@ -117,13 +117,13 @@ fn own<T>(text: &str, word: &str, parse: impl Fn(&str) -> Result<T, String>) -> 
 
 fn replicas(text: &str) -> Result<Override<u8>, String> {
     own(text, "default", |text| match text.parse() {
-        Ok(0) | Err(_) => Err("a number from 1 to N is wanted, or `default`".to_owned()),
+        Ok(0) | Err(_) => Err("expected a number from 1 to N, or `default`".to_owned()),
         Ok(count) => Ok(count),
     })
 }
 
 fn strict(text: &str) -> Result<Override<bool>, String> {
-    own(text, "default", |text| text.parse().map_err(|_| "nothing is wanted, or `default`".to_owned()))
+    own(text, "default", |text| text.parse().map_err(|_| "expected no value, or `default`".to_owned()))
 }
 
 fn durability(text: &str) -> Result<Override<Durability>, String> {
@@ -132,9 +132,9 @@ fn durability(text: &str) -> Result<Override<Durability>, String> {
 
 fn value_max(text: &str) -> Result<Override<u64>, String> {
     own(text, "default", |text| match size(text)? {
-        0 => Err("nothing could be written then".to_owned()),
+        0 => Err("must be greater than zero".to_owned()),
         bytes if bytes > VALUE_BYTES_MAX as u64 => {
-            Err(format!("no cluster allows more than {}", bytes_for_people(VALUE_BYTES_MAX as u64)))
+            Err(format!("must be at most {}", bytes_for_people(VALUE_BYTES_MAX as u64)))
         }
         bytes => Ok(bytes),
     })
@@ -144,9 +144,9 @@ fn time_to_live(text: &str) -> Result<Override<u64>, String> {
     own(text, "none", |text| {
         let ms = duration(text)?.as_millis();
         match u64::try_from(ms) {
-            Ok(0) => Err("it must be a millisecond at least".to_owned()),
+            Ok(0) => Err("must be at least 1ms".to_owned()),
             Ok(ms) => Ok(ms),
-            Err(_) => Err("it is too long; `none` is for ever".to_owned()),
+            Err(_) => Err("too long; use `none` for no expiry".to_owned()),
         }
     })
 }
@@ -154,7 +154,7 @@ fn time_to_live(text: &str) -> Result<Override<u64>, String> {
 fn siblings(text: &str) -> Result<Override<u32>, String> {
     own(text, "default", |text| match text.parse() {
         Ok(count) if (1..=SIBLINGS_MAX_MOST).contains(&count) => Ok(count),
-        _ => Err(format!("a number from 1 to {SIBLINGS_MAX_MOST} is wanted, or `default`")),
+        _ => Err(format!("expected a number from 1 to {SIBLINGS_MAX_MOST}, or `default`")),
     })
 }
 
@@ -223,8 +223,8 @@ mod tests {
         }
         let map = sample::map();
         let no = |line: &str| check(&patch(line).unwrap(), &map).unwrap_err();
-        assert_eq!(no("--w 4").error, "w=4 is out of range: w lies between 1 and N=3");
-        assert_eq!(no("--value-max 2KiB").cause.unwrap(), "its limit is 1.0KiB");
+        assert_eq!(no("--w 4").error, "w=4 is out of range: w must be between 1 and N=3");
+        assert_eq!(no("--value-max 2KiB").cause.unwrap(), "the limit is 1.0KiB");
         assert_eq!(check(&patch("--r 1 --w 1 --value-max 1KiB").unwrap(), &map), Ok(()));
     }
 

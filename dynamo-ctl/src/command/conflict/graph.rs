@@ -1,9 +1,8 @@
-//! The causality of siblings in a terminal: what stands to the right of what it descends from.
+//! Draws the causal history of siblings, with descendants to the right.
 //!
-//! A node counts its writes across the keys of a partition, so that a clock does not tell how many of them were of this key.
-//! What it does tell: the newest write of each actor; where that is none of the siblings, somebody read and replaced it. A
-//! sibling whose writer handed a context back descends from what that had seen, which is `[...]` where no more is known; one
-//! that was written without a context descends from nothing, `[]`, whatever was there.
+//! Counters are shared by all keys of a partition, so a vector clock gives only each actor's newest write. If
+//! that write is not a sibling, it was replaced. A write with a context descends from the versions in it,
+//! drawn as `[...]`. A write without one has no ancestors, drawn as `[]`.
 
 use std::collections::BTreeSet;
 
@@ -102,7 +101,7 @@ fn label(sibling: &SiblingForm) -> Vec<String> {
     let what = if sibling.deleted { "deletion" } else { "value" };
     let nodes = match &sibling.nodes {
         None => String::new(),
-        Some(nodes) if nodes.is_empty() => "on nobody who answered".to_owned(),
+        Some(nodes) if nodes.is_empty() => "on no responding node".to_owned(),
         Some(nodes) => format!("on {}", nodes.join(", ")),
     };
     vec![format!("{} {}", sibling.sibling, sibling.dot.for_people()), what.to_owned(), nodes]

@@ -9,13 +9,13 @@ use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;
 
-/// List the keys that have siblings.
+/// List keys that have siblings.
 ///
-/// This reads every member's conflict index, so its cost depends on the number of conflicts, not of keys. KNOWN counts the
-/// owners that know of a conflict; one is enough to list it.
+/// Reads every node's conflict index, so the cost depends on the number of conflicts, not of keys. REPLICAS
+/// shows how many replicas report a conflict; one is enough to list it.
 ///
-/// Keys come in ring order, or in the order of --sort-by; --limit applies after sorting. If no owner of some partition
-/// answers, this lists the rest and exits 3.
+/// Keys are listed in token order unless --sort-by is given; --limit applies after sorting. If no replica of
+/// a partition responds, lists the rest and exits 3.
 #[derive(Debug, Args)]
 pub(super) struct ConflictList {
     /// The bucket.
@@ -32,7 +32,7 @@ pub(super) struct ConflictList {
     /// Continue an earlier list after this key.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     after: Option<OsString>,
-    /// With -o name: a NUL after each key instead of a newline.
+    /// With -o name: end each key with NUL instead of a newline.
     #[arg(short = '0', long)]
     null: bool,
 }
@@ -60,8 +60,10 @@ impl Verb for ConflictList {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if self.all_buckets && app.output.format() == Format::Name {
-            let refused = Problem::usage("keys of several buckets cannot be told apart by their names");
-            return Err(refused.try_this("-o jsonl tells the bucket of each; or name one --bucket").into());
+            let refused = Problem::usage("-o name is ambiguous with --all-buckets");
+            return Err(refused
+                .try_this("use -o jsonl, which includes the bucket, or select one --bucket")
+                .into());
         }
         let surveyor = Surveyor::new(app).await?;
         let bucket = if self.all_buckets { None } else { Some(surveyor.bucket(&self.bucket)?) };
@@ -88,7 +90,7 @@ impl ConflictList {
     fn after(&self, surveyor: &Surveyor) -> Result<Option<(BucketId, Key)>, Problem> {
         let Some(key) = &self.after else { return Ok(None) };
         let key = self.conditions.key_encoding.key(key);
-        let key = key.map_err(|wrong| Problem::usage("this is no key").because(wrong))?;
+        let key = key.map_err(|wrong| Problem::usage("invalid key").because(wrong))?;
         Ok(Some((surveyor.bucket(&self.bucket)?, key)))
     }
 
@@ -165,10 +167,10 @@ impl ConflictList {
         let limit = self.limit.unwrap_or_default();
         let go_on = last.map_or_else(String::new, |last| {
             let bucket = if self.all_buckets { format!("--bucket {} ", last.bucket) } else { String::new() };
-            format!("; {bucket}{} goes on from there", going_on(&last.written))
+            format!("; continue with {bucket}{}", going_on(&last.written))
         });
         output.note(&format!(
-            "there are more than these {limit}; `dynamo-ctl conflict stats` counts them{go_on}"
+            "showing only the first {limit}; run `dynamo-ctl conflict stats` for totals{go_on}"
         ));
     }
 }

@@ -1,5 +1,4 @@
-//! What a JSON text would lose by being read and written again: digits that a machine number does not have, and values whose
-//! name stands twice in an object.
+//! Detects what JSON would lose in a round trip: numeric precision and duplicate fields.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -19,9 +18,9 @@ pub(super) enum Loss {
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Number(number) => write!(f, "the number {number}, which would become another one"),
+            Self::Number(number) => write!(f, "the number {number}, which would lose precision"),
             Self::Name(name) => {
-                write!(f, "the name `{name}` twice in an object, which would keep one of the two")
+                write!(f, "a duplicate field `{name}`, which would lose one of its values")
             }
         }
     }

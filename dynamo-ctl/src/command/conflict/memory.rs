@@ -1,7 +1,7 @@
-//! Remembers conflicts between polls, and works out which arose, changed or were resolved.
+//! Tracks conflicts between polls to detect new, changed and resolved ones.
 //!
-//! A conflict that nobody tells of any more is resolved, unless nobody who knew of it was heard: then nothing is known of it.
-//! Memory is bounded; what has no room lies in the last part of the ring, and is not watched.
+//! A conflict that is no longer reported is resolved only if a node that had it responded. Memory is bounded:
+//! beyond the limit, the end of the token range is not watched.
 
 use std::collections::BTreeSet;
 

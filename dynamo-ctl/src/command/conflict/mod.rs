@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl conflict`.
+//! The `conflict` commands.
 
 mod columns;
 mod diff;

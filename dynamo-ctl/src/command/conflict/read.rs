@@ -1,4 +1,4 @@
-//! Reading a key with all its siblings, and who holds which of them.
+//! Reads the siblings of a key, and which replicas have each.
 
 use std::collections::BTreeMap;
 
@@ -32,11 +32,11 @@ pub(super) async fn traced(
             return Ok(Reading { got, holdings: Some(holdings(&events)) });
         }
         Ok(Trace { result: Err(failure), .. }) => failure.to_string(),
-        Ok(_) => "the trace is of another request".to_owned(),
+        Ok(_) => "the trace belongs to another request".to_owned(),
         Err(error) => error.to_string(),
     };
     let got = client.get(bucket, key, options).await?;
-    output.note(&format!("which node holds what cannot be told: {why}"));
+    output.note(&format!("cannot determine which replicas have each sibling: {why}"));
     Ok(Reading { got, holdings: None })
 }
 

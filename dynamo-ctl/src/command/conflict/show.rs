@@ -1,4 +1,4 @@
-//! `conflict show`: the siblings of a key side by side, and how they came about.
+//! `conflict show`: the siblings of a key side by side, and their causal history.
 
 use comfy_table::Table;
 use shared::key::Value;
@@ -22,13 +22,13 @@ const WIDTH: usize = 100;
 
 /// Show the siblings of a key side by side.
 ///
-/// Siblings are numbered from the oldest; `conflict diff` takes these numbers. KEEP is the label for `conflict resolve
-/// --keep`, and changes whenever a sibling comes or goes. The other columns show the write that made the sibling (its dot),
-/// when and how it was made, and the nodes that hold it.
+/// Siblings are numbered from the oldest; `conflict diff` takes these numbers. KEEP is the label for
+/// `conflict resolve --keep`, and changes whenever the siblings do. The other columns show the write that
+/// made the sibling (its dot), when and how it was made, and the nodes that hold it.
 ///
-/// The values follow, then a graph with each sibling to the right of its ancestors. A write with a context descends from the
-/// versions that its writer had read: `[...]` names those known to be replaced. A write without a context has no ancestors:
-/// `[]`.
+/// The values follow, then a graph with each sibling to the right of its ancestors. A write with a context
+/// descends from the versions that its writer had read: `[...]` names those known to be replaced. A write
+/// without a context has no ancestors: `[]`.
 #[derive(Debug, Args)]
 pub(super) struct ConflictShow {
     /// The key.
@@ -39,7 +39,7 @@ pub(super) struct ConflictShow {
     /// How values are shown.
     #[arg(long = "as", value_name = "FORM", default_value = "auto")]
     form: ValueFormat,
-    /// At most so many lines of each value.
+    /// Maximum lines to show per value.
     #[arg(long, value_name = "COUNT", default_value_t = 12)]
     lines: usize,
     #[command(flatten)]
@@ -131,7 +131,7 @@ impl ConflictShow {
         output.document_then(&document, &after)?;
         if is_conflict && output.format().is_table() {
             output.note(
-                "`dynamo-ctl conflict resolve` makes one value of them, `conflict diff` tells two apart",
+                "merge siblings with `dynamo-ctl conflict resolve`, or compare two with `conflict diff`",
             );
         }
         Ok(())
@@ -200,7 +200,7 @@ fn lines(bucket: &Name, key: &Key, got: &Got, head: &SiblingsHead) -> Vec<String
     };
     vec![
         format!("{name}: {what}"),
-        format!("{}; clock {}", head.whereabouts.line(), clock_for_people(&head.clock)),
+        format!("{}; vector clock {}", head.whereabouts.line(), clock_for_people(&head.clock)),
     ]
 }
 
@@ -212,12 +212,12 @@ fn remarks(head: &SiblingsHead) -> Vec<String> {
         let missing = count((all - holding.siblings.len()) as u64, "sibling");
         let more = match holding.replaced {
             0 => String::new(),
-            replaced => format!(", and holds {} that were replaced", count(replaced as u64, "version")),
+            replaced => format!(", and had {} already superseded", count(replaced as u64, "version")),
         };
-        format!("{} lacked {missing}{more}", holding.node)
+        format!("{} was missing {missing}{more}", holding.node)
     };
     let silent = head.silent.iter().flatten();
-    let silent = silent.map(|owner| format!("{owner} did not answer: what it holds is not shown"));
+    let silent = silent.map(|owner| format!("{owner} did not respond: its versions are not shown"));
     let remarks: Vec<String> = behind.map(remark).chain(silent).collect();
     if remarks.is_empty() { remarks } else { std::iter::once(String::new()).chain(remarks).collect() }
 }

@@ -1,4 +1,4 @@
-//! `conflict stats`: how many keys have siblings, and which kinds there are.
+//! `conflict stats`: counts conflicts by category.
 
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
@@ -6,17 +6,17 @@ use std::ops::AddAssign;
 use shared::wire::conflict::Cause;
 
 use super::survey::{Conditions, Surveyor};
-use crate::form::conflict::{ConflictForm, cause_for_people};
+use crate::form::conflict::ConflictForm;
 use crate::prelude::*;
 
 /// Count conflicts by bucket, cause, age and number of siblings.
 ///
-/// The cause is the first of these that applies to a sibling: its clock was truncated; it was written while owners were away
-/// (a network split or an outage); it had no context; clients wrote at the same time. The age is how long the key has had
-/// siblings.
+/// The cause is the first of these that applies to a sibling: its vector clock was truncated; it was written
+/// while replicas were unreachable (a network partition or outage, shown as `a split`); it had no context;
+/// clients wrote concurrently. The age is how long the key has had siblings.
 #[derive(Debug, Args)]
 pub(super) struct ConflictStats {
-    /// Only of this bucket [default: all].
+    /// Only this bucket [default: all].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
     #[command(flatten)]
@@ -76,6 +76,16 @@ const AGES: [(u64, &str); 5] = [
 const SIBLINGS: [(u32, &str); 6] =
     [(2, "2"), (3, "3"), (7, "4 to 7"), (15, "8 to 15"), (31, "16 to 31"), (u32::MAX, "32 and more")];
 
+/// These names are values in the JSON output, so they must not change.
+fn cause_name(cause: Cause) -> &'static str {
+    match cause {
+        Cause::TruncatedClock => "a truncated clock",
+        Cause::Split => "a split",
+        Cause::NoContext => "no context",
+        Cause::ConcurrentClients => "concurrent clients",
+    }
+}
+
 impl Count {
     fn take(&mut self, conflict: &ConflictForm) {
         let one = Tally::from(conflict);
@@ -100,7 +110,7 @@ impl Count {
         let ages = AGES.map(|(_, name)| name);
         let siblings = SIBLINGS.map(|(_, name)| name);
         let buckets = self.by_bucket.iter().map(|(bucket, tally)| row("bucket", bucket, tally));
-        let causes = self.by_cause.iter().map(|(cause, tally)| row("cause", cause_for_people(*cause), tally));
+        let causes = self.by_cause.iter().map(|(cause, tally)| row("cause", cause_name(*cause), tally));
         let by_age = self.by_age.iter().map(|(place, tally)| row("age", &class(&ages, *place), tally));
         let by_siblings =
             self.by_siblings.iter().map(|(place, tally)| row("siblings", &class(&siblings, *place), tally));
@@ -125,7 +135,7 @@ impl Item for StatsRow {
         Column::new("KEYS", |row| cell(row.tally.keys)),
         Column::new("SIBLINGS", |row| cell(row.tally.siblings)),
         Column::new("BYTES", |row| cell(bytes_for_people(row.tally.value_bytes))),
-        Column::wide("DELETIONS", |row| cell(row.tally.deletions)),
+        Column::<Self>::wide("TOMBSTONES", |row| cell(row.tally.deletions)).formerly("DELETIONS"),
     ];
 
     fn name(&self) -> String {
@@ -181,14 +191,14 @@ fn lines(counted: &Count, all_told: bool) -> Vec<String> {
         return vec!["no conflicts".to_owned()];
     }
     let mut lines = vec![format!(
-        "{} with {}, {} of them deletions, {}",
+        "{} with {}, {} of them tombstones, {}",
         count(total.keys, "key"),
         count(total.siblings, "sibling"),
         total.deletions,
         bytes_for_people(total.value_bytes)
     )];
     if *known_in_part > 0 && all_told {
-        lines.push(format!("{known_in_part} of them not known to every owner yet"));
+        lines.push(format!("{known_in_part} of these keys not yet reported by all replicas"));
     }
     lines
 }

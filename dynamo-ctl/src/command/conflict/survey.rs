@@ -1,6 +1,4 @@
-//! Asking every member's conflict index, and knowing whose answer is missing.
-//!
-//! Deliberately absent: any memory of what was told; whoever wants to keep it does so.
+//! Queries every node's conflict index, and tracks which nodes did not respond.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -26,7 +24,7 @@ const NAMES_TOLD_MAX: usize = 5;
 /// Fewer are no conflict.
 const SIBLINGS_MIN: u32 = 2;
 
-/// Which conflicts.
+/// Conflict filters.
 #[derive(Debug, Clone, Args)]
 pub(super) struct Conditions {
     /// Only keys with this prefix.
@@ -38,10 +36,10 @@ pub(super) struct Conditions {
     /// Only keys that have had siblings for less than this.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     pub(super) newer_than: Option<Duration>,
-    /// Only keys with at least this many siblings; deletions count.
+    /// Only keys with at least this many siblings, including tombstones.
     #[arg(long, value_name = "COUNT", default_value_t = SIBLINGS_MIN, value_parser = clap::value_parser!(u32).range(2..))]
     pub(super) siblings_min: u32,
-    /// How keys are written here: as they are, or in hexadecimal or base64.
+    /// Encoding of keys in arguments and output.
     #[arg(long, value_name = "ENCODING", default_value = "utf8")]
     pub(super) key_encoding: KeyEncoding,
 }
@@ -49,7 +47,7 @@ pub(super) struct Conditions {
 impl Conditions {
     /// What nodes are asked.
     pub(super) fn asked(&self, bucket: Option<BucketId>, now_ms: u64) -> Result<ConflictsAsked, Problem> {
-        let wrong = |wrong| Problem::usage("this is no prefix").because(wrong);
+        let wrong = |wrong| Problem::usage("invalid prefix").because(wrong);
         let prefix = self.key_encoding.decode(&self.prefix).map_err(wrong)?;
         let ago = |duration: Duration| now_ms.saturating_sub(in_ms(duration));
         Ok(ConflictsAsked {
@@ -223,11 +221,11 @@ impl Coverage {
             return Err(problem.into());
         }
         for Silent { name, why } in &self.silent {
-            output.note(&format!("{name} cannot be asked ({why}); what only it knows of is missing"));
+            output.note(&format!("cannot query {name} ({why}); conflicts that exist only there are missing"));
         }
         if !self.uncompared.is_empty() {
             output.note(&format!(
-                "{} not compared with the others since the start: conflicts may be missing",
+                "anti-entropy repair has not completed on {} since startup: conflicts may be missing",
                 few(&self.uncompared, NAMES_TOLD_MAX)
             ));
         }
@@ -240,7 +238,7 @@ impl Coverage {
         }
         let names: Vec<&str> = self.silent.iter().map(|silent| silent.name.as_str()).collect();
         let error = format!(
-            "{} of {} missing: no owner of them could be asked ({})",
+            "{} of {} missing: no replica responded ({})",
             self.missing,
             count(u64::from(self.partitions), "partition"),
             few(&names, NAMES_TOLD_MAX)
@@ -248,7 +246,7 @@ impl Coverage {
         let problem = Problem::new(Exit::Partly, "partitions-missing", error);
         let why: Vec<String> =
             self.silent.iter().map(|Silent { name, why }| format!("{name}: {why}")).collect();
-        Some(problem.because(few(&why, 3)).try_this("`dynamo-ctl status` tells which nodes are down"))
+        Some(problem.because(few(&why, 3)).try_this("run `dynamo-ctl status` to see which nodes are down"))
     }
 }
 
@@ -282,7 +280,7 @@ mod tests {
         coverage.missing = 3;
         let problem = coverage.problem().unwrap();
         assert_eq!(problem.exit.code(), 3);
-        assert_eq!(problem.error, "3 of 8 partitions missing: no owner of them could be asked (node-2)");
+        assert_eq!(problem.error, "3 of 8 partitions missing: no replica responded (node-2)");
         assert_eq!(problem.cause.unwrap(), "node-2: no answer");
     }
 }

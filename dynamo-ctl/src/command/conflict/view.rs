@@ -1,4 +1,4 @@
-//! A value as lines that a terminal can be shown: text, JSON or hexadecimal.
+//! Renders a value safely for a terminal, as text, JSON or a hex dump.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -11,14 +11,14 @@ use crate::units::bytes_for_people;
 /// How values are shown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub(super) enum ValueFormat {
-    /// JSON where it is an object or an array, else text where it is that, else hexadecimal.
+    /// JSON for objects and arrays, otherwise text, or hex for binary data.
     #[default]
     Auto,
     /// Lines of text, with control characters escaped.
     Text,
     /// Indented JSON.
     Json,
-    /// Bytes.
+    /// A hex dump.
     Hex,
 }
 
@@ -64,7 +64,7 @@ pub(super) fn lines(value: Option<&[u8]>, kind: Kind, lines_max: usize) -> Vec<S
     let all = match kind {
         Kind::Json => match serde_json::from_slice::<Value>(value) {
             Ok(json) => text_lines(&serde_json::to_string_pretty(&json).unwrap_or_default()),
-            Err(error) => vec![format!("(no JSON: {error})")],
+            Err(error) => vec![format!("(invalid JSON: {error})")],
         },
         Kind::Hex => hex_lines(looked_at(value)),
         Kind::Text | Kind::Deletion => text_lines(&String::from_utf8_lossy(looked_at(value))),
@@ -82,7 +82,7 @@ fn shortened(mut lines: Vec<String>, lines_max: usize, bytes: usize) -> Vec<Stri
     if all > lines_max || is_cut {
         lines.truncate(lines_max.saturating_sub(1));
         lines.push(if is_cut {
-            format!("(and so on: it has {})", bytes_for_people(bytes as u64))
+            format!("(truncated; {} in total)", bytes_for_people(bytes as u64))
         } else {
             format!("({} more lines)", all - lines.len())
         });
@@ -149,7 +149,7 @@ mod tests {
     #[test]
     fn what_is_asked_for_counts_and_a_terminal_is_shown_nothing_that_it_would_obey() {
         assert_eq!(ValueFormat::Hex.kind(Some(b"milk")), Kind::Hex);
-        assert!(lines(Some(b"milk"), Kind::Json, 6)[0].starts_with("(no JSON: "));
+        assert!(lines(Some(b"milk"), Kind::Json, 6)[0].starts_with("(invalid JSON: "));
         let text = lines(Some(b"\x1b[2J\na\tb"), Kind::Text, 6);
         assert_eq!(text, ["\\u{1b}[2J", "a    b"]);
     }
@@ -159,6 +159,6 @@ mod tests {
         let (_, cut) = shown(b"1\n2\n3\n4\n5\n6\n7");
         assert_eq!(cut, ["1", "2", "3", "4", "5", "(2 more lines)"]);
         let (_, long) = shown(&vec![b'x'; LOOKED_AT_BYTES_MAX + 1]);
-        assert_eq!(long.last().unwrap(), "(and so on: it has 256.0KiB)");
+        assert_eq!(long.last().unwrap(), "(truncated; 256.0KiB in total)");
     }
 }

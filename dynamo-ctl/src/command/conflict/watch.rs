@@ -1,6 +1,4 @@
-//! `conflict watch`: conflicts as they arise, and as they go.
-//!
-//! The nodes' indexes are read again and again, in the order of the ring, and compared with what is remembered.
+//! `conflict watch`: polls the conflict indexes in token order, and reports what changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -21,30 +19,30 @@ const SILENCE_MAX: Duration = Duration::from_mins(2);
 
 /// Report conflicts as they arise, as JSON lines.
 ///
-/// This polls the conflict index of every member at each --interval. A line has the fields of `conflict list`, and an
-/// `event`: `arisen`, `changed` (more, fewer or newer siblings), or with --resolved also `resolved`. With -o name only the
-/// keys are printed.
+/// Polls the conflict index of every member at each --interval. A line has the fields of `conflict list`, and
+/// an `event`: `arisen`, `changed` (more, fewer or newer siblings), or with --resolved also `resolved`. With
+/// -o name only the keys are printed.
 ///
-/// A conflict arises when it first matches the filters, and is then followed until it is resolved, even if it stops
-/// matching. Conflicts that exist at the start are reported only with --existing. An unreachable node is reported once on
-/// standard error, and conflicts that only it knows do not count as resolved.
+/// A conflict arises when it first matches the filters, and is then followed until it is resolved, even if it
+/// stops matching. Conflicts that exist at the start are reported only with --existing. An unreachable node
+/// is reported once on standard error, and conflicts that exist only there do not count as resolved.
 #[derive(Debug, Args)]
 pub(super) struct ConflictWatch {
-    /// Only of this bucket [default: all].
+    /// Only this bucket [default: all].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
     #[command(flatten)]
     conditions: Conditions,
-    /// The time between two polls.
+    /// Polling interval.
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = duration)]
     interval: Duration,
     /// Also report resolved conflicts.
     #[arg(long)]
     resolved: bool,
-    /// First report the conflicts that exist already.
+    /// Report existing conflicts first.
     #[arg(long)]
     existing: bool,
-    /// With -o name: a NUL after each key instead of a newline.
+    /// With -o name: end each key with NUL instead of a newline.
     #[arg(short = '0', long)]
     null: bool,
 }
@@ -89,8 +87,7 @@ impl ConflictWatch {
             company.note(&coverage, &mut app.output)?;
             if memory.is_full() && !company.has_said_full {
                 company.has_said_full = true;
-                app.output
-                    .note("there are too many conflicts to remember: a part of the ring is not watched");
+                app.output.note("too many conflicts to track: part of the ring is not being watched");
             }
             for happened in &happened {
                 self.tell(&mut app.output, &surveyor, &names, happened)?;
@@ -174,10 +171,10 @@ impl Company {
     fn note(&mut self, coverage: &Coverage, output: &mut Output) -> Result<(), Problem> {
         let silent: BTreeSet<String> = coverage.silent_names().into_iter().collect();
         for name in silent.difference(&self.silent) {
-            output.note(&format!("{name} cannot be asked; what only it knows of is not seen"));
+            output.note(&format!("cannot query {name}; conflicts that exist only there are not reported"));
         }
         for name in self.silent.difference(&silent) {
-            output.note(&format!("{name} answers again"));
+            output.note(&format!("{name} is reachable again"));
         }
         self.silent = silent;
         if !coverage.is_nobody_there() {
@@ -188,8 +185,9 @@ impl Company {
         if since.elapsed() <= SILENCE_MAX {
             return Ok(());
         }
-        let problem = Problem::new(Exit::NoNode, "no-node-reachable", "no node has answered for too long");
-        Err(problem.try_this("`dynamo-ctl status` tells which nodes are down"))
+        let problem =
+            Problem::new(Exit::NoNode, "no-node-reachable", "timed out waiting for any node to respond");
+        Err(problem.try_this("run `dynamo-ctl status` to see which nodes are down"))
     }
 }
 

@@ -32,21 +32,21 @@ const WAITING_MAX: usize = 2;
 /// Between two looks at how far it is.
 const TICK: Duration = Duration::from_millis(100);
 
-/// Write keys with all their siblings as JSON lines.
+/// Export keys with all their siblings as JSON lines.
 ///
-/// This reads the keys in pages, each merged from a quorum of replicas as in `get`; --r sets the quorum. `import` reads
-/// the result back. Contexts and clocks belong to the cluster and are not exported.
+/// Reads the keys in pages, each merged from a quorum of replicas as in `get`; --r sets the quorum. `import`
+/// reads the result back. Contexts and vector clocks belong to the cluster and are not exported.
 ///
-/// Each line holds a key with all its siblings, deletions included: value, expiry, and when and where it was written. Bytes
-/// are {"utf8": ...} or {"base64": ...}. The first line is a header. The last line lists anything that could not be read; in
-/// that case the exit status is 3.
+/// Each line holds a key with all its siblings, tombstones included: value, expiry, and when and where it was
+/// written. Bytes are {"utf8": ...} or {"base64": ...}. The first line is a header. The last line lists
+/// anything that could not be read; in that case the exit status is 3.
 ///
-/// --resume keeps a checkpoint, from which the same command continues. Once the export is complete, the command starts a new
-/// one. A --to FILE is cut back to the checkpoint, so it gets every key once. After a crash, standard output may repeat the
-/// keys of the last second; `import` recognises them.
+/// --resume keeps a checkpoint, from which the same command continues. Once the export is complete, the
+/// command starts a new one. A --to FILE is truncated to the checkpoint, so it gets every key once. After a
+/// crash, standard output may repeat the keys of the last second; `import` recognises them.
 ///
-/// A --to FILE is written as FILE.partial and renamed at the end, so with --force the old export stays until the new one is
-/// complete. Two exports cannot write to the same file.
+/// A --to FILE is written as FILE.partial and renamed at the end, so with --force the old export stays until
+/// the new one is complete. Two exports cannot write to the same file.
 #[derive(Debug, Args)]
 pub(super) struct Export {
     #[command(flatten)]
@@ -71,13 +71,13 @@ pub(super) struct Export {
     resume: Option<PathBuf>,
     #[command(flatten)]
     read: ReadArgs,
-    /// At most so many keys a second, such as 500/s.
+    /// Maximum keys per second, such as 500/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
-    /// Keys read at the same time.
+    /// Maximum keys in flight.
     #[arg(long, value_name = "COUNT", default_value_t = READ_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
     concurrency: u16,
-    /// How progress is shown on standard error; auto: bars on a terminal, nothing off it.
+    /// Progress display on standard error; `auto` shows progress only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
 }
@@ -95,11 +95,13 @@ impl Verb for Export {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let is_asked_for = app.origin("output") == Origin::Flag;
         if is_asked_for && app.output.format != Some(Format::Jsonl) {
-            return Err(Problem::usage("an export is JSON lines, and nothing else").into());
+            return Err(Problem::usage("export supports only -o jsonl").into());
         }
         if app.output.filter.is_some() || app.output.shape != Shape::default() {
-            let error = "an export is written as it is: nothing of it is left out, sorted or made into something else";
-            return Err(Problem::usage(error).try_this("`dynamo-ctl export | jq` does").into());
+            let error = "export does not support --jq, --columns, --sort-by or --no-headers";
+            return Err(Problem::usage(error)
+                .try_this("use `dynamo-ctl export | jq` to transform the output")
+                .into());
         }
         let client = app.client().await?;
         let map = client.map();
@@ -129,7 +131,7 @@ impl Export {
     /// The keys asked for, as bytes.
     fn prefix(&self) -> Result<bytes::Bytes, Problem> {
         let decoded = self.place.key_encoding.decode(&self.prefix);
-        decoded.map_err(|wrong| Problem::usage("this is no prefix").because(wrong))
+        decoded.map_err(|wrong| Problem::usage("invalid prefix").because(wrong))
     }
 
     /// How far it is: where it was left, or at the beginning, also where nothing was left to be done.
@@ -147,17 +149,18 @@ impl Export {
             Some(left) => Ok(left),
             None if begun.file.as_ref().is_some_and(|file| file.exists()) && !self.force => {
                 let file = self.to.display();
-                Err(Problem::new(Exit::Refused, "file-exists", format!("{file} is there already")).try_this(
+                Err(Problem::new(Exit::Refused, "file-exists", format!("{file} already exists")).try_this(
                     if is_over {
-                        "it is whole: --force begins anew and replaces it, or move it away"
+                        "that export is complete; move the file, or use --force to start over and \
+                         replace it"
                     } else {
-                        "--force replaces it; --resume with the checkpoint of an earlier run goes on with it"
+                        "use --force to replace it, or --resume with its checkpoint to continue it"
                     },
                 ))
             }
             None => {
                 if is_over {
-                    output.note("the export that the checkpoint tells of is whole: this is a new one");
+                    output.note("the checkpointed export is complete; starting a new one");
                 }
                 Ok(begun)
             }
@@ -174,8 +177,8 @@ impl Export {
         };
         let count = map.partitions.count();
         if let Some(wrong) = self.partitions.iter().find(|partition| **partition >= count) {
-            return Err(Problem::usage(format!("there is no partition {wrong}"))
-                .because(format!("this cluster has {count}, counted from 0")));
+            return Err(Problem::usage(format!("partition {wrong} does not exist"))
+                .because(format!("this cluster has {count}, numbered from 0")));
         }
         let header = Header {
             export: random_id()?,
@@ -234,19 +237,19 @@ impl Export {
         display.show(&flow, &mut app.output)?;
         display.clear();
         let ended = ended.map_err(|error| {
-            Problem::new(Exit::Other, "internal", "the export broke off").because(error.to_string())
+            Problem::new(Exit::Other, "internal", "the export failed unexpectedly").because(error.to_string())
         })??;
         Ok(Ended { is_interrupted, ..ended })
     }
 
     fn judge(&self, app: &mut App, ended: Ended) -> Result<Exit, Stop> {
         let come_back = match &self.resume {
-            Some(path) => format!("the same line with --resume {} goes on from there", path.display()),
-            None => "--resume FILE keeps a checkpoint to go on from".to_owned(),
+            Some(path) => format!("run the same command with --resume {} to continue", path.display()),
+            None => "use --resume FILE to make an export resumable".to_owned(),
         };
         if let Some(path) = &ended.stays {
             let (file, path) = (self.to.display(), path.display());
-            app.output.note(&format!("{file} is the one of before; as far as the new one came it is {path}"));
+            app.output.note(&format!("{file} is unchanged; the partial export is in {path}"));
         }
         if ended.is_interrupted {
             let records = ended.records;
@@ -267,7 +270,7 @@ impl Export {
 fn random_id() -> Result<String, Problem> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|error| {
-        Problem::new(Exit::Other, "randomness", "this machine gives no random numbers")
+        Problem::new(Exit::Other, "randomness", "cannot read the system's random number generator")
             .because(error.to_string())
     })?;
     Ok(format!("{:032x}", u128::from_be_bytes(bytes)))

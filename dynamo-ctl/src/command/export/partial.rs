@@ -1,5 +1,4 @@
-//! Beside: an export is written next to the file that it is to be, and takes its place when it is whole. Until then the last good one
-//! stays. One export at a time writes there.
+//! Writes an export to a locked `.partial` file, which replaces the previous export only when it is complete.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read};
@@ -82,14 +81,14 @@ fn suffixed(path: &Path) -> PathBuf {
 
 fn taken(path: &Path) -> Problem {
     let path = path.display();
-    Problem::new(Exit::Refused, "file-taken", format!("another export writes {path} now"))
-        .try_this("wait until it has ended, or write to another file")
+    Problem::new(Exit::Refused, "file-taken", format!("another export is writing to {path}"))
+        .try_this("wait for it to finish, or write to another file")
 }
 
 fn other(path: &Path) -> Problem {
-    let error = format!("{} is not what the checkpoint tells of", path.display());
+    let error = format!("{} does not match the checkpoint", path.display());
     Problem::new(Exit::Conflict, "other-checkpoint", error)
-        .try_this("name another checkpoint, which need not be there yet, to begin anew")
+        .try_this("to start over, give --resume a new file name")
 }
 
 fn begins_with(path: &Path, line: &[u8]) -> bool {
@@ -100,7 +99,7 @@ fn begins_with(path: &Path, line: &[u8]) -> bool {
 fn cut_back(file: &File, bytes: u64) -> io::Result<()> {
     if file.metadata()?.len() < bytes {
         return Err(io::Error::other(format!(
-            "it has less than the {bytes} bytes that the checkpoint tells of"
+            "the file is shorter than the {bytes} bytes recorded in the checkpoint"
         )));
     }
     file.set_len(bytes)

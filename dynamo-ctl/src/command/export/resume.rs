@@ -1,5 +1,4 @@
-//! How far an export is: which partitions are done, after which key each of the others goes on, and which keys could not
-//! be read. The checkpoint is this, as JSON.
+//! The export checkpoint: finished partitions, the position in the others, and keys that could not be read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -93,9 +92,9 @@ impl ExportCheckpoint {
             Some((what, _)) => Err(Problem::new(
                 Exit::Conflict,
                 "other-checkpoint",
-                format!("the checkpoint is that of another export: its {what} is another"),
+                format!("the checkpoint belongs to another export: different {what}"),
             )
-            .try_this("name another checkpoint, which need not be there yet, to begin anew")),
+            .try_this("to start over, give --resume a new file name")),
         }
     }
 
@@ -232,6 +231,6 @@ mod tests {
         other.header.prefix = b"cart:"[..].into();
         let refused = one.continues(&other).unwrap_err();
         assert_eq!(refused.exit.code(), 5);
-        assert!(refused.error.ends_with("its prefix is another"), "{}", refused.error);
+        assert!(refused.error.ends_with("different prefix"), "{}", refused.error);
     }
 }

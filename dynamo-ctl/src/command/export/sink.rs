@@ -1,5 +1,4 @@
-//! Writing: lines into a file or standard output, and after them the checkpoint that says so. In a thread of its own, which a
-//! slow reader of a pipe may hold up.
+//! Writes export lines and then their checkpoint. It has its own thread, because a slow pipe can block it.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -179,15 +178,22 @@ impl Sink {
             Event::Unread { partition, key, error } => {
                 self.reached.could_not_read(bucket, partition, &key);
                 self.counters.failed.fetch_add(1, Relaxed);
-                self.first_missing.get_or_insert_with(|| format!("the key `{key}` of {bucket}: {error}"));
+                self.first_missing.get_or_insert_with(|| format!("key `{key}` in bucket {bucket}: {error}"));
                 self.unread_in_a_row += 1;
                 if self.unread_in_a_row > UNREAD_IN_A_ROW_MAX {
                     self.save()?;
                     let count = self.unread_in_a_row;
-                    return Err(Problem::new(Exit::Partly, "export-partial", format!("{count} keys in a row cannot be read"))
-                        .because(error)
-                        .try_this("`dynamo-ctl status` tells which nodes are down; with --resume it can be gone on with")
-                        .into());
+                    return Err(Problem::new(
+                        Exit::Partly,
+                        "export-partial",
+                        format!("cannot read {count} consecutive keys"),
+                    )
+                    .because(error)
+                    .try_this(
+                        "run `dynamo-ctl status` to see which nodes are down; a run started with \
+                         --resume can be continued",
+                    )
+                    .into());
                 }
             }
             Event::Listed(partitions) => {

@@ -144,9 +144,9 @@ impl LineResult {
         let some = match self.siblings_written {
             0 => String::new(),
             written => format!(
-                "; {} of it {} written",
+                "; {} {} written",
                 count(written, "sibling"),
-                if written == 1 { "is" } else { "are" }
+                if written == 1 { "was" } else { "were" }
             ),
         };
         format!("{noun} {line}:{key} {error}{cause}{some}")
@@ -285,7 +285,7 @@ async fn write(
                     }),
                 None => results.push(line.result),
                 Some(_) if line.result.siblings_written > 0 && how.is_interrupted.load(Relaxed) => {
-                    let error = "it was interrupted between its siblings";
+                    let error = "interrupted before all siblings were written";
                     results.push(line.result.failed(Problem::new(Exit::Interrupted, "interrupted", error)));
                 }
                 Some(write) => {
@@ -335,15 +335,15 @@ async fn check_siblings(client: &Client, work: &Work, how: &ImportOptions) -> Re
 }
 
 fn occupied() -> Problem {
-    Problem::new(Exit::Conflict, "occupied", "the key has other values already").try_this(
-        "--if-absent leaves such keys alone, --update replaces what they have, --siblings writes beside it",
+    Problem::new(Exit::Conflict, "occupied", "the key already exists with a different value").try_this(
+        "use --if-absent to skip such keys, --update to overwrite them, or --siblings to keep both values",
     )
 }
 
 fn keeps_one(bucket: &Name) -> Problem {
-    let error = format!("the bucket {bucket} keeps the newest value only, and there would be several");
+    let error = format!("bucket {bucket} is last-writer-wins and cannot store siblings");
     Problem::new(Exit::Conflict, "keeps-one", error)
-        .try_this("--bucket names another to import into; --update replaces a single value")
+        .try_this("import into another --bucket, or use --update to overwrite with a single value")
 }
 
 #[cfg(test)]
@@ -358,7 +358,7 @@ mod tests {
             told.failed(Problem::new(Exit::Conflict, "siblings", error)).in_words()
         };
         assert_eq!(refused(0), "line 7: the key has 64 siblings and may have 64; nothing was written");
-        assert_eq!(refused(1), "line 7: the key has 64 siblings and may have 64; 1 sibling of it is written");
-        assert!(refused(64).ends_with("may have 64; 64 siblings of it are written"));
+        assert_eq!(refused(1), "line 7: the key has 64 siblings and may have 64; 1 sibling was written");
+        assert!(refused(64).ends_with("may have 64; 64 siblings were written"));
     }
 }

@@ -38,24 +38,26 @@ const TICK: Duration = Duration::from_millis(100);
 
 /// Load keys and values from a file.
 ///
-/// The file may come from `export`. It may also hold JSON objects such as {"key": "cart:42", "value": "milk"}, one a line or
-/// in a list, with binary data as {"base64": ...}. Or it may be CSV or TSV with the columns key and value, and optionally
-/// bucket and expires_ms. The format is detected and reported; if it is uncertain, nothing is written. gzip and zstd are
-/// unpacked. Between JSON records, code fences and lines that begin with # or // are skipped.
+/// The file may come from `export`. It may also hold JSON objects such as {"key": "cart:42", "value":
+/// "milk"}, one per line or in an array, with binary data as {"base64": ...}. Or it may be CSV or TSV with
+/// the columns key and value, and optionally bucket and expires_ms. The format is detected and reported; if
+/// it is ambiguous, nothing is written. gzip and zstd are decompressed. Between JSON records, code fences and
+/// lines that begin with # or // are skipped.
 ///
-/// Every key is read first, and versions that it already has are skipped, so importing a line twice is safe. If a key has
-/// other values, its line fails and the key is left alone, unless you give --if-absent, --update or --siblings. All siblings
-/// of a line are written side by side, deletions included. Values keep their expiry time, and expired values are skipped.
+/// Every key is read first, and versions that it already has are skipped, so importing a line twice is safe.
+/// If a key has other values, its line fails and the key is unchanged, unless you give --if-absent, --update
+/// or --siblings. All siblings of a line are preserved, including tombstones. Values keep their expiry time,
+/// and expired values are skipped.
 ///
-/// A key that has no value gets the timestamps in the file. Under last-writer-wins, an application that writes the key at the
-/// same time wins, unless you give --update.
+/// A key that has no value gets the timestamps in the file. Under last-writer-wins, an application that
+/// writes the key at the same time wins, unless you give --update.
 ///
-/// A failed line is reported with its number on standard error, and the import continues. The exit status is then 3, as it
-/// is for an incomplete export or one with a line missing. A summary follows at the end; -o jsonl also prints an object for
-/// every line.
+/// A failed line is reported with its number on standard error, and the import continues. The exit status is
+/// then 3, as it is for an incomplete export or one with a line missing. A summary follows at the end; -o
+/// jsonl also prints an object for every line.
 ///
-/// --resume FILE keeps a checkpoint, from which the same command continues and retries the failed lines. Standard input must
-/// then be the same again.
+/// --resume FILE keeps a checkpoint, from which the same command continues and retries the failed lines. When
+/// reading standard input, supply the same data again.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
 pub(super) struct Import {
@@ -72,16 +74,16 @@ pub(super) struct Import {
     /// Keep a checkpoint in this file, and continue from it.
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
-    /// At most so many lines a second, such as 500/s.
+    /// Maximum lines per second, such as 500/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
-    /// At most so many bytes of lines a second, such as 10MiB/s.
+    /// Maximum input bytes per second, such as 10MiB/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
     rate_bytes: Option<f64>,
-    /// Lines in flight at the same time; they are sent in batches.
+    /// Maximum lines in flight; they are sent in batches.
     #[arg(long, value_name = "COUNT", default_value_t = WRITE_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
     concurrency: u16,
-    /// End at the first line that fails.
+    /// Stop at the first failed line.
     #[arg(long)]
     fail_fast: bool,
     /// Accept an incomplete export.
@@ -92,10 +94,10 @@ pub(super) struct Import {
     only_failures: bool,
     #[command(flatten)]
     write: WriteArgs,
-    /// How progress is shown on standard error; auto: bars on a terminal, nothing off it.
+    /// Progress display on standard error; `auto` shows progress only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
-    /// Only read, and say what would become of every line.
+    /// Report what would happen to each line, without writing.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -127,7 +129,7 @@ impl Verb for Import {
         let was_finished = reached.is_finished;
         let input = Input::open(&self.from, &self.format).await?;
         if let Some(taken_for) = &input.taken_for {
-            app.output.note(&format!("read as {taken_for}"));
+            app.output.note(&format!("input format: {taken_for}"));
         }
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
         let how = ImportOptions {
@@ -173,7 +175,7 @@ impl Verb for Import {
             app.output.note(&format!("the input repeats keys in {lines}; {}", repeats::HINT));
         }
         if was_finished && end.is_none() && tally.summary.lines == 0 {
-            app.output.note("that import is finished; nothing was written");
+            app.output.note("this import is already complete; nothing was written");
         }
         self.judge(app, &tally, end)
     }
@@ -199,10 +201,9 @@ impl Import {
 
     fn judge(&self, app: &mut App, tally: &Tally, end: Option<Problem>) -> Result<Exit, Stop> {
         let come_back = match &self.resume {
-            Some(path) => format!("the same line with --resume {} goes on from there", path.display()),
+            Some(path) => format!("run the same command with --resume {} to continue", path.display()),
             None => {
-                "run it again: what is there already is left as it is; --resume FILE remembers what is done"
-                    .to_owned()
+                "run it again: imported lines are skipped; use --resume FILE to keep a checkpoint".to_owned()
             }
         };
         let summary = &tally.summary;
@@ -228,10 +229,10 @@ impl Import {
             let problem = Problem::new(
                 Exit::Partly,
                 "export-partial",
-                "every line was imported, but the export is not whole",
+                "every line was imported, but the export is incomplete",
             )
             .because(tally.what_is_missing())
-            .try_this("export it anew, or what is missing with --resume; or --allow-partial, if that is as it should be");
+            .try_this("export again, finish the export with --resume, or pass --allow-partial to accept it");
             return Err(summary.left(problem).into());
         }
         Ok(Exit::Ok)
@@ -353,9 +354,7 @@ impl Running<'_> {
         let read = match content {
             Content::Json(text) => line::read(&text),
             Content::Row(record) => record.map(Line::Record),
-            Content::TooLong => {
-                Err(format!("the line is longer than the {LINE_BYTES_MAX} bytes that a record may have"))
-            }
+            Content::TooLong => Err(format!("the line exceeds the limit of {LINE_BYTES_MAX} bytes")),
         };
         match read {
             Ok(Line::Blank) => {}
@@ -384,7 +383,8 @@ impl Running<'_> {
         {
             let near = unknown_bucket(&map, unknown);
             return Err(near.try_this(format!(
-                "`dynamo-ctl bucket set {unknown} --create` makes it; --bucket NAME imports into another"
+                "create it with `dynamo-ctl bucket set {unknown} --create`, or import into another \
+                 with --bucket NAME"
             )));
         }
         self.tally.header(header)
@@ -411,8 +411,11 @@ impl Running<'_> {
         if let Err(problem) = self.tally.took(told, &mut app.output, &self.display) {
             self.stop(Some(problem));
         } else if let Some(words) = fatal {
-            let problem =
-                Problem::new(Exit::Partly, "import-partial", "a line failed, and --fail-fast ends it there");
+            let problem = Problem::new(
+                Exit::Partly,
+                "import-partial",
+                "stopped at the first failed line (--fail-fast)",
+            );
             self.stop(Some(problem.because(words)));
         }
     }

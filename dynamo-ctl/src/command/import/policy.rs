@@ -1,7 +1,6 @@
-//! What becomes of a key that is there already. Pure: what was found and what is wanted in, what to write out.
+//! Decides what to write when an imported key already exists. Pure.
 //!
-//! Nothing is lost silently. Versions that are there already are not written a second time, so that a line that was imported,
-//! or half imported, can be imported again.
+//! Nothing is overwritten silently. Existing versions are skipped, so importing a line is idempotent.
 
 use clap::Args;
 use serde::{Deserialize, Serialize};
@@ -10,17 +9,17 @@ use shared::wire::client::{Got, Sibling};
 
 use crate::dump::sibling::Wanted;
 
-/// What becomes of a key that has other values already [default: the line fails].
+/// What to do if a key exists with a different value [default: the line fails].
 #[derive(Debug, Clone, Copy, Default, Args)]
 #[group(multiple = false)]
 pub(crate) struct PolicyArgs {
-    /// Leave a key alone that has other values.
+    /// Skip keys that already have a different value.
     #[arg(long)]
     if_absent: bool,
-    /// Replace the other values that a key has.
+    /// Overwrite existing values.
     #[arg(long)]
     update: bool,
-    /// Write beside the other values that a key has.
+    /// Add imported values as siblings of existing ones.
     #[arg(long)]
     siblings: bool,
 }

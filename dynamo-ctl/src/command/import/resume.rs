@@ -1,5 +1,5 @@
-//! How far an import is: which lines are done. The checkpoint is this, as JSON. Lines that failed are not done, so that going
-//! on tries them again.
+//! The import checkpoint: the completed lines. Failed lines are not included, so a resumed import retries
+//! them.
 
 use std::path::{Path, PathBuf};
 
@@ -77,9 +77,9 @@ impl ImportCheckpoint {
 }
 
 fn other(what: &str) -> Problem {
-    let error = format!("the checkpoint is that of another import: its {what} is another");
+    let error = format!("the checkpoint belongs to another import: different {what}");
     Problem::new(Exit::Conflict, "other-checkpoint", error)
-        .try_this("name another checkpoint, which need not be there yet, to begin anew")
+        .try_this("to start over, give --resume a new file name")
 }
 
 #[cfg(test)]
@@ -92,10 +92,7 @@ mod tests {
         let mut left = reached("a", Policy::Update);
         assert_eq!(left.continues(&reached("a", Policy::Update)), Ok(()));
         assert!(
-            left.continues(&reached("b", Policy::Update))
-                .unwrap_err()
-                .error
-                .ends_with("its input is another")
+            left.continues(&reached("b", Policy::Update)).unwrap_err().error.ends_with("different input")
         );
         assert_eq!(left.continues(&reached("a", Policy::Siblings)).unwrap_err().exit.code(), 5);
         left.is_of("01").unwrap();

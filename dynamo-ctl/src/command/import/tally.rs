@@ -1,4 +1,4 @@
-//! What became of all lines together: counted, told to whoever wants each of them, and remembered in the checkpoint.
+//! Counts and reports the result of each line, and updates the checkpoint.
 
 use std::time::Instant;
 
@@ -76,8 +76,8 @@ impl Summary {
             (self.completed, "completed"),
             (self.replaced, "replaced"),
             (self.added, "added as siblings"),
-            (self.unchanged, "there already"),
-            (self.kept, "left out, for the key has other values"),
+            (self.unchanged, "unchanged"),
+            (self.kept, "skipped (key exists)"),
             (self.expired, "expired"),
             (self.failed, "failed"),
         ];
@@ -87,12 +87,12 @@ impl Summary {
             parts.push("nothing to import".to_owned());
         }
         if self.siblings_expired > 0 {
-            parts.push(format!("{} left out as expired", count(self.siblings_expired, "sibling")));
+            parts.push(format!("{} skipped as expired", count(self.siblings_expired, "sibling")));
         }
         if self.done_before > 0 {
-            parts.push(format!("{} done before", count(self.done_before, "line")));
+            parts.push(format!("{} imported earlier", count(self.done_before, "line")));
         }
-        let would = if self.dry_run { "would be: " } else { "" };
+        let would = if self.dry_run { "(dry run) " } else { "" };
         let ms = self.took_ms.max(1);
         let rate = self.lines.saturating_mul(1000) / ms;
         let bytes = bytes_for_people(self.bytes.saturating_mul(1000) / ms);
@@ -207,9 +207,9 @@ impl Tally {
     pub(super) fn what_is_missing(&self) -> String {
         match &self.part {
             Some(Part { records, end: Some(end), .. }) if end.records > *records => {
-                format!("its last line tells of {} records, and {records} are there", end.records)
+                format!("expected {} records, found {records}", end.records)
             }
-            _ => "it says that something is missing, or its last line is not there".to_owned(),
+            _ => "its last line is missing or reports missing data".to_owned(),
         }
     }
 
@@ -260,11 +260,12 @@ impl Tally {
         );
         self.in_a_row = if is_refused { self.in_a_row + 1 } else { 0 };
         let stops = (self.in_a_row >= IN_A_ROW_MAX).then(|| {
-            let error = format!("{IN_A_ROW_MAX} lines in a row were not taken");
+            let error = format!("{IN_A_ROW_MAX} consecutive lines failed");
             Problem::new(Exit::Partly, "import-partial", error)
                 .because(told.error.clone().unwrap_or_default())
                 .try_this(
-                    "`dynamo-ctl status` tells which nodes are down; with --resume it can be gone on with",
+                    "run `dynamo-ctl status` to see which nodes are down; a run started with \
+                     --resume can be continued",
                 )
         });
         if has_failed && self.failures.len() < FAILURES_MAX && output.format() != Format::Jsonl {

@@ -1,5 +1,4 @@
-//! What two values differ in, row by row of their bytes in hexadecimal. A byte that was put in makes all that follow different:
-//! these are bytes, of which nobody knows where anything begins.
+//! Compares binary values as rows of a hex dump. Rows are not realigned after an insertion.
 
 use super::super::view::{hex_row, hex_rows};
 use crate::command::conflict::diff::difference::{Change, Difference};

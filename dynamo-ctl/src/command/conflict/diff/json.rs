@@ -1,5 +1,4 @@
-//! What two JSON values differ in, by structure. Elements of arrays that are the same in both are paired, so that one that was
-//! put in does not change all that follow.
+//! Structural diff of JSON values. Equal array elements are aligned, so an insertion is one difference.
 
 use std::time::Instant;
 
@@ -82,7 +81,7 @@ fn difference(path: &str, from: Option<&Value>, to: Option<&Value>) -> Differenc
     };
     let shown = |value: &Value| preview(value.to_string().as_bytes(), SHOWN_MAX);
     let values: Vec<String> = [from, to].into_iter().flatten().map(shown).collect();
-    let place = if path.is_empty() { "(all of it)" } else { path };
+    let place = if path.is_empty() { "(root)" } else { path };
     Difference {
         path: Some(path.to_owned()),
         from: from.cloned(),
@@ -123,6 +122,6 @@ mod tests {
     #[test]
     fn what_is_of_another_kind_is_changed_as_a_whole() {
         assert_eq!(told(&json!({"a": [1]}), &json!({"a": {"b": 1}})), ["~ /a  [1] -> {\"b\":1}"]);
-        assert_eq!(told(&json!([]), &json!({})), ["~ (all of it)  [] -> {}"]);
+        assert_eq!(told(&json!([]), &json!({})), ["~ (root)  [] -> {}"]);
     }
 }

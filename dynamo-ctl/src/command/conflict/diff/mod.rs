@@ -1,4 +1,4 @@
-//! `conflict diff`: what two siblings of a key differ in.
+//! `conflict diff`: compares two siblings of a key.
 
 mod bytes;
 mod difference;
@@ -16,17 +16,17 @@ use crate::command::place::{Place, ReadArgs};
 use crate::prelude::*;
 use crate::text::is_fit_for_a_terminal;
 
-/// Tell two siblings apart.
+/// Show the differences between two siblings.
 ///
-/// JSON is compared by structure: the paths (as in RFC 6901) that were added, removed or changed. Text is compared line by
-/// line, anything else byte by byte. A deletion is compared as nothing. The numbers are those of `conflict show`; without
-/// them, the first two are compared.
+/// JSON is compared by structure: the paths (as in RFC 6901) that were added, removed or changed. Text is
+/// compared line by line, anything else byte by byte. A tombstone is treated as empty. Siblings are numbered
+/// as in `conflict show`; by default the first two are compared.
 #[derive(Debug, Args)]
 pub(super) struct ConflictDiff {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
-    /// The sibling to compare, counted from 1.
+    /// The sibling to compare, numbered from 1.
     #[arg(value_name = "N", requires = "to")]
     from: Option<usize>,
     /// The sibling to compare it with.
@@ -92,13 +92,14 @@ impl ConflictDiff {
         }
         match got.siblings.len() {
             1 => {
-                let error = "the key has one value: there is nothing to compare it with";
+                let error = "nothing to compare: the key has only one value";
                 Err(Problem::new(Exit::NotFound, "no-such-sibling", error))
             }
             2 => Ok((1, 2)),
             several => {
                 output.note(&format!(
-                    "comparing the first two of {several} siblings; name two others by number"
+                    "comparing the first two of {several} siblings; give two sibling numbers to \
+                     compare others"
                 ));
                 Ok((1, 2))
             }
@@ -135,7 +136,7 @@ fn compare(
 fn parsed(value: Option<&[u8]>) -> Result<Option<Json>, Problem> {
     let Some(value) = value else { return Ok(None) };
     let no_json = |error: serde_json::Error| {
-        Problem::new(Exit::Refused, "no-json", "a sibling is no JSON").because(error.to_string())
+        Problem::new(Exit::Refused, "no-json", "a sibling is not valid JSON").because(error.to_string())
     };
     serde_json::from_slice(value).map(Some).map_err(no_json)
 }
@@ -152,11 +153,11 @@ fn print(output: &mut Output, head: DiffHead, differences: Vec<Difference>) -> R
 fn title(head: &DiffHead, differences: &[Difference]) -> String {
     let DiffHead { from, to, compared_as, same, .. } = head;
     if *same {
-        return format!("sibling {from} and {to} have the same value");
+        return format!("siblings {from} and {to} have the same value");
     }
     if differences.is_empty() {
         return format!(
-            "sibling {from} -> {to}, as {compared_as}: only the layout differs; --as hex shows it"
+            "sibling {from} -> {to}, as {compared_as}: only the formatting differs; use --as hex to see it"
         );
     }
     let different = differences.iter().filter(|difference| difference.change != Change::Same).count();
@@ -180,7 +181,7 @@ mod tests {
         assert_eq!(told(Some("[1]"), Some("milk")).0, Kind::Text);
         assert_eq!(told(Some("[1]"), Some("\u{1b}")).0, Kind::Hex);
         assert_eq!(told(None, Some("milk")), (Kind::Text, "+ milk".into()), "a deletion is nothing");
-        assert_eq!(told(Some("[1]"), None), (Kind::Json, "- (all of it)  [1]".into()));
+        assert_eq!(told(Some("[1]"), None), (Kind::Json, "- (root)  [1]".into()));
         assert_eq!(compare(ValueFormat::Json, Some(b"milk"), None).unwrap_err().exit.code(), 9);
     }
 }

@@ -1,4 +1,4 @@
-//! What two texts differ in, line by line, with a few lines that are the same around.
+//! Line diff of two texts, with context.
 
 use std::time::Instant;
 

@@ -1,4 +1,4 @@
-//! All siblings in one file with markers between them, as a merge leaves it, and what somebody makes of it.
+//! `--edit`: writes the siblings to a file with conflict markers, and reads the edited result.
 
 use std::fs;
 use std::io::Write;
@@ -42,7 +42,7 @@ pub(super) async fn edit(target: &Target, got: &Got, map: &ClusterMap) -> Result
         Err(Unfinished { why, is_work }) => {
             let problem = Problem::new(Exit::Refused, "not-edited", format!("{why}; nothing was written"));
             Err(match is_work.then(|| draft.keep()).flatten() {
-                Some(path) => problem.try_this(format!("what was edited is kept in {}", path.display())),
+                Some(path) => problem.try_this(format!("your edits are saved in {}", path.display())),
                 None => problem,
             })
         }
@@ -51,7 +51,7 @@ pub(super) async fn edit(target: &Target, got: &Got, map: &ClusterMap) -> Result
 
 fn written(text: &str) -> Result<Draft, Problem> {
     let failed = |error: std::io::Error| {
-        Problem::new(Exit::Other, "file", "no file to edit can be written").because(error.to_string())
+        Problem::new(Exit::Other, "file", "cannot create a temporary file to edit").because(error.to_string())
     };
     let mut file = tempfile::Builder::new().prefix("conflict-").suffix(".txt").tempfile().map_err(failed)?;
     file.write_all(text.as_bytes()).and_then(|()| file.flush()).map_err(failed)?;
@@ -72,12 +72,13 @@ async fn run_editor(editor: &str, path: &Path) -> Result<(), Problem> {
             "editor-failed",
             format!("the editor `{editor}` {how}; nothing was written"),
         )
-        .try_this("$VISUAL or $EDITOR names another one")
+        .try_this("set $VISUAL or $EDITOR to use another editor")
     };
     let mut command = Command::new("sh");
     command.args(["-c", &format!("{editor} \"$1\""), "sh"]).arg(path).kill_on_drop(true);
     let ended = command.status().await;
-    let status = ended.map_err(|error| failed("cannot be started".to_owned()).because(error.to_string()))?;
+    let status =
+        ended.map_err(|error| failed("could not be started".to_owned()).because(error.to_string()))?;
     if status.success() { Ok(()) } else { Err(failed(format!("failed ({status})"))) }
 }
 
@@ -112,13 +113,13 @@ impl Merge {
         let mut text = line(
             "#",
             &format!(
-                "{}/{}: leave what is to be its value, and no line with a marker",
+                "{}/{}: edit the value and remove all marker lines, including this one",
                 target.bucket, target.key
             ),
         );
         for (form, value) in SiblingForm::all(&got.siblings, map).iter().zip(&values) {
             let sign = if form.sibling == 1 { "<" } else { "=" };
-            let what = if form.deleted { ", a deletion" } else { "" };
+            let what = if form.deleted { ", tombstone" } else { "" };
             text += &line(
                 sign,
                 &format!("sibling {} {} {}{what}", form.sibling, form.dot.for_people(), form.written),
@@ -136,17 +137,17 @@ impl Merge {
     /// The value that somebody has made of it.
     fn finished(&self, mut after: Vec<u8>) -> Result<Value, Unfinished> {
         if after == self.text.as_bytes() {
-            return Err(Unfinished { why: "it was left as it is", is_work: false });
+            return Err(Unfinished { why: "the file was not modified", is_work: false });
         }
         if after.iter().all(u8::is_ascii_whitespace) {
-            return Err(Unfinished { why: "nothing was left of it", is_work: false });
+            return Err(Unfinished { why: "the file is empty", is_work: false });
         }
         if after.len() > VALUE_BYTES_MAX {
-            return Err(Unfinished { why: "it is longer than a value may be", is_work: true });
+            return Err(Unfinished { why: "the file exceeds the value size limit", is_work: true });
         }
         let has_marker = String::from_utf8_lossy(&after).lines().any(|line| marker_of(line) >= self.marker);
         if has_marker {
-            return Err(Unfinished { why: "there are markers in it", is_work: true });
+            return Err(Unfinished { why: "the file still contains conflict markers", is_work: true });
         }
         if !self.ends_line && after.last() == Some(&b'\n') {
             after.pop();
@@ -158,9 +159,9 @@ impl Merge {
 fn text_of(number: usize, sibling: &Sibling) -> Result<Option<&str>, Problem> {
     let Some(value) = &sibling.value else { return Ok(None) };
     std::str::from_utf8(value.as_bytes()).map(Some).map_err(|error| {
-        Problem::new(Exit::Refused, "no-text", format!("sibling {number} is no text, and cannot be edited"))
+        Problem::new(Exit::Refused, "no-text", format!("sibling {number} is binary and cannot be edited"))
             .because(error.to_string())
-            .try_this("--keep, --newest or --with")
+            .try_this("use --keep, --newest or --with")
     })
 }
 
@@ -188,10 +189,13 @@ mod tests {
         let text = text(&[Some(b"milk"), Some(b"eggs\n"), None]).unwrap();
         assert_eq!(
             text.text,
-            "####### default/cart:42: leave what is to be its value, and no line with a marker\n\
-             <<<<<<< sibling 1 (node-1, 1) 2026-11-22T12:00:01Z\nmilk\n\
-             ======= sibling 2 (node-2, 1) 2026-11-22T12:00:02Z\neggs\n\
-             ======= sibling 3 (node-3, 1) 2026-11-22T12:00:03Z, a deletion\n\
+            "####### default/cart:42: edit the value and remove all marker lines, including this \
+             one\n\
+             <<<<<<< sibling 1 (node-1, 1) 2026-11-22T12:00:01Z\n\
+             milk\n\
+             ======= sibling 2 (node-2, 1) 2026-11-22T12:00:02Z\n\
+             eggs\n\
+             ======= sibling 3 (node-3, 1) 2026-11-22T12:00:03Z, tombstone\n\
              >>>>>>>\n"
         );
     }
@@ -208,11 +212,11 @@ mod tests {
     fn only_what_is_finished_is_taken() {
         let text = text(&[Some(b"milk"), Some(b"eggs")]).unwrap();
         let why = |after: &str| text.finished(after.as_bytes().to_vec()).unwrap_err();
-        assert_eq!(why(&text.text), Unfinished { why: "it was left as it is", is_work: false });
-        assert_eq!(why(" \n"), Unfinished { why: "nothing was left of it", is_work: false });
+        assert_eq!(why(&text.text), Unfinished { why: "the file was not modified", is_work: false });
+        assert_eq!(why(" \n"), Unfinished { why: "the file is empty", is_work: false });
         assert_eq!(
             why("milk\n=======\neggs\n"),
-            Unfinished { why: "there are markers in it", is_work: true }
+            Unfinished { why: "the file still contains conflict markers", is_work: true }
         );
         let value = text.finished(b"milk\neggs\n".to_vec()).unwrap();
         assert_eq!(value, Value::from("milk\neggs"), "the editor's line end is none of the value's");
@@ -223,7 +227,7 @@ mod tests {
         let wrong = text(&[Some(b"milk"), Some(b"\xff")]).err().unwrap();
         assert_eq!(
             (wrong.exit.code(), wrong.error.as_str()),
-            (9, "sibling 2 is no text, and cannot be edited")
+            (9, "sibling 2 is binary and cannot be edited")
         );
     }
 

@@ -1,5 +1,5 @@
-//! The keys that are to be resolved: their names, or JSON lines, as `conflict list` writes them. Which of the two is never guessed:
-//! a name may look like anything, and whoever may write a key would choose which other one is resolved.
+//! Reads the key list of `--from`, as names or JSON lines. The format is never guessed: a key that looks like
+//! JSON could otherwise cause a different key to be resolved.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -16,12 +16,12 @@ use crate::stdio;
 /// Longest list that is taken at once.
 const LIST_BYTES_MAX: usize = 64 << 20;
 
-/// How a list of keys is written.
+/// The format of a key list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum ListFormat {
-    /// One key a line, as -o name writes them; -0 and --key-encoding count.
+    /// One key per line, as printed by -o name; -0 and --key-encoding apply.
     Name,
-    /// JSON lines, as -o jsonl writes them, each with its bucket.
+    /// JSON lines with bucket and key, as printed by -o jsonl.
     Jsonl,
 }
 
@@ -57,7 +57,8 @@ pub(super) async fn read(
         // Keys need not be text; whoever has such ones has no editor that would have changed the list.
         Err(NotText::Other { .. } | NotText::Binary { .. }) => parse(&list, place, format, b'\n'),
         Err(error) => {
-            Err(Problem::usage(format!("{} is no list of keys", path.display())).because(error.to_string()))
+            Err(Problem::usage(format!("{} is not a valid key list", path.display()))
+                .because(error.to_string()))
         }
     }
 }
@@ -73,7 +74,7 @@ fn parse(list: &[u8], place: &Place, format: ListFormat, separator: u8) -> Resul
         if line.is_empty() {
             continue;
         }
-        let wrong = |why: String| Problem::usage(format!("line {number} is no key")).because(why);
+        let wrong = |why: String| Problem::usage(format!("invalid key on line {number}")).because(why);
         match format {
             ListFormat::Name => {
                 let key = place.key_encoding.key(OsStr::from_bytes(line)).map_err(wrong)?;
@@ -92,7 +93,7 @@ fn parse(list: &[u8], place: &Place, format: ListFormat, separator: u8) -> Resul
 
 fn of_json(KeyLine { schema, bucket, key }: KeyLine, place: &Place) -> Result<Option<Target>, String> {
     if schema > crate::problem::SCHEMA {
-        return Err(format!("it is of schema {schema}, which this program does not know"));
+        return Err(format!("unsupported schema {schema}"));
     }
     let Some(key) = key else { return Ok(None) };
     let key = Key::new(key.bytes()?).map_err(|error| error.to_string())?;
@@ -132,7 +133,7 @@ mod tests {
             of(&["{a}", "{\\\"b\\\":1}"])
         );
         let wrong = parsed(b"61\nx\n", KeyEncoding::Hex, false).unwrap_err();
-        assert_eq!((wrong.exit.code(), wrong.error.as_str()), (2, "line 2 is no key"));
+        assert_eq!((wrong.exit.code(), wrong.error.as_str()), (2, "invalid key on line 2"));
     }
 
     /// Resolved twice at the same time, it would have siblings again.

@@ -1,4 +1,4 @@
-//! `conflict resolve`: one value in place of the siblings that were read, and of nothing else.
+//! `conflict resolve`: replaces exactly the siblings that it read with one value.
 
 mod draft;
 mod from;
@@ -28,23 +28,23 @@ use crate::units::duration_or_none;
 
 /// Replace the siblings of a key with one value.
 ///
-/// This reads the key and replaces exactly the siblings that it read. A sibling written meanwhile stays beside the result,
-/// and the exit status is 5. A key without a conflict is left alone, which is no error.
+/// Reads the key and replaces exactly the siblings that it read. A concurrent write is kept as a sibling of
+/// the result, and the exit status is 5. A key without a conflict is skipped without an error.
 ///
-/// `--keep` takes the label that `conflict show` prints under KEEP. If a sibling has come or gone since, the label is
-/// invalid: nothing is written, and the exit status is 5.
+/// `--keep` takes the label that `conflict show` prints under KEEP. If the siblings have changed since, the
+/// label is invalid: nothing is written, and the exit status is 5.
 ///
-/// `--with` runs a shell command. It gets one JSON object a line for each sibling on standard input, with `sibling`, `value`
-/// (null for a deletion), `json` (the value, if it is JSON), `written_ms`, `dot` and more. Its standard output becomes the
-/// value, byte for byte. If it fails or prints nothing, nothing is changed.
+/// `--with` runs a shell command. It gets one JSON line for each sibling on standard input, with `sibling`,
+/// `value` (null for a tombstone), `json` (the value, if it is JSON), `written_ms`, `dot` and more. Its
+/// standard output becomes the value, byte for byte. If it fails or prints nothing, nothing is changed.
 ///
-/// `--union` merges JSON. An array gets each element as many times as the sibling that has it most often. An object gets the
-/// members of all siblings, merged recursively. A deletion adds nothing, so the deleted data comes back. Different scalars
-/// in the same place are refused, unless `--prefer newest` decides.
+/// `--union` merges JSON. An array gets each element as many times as the sibling that has it most often. An
+/// object gets the members of all siblings, merged recursively. Tombstones are ignored, so the deleted data
+/// comes back. Different scalars at the same path are an error, unless `--prefer newest` is given.
 ///
-/// `--from` resolves many keys and reports a line for each. If some cannot be resolved or do not exist, the exit status is
-/// 3. Any editor may have saved the list. Use `-0` or `--key-encoding` for keys with line breaks, or with blanks at their
-/// ends.
+/// `--from` resolves many keys and reports a line for each. If some cannot be resolved or do not exist, the
+/// exit status is 3. The list may be UTF-8 or UTF-16, with Unix or Windows line endings. Use `-0` or
+/// `--key-encoding` for keys with line breaks, or with leading or trailing whitespace.
 #[derive(Debug, Args)]
 #[command(
     group = ArgGroup::new("which").args(["key", "from"]).required(true),
@@ -58,13 +58,13 @@ pub(super) struct ConflictResolve {
     /// Resolve the keys in this file, `-` for standard input.
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
-    /// The format of that file.
+    /// Format of the --from file.
     #[arg(long, value_name = "FORMAT", default_value = "name", requires = "from")]
     from_format: ListFormat,
     /// Keep the sibling with this label under KEEP in `conflict show`.
     #[arg(long, value_name = "SIBLING", conflicts_with = "from")]
     keep: Option<String>,
-    /// Keep the sibling that was written last, by the clocks of the nodes.
+    /// Keep the sibling with the newest timestamp, by the nodes' clocks.
     #[arg(long)]
     newest: bool,
     /// Merge JSON arrays and objects.
@@ -73,29 +73,29 @@ pub(super) struct ConflictResolve {
     /// Delete the key.
     #[arg(long)]
     delete: bool,
-    /// Have this command make the value.
+    /// Merge the siblings with this shell command.
     #[arg(long, value_name = "COMMAND")]
     with: Option<String>,
-    /// Make the value in $VISUAL or $EDITOR.
+    /// Merge the siblings in $VISUAL or $EDITOR.
     #[arg(long)]
     edit: bool,
-    /// What --union takes where scalars differ [default: refuse].
+    /// How --union resolves conflicting scalars [default: fail].
     #[arg(long, value_name = "WHICH", conflicts_with_all = ["keep", "newest", "delete", "with", "edit"])]
     prefer: Option<Prefer>,
     #[command(flatten)]
     place: Place,
-    /// Answers to wait for when reading, from 1 to N [default: the bucket's].
+    /// Read quorum, from 1 to N [default: bucket setting].
     #[arg(long, value_name = "COUNT")]
     r: Option<u8>,
     #[command(flatten)]
     write: WriteArgs,
-    /// The value expires after this time; `none`: never [default: the latest expiry of the siblings it is made from].
+    /// Time to live, or `none` for no expiry [default: the latest expiry of the siblings used].
     #[arg(long, value_name = "DURATION", value_parser = duration_or_none)]
     ttl: Option<Duration>,
     /// With --from: the keys are separated by NUL instead of newlines.
     #[arg(short = '0', long, requires = "from")]
     null: bool,
-    /// Only show what would be written.
+    /// Show the result without writing it.
     #[arg(short = 'n', long)]
     dry_run: bool,
     /// With --from: do not ask for confirmation.
@@ -123,7 +123,7 @@ impl Verb for ConflictResolve {
                 report::tell_one(&mut app.output, &target, &how.way, ended)
             }
             (None, Some(path)) => self.many(app, path, how).await,
-            (None, None) => Err(Problem::usage("which key?").into()),
+            (None, None) => Err(Problem::usage("a key or --from is required").into()),
         }
     }
 }
@@ -165,19 +165,20 @@ impl ConflictResolve {
 
     async fn many(&self, app: &mut App, path: &Path, how: Arc<ResolveOptions>) -> Result<Exit, Stop> {
         if self.edit && path == Path::new("-") {
-            let wrong = Problem::usage("an editor wants the standard input that the keys come from");
-            return Err(wrong.try_this("--from FILE").into());
+            let wrong = Problem::usage("cannot read keys from standard input with --edit");
+            return Err(wrong.try_this("use --from FILE").into());
         }
         if self.null && self.from_format == ListFormat::Jsonl {
-            return Err(Problem::usage("JSON lines are separated by newlines, not by NUL").into());
+            return Err(Problem::usage("-0 cannot be used with --from-format jsonl").into());
         }
         let targets = from::read(path, &self.place, self.from_format, self.null).await?;
         if self.from_format == ListFormat::Name && targets.first().is_some_and(from::looks_like_json) {
-            app.output
-                .note("these are taken for names, and look like JSON lines: --from-format jsonl reads those");
+            app.output.note(
+                "the input looks like JSON lines but is being read as key names; use --from-format jsonl",
+            );
         }
         if targets.is_empty() {
-            app.output.note("there are no keys to resolve");
+            app.output.note("no keys to resolve");
             return Ok(Exit::Ok);
         }
         if !self.dry_run {
@@ -212,8 +213,9 @@ fn begin(client: Client, target: Target, how: Arc<ResolveOptions>) -> UnderWay {
 /// In the order in which they were begun.
 async fn finished(next: UnderWay) -> Result<Resolution, Problem> {
     let joined = next.await;
-    let (target, ended) = joined
-        .map_err(|error| Problem::new(Exit::Other, "internal", "cut short").because(error.to_string()))?;
+    let (target, ended) = joined.map_err(|error| {
+        Problem::new(Exit::Other, "internal", "a resolve task failed unexpectedly").because(error.to_string())
+    })?;
     let is_missing = matches!(ended, Ok(Ended::NoConflict { siblings: 0 }));
     let resolution = Resolution::new(&target, ended);
     Ok(if is_missing { resolution.of_no_key(&target) } else { resolution })

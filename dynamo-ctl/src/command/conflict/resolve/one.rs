@@ -1,4 +1,4 @@
-//! One key: read, decided, written over exactly what was read.
+//! Resolves one key: reads it, applies the strategy and writes with the context of the read.
 
 use dynamo_client::{Client, DeleteOptions, GetOptions, PutOptions};
 use shared::context::Context;
@@ -57,7 +57,7 @@ pub(super) async fn resolve(
     match write(client, target, value.clone(), got.context, put).await {
         Ok(written) => Ok(Ended::Resolved(Made { siblings, value, notes }, written)),
         Err(problem) => Err(match draft.and_then(Draft::keep) {
-            Some(path) => problem.try_this(format!("what was edited is kept in {}", path.display())),
+            Some(path) => problem.try_this(format!("your edits are saved in {}", path.display())),
             None => problem,
         }),
     }
@@ -82,7 +82,7 @@ async fn write(
 
 /// The problem, and of which key it is, where it does not say so.
 fn of_key(target: &Target, problem: Problem) -> Problem {
-    let error = format!("`{}` is left as it is: {}", preview(target.key.as_bytes(), 80), problem.error);
+    let error = format!("cannot resolve `{}`: {}", preview(target.key.as_bytes(), 80), problem.error);
     Problem { error, ..problem }
 }
 

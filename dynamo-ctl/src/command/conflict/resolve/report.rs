@@ -1,4 +1,4 @@
-//! What came of resolving: a word for one key, a line each for many.
+//! Reports the results of `conflict resolve`.
 
 use shared::key::Value;
 
@@ -36,7 +36,7 @@ impl Outcome {
             Self::Resolved => cell("resolved").good(),
             Self::WouldResolve => cell("would be resolved"),
             Self::NothingToDo => cell("no conflict"),
-            Self::SiblingSurvived => cell("a sibling survived").warning(),
+            Self::SiblingSurvived => cell("concurrent write").warning(),
             Self::Failed => cell("failed").bad(),
         }
     }
@@ -111,13 +111,15 @@ impl Resolution {
     /// A list has a name that no key has. Whoever wrote it meant another, or something that is no key.
     pub(super) fn of_no_key(mut self, target: &Target) -> Self {
         let (key, name) = (target.key.as_bytes(), preview(target.key.as_bytes(), 80));
-        let error = format!("there is no key `{name}` in the bucket {}", target.bucket);
+        let error = format!("key `{name}` not found in bucket {}", target.bucket);
         let problem = Problem::new(Exit::NotFound, "not-found", error);
         self.outcome = Outcome::Failed;
         self.failed(if key.trim_ascii() == key {
             problem
         } else {
-            problem.because("there are blanks around the name").try_this("take them out of the list")
+            problem
+                .because("the key has leading or trailing whitespace")
+                .try_this("remove the whitespace from the list")
         });
         self
     }
@@ -146,11 +148,10 @@ impl Resolution {
 /// Somebody wrote between reading and writing.
 fn survived(key: &Key, siblings: u32) -> Problem {
     let name = preview(key.as_bytes(), 80);
-    let error =
-        format!("`{name}` has {siblings} siblings again: another was written meanwhile, and survives");
+    let error = format!("`{name}` still has {siblings} siblings because of a concurrent write");
     Problem::new(Exit::Conflict, "sibling-survived", error)
-        .because("what was made of the siblings that were read is written, and stands beside what nobody had read yet")
-        .try_this("resolve it again: `dynamo-ctl conflict resolve` reads what is there now")
+        .because("the resolved value was written, and the concurrent write was kept as its sibling")
+        .try_this("run `dynamo-ctl conflict resolve` again")
         .after_a_change()
 }
 
@@ -161,7 +162,7 @@ impl Item for Resolution {
         Column::new("KEY", |row| cell(preview(&row.written, 60))),
         Column::new("OUTCOME", |row| row.outcome.cell()),
         Column::new("SIBLINGS", |row| or_unknown(row.siblings)),
-        Column::new("LEFT", |row| or_unknown(row.siblings_left)),
+        Column::<Self>::new("REMAINING", |row| or_unknown(row.siblings_left)).formerly("LEFT"),
         Column::narrow("VALUE", |row| row.error.as_ref().map_or_else(|| row.value_cell(), cell)),
         Column::wide("VALUE", Self::value_cell),
         Column::wide("ERROR", |row| or_dash(row.error.as_ref())),
@@ -182,14 +183,14 @@ pub(super) fn tell_one(
     let name = preview(target.key.as_bytes(), 80);
     match &ended {
         Ended::NoConflict { siblings: 0 } => {
-            output.note(&format!("there is no key `{name}` in the bucket {}; nothing to do", target.bucket));
+            output.note(&format!("key `{name}` not found in bucket {}; nothing to do", target.bucket));
         }
-        Ended::NoConflict { .. } => output.note(&format!("`{name}` has no conflict any more; nothing to do")),
+        Ended::NoConflict { .. } => output.note(&format!("`{name}` has no conflict; nothing to do")),
         Ended::Would(made) => made.notes.iter().for_each(|note| output.note(note)),
         Ended::Resolved(made, _) => {
             made.notes.iter().for_each(|note| output.note(note));
             let siblings = count(made.siblings as u64, "sibling");
-            output.note(&format!("`{name}`: {} in place of {siblings}", what(made.value.as_ref())));
+            output.note(&format!("`{name}`: replaced {siblings} with {}", what(made.value.as_ref())));
         }
     }
     let lines = match &ended {
@@ -205,7 +206,7 @@ pub(super) fn tell_one(
 }
 
 fn what(value: Option<&Value>) -> String {
-    value.map_or_else(|| "a deletion".to_owned(), |value| bytes_for_people(value.len() as u64))
+    value.map_or_else(|| "a tombstone".to_owned(), |value| bytes_for_people(value.len() as u64))
 }
 
 fn would(name: &str, way: &Strategy, made: &Made) -> Vec<String> {
@@ -270,7 +271,7 @@ impl Report {
         let all = self.done + failed;
         if output.format() != Format::Jsonl {
             let head = Summary { keys: all, failed };
-            let lines = vec![format!("{}, {failed} of them not resolved", count(all, "key"))];
+            let lines = vec![format!("{}, {failed} not resolved", count(all, "key"))];
             output.document(&Document { kind: "resolutions", head, lines, items: self.items })?;
         }
         let Some((first, is_same)) = self.first else { return Ok(Exit::Ok) };
@@ -279,7 +280,7 @@ impl Report {
         let error = format!("{failed} of {} not resolved", count(all, "key"));
         let outcome = if self.done > 0 { StateAfter::Changed } else { first.outcome };
         let problem = Problem { outcome, ..Problem::new(exit, "not-resolved", error).because(first.error) };
-        Err(problem.try_this("the report says why; those that are left can be resolved again").into())
+        Err(problem.try_this("see the report for the reasons, then retry the remaining keys").into())
     }
 }
 

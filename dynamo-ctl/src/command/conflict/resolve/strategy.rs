@@ -11,10 +11,10 @@ use crate::command::put::{later, time_to_live};
 use crate::form::sibling::names;
 use crate::prelude::*;
 
-/// Which scalar a union takes where several stand in the same place.
+/// How a union resolves conflicting scalars.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(in crate::command::conflict) enum Prefer {
-    /// The one of the sibling that was written last.
+    /// Use the value from the newest sibling.
     Newest,
 }
 
@@ -56,7 +56,7 @@ impl Strategy {
             Self::Newest => "keep the newest sibling of",
             Self::Union(_) => "merge the siblings of",
             Self::Delete => "delete",
-            Self::With(_) => "have the command make the value of",
+            Self::With(_) => "run the merge command on",
             Self::Edit => "edit",
         }
     }
@@ -92,11 +92,9 @@ impl Strategy {
 fn called<'a>(got: &'a Got, name: &str) -> Result<&'a Sibling, Problem> {
     let known = names(&got.siblings).into_iter().zip(&got.siblings).find(|(known, _)| known == name);
     known.map(|(_, sibling)| sibling).ok_or_else(|| {
-        Problem::new(Exit::Conflict, "siblings-changed", format!("no sibling is called `{name}` now"))
-            .because(
-                "when a sibling comes or goes, all are called otherwise, so that none is replaced unseen",
-            )
-            .try_this("`dynamo-ctl conflict show` has under KEEP what each is called")
+        Problem::new(Exit::Conflict, "siblings-changed", format!("no sibling has the label `{name}`"))
+            .because("all labels change when the siblings do, so that an unseen write is never replaced")
+            .try_this("run `dynamo-ctl conflict show` to see the current labels under KEEP")
     })
 }
 

@@ -1,7 +1,7 @@
-//! The union of JSON siblings: nothing that one of them has is missing from it.
+//! Merges JSON siblings into their union.
 //!
-//! The paper's shopping cart (Dynamo §4.4): an item that was put in is never lost; one that was taken out of one sibling
-//! and stands in another comes back.
+//! As in the paper's shopping cart (Dynamo §4.4), an added item is never lost, but a removed one can
+//! reappear.
 
 use serde_json::{Map, Value as Json};
 use shared::key::Value;
@@ -15,7 +15,8 @@ use crate::text::preview;
 use crate::units::now_ms;
 
 /// What else there is.
-const OTHERWISE: &str = "--keep, --newest, --with or --edit; `conflict show` shows what they are";
+const OTHERWISE: &str =
+    "inspect the siblings with `dynamo-ctl conflict show`, then use --keep, --newest, --with or --edit";
 
 /// The union, older siblings first. A deletion adds nothing; where there are only deletions, the union is one.
 pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choice, Problem> {
@@ -27,7 +28,7 @@ pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choi
         let Some(value) = &sibling.value else {
             choice
                 .notes
-                .push(format!("sibling {number} is a deletion and adds nothing: what it deleted is back"));
+                .push(format!("sibling {number} is a tombstone and was ignored: deleted data reappears"));
             continue;
         };
         let next = parsed(number, value, prefer)?;
@@ -51,8 +52,9 @@ fn ends_line(value: &Value) -> bool {
 
 fn parsed(number: usize, value: &Value, prefer: Option<Prefer>) -> Result<Json, Problem> {
     let refused = |what: String| Problem::new(Exit::Refused, "no-union", format!("sibling {number} {what}"));
-    let json: Json = serde_json::from_slice(value.as_bytes())
-        .map_err(|error| refused("is no JSON".to_owned()).because(error.to_string()).try_this(OTHERWISE))?;
+    let json: Json = serde_json::from_slice(value.as_bytes()).map_err(|error| {
+        refused("is not valid JSON".to_owned()).because(error.to_string()).try_this(OTHERWISE)
+    })?;
     // Between scalars one has to be preferred.
     if kind(&json) == SCALAR && prefer.is_none() {
         return Err(refused("is JSON, but neither an array nor an object".to_owned()).try_this(OTHERWISE));
@@ -128,8 +130,8 @@ fn clash(path: &str, older: &Json, newer: &Json) -> Problem {
     let shown = |json: &Json| preview(json.to_string().as_bytes(), 60);
     let error = format!("the siblings differ at {path}: {} and {}", shown(older), shown(newer));
     Problem::new(Exit::Refused, "no-union", error)
-        .because("these have no union")
-        .try_this("--prefer newest takes the one that was written last")
+        .because("these values cannot be merged")
+        .try_this("use --prefer newest to keep the newer one")
 }
 
 #[cfg(test)]
@@ -193,13 +195,13 @@ mod tests {
             let values: Vec<Option<&str>> = values.iter().map(|value| Some(*value)).collect();
             merged(&values, None).unwrap_err()
         };
-        assert_eq!(refused(&["[1]", "milk"]).error, "sibling 2 is no JSON");
+        assert_eq!(refused(&["[1]", "milk"]).error, "sibling 2 is not valid JSON");
         assert_eq!(refused(&["7", "[1]"]).error, "sibling 1 is JSON, but neither an array nor an object");
         assert_eq!(refused(&["[1]", "{}"]).error, "sibling 1 is an array and sibling 2 an object");
-        assert!(refused(&["[1]", "[18446744073709551616]"]).error.contains("which would become another one"));
+        assert!(refused(&["[1]", "[18446744073709551616]"]).error.contains("which would lose precision"));
         assert_eq!(
             refused(&[r#"{"a":[1],"a":[2]}"#, r#"{"b":1}"#]).error,
-            "sibling 1 has the name `a` twice in an object, which would keep one of the two"
+            "sibling 1 has a duplicate field `a`, which would lose one of its values"
         );
     }
 

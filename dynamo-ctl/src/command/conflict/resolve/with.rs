@@ -1,4 +1,4 @@
-//! A command that makes one value of siblings: they come on its standard input, its standard output is the value.
+//! `--with`: runs a merge command that reads the siblings on standard input and prints the value.
 
 use std::process::Stdio;
 
@@ -38,7 +38,7 @@ pub(super) async fn run(
         .stdout(Stdio::piped())
         .kill_on_drop(true)
         .spawn()
-        .map_err(|error| failed("cannot be started").because(error.to_string()))?;
+        .map_err(|error| failed("could not be started").because(error.to_string()))?;
     let (input, output) = (child.stdin.take(), child.stdout.take());
     let say = async move {
         if let Some(mut input) = input {
@@ -47,17 +47,19 @@ pub(super) async fn run(
         }
     };
     let ((), made) = tokio::join!(say, said(output));
-    let status = child.wait().await.map_err(|error| failed("is lost").because(error.to_string()))?;
-    let made = made.map_err(|error| failed("cannot be heard").because(error.to_string()))?;
+    let status =
+        child.wait().await.map_err(|error| failed("returned no exit status").because(error.to_string()))?;
+    let made = made.map_err(|error| failed("output could not be read").because(error.to_string()))?;
     // Nobody listens to the rest of what is too long, and a command may fail for that.
     if made.len() > VALUE_BYTES_MAX {
-        return Err(failed(&format!("made more than the {VALUE_BYTES_MAX} bytes that a value may have")));
+        return Err(failed(&format!("output exceeds the value size limit of {VALUE_BYTES_MAX} bytes")));
     }
     if !status.success() {
         return Err(failed("failed").because(status.to_string()));
     }
     if made.is_empty() {
-        return Err(failed("made nothing").try_this("--delete deletes; `put --update` writes an empty value"));
+        return Err(failed("printed nothing")
+            .try_this("use --delete to delete the key, or `put --update` to write an empty value"));
     }
     Ok(Value::from(made))
 }
@@ -88,7 +90,7 @@ fn given(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem
     };
     let forms = SiblingForm::all(&got.siblings, map);
     let lines: std::io::Result<String> = forms.into_iter().zip(&got.siblings).map(line).collect();
-    lines.map_err(|error| failed("cannot be told the siblings").because(error.to_string()))
+    lines.map_err(|error| failed("input could not be encoded").because(error.to_string()))
 }
 
 #[cfg(test)]
@@ -130,7 +132,7 @@ mod tests {
         let wrong = ran("echo half a value; exit 3").await.unwrap_err();
         assert_eq!((wrong.exit.code(), wrong.error.as_str()), (9, "the command failed; nothing was written"));
         assert_eq!(wrong.cause.unwrap(), "exit status: 3");
-        assert_eq!(ran("true").await.unwrap_err().error, "the command made nothing; nothing was written");
+        assert_eq!(ran("true").await.unwrap_err().error, "the command printed nothing; nothing was written");
         assert!(ran("nowhere-to-be-found 2>&-").await.is_err());
     }
 

@@ -1,5 +1,4 @@
-//! What a file holds, told by its beginning: JSON lines, JSON that is laid out otherwise, or a table. Nobody has to say it, and
-//! where it cannot be told for certain nothing is read any further.
+//! Detects the input format from the start of the file. Ambiguous input is rejected.
 
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
@@ -15,23 +14,23 @@ use crate::dump::line::is_blank_or_comment;
 /// So much of a table is looked at before its first row is read.
 const START_BYTES: u64 = 64 * 1024;
 
-/// What a file holds.
+/// The input format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(in super::super) enum Format {
     /// A JSON object on each line.
     Jsonl,
-    /// A JSON list of objects, or objects over several lines.
+    /// A JSON array of objects, or multi-line objects.
     Json,
-    /// Columns separated by commas, semicolons or bars.
+    /// Columns separated by commas, semicolons or pipes.
     Csv,
     /// Columns separated by tabs.
     Tsv,
 }
 
-/// How it is written.
+/// Input format options.
 #[derive(Debug, Clone, Default, Args)]
 pub(in super::super) struct FormatArgs {
-    /// The format of the file [default: detected from its beginning].
+    /// Input format [default: auto-detect].
     #[arg(long, value_name = "FORMAT")]
     format: Option<Format>,
     #[command(flatten)]
@@ -62,7 +61,7 @@ pub(super) fn find_out(source: impl Read + Send + 'static, wanted: &FormatArgs) 
     } else {
         (start, Box::new(BufReader::with_capacity(BUFFER_BYTES, whole)))
     };
-    let packed = packing.map(|packing| format!("{packing}, and in it ")).unwrap_or_default();
+    let packed = packing.map(|packing| format!("{packing}-compressed ")).unwrap_or_default();
     let seen = |records, noun, taken_for: String| {
         Ok(Seen { records, noun, taken_for: Some(packed.clone() + &taken_for) })
     };
@@ -280,18 +279,14 @@ mod tests {
             (
                 &b"id,name\na,x\n"[..],
                 columns(None, None, false),
-                "called `key`: there are id, name; --key-column",
+                "no column named `key` (found id, name); use --key-column",
             ),
-            (b"key,name\na,x\n", columns(None, None, false), "called `value`"),
-            (
-                b"key,key,value\na,b,c\n",
-                columns(None, None, false),
-                "several of its columns are called `key`",
-            ),
-            (b"a,b;c\nd,e;f\n", columns(None, None, true), "separated in several ways"),
-            (b"milk\n", columns(None, None, false), "neither JSON nor a table"),
+            (b"key,name\na,x\n", columns(None, None, false), "named `value`"),
+            (b"key,key,value\na,b,c\n", columns(None, None, false), "duplicate column `key`"),
+            (b"a,b;c\nd,e;f\n", columns(None, None, true), "ambiguous delimiter"),
+            (b"milk\n", columns(None, None, false), "expected JSON, or CSV or TSV"),
             (b"key;value\na;gr\xfc\xdfe\n", columns(None, None, false), "line 2 is not UTF-8"),
-            (b"key,value\na,\0\n", columns(None, None, false), "zero byte"),
+            (b"key,value\na,\0\n", columns(None, None, false), "NUL byte"),
         ] {
             let error = read_with(saved, &format).unwrap_err();
             assert!(
@@ -304,9 +299,9 @@ mod tests {
     #[test]
     fn a_row_that_would_lose_something_is_named() {
         for (table, why) in [
-            ("key,value\na,milk, eggs\n", "2: it has 3 columns, and 2 have names"),
-            ("key,value\na\n", "2: it has only 1 columns"),
-            ("key,value\na,\"milk\nb,eggs\nc,bread\n", "2: a quotation mark is opened here and never closed"),
+            ("key,value\na,milk, eggs\n", "2: the row has 3 columns, expected 2"),
+            ("key,value\na\n", "2: too few columns (1)"),
+            ("key,value\na,\"milk\nb,eggs\nc,bread\n", "2: unclosed quote"),
             ("key,value,expires_ms\na,b,1798000000\n", "looks like seconds"),
             ("key,value,expires_ms\na,b,1.798E+12\n", "1.798E+12"),
         ] {

@@ -1,12 +1,5 @@
-//! Records out of a file or standard input, numbered from 1. Read in a thread of its own, so that Ctrl-C is heard meanwhile.
-//!
-//! | room | noun |
-//! |---|---|
-//! | [`unpack`] | what was compressed |
-//! | [`kind`] | what a file holds, told by its beginning |
-//! | [`values`] | JSON that does not stand on lines |
-//! | [`table`] | CSV and TSV |
-//! | [`cells`] | trimming and unescaping of their cells |
+//! Reads records, numbered from 1, from a file or standard input. It has its own thread, so that a blocked
+//! read does not delay Ctrl-C.
 
 mod cells;
 mod kind;
@@ -100,7 +93,7 @@ impl Input {
             }
             Err(error) => drop(say.send(Err(error))),
         });
-        let seen = seen.await.unwrap_or_else(|_| Err(io::Error::other("reading it was cut short")));
+        let seen = seen.await.unwrap_or_else(|_| Err(io::Error::other("the reader stopped unexpectedly")));
         let (noun, taken_for) = seen.map_err(|error| match error.kind() {
             io::ErrorKind::InvalidData => not_known(path, &error),
             _ => Problem::file("read", path, &error),
@@ -126,9 +119,11 @@ impl Input {
 /// Nothing is written of what may be something else.
 fn not_known(path: &Path, error: &io::Error) -> Problem {
     let name = if path == Path::new("-") { "standard input".to_owned() } else { path.display().to_string() };
-    Problem::new(Exit::Usage, "no-records", format!("{name} cannot be imported as it is"))
+    Problem::new(Exit::Usage, "no-records", format!("cannot import {name}"))
         .because(error.to_string())
-        .try_this("`man dynamo-ctl-import` shows what is read, and how data of other stores is made into it")
+        .try_this(
+            "see `man dynamo-ctl-import` for supported formats and how to convert data from other stores",
+        )
 }
 
 /// Counts what is read.
@@ -214,9 +209,7 @@ fn line(
         source.consume(passed);
         bytes += passed as u64;
         if bytes > passed_max {
-            return Err(io::Error::other(format!(
-                "it has more than {passed_max} bytes, and no end was found"
-            )));
+            return Err(io::Error::other(format!("no line break in more than {passed_max} bytes")));
         }
         if end.is_some() || passed == 0 {
             return Ok(Some((None, bytes)));

@@ -1,5 +1,5 @@
-//! CSV and TSV: which separator, which line names the columns, which of them is the key and which the value. It is found out
-//! from the beginning of the file, before anything is written; where that leaves a doubt, nothing is.
+//! Reads CSV and TSV. The delimiter, header and columns are detected before anything is written; ambiguous
+//! input is rejected.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -23,23 +23,23 @@ const SEPARATORS: [(u8, &str); 4] = [(b'\t', "tab"), (b',', "`,`"), (b';', "`;`"
 /// The whole row, as JSON.
 const WHOLE_ROW: &str = "*";
 
-/// Which column is what, in CSV and TSV.
+/// Column options for CSV and TSV.
 #[derive(Debug, Clone, Default, Args)]
 pub(in super::super) struct Columns {
-    /// In CSV and TSV: the column of the key [default: key].
+    /// CSV and TSV: the key column [default: key].
     #[arg(long, value_name = "COLUMN")]
     pub(super) key_column: Option<String>,
-    /// In CSV and TSV: the column of the value; `*`: the whole row, as a JSON object [default: value].
+    /// CSV and TSV: the value column, or `*` for the whole row as a JSON object [default: value].
     #[arg(long, value_name = "COLUMN")]
     pub(super) value_column: Option<String>,
-    /// In CSV and TSV: no line names the columns. The first is the key and the second the value, unless --key-column and
-    /// --value-column give their numbers.
+    /// CSV and TSV: the input has no header. Column 1 is the key and column 2 the value, unless --key-column
+    /// and --value-column give other numbers.
     #[arg(long)]
     pub(super) no_header: bool,
-    /// In CSV and TSV: remove spaces and tabs around each cell. Those inside quotation marks stay.
+    /// CSV and TSV: remove spaces and tabs around each cell, except inside quotes.
     #[arg(long)]
     pub(super) trim: bool,
-    /// In CSV and TSV: decode backslash escapes, as Cassandra's cqlsh writes them.
+    /// CSV and TSV: decode backslash escapes, as Cassandra's cqlsh writes them.
     #[arg(long)]
     pub(super) unescape: bool,
 }
@@ -107,8 +107,12 @@ impl Layout {
             (1, _) if wanted.trim => fitting.pop().ok_or_else(String::new),
             (1, _) => fitting.pop().ok_or_else(String::new)?.unless_padded(start),
             (0, Some((_, error))) => Err(error),
-            (0, None) => Err("it is neither JSON nor a table with several columns".to_owned()),
-            _ => Err("its columns may be separated in several ways: --format csv or --format tsv, and a line with the names `key` and `value` at the top, make it certain".to_owned()),
+            (0, None) => {
+                Err("unrecognised format: expected JSON, or CSV or TSV with at least two columns".to_owned())
+            }
+            _ => Err("ambiguous delimiter: pass --format csv or --format tsv, and add a header with the \
+                columns `key` and `value`"
+                .to_owned()),
         }
     }
 
@@ -133,7 +137,7 @@ impl Layout {
     fn with_names(separator: u8, rows: &[Vec<String>], wanted: &Columns) -> Result<Self, String> {
         // A title stands alone in its row.
         let Some((header, names)) = rows.iter().enumerate().find(|(_, row)| filled(row) > 1) else {
-            return Err("no line names several columns".to_owned());
+            return Err("no header with at least two columns".to_owned());
         };
         let place = |name: &str| position(names, name);
         let found = |flag: &str, given: Option<&String>, default: &str| {
@@ -141,7 +145,8 @@ impl Layout {
             place(name)?.ok_or_else(|| {
                 let all = few(names, 12);
                 format!(
-                    "none of its columns is called `{name}`: there are {all}; {flag} says which it is, and --no-header that no line names them"
+                    "no column named `{name}` (found {all}); use {flag} to select one, or \
+                     --no-header if there is no header"
                 )
             })
         };
@@ -165,17 +170,17 @@ impl Layout {
     fn without_names(separator: u8, rows: &[Vec<String>], wanted: &Columns) -> Result<Self, String> {
         let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
         if rows.iter().any(|row| filled(row) > 0 && row.len() != columns) {
-            return Err("its lines have different numbers of columns".to_owned());
+            return Err("rows have different numbers of columns".to_owned());
         }
         let number = |flag: &str, given: Option<&String>, default: usize| {
             let number = given.map_or(Ok(default), |text| text.parse().map_err(|_| text));
             match number {
                 Ok(number) if (1..=columns).contains(&number) => Ok(number - 1),
-                _ => Err(format!("without names {flag} takes a number from 1 to {columns}")),
+                _ => Err(format!("with --no-header, {flag} must be a number from 1 to {columns}")),
             }
         };
         let value = match wanted.value_column.as_deref() {
-            Some(WHOLE_ROW) => return Err("without names there is no object to make of a row".to_owned()),
+            Some(WHOLE_ROW) => return Err("--value-column '*' requires a header".to_owned()),
             _ => Some(number("--value-column", wanted.value_column.as_ref(), 2)?),
         };
         let key = number("--key-column", wanted.key_column.as_ref(), 1)?;
@@ -209,12 +214,9 @@ impl Layout {
         let left = if left.is_empty() || self.value.is_none() {
             String::new()
         } else {
-            format!("; left out: {}", few(&left, 12))
+            format!("; ignored columns: {}", few(&left, 12))
         };
-        format!(
-            "a table with {separator} between its columns; keys from {}, values from {value}{left}",
-            column(self.key)
-        )
+        format!("{separator}-delimited text; keys from {}, values from {value}{left}", column(self.key))
     }
 }
 
@@ -229,7 +231,7 @@ fn position(names: &[String], name: &str) -> Result<Option<usize>, String> {
     let name = plain(name);
     let mut all = names.iter().enumerate().filter(|(_, known)| plain(known) == name);
     match (all.next(), all.next()) {
-        (Some(_), Some(_)) => Err(format!("several of its columns are called `{name}`")),
+        (Some(_), Some(_)) => Err(format!("duplicate column `{name}`")),
         (first, _) => Ok(first.map(|(place, _)| place)),
     }
 }
@@ -267,7 +269,7 @@ impl<R: BufRead> Table<R> {
             let end = self.rows.position().byte().saturating_sub(u64::from(!is_swallowed));
             let line = self.rows.get_mut().line_of(end).saturating_sub(line_ends);
             let record = if is_swallowed {
-                Err("a quotation mark is opened here and never closed: nothing behind it was read".to_owned())
+                Err("unclosed quote: the rest of the input was not read".to_owned())
             } else {
                 self.layout.record(&row)
             };
@@ -283,13 +285,13 @@ impl Layout {
         let columns = if self.names.is_empty() { row.len() } else { self.names.len() };
         if row.iter().skip(columns).any(|cell| !cell.is_empty()) {
             return Err(format!(
-                "it has {} columns, and {columns} have names: a value with a separator in it belongs into quotation marks",
+                "the row has {} columns, expected {columns}: quote values that contain the delimiter",
                 row.len()
             ));
         }
         let cell = |place: usize| {
-            let cell = row.get(place).ok_or_else(|| format!("it has only {} columns", row.len()))?;
-            let text = std::str::from_utf8(cell).map_err(|_| "it is not UTF-8: save the file as UTF-8")?;
+            let cell = row.get(place).ok_or_else(|| format!("too few columns ({})", row.len()))?;
+            let text = std::str::from_utf8(cell).map_err(|_| "invalid UTF-8: save the file as UTF-8")?;
             if self.is_escaped { unescape(text).map(Cow::Owned) } else { Ok(Cow::Borrowed(text)) }
         };
         let value = if let Some(place) = self.value {

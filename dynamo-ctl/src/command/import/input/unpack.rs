@@ -1,4 +1,4 @@
-//! What was compressed is unpacked on the way; what is another archive is named with the command that unpacks it.
+//! Decompresses gzip and zstd input. For other archives, the error says how to unpack them.
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -10,11 +10,12 @@ use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 const OTHERS: [(&[u8], &str); 4] = [
     (
         b"PK\x03\x04",
-        "it is a spreadsheet or a zip archive: save it as CSV, or unpack it (`unzip -p FILE | dynamo-ctl import`)",
+        "the input is a spreadsheet or a zip archive: save it as CSV, or unpack it (`unzip -p FILE | \
+         dynamo-ctl import`)",
     ),
-    (b"\xfd7zXZ\0", "it is compressed with xz: `xz -dc FILE | dynamo-ctl import`"),
-    (b"BZh", "it is compressed with bzip2: `bzip2 -dc FILE | dynamo-ctl import`"),
-    (b"PAR1", "it is Parquet: export it as CSV or JSON first"),
+    (b"\xfd7zXZ\0", "xz is not supported: use `xz -dc FILE | dynamo-ctl import`"),
+    (b"BZh", "bzip2 is not supported: use `bzip2 -dc FILE | dynamo-ctl import`"),
+    (b"PAR1", "the input is Parquet: convert it to CSV or JSON first"),
 ];
 
 /// The same bytes unpacked, and how they were packed.
@@ -85,14 +86,14 @@ impl<R: BufRead> Read for Frames<R> {
             self.is_within = false;
             let told = self.decoder.get_checksum_from_data();
             if told.is_some() && told != self.decoder.get_calculated_checksum() {
-                return Err(damaged(&"its checksum is another"));
+                return Err(damaged(&"checksum mismatch"));
             }
         }
     }
 }
 
 fn damaged(what: &dyn std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("it is damaged, or cut off: {what}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("the input is corrupt or truncated: {what}"))
 }
 
 #[cfg(test)]

@@ -1,5 +1,4 @@
-//! JSON that does not stand on lines: the elements of a list, or objects over several lines one behind the other. Only one of
-//! them is held at a time.
+//! Streams the elements of a JSON array, or consecutive multi-line objects, one at a time.
 
 use std::io::{self, BufRead, Read};
 
@@ -39,7 +38,7 @@ impl<R: BufRead> Values<R> {
             self.source.consume(1);
         }
         if self.is_in_list {
-            let error = "it is cut off: the list has no end, and some of it may be missing";
+            let error = "unterminated JSON array: the input may be truncated";
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, error));
         }
         Ok(None)
@@ -60,7 +59,7 @@ impl<R: BufRead> Values<R> {
             self.source.consume(length);
             if text.len() > self.bytes_max {
                 return Err(io::Error::other(format!(
-                    "a record has more than the {} bytes that it may have",
+                    "a record exceeds the limit of {} bytes",
                     self.bytes_max
                 )));
             }
@@ -143,7 +142,7 @@ mod tests {
     #[test]
     fn a_list_without_an_end_is_told_of() {
         for text in ["[{\"a\":1}", "[", "[{\"a\":1},"] {
-            assert!(read(text).unwrap_err().to_string().contains("the list has no end"), "{text}");
+            assert!(read(text).unwrap_err().to_string().contains("unterminated JSON array"), "{text}");
         }
         assert!(read(&format!("[\"{}\"]", "long ".repeat(10))).unwrap_err().to_string().contains("30 bytes"));
     }
