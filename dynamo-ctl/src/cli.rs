@@ -5,7 +5,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 
 use crate::app::App;
 use crate::command::COMMANDS;
-use crate::exit::Exit;
+use crate::exit::{self, Exit};
 use crate::global::Global;
 use crate::problem::Stop;
 use crate::verb::{AnyVerb, Effect, Entry, EntryKind};
@@ -14,7 +14,7 @@ use crate::watch::{self, Watching};
 /// Examples come first: they answer most questions.
 const TEMPLATE: &str = "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
 
-const ABOUT: &str = "The administrator's tool of Dynamo: data in and out, and the state of the cluster";
+const ABOUT: &str = "Administer a Dynamo cluster, and read and write its data";
 
 const EXAMPLES: &[&str] = &[
     "dynamo-ctl status",
@@ -29,8 +29,22 @@ pub fn command() -> Command {
     with_examples(with_entries(Global::augment_args(root), ABOUT, COMMANDS), EXAMPLES)
 }
 
-fn subcommand(entry: &Entry) -> Command {
-    let command = Command::new(entry.name);
+/// Spellings familiar from other tools. There is no `node rm`: it could mean `leave` or `remove`, and the
+/// latter can lose data.
+fn aliases(group: &str, name: &str) -> &'static [&'static str] {
+    match (group, name) {
+        (_, "list" | "keys") => &["ls"],
+        (_, "delete") => &["del", "rm"],
+        ("profile", "remove") => &["delete", "del", "rm"],
+        ("node", "join") => &["add"],
+        ("node", "leave") => &["decommission"],
+        ("repair", "verify") => &["scrub"],
+        _ => &[],
+    }
+}
+
+fn subcommand(group: &str, entry: &Entry) -> Command {
+    let command = Command::new(entry.name).visible_aliases(aliases(group, entry.name));
     let command = match entry.kind {
         EntryKind::Verb { effect: Effect::Monitors, arguments, .. } => with_watching(arguments(command)),
         EntryKind::Verb { arguments, .. } => arguments(command),
@@ -50,9 +64,10 @@ fn examples(entry: &Entry) -> Vec<&'static str> {
 }
 
 fn with_entries(command: Command, about: &'static str, entries: &[Entry]) -> Command {
+    let group = command.get_name().to_owned();
     command
         .about(about)
-        .subcommands(entries.iter().map(subcommand))
+        .subcommands(entries.iter().map(|entry| subcommand(&group, entry)))
         .subcommand_required(true)
         .arg_required_else_help(true)
         .disable_help_subcommand(true)
@@ -108,11 +123,23 @@ impl Invocation {
 
     /// Runs the verb: once, or repeatedly with `--watch` or `--until`.
     pub(crate) async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        if self.watching.is_wanted() {
+        let result = if self.watching.is_wanted() {
             watch::run(&self.watching, &*self.verb, app).await
         } else {
             self.verb.run(app).await
-        }
+        };
+        let status = match &result {
+            Ok(status) => *status,
+            Err(Stop::Problem(problem)) => problem.exit,
+            Err(Stop::ClosedPipe) => Exit::Ok,
+        };
+        debug_assert!(
+            exit::is_listed(&self.name, status),
+            "`{}` returned exit status {}, which exit/commands.rs does not list: {result:?}",
+            self.name,
+            status.code()
+        );
+        result
     }
 
     /// Parses words that are separated by blanks.
@@ -146,6 +173,29 @@ mod tests {
         let mut tree = command();
         tree.build();
         check(&mut tree);
+    }
+
+    #[test]
+    fn aliases_run_the_command_they_stand_for() {
+        for (line, name) in [
+            ("ls", "keys"),
+            ("rm k", "delete"),
+            ("del k", "delete"),
+            ("node ls", "node list"),
+            ("node add n", "node join"),
+            ("node decommission n", "node leave"),
+            ("bucket rm b", "bucket delete"),
+            ("profile rm p", "profile remove"),
+            ("repair scrub", "repair verify"),
+            ("repair quarantine ls", "repair quarantine list"),
+        ] {
+            assert_eq!(Invocation::parse(&format!("dynamo-ctl {line}")).unwrap().name, name);
+        }
+        for ambiguous in ["rm", "del", "delete"] {
+            assert!(Invocation::parse(&format!("dynamo-ctl node {ambiguous} n")).is_err());
+        }
+        let help = Invocation::parse("dynamo-ctl node --help").err().unwrap().to_string();
+        assert!(help.contains("\n  leave ") && help.contains("decommission]"), "{help}");
     }
 
     #[test]

@@ -1,47 +1,35 @@
-//! The exit codes: what a script may rely on, and which failure gets which.
+//! Exit statuses, and the mapping from errors to them.
+
+mod commands;
 
 use dynamo_client::{ClientError, ProfileError};
 use dynamo_transport::CredentialsError;
 use shared::error::Failure;
 
-/// How the program ends. The numbers never change their meaning.
+pub(crate) use self::commands::is_listed;
+pub use self::commands::statuses;
+
+/// An exit status, described in [`TABLE`]. The numbers never change their meaning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(missing_docs, reason = "described in `TABLE`")]
 pub enum Exit {
-    /// What was asked for happened.
     Ok = 0,
-    /// None of the others.
     Other = 1,
-    /// The command line, a file it names, or the profile is wrong.
     Usage = 2,
-    /// Partly done.
     Partly = 3,
-    /// There is no such key, bucket, node, operation, plan or profile.
     NotFound = 4,
-    /// Siblings where one value was asked for, or a change that does not fit what is there.
     Conflict = 5,
-    /// Too few replicas.
     Quorum = 6,
-    /// The deadline passed: whether it was done is not known.
     Unknown = 7,
-    /// It goes on in the cluster.
     NotFinished = 8,
-    /// Refused before anything was tried.
     Refused = 9,
-    /// The cluster works, but not as it should.
     Degraded = 10,
-    /// The cluster cannot do it now.
     Unavailable = 11,
-    /// No node can be reached.
     NoNode = 12,
-    /// The certificate may not do this.
     NotAuthorised = 13,
-    /// The cluster did not do in the end what it had begun.
     OperationFailed = 14,
-    /// A number that `bench` was to hold did not hold.
     GateMissed = 15,
-    /// Ctrl-C.
     Interrupted = 130,
-    /// SIGTERM.
     Terminated = 143,
 }
 
@@ -51,7 +39,7 @@ impl Exit {
         self as u8
     }
 
-    /// What a client's error ends with.
+    /// The status for a client error.
     pub fn of(error: &ClientError) -> Self {
         match error {
             ClientError::Profile(error) => Self::of_profile(error),
@@ -68,7 +56,7 @@ impl Exit {
         }
     }
 
-    /// What a wrong profile ends with.
+    /// The status for a profile error.
     pub fn of_profile(error: &ProfileError) -> Self {
         match error {
             ProfileError::NoCertificate { .. } => Self::NotAuthorised,
@@ -87,7 +75,7 @@ impl Exit {
         }
     }
 
-    /// What a node's refusal ends with.
+    /// The status for a failure reported by a node.
     pub fn of_failure(failure: &Failure) -> Self {
         match failure {
             Failure::BadQuorum { .. } | Failure::ValueTooLong { .. } => Self::Usage,
@@ -114,35 +102,35 @@ impl Exit {
     }
 }
 
-/// The table, as the manual pages show it.
+/// The meaning of every status.
 pub const TABLE: &[(Exit, &str)] = &[
-    (Exit::Ok, "What was asked for happened."),
-    (Exit::Other, "Something that has no code of its own, such as a node's store that failed."),
-    (Exit::Usage, "The command line, a file it names, or the profile is wrong; r or w is out of range."),
-    (Exit::Partly, "Partly done: some partitions or nodes could not be reached."),
-    (Exit::NotFound, "There is no such key, bucket, node, operation, plan or profile."),
+    (Exit::Ok, "Success."),
+    (Exit::Other, "An error that has no more specific status, such as an I/O error."),
+    (Exit::Usage, "Invalid arguments, input file or configuration."),
+    (Exit::Partly, "Partial success: some nodes, partitions or keys could not be processed."),
+    (Exit::NotFound, "Not found: the named key, bucket, node, profile or other object does not exist."),
     (
         Exit::Conflict,
-        "Siblings where one value was asked for, or too many of them; a stale context, plan or change.",
+        "Conflict with the current state, such as siblings, a stale context or plan, or a name or file in use.",
     ),
-    (Exit::Quorum, "Quorum not met; nothing was written."),
+    (Exit::Quorum, "Quorum not met; the failed request changed nothing."),
     (
         Exit::Unknown,
-        "Outcome unknown: the write or change may or may not have been done; whether what --until waits for holds cannot be told.",
+        "Outcome unknown: a change may or may not have been applied, or a condition could not be checked.",
     ),
+    (Exit::NotFinished, "Timed out waiting; any work in the cluster continues."),
+    (Exit::Refused, "Refused: a precondition or safety check failed, or confirmation was declined."),
+    (Exit::Degraded, "Degraded: the check found a problem, such as a node that is down or corrupt data."),
+    (Exit::Unavailable, "Unavailable: nodes are down, not bootstrapped, full, overloaded or stopping."),
+    (Exit::NoNode, "No node is reachable."),
     (
-        Exit::NotFinished,
-        "Not finished when the time to wait was over, or what --until waits for did not hold by then; it goes on in the cluster.",
+        Exit::NotAuthorised,
+        "Not authorised: the certificate is missing, is not accepted, or lacks the required role.",
     ),
-    (Exit::Refused, "Refused before anything was tried: something stands in the way, or nobody agreed."),
-    (Exit::Degraded, "The cluster works, but a node is down or not compared yet, or damage is left."),
-    (Exit::Unavailable, "The cluster cannot do it now: waiting, full, busy or stopping."),
-    (Exit::NoNode, "No node can be reached."),
-    (Exit::NotAuthorised, "Not authorised: the certificate may not do this."),
-    (Exit::OperationFailed, "The operation was cancelled in the cluster."),
-    (Exit::GateMissed, "A gate of bench was missed."),
-    (Exit::Interrupted, "Interrupted by Ctrl-C; what the cluster has begun goes on."),
-    (Exit::Terminated, "Told to end by SIGTERM, as by Ctrl-C; what the cluster has begun goes on."),
+    (Exit::OperationFailed, "The operation was cancelled."),
+    (Exit::GateMissed, "The benchmark missed a --gate threshold."),
+    (Exit::Interrupted, "Interrupted by SIGINT (Ctrl-C); any work in the cluster continues."),
+    (Exit::Terminated, "Terminated by SIGTERM; any work in the cluster continues."),
 ];
 
 #[cfg(test)]

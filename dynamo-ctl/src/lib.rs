@@ -1,4 +1,4 @@
-//! The administrator's tool of Dynamo, as a library for its own `main.rs` and its tests.
+//! Dynamo's administration tool, as a library for its own `main.rs` and its tests.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -14,9 +14,9 @@
 //! | [`dump`] | the format of `export` and `import` |
 //! | [`problem`], [`exit`] | errors; exit codes |
 //! | [`text`], [`units`], [`stdio`] | bytes as text; counts, sizes, durations and dates; files and pipes |
-//! | [`packaging`], [`install`], [`completion`] | generates and installs manual pages and completions; answers the shell |
+//! | [`manual`], [`install`], [`completion`] | generates and installs manual pages and completions; answers the shell |
 //!
-//! Deliberately absent: any knowledge of the protocol; that is `dynamo-client`'s.
+//! The wire protocol is handled by `dynamo-client`.
 
 pub mod app;
 mod change;
@@ -33,9 +33,9 @@ pub mod global;
 pub mod install;
 pub mod interrupt;
 pub mod lookup;
+pub mod manual;
 pub mod members;
 pub mod output;
-pub mod packaging;
 mod pages;
 mod poll;
 mod prelude;
@@ -103,7 +103,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
         tokio::runtime::Builder::new_current_thread()
     };
     let Ok(runtime) = runtime.enable_all().build() else {
-        app.output.problem(&Problem::new(Exit::Other, "runtime", "this machine gives no sockets or timers"));
+        app.output.problem(&Problem::new(Exit::Other, "runtime", "cannot start the I/O runtime"));
         return Exit::Other.code().into();
     };
     let interrupt = app.interrupt.clone();
@@ -158,7 +158,7 @@ fn shape(output: &mut Output, invocation: &Invocation, matches: &ArgMatches) -> 
     match output.format {
         Some(format) if is_asked_for && !format.is_json() => {
             return Err(
-                Problem::usage("--jq is for JSON").try_this("leave -o away, or say -o json or -o jsonl")
+                Problem::usage("--jq requires JSON output").try_this("omit -o, or use -o json or -o jsonl")
             );
         }
         Some(Format::Jsonl) => {}
@@ -208,8 +208,7 @@ fn usage(rendered: &str) -> Problem {
     let mut lines = rendered.lines().map(str::trim);
     let error: Vec<&str> = lines.by_ref().take_while(|line| !line.is_empty()).collect();
     let tip = lines.find_map(|line| line.strip_prefix("tip: "));
-    Problem::usage(error.join(" ").trim_start_matches("error: "))
-        .try_this(tip.unwrap_or("--help tells what there is"))
+    Problem::usage(error.join(" ").trim_start_matches("error: ")).try_this(tip.unwrap_or("see --help"))
 }
 
 /// Whether a command line that is otherwise not understood asks for JSON, or the environment where it says nothing.

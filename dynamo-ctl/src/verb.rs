@@ -1,4 +1,4 @@
-//! A verb is one command of the tool. It describes itself once, and parser, help, manual and completions follow from that.
+//! The trait that each subcommand (verb) implements. Its parser, help, man page and completions derive from it.
 
 use std::pin::Pin;
 
@@ -6,7 +6,7 @@ use clap::{ArgMatches, Args, Command};
 
 use crate::app::App;
 use crate::exit::Exit;
-use crate::output::Item;
+use crate::output::{Heading, Item};
 use crate::problem::Stop;
 
 /// One command. The fields of the type are its arguments, and the doc comments are its help.
@@ -35,7 +35,7 @@ pub(crate) trait Verb: Args + 'static {
 }
 
 /// The headings of a row type: [`Item::headings`].
-pub(crate) type Headings = fn(bool) -> Vec<&'static str>;
+pub(crate) type Headings = fn(bool) -> Vec<Heading>;
 
 /// What a verb does to the cluster.
 #[derive(Debug, Clone, Copy)]

@@ -1,4 +1,5 @@
-//! The commands. Each verb has a file that implements [`Verb`](crate::verb::Verb), and each group has a folder with a list like this one.
+//! The command tree. Each command implements [`Verb`](crate::verb::Verb), and each group is a directory with
+//! a list like this one.
 
 mod audit;
 mod backup;
@@ -34,6 +35,7 @@ mod token;
 mod trace;
 mod transfer;
 mod upgrade;
+mod version;
 
 use crate::verb::{Entry, verb};
 
@@ -73,4 +75,5 @@ pub(crate) const COMMANDS: &[Entry] = &[
     config::GROUP,
     verb::<completion::Completion>("completion"),
     verb::<man::ManPages>("man"),
+    verb::<version::Version>("version"),
 ];

@@ -1,8 +1,6 @@
-//! What may be typed next on a command line: its commands, its options, and the values of both.
+//! Completes commands, options and values by prefix.
 //!
-//! Values that have to be asked for come from whoever calls: it is told which argument is being typed, and what was said
-//! before it. Deliberately absent: anything that is about one shell (see [`crate::script`]), and any matching but by the
-//! beginning of a word.
+//! The caller supplies dynamic values. Shell-specific code is in [`crate::script`].
 
 use std::ffi::OsStr;
 
@@ -116,7 +114,7 @@ impl<'a> Reading<'a> {
 
     fn read_long(&mut self, long: &'a str) {
         let (name, value) = long.split_once('=').map_or((long, None), |(name, value)| (name, Some(value)));
-        let option = self.option(|option| option.get_long() == Some(name));
+        let option = self.option(|option| long_names(option).any(|long| long == name));
         match (option, value) {
             (Some(option), Some(value)) => self.given.push((option.get_id().as_str(), value)),
             (Some(option), None) if wants_a_word(option) => self.pending = Some(option),
@@ -155,7 +153,7 @@ impl<'a> Reading<'a> {
             return self.positional(begun, knows).unwrap_or(Answer::Words(Vec::new()));
         }
         if let Some((name, value)) = begun.strip_prefix("--").and_then(|long| long.split_once('=')) {
-            return match self.option(|option| option.get_long() == Some(name)) {
+            return match self.option(|option| long_names(option).any(|long| long == name)) {
                 Some(option) => self.values(option, &format!("--{name}="), value, knows),
                 None => Answer::Words(Vec::new()),
             };
@@ -169,9 +167,8 @@ impl<'a> Reading<'a> {
             }
             return Answer::Words(self.options(begun));
         }
-        let commands: Vec<Candidate> = self.commands().collect();
-        if !commands.is_empty() && self.before.is_empty() {
-            return Answer::Words(commands);
+        if self.command.has_subcommands() && self.before.is_empty() {
+            return Answer::Words(self.commands(begun));
         }
         match self.positional(begun, knows) {
             Some(answer) => answer,
@@ -180,9 +177,15 @@ impl<'a> Reading<'a> {
         }
     }
 
-    fn commands(&self) -> impl Iterator<Item = Candidate> {
-        let shown = self.command.get_subcommands().filter(|below| !below.is_hide_set());
-        shown.map(|below| Candidate::new(below.get_name(), summary(below.get_about())))
+    /// Aliases are offered only if no name matches, so that `ls` does not make `l` ambiguous.
+    fn commands(&self, begun: &str) -> Vec<Candidate> {
+        let shown = || self.command.get_subcommands().filter(|below| !below.is_hide_set());
+        let with_aliases = !shown().any(|below| below.get_name().starts_with(begun));
+        let candidates = shown().flat_map(|below| {
+            let aliases = below.get_visible_aliases().filter(|_| with_aliases);
+            aliases.chain([below.get_name()]).map(|name| Candidate::new(name, summary(below.get_about())))
+        });
+        candidates.collect()
     }
 
     /// Options that were not given yet, and those that may be given again.
@@ -192,7 +195,8 @@ impl<'a> Reading<'a> {
             !option.is_hide_set() && !option.is_positional() && (!is_given || may_be_repeated(option))
         };
         let options = || self.command.get_arguments().filter(is_left);
-        let long = options().filter_map(|option| Some((format!("--{}", option.get_long()?), option)));
+        let long =
+            options().flat_map(|option| long_names(option).map(move |long| (format!("--{long}"), option)));
         let short = options().filter_map(|option| Some((format!("-{}", option.get_short()?), option)));
         let wanted =
             if begun.starts_with("--") { long.collect::<Vec<_>>() } else { long.chain(short).collect() };
@@ -249,6 +253,10 @@ impl<'a> Reading<'a> {
     }
 }
 
+fn long_names(option: &Arg) -> impl Iterator<Item = &str> {
+    option.get_long_and_visible_aliases().into_iter().flatten()
+}
+
 /// Whether the word behind an option is its value: not where the value is optional and comes with an equals sign.
 fn wants_a_word(option: &Arg) -> bool {
     option.get_action().takes_values() && option.get_num_args().is_none_or(|range| range.min_values() > 0)
@@ -285,9 +293,12 @@ mod tests {
         let null = Arg::new("null").short('0').action(ArgAction::SetTrue);
         let watch =
             Arg::new("watch").long("watch").num_args(0..=1).require_equals(true).value_name("DURATION");
-        let from = Arg::new("from").long("from").value_name("NODE|all");
+        let from = Arg::new("from").long("from").visible_alias("source").value_name("NODE|all");
         let lost = Arg::new("lost").long("lost").value_name("NODE,...").value_delimiter(',');
-        let join = Command::new("join").about("Let in").args([many, null, watch, from, lost]);
+        let join = Command::new("join")
+            .visible_aliases(["add", "jn"])
+            .about("Let in")
+            .args([many, null, watch, from, lost]);
         let file = Arg::new("file").value_name("FILE").value_parser(value_parser!(PathBuf));
         let folder = Arg::new("into").long("into").value_name("DIR").value_parser(value_parser!(PathBuf));
         let hidden = Command::new("secret").hide(true);
@@ -328,6 +339,14 @@ mod tests {
         assert_eq!(words("tool "), ["node", "write", "help"][..words("tool ").len()]);
         assert_eq!(words("tool node j"), ["join"]);
         assert!(words("tool sec").is_empty(), "what is hidden is not offered");
+    }
+
+    #[test]
+    fn aliases_complete_without_making_names_ambiguous() {
+        assert_eq!(words("tool node j"), ["join"]);
+        assert_eq!(words("tool node a"), ["add"]);
+        assert_eq!(words("tool node add --so"), ["--source"]);
+        assert_eq!(words("tool node add --source "), ["n0-here", "all"]);
     }
 
     #[test]

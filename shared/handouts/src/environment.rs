@@ -1,7 +1,7 @@
-//! What the environment says to every program alike: flags that can be given as variables, and whether there is colour.
+//! Environment variables common to all programs: flag values and colour.
 //!
-//! A variable that is empty is none, as Compose files, unit files and build systems
-//! write it. A flag goes before its variable, whatever stands there, and who is wrong about a variable is told its name.
+//! An empty variable counts as unset. A flag overrides its variable, even an invalid one. Errors name the
+//! variable rather than the flag.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};

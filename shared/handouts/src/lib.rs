@@ -1,16 +1,15 @@
-//! What is handed out beside the programs, made from their command lines: manual pages, and what shells complete.
+//! Generates man pages and shell completions from clap command definitions.
 //!
-//! | room | noun |
+//! | module | purpose |
 //! |---|---|
-//! | [`page`] | a file to hand out, and what every manual page has in common |
-//! | [`manual`] | a manual page for each command of a program |
-//! | [`prose`] | a manual page out of running text, and the commands in it |
-//! | [`complete`] | what may be typed next |
-//! | [`environment`] | flags that can be given as variables |
-//! | [`script`] | how bash, zsh and fish come to ask for it |
+//! | [`page`] | a generated file, and the man page header |
+//! | [`manual`] | a man page for each command |
+//! | [`prose`] | a man page from Markdown |
+//! | [`complete`] | completion candidates for a partial command line |
+//! | [`environment`] | flags set through environment variables |
+//! | [`script`] | the bash, zsh and fish scripts |
 //!
-//! Deliberately absent: where any of it is installed, and every value that has to be asked for; who knows such values hands
-//! them in.
+//! Callers install the files, and supply dynamic candidates such as node names.
 
 pub mod complete;
 pub mod environment;

@@ -1,4 +1,4 @@
-//! A manual page for each command of a program, out of its command line.
+//! Generates a man page for each command from its clap definition.
 
 use clap::{Arg, Command};
 use roff::{Inline, Roff, bold, italic, roman};
@@ -58,6 +58,10 @@ impl Manual<'_> {
         heading(&mut roff, "DESCRIPTION");
         let description = command.get_long_about().or(command.get_about());
         paragraphs(&mut roff, &description.map(ToString::to_string).unwrap_or_default());
+        let aliases: Vec<&str> = command.get_visible_aliases().collect();
+        if !aliases.is_empty() {
+            roff.control("PP", []).text([roman("Aliases: "), bold(aliases.join(", "))]);
+        }
         let (explained, sections): (Vec<_>, Vec<_>) =
             (self.sections)(name).into_iter().partition(|section| matches!(section, Section::Examples(_)));
         // Those that are explained stand for those of the help.
@@ -147,7 +151,7 @@ fn value_of(argument: &Arg) -> String {
 /// `-b, --bucket NAME`
 fn spelled(option: &Arg, between: &str) -> Vec<Inline> {
     let short = option.get_short().map(|short| format!("-{short}"));
-    let long = option.get_long().map(|long| format!("--{long}"));
+    let long = option.get_long_and_visible_aliases().into_iter().flatten().map(|long| format!("--{long}"));
     let mut inlines = Vec::new();
     for (at, name) in short.into_iter().chain(long).enumerate() {
         if at > 0 {
@@ -202,14 +206,14 @@ fn option(roff: &mut Roff, argument: &Arg) {
         }
         let mut line = inline::of_help(paragraph.trim());
         if at == 0 {
-            line.extend(what_if_it_is_not_given(argument));
+            line.extend(default_and_variable(argument));
         }
         roff.text(line);
     }
     values(roff, argument);
 }
 
-fn what_if_it_is_not_given(argument: &Arg) -> Vec<Inline> {
+fn default_and_variable(argument: &Arg) -> Vec<Inline> {
     let mut inlines = Vec::new();
     let defaults: Vec<String> =
         argument.get_default_values().iter().map(|value| value.to_string_lossy().into_owned()).collect();
@@ -317,12 +321,20 @@ mod tests {
 
     fn page(name: &str) -> String {
         let join = Command::new("join")
+            .visible_alias("add")
             .about("Let somebody in")
             .long_about("Let somebody in.\n\nNot before `plan commit`.")
             .before_help("Examples:\n  tool join anna\n  tool join anna --weight 2")
             .arg(Arg::new("who").value_name("WHO").required(true).action(ArgAction::Append).help("Who"))
             .arg(Arg::new("weight").long("weight").value_name("N").default_value("1").help("How much"))
-            .arg(Arg::new("dry").short('n').long("dry-run").action(ArgAction::SetTrue).help("Only look"))
+            .arg(
+                Arg::new("dry")
+                    .short('n')
+                    .long("dry-run")
+                    .visible_alias("check")
+                    .action(ArgAction::SetTrue)
+                    .help("Only look"),
+            )
             .arg(Arg::new("as").long("as").required(true).value_parser(["guest", "member"]).help("As what"));
         let output = Arg::new("output")
             .short('o')
@@ -344,7 +356,8 @@ mod tests {
             ".TH TOOL-JOIN 1 ",
             "tool\\-join \\- Let somebody in\n",
             "\\fB\\-\\-weight\\fR \\fIN\\fR",
-            "\\fB\\-n\\fR, \\fB\\-\\-dry\\-run\\fR",
+            "\\fB\\-n\\fR, \\fB\\-\\-dry\\-run\\fR, \\fB\\-\\-check\\fR",
+            "Aliases: \\fBadd\\fR",
             " \\fB\\-\\-as\\fR \\fIAS\\fR",
             "\\fIWHO\\fR...",
             "Not before \\fBplan commit\\fR.",

@@ -1,4 +1,4 @@
-//! A file to hand out, and what every manual page has in common.
+//! A generated file, and the header shared by all man pages.
 
 use roff::Roff;
 

@@ -1,7 +1,6 @@
-//! How bash, zsh and fish come to ask what may be typed next: a script for each, and the verb that the scripts call.
+//! Completion scripts for bash, zsh and fish, and the hidden command that they call.
 //!
-//! The scripts hand over what was typed and show what comes back; all knowledge is in the program. They are small and do
-//! not change with the command line, so that a script that was installed long ago serves a newer program.
+//! The scripts only pass the command line to the program, so they keep working after an upgrade.
 
 use std::ffi::OsString;
 use std::io::Write;
