@@ -39,14 +39,11 @@ impl<'a> Change<'a> {
             return Ok(());
         }
         let unchanged = |problem: Problem| {
-            problem.because(format!(
-                "`{}` would have changed something; nothing was changed",
-                self.invocation.name
-            ))
+            problem.because(format!("`{}` was not run; nothing was changed", self.invocation.name))
         };
         if format == Format::Jsonl && shape.sort_by.is_some() && self.is_stream {
-            let wrong = Problem::usage("what comes line by line cannot be sorted");
-            return Err(unchanged(wrong.try_this("-o json waits for all of it")));
+            let wrong = Problem::usage("streamed output cannot be sorted");
+            return Err(unchanged(wrong.try_this("use -o json to sort the complete result")));
         }
         let fields = fields_of(self.invocation);
         shape.check(&(self.headings)(true), &fields, format).map_err(unchanged)
@@ -61,8 +58,8 @@ impl<'a> Change<'a> {
         let why = problem.cause.take().map_or_else(String::new, |why| format!("; {why}"));
         problem.outcome = StateAfter::Changed;
         let done =
-            if self.is_stream { "what was changed until then stays changed" } else { "the change was made" };
-        problem.because(format!("{done}, and what came of it cannot be shown{why}"))
+            if self.is_stream { "the changes made so far remain in effect" } else { "the change was made" };
+        problem.because(format!("{done}, but the result cannot be printed{why}"))
     }
 }
 

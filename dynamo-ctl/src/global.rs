@@ -13,16 +13,16 @@ use crate::units;
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Global options")]
 pub struct Global {
-    /// The profile to use: a cluster, and the certificates for it.
+    /// The profile to use: a cluster's addresses and certificates.
     #[arg(long, global = true, value_name = "NAME", env = "DYNAMO_PROFILE")]
     pub profile: Option<Name>,
-    /// Where the profiles are [default: dynamo/config.toml in the XDG configuration folder].
+    /// The configuration file [default: $XDG_CONFIG_HOME/dynamo/config.toml].
     #[arg(long, global = true, value_name = "FILE", env = "DYNAMO_CONFIG")]
     pub config: Option<PathBuf>,
-    /// How long anything that crosses the network may take [default: 10s].
+    /// Timeout for network requests [default: 10s].
     #[arg(long, global = true, value_name = "DURATION", env = "DYNAMO_TIMEOUT", value_parser = units::duration)]
     pub timeout: Option<Duration>,
-    /// How results are written.
+    /// Output format.
     #[arg(short, long, global = true, value_name = "FORMAT", env = "DYNAMO_OUTPUT")]
     pub output: Option<Format>,
     /// What of a result is shown.
@@ -32,10 +32,10 @@ pub struct Global {
     /// line.
     #[arg(long, global = true, value_name = "FILTER")]
     pub jq: Option<String>,
-    /// Whether to use colour.
+    /// When to use colour.
     #[arg(long, global = true, value_name = "WHEN", default_value = "auto", hide_possible_values = false)]
     pub color: Colour,
-    /// Print more on standard error; repeat it to log the connections too.
+    /// Print more detail on standard error; repeat to also log connections.
     #[arg(short, long, global = true, action = ArgAction::Count)]
     pub verbose: u8,
 }

@@ -1,7 +1,6 @@
-//! Installs and uninstalls manual pages and completions, for one user or for the system.
+//! Installs and uninstalls man pages and completions, for one user or system-wide.
 //!
-//! Only files that this program has written are written over or removed: each carries a mark by which it is known. No file of
-//! anybody's settings is touched; what still has to be told to a shell is said.
+//! Only files with this program's marker are overwritten or removed. Shell configuration is never edited.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -24,13 +23,13 @@ pub struct Install {
     /// Install for this user.
     #[arg(id = "install", long = "install", conflicts_with = "uninstall")]
     is_wanted: bool,
-    /// Remove what was installed.
+    /// Remove the installed files.
     #[arg(long)]
     uninstall: bool,
-    /// For everybody on this machine, below /usr/local.
+    /// Install system-wide, under /usr/local.
     #[arg(long)]
     system: bool,
-    /// Below this folder instead of /usr/local.
+    /// Use this prefix instead of /usr/local.
     #[arg(
         long,
         value_name = "DIR",
@@ -39,7 +38,7 @@ pub struct Install {
         hide_default_value = true
     )]
     prefix: PathBuf,
-    /// Only say what would be done.
+    /// Only show what would be done.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -83,7 +82,8 @@ impl Install {
             return Ok(Places { data: self.prefix.join("share"), config: None });
         }
         let base = etcetera::choose_base_strategy().map_err(|_| {
-            Problem::usage("no home folder was found").try_this("--system --prefix DIR needs none")
+            Problem::usage("cannot find the home directory")
+                .try_this("set HOME, or use --system --prefix DIR")
         })?;
         Ok(Places { data: base.data_dir(), config: Some(base.config_dir()) })
     }
@@ -102,7 +102,7 @@ impl Install {
             ("installed", self.put(files)?, left.to_vec())
         };
         let would = if self.dry_run { "would be " } else { "" };
-        let mut lines = vec![format!("{} of {what} {would}{action}", count(done.len() as u64, "file"))];
+        let mut lines = vec![format!("{what}: {} {would}{action}", count(done.len() as u64, "file"))];
         let mut folders: Vec<&Path> = done.iter().filter_map(|path| path.parent()).collect();
         folders.sort_unstable();
         folders.dedup();
@@ -120,14 +120,14 @@ impl Install {
             return Err(Problem::new(
                 Exit::Refused,
                 "exists",
-                format!("{path} is there, and is not of this program's"),
+                format!("{path} already exists and was not installed by dynamo-ctl"),
             )
             .because("nothing was installed")
-            .try_this("move it away"));
+            .try_this("move or delete the file, then retry"));
         }
         for file in files.iter().filter(|_| !self.dry_run) {
             let folder = file.path.parent().unwrap_or(Path::new("."));
-            fs::create_dir_all(folder).map_err(|error| denied("make", folder, &error))?;
+            fs::create_dir_all(folder).map_err(|error| denied("create", folder, &error))?;
             fs::write(&file.path, &file.contents).map_err(|error| denied("write", &file.path, &error))?;
         }
         Ok(files.iter().map(|file| file.path.clone()).collect())
@@ -178,7 +178,7 @@ fn is_ours(path: &Path) -> bool {
 fn denied(verb: &str, path: &Path, error: &io::Error) -> Problem {
     let problem = Problem::file(verb, path, error);
     if error.kind() == io::ErrorKind::PermissionDenied {
-        problem.try_this("`sudo` may, or leave --system out and install for yourself")
+        problem.try_this("use `sudo`, or omit --system to install for this user")
     } else {
         problem
     }

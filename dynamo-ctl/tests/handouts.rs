@@ -1,10 +1,10 @@
-//! What is handed out beside the program is what the program would print. `UPDATE=1` writes it anew.
+//! Checks that the committed man pages and completions are current. `UPDATE=1` regenerates them.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
 use std::path::{Path, PathBuf};
 
-use dynamo_ctl::{cli, packaging};
+use dynamo_ctl::{cli, manual};
 use dynamo_testkit::handout::{check, compare};
 
 fn folder(name: &str) -> PathBuf {
@@ -22,14 +22,14 @@ fn completions_and_manual_pages_are_fresh() {
         "dynamo-upgrade",
         "dynamo-authority",
     ];
-    compare(&folder("completions"), &programs, &packaging::completions());
-    compare(&folder("man"), &programs, &packaging::manual(cli::command()));
+    compare(&folder("completions"), &programs, &manual::completions());
+    compare(&folder("man"), &programs, &manual::manual(cli::command()));
 }
 
 #[test]
 fn every_page_and_script_of_the_repository_is_carried_along() {
     for (name, carried) in
-        [("man", packaging::whole_manual(cli::command())), ("completions", packaging::all_completions())]
+        [("man", manual::whole_manual(cli::command())), ("completions", manual::all_completions())]
     {
         let carried: Vec<&str> = carried.iter().map(|page| page.name.as_str()).collect();
         for file in std::fs::read_dir(folder(name)).unwrap() {
@@ -41,5 +41,5 @@ fn every_page_and_script_of_the_repository_is_carried_along() {
 
 #[test]
 fn handouts_are_understood_by_mandoc_and_the_shells() {
-    check(&packaging::manual(cli::command()), &packaging::completions());
+    check(&manual::manual(cli::command()), &manual::completions());
 }

@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use dynamo_handouts::{Page, Shell};
 
 use crate::install::{Install, Placed, Places};
-use crate::packaging;
+use crate::manual;
 use crate::prelude::*;
 
 /// Print a completion script, or install the scripts of all three programs.
@@ -54,12 +54,12 @@ impl Verb for Completion {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if let Some(shell) = self.shell {
-            app.output.bytes(packaging::completion(shell.into()).contents.as_bytes())?;
+            app.output.bytes(manual::completion(shell.into()).contents.as_bytes())?;
             return Ok(Exit::Ok);
         }
         let places = self.install.places()?;
         let placed = |page: Page| Placed { path: place(&places, &page), contents: page.contents };
-        let files: Vec<Placed> = packaging::all_completions().into_iter().map(placed).collect();
+        let files: Vec<Placed> = manual::all_completions().into_iter().map(placed).collect();
         self.install.run(app, "completions", &files, &what_is_left(&places))
     }
 }
@@ -89,13 +89,13 @@ fn what_is_left(places: &Places) -> Vec<String> {
     let zsh = zsh_folder(&places.data);
     vec![
         format!(
-            "bash: new shells have them where the package bash-completion is installed; where not, add to ~/.bashrc: \
-             for program in ctl node top; do source {data}/bash-completion/completions/dynamo-$program; done"
+            "bash: active in new shells if bash-completion is installed; otherwise add to ~/.bashrc: for \
+             program in ctl node top; do source {data}/bash-completion/completions/dynamo-$program; done"
         ),
         format!(
-            "zsh: where `print $fpath` does not show it, add to ~/.zshrc, before compinit: fpath=({} $fpath)",
+            "zsh: if the directory is not in $fpath, add to ~/.zshrc, before compinit: fpath=({} $fpath)",
             zsh.display()
         ),
-        "fish: new shells have them".to_owned(),
+        "fish: active in new shells".to_owned(),
     ]
 }

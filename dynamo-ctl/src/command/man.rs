@@ -1,21 +1,21 @@
-//! `man`: the manual pages, printed, written to a folder, or installed.
+//! `man`: prints, writes or installs the man pages.
 
 use dynamo_handouts::Page;
 
 use crate::install::{Install, Placed, Places};
-use crate::packaging;
+use crate::manual;
 use crate::prelude::*;
 
-/// Print, write or install the manual pages of all three programs.
+/// Print, write or install the man pages of all three programs.
 ///
-/// Without a folder one page is printed, for `man -l`. Installed, they are found by `man dynamo`, `man dynamo-ctl-put`,
-/// `man dynamo-node.toml` and so on.
+/// Without a directory, prints one page for `man -l`. After --install, use `man dynamo`, `man
+/// dynamo-ctl-put`, `man dynamo-node.toml` and so on.
 #[derive(Debug, Args)]
 pub(super) struct ManPages {
-    /// Write every page into this folder; it is made if it is missing.
+    /// Write all pages to this directory; created if missing.
     #[arg(value_name = "DIR", conflicts_with_all = ["install", "uninstall", "page"])]
     dir: Option<PathBuf>,
-    /// Which page is printed.
+    /// The page to print.
     #[arg(long, value_name = "PAGE", default_value = "dynamo-ctl.1", conflicts_with_all = ["install", "uninstall"])]
     page: String,
     #[command(flatten)]
@@ -33,7 +33,7 @@ impl Verb for ManPages {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let pages = packaging::whole_manual((app.parser)());
+        let pages = manual::whole_manual((app.parser)());
         if self.install.is_wanted() {
             let places = self.install.places()?;
             let folder = places.data.join("man");
@@ -60,8 +60,8 @@ impl ManPages {
             pages.iter().find(|page| page.name == self.page || page.name == format!("{}.1", self.page))
         else {
             let none =
-                Problem::new(Exit::NotFound, "unknown-page", format!("there is no page `{}`", self.page));
-            return Err(none.try_this("`dynamo-ctl man /tmp/pages` writes all of them").into());
+                Problem::new(Exit::NotFound, "unknown-page", format!("unknown man page `{}`", self.page));
+            return Err(none.try_this("run `dynamo-ctl man DIR` to write all pages to a directory").into());
         };
         app.output.bytes(page.contents.as_bytes())?;
         Ok(Exit::Ok)
@@ -69,12 +69,12 @@ impl ManPages {
 }
 
 fn write(app: &mut App, dir: &Path, pages: &[Page]) -> Result<Exit, Stop> {
-    std::fs::create_dir_all(dir).map_err(|error| Problem::file("make", dir, &error))?;
+    std::fs::create_dir_all(dir).map_err(|error| Problem::file("create", dir, &error))?;
     for page in pages {
         let path = dir.join(&page.name);
         std::fs::write(&path, &page.contents).map_err(|error| Problem::file("write", &path, &error))?;
     }
-    app.output.detail(&format!("{} pages in {}", pages.len(), dir.display()));
+    app.output.detail(&format!("wrote {} pages to {}", pages.len(), dir.display()));
     Ok(Exit::Ok)
 }
 
@@ -86,7 +86,7 @@ fn what_is_left(places: &Places, folder: &Path) -> Vec<String> {
         return Vec::new();
     }
     vec![format!(
-        "man: where `man dynamo` finds nothing, add to your shell's settings: export MANPATH={}:",
+        "man: if `man dynamo` finds nothing, add to your shell profile: export MANPATH={}:",
         folder.display()
     )]
 }

@@ -21,14 +21,14 @@ const BETWEEN_LOOKS: Duration = Duration::from_secs(5);
 const SCRAPE_MAX: Duration = Duration::from_secs(10);
 const SCRAPES_MAX: usize = 64;
 
-/// Print or serve the findings of `doctor` for Prometheus.
+/// Print or serve the findings of `doctor` as Prometheus metrics.
 ///
-/// Each finding that is not over is a series of dynamo_finding, with the labels cluster, code, node, severity and symptom.
-/// With --listen the cluster is judged every five seconds. The port has no TLS, and shows names of nodes but no keys. Nodes
-/// serve their own measurements themselves; dynamo-operations(7) has the alert rules for both.
+/// Each active finding is a dynamo_finding series with the labels cluster, code, node, severity and symptom.
+/// With --listen, the cluster is checked every five seconds. The endpoint has no TLS, and exposes node names
+/// but no keys. Nodes export their own metrics separately; dynamo-operations(7) has alert rules for both.
 #[derive(Debug, Args)]
 pub(super) struct Metrics {
-    /// Serve them over HTTP at this address, until stopped.
+    /// Serve the metrics over HTTP at this address until stopped.
     #[arg(long, value_name = "ADDRESS:PORT")]
     listen: Option<SocketAddr>,
 }
@@ -79,8 +79,8 @@ async fn judge(app: &mut App) -> Result<String, Stop> {
     let series: Vec<String> =
         series.iter().map(|(labels, count)| format!("dynamo_finding{{{labels}}} {count}\n")).collect();
     Ok(format!(
-        "# HELP dynamo_finding What dynamo-ctl doctor finds now.\n# TYPE dynamo_finding gauge\n{}\
-         # HELP dynamo_judged_timestamp_seconds When the cluster was last judged.\n# TYPE dynamo_judged_timestamp_seconds gauge\n\
+        "# HELP dynamo_finding Active findings of dynamo-ctl doctor.\n# TYPE dynamo_finding gauge\n{}\
+         # HELP dynamo_judged_timestamp_seconds Unix time of the last cluster check.\n# TYPE dynamo_judged_timestamp_seconds gauge\n\
          dynamo_judged_timestamp_seconds{{cluster=\"{cluster}\"}} {}\n",
         series.concat(),
         now_ms() / 1000

@@ -1,4 +1,4 @@
-//! `status`: which nodes are up, what they hold, and what is amiss.
+//! `status`: shows node liveness, load and problems.
 
 mod from;
 mod profile;
@@ -19,26 +19,28 @@ use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey, outline};
 use crate::units::percent;
 
-/// Show which nodes are up, how much they hold, and any problems.
+/// Show node liveness, load and any problems.
 ///
-/// This asks all members at once, and does not wait for one that the others see as down. A running rebuild, hinted
+/// Queries all members in parallel, without waiting for those reported down. A running rebuild, hinted
 /// handoff, ring change or repair is shown with its rate, its time remaining (ETA) and what limits the rate.
 ///
-/// The first letter is liveness: U up, D down (it does not answer, or the other members do not hear it). The second is N
-/// normal, J joining, L leaving, D draining or drained, X given up for lost, or W waiting with an empty store.
+/// The first letter is liveness: U up, D down (unreachable from here or from the other members). The second
+/// is N normal, J joining, L leaving, D draining or drained, X declared lost, or W waiting with an empty
+/// store.
 ///
-/// OWNED is the share of partitions of which the node holds a replica. TARGET is the share that its weight gives it, or its
-/// final share while the ring changes. LOAD is the size of its records. HINTS counts writes that it holds for others.
-/// UNCOMPARED counts partitions that it has not compared with other owners since it started; its "not found" does not count
-/// there yet. STATE is its version of the declared state.
+/// OWNED is the share of partitions that the node replicates. TARGET is its ideal share by weight, or its
+/// final share during a ring change. LOAD is the size of its records. HINTS counts writes that it holds for
+/// other nodes. UNREPAIRED counts partitions awaiting anti-entropy repair since the node started; there, its
+/// "not found" responses do not count towards read quorums. METADATA is its cluster metadata version.
 ///
-/// Exits 0 if all is well, 10 if a node is down or not compared yet, 11 if reads or writes fail in any partition.
+/// Exits 0 if the cluster is healthy, 10 if a node is down or catching up, and 11 if any partition is
+/// unavailable for reads or writes.
 ///
-/// --from all shows instead each node's own view of the others, and which nodes have an old ring. It exits 10 if any node is
-/// suspect, down, silent or behind.
+/// --from all instead shows each node's view of its peers. It exits 10 if any node is suspect, down or
+/// unreachable, or has stale metadata.
 #[derive(Debug, Args)]
 pub(super) struct Status {
-    /// Show the others as this node sees them, or as `all` nodes do.
+    /// Show peer liveness as seen by this node, or by `all` nodes.
     #[arg(long, value_name = "NODE|all")]
     from: Option<Name>,
 }
@@ -62,7 +64,9 @@ impl Verb for Status {
                 let observer = app.observer().await?.with_timeout(within);
                 let answers = observer.whoami_of_all(observer.addresses()).await;
                 app.output.document(&waiting(answers))?;
-                app.output.note("no cluster yet; `dynamo-ctl cluster init` creates it out of waiting nodes");
+                app.output.note(
+                    "no cluster yet; run `dynamo-ctl cluster init` to bootstrap one from the waiting nodes",
+                );
                 return Ok(Exit::Unavailable);
             }
             Err(stop) => return Err(stop),
@@ -337,13 +341,15 @@ impl Item for StatusRow {
         Column::new("RECORDS", |row| row.reported(|node| cell(node.records))),
         Column::new("HINTS", |row| row.reported(|node| cell(node.hints))),
         Column::new("CONFLICTS", |row| row.reported(|node| cell(node.conflicts))),
-        Column::new("UNCOMPARED", |row| {
+        Column::new("UNREPAIRED", |row: &Self| {
             row.reported(|node| cell(node.partitions_uncompared).warning_if(node.partitions_uncompared > 0))
-        }),
-        Column::new("STATE", |row| row.reported(|node| or_dash(node.state_version))),
+        })
+        .formerly("UNCOMPARED"),
+        Column::new("METADATA", |row: &Self| row.reported(|node| or_dash(node.state_version)))
+            .formerly("STATE"),
         Column::wide("ID", |row| cell(&row.id)),
         Column::wide("BOOT", |row| row.reported(|node| cell(node.boot))),
-        Column::wide("PROGRAM", |row| row.reported(|node| cell(&node.program))),
+        Column::wide("VERSION", |row: &Self| row.reported(|node| cell(&node.program))).formerly("PROGRAM"),
         Column::wide("UPTIME", |row| row.reported(|node| cell(duration_for_people(node.uptime_ms)))),
         Column::wide("DISK USED", |row| row.reported(|node| cell(bytes_for_people(node.disk_used_bytes)))),
         Column::wide("DISK FREE", |row| row.reported(|node| cell(bytes_for_people(node.disk_free_bytes)))),

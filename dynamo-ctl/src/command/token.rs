@@ -16,7 +16,7 @@ use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "token",
-    "Let applications in over HTTP and the Redis protocol",
+    "Manage access tokens for the HTTP and Redis APIs",
     &[verb::<TokenIssue>("issue"), verb::<TokenList>("list"), verb::<TokenRevoke>("revoke")],
 );
 
@@ -25,20 +25,20 @@ const REDIS_DATABASES: usize = 16;
 
 /// Issue an access token, and print its secret.
 ///
-/// The secret is made here and shown once; the cluster keeps only its hash. An application sends it as a bearer token over
-/// HTTP, or as its Redis password. See dynamo-applications(7).
+/// The secret is generated locally and shown once; the cluster keeps only its hash. An application sends it
+/// as a bearer token over HTTP, or as its Redis password. See dynamo-applications(7).
 #[derive(Debug, Args)]
 struct TokenIssue {
-    /// What to call it in the list and in the audit.
+    /// The token's name, shown in listings and the audit log.
     #[arg(value_name = "NAME")]
     token: Name,
-    /// Only for these buckets; redis-0 to redis-15 are created if they are missing [default: all].
+    /// Restrict the token to these buckets; redis-0 to redis-15 are created if missing [default: all].
     #[arg(short, long, value_name = "NAME,...", value_delimiter = ',')]
     bucket: Vec<Name>,
-    /// Only for reading.
+    /// Allow reads only.
     #[arg(long)]
     read_only: bool,
-    /// Only say what would be issued.
+    /// Only show what would be issued.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -68,7 +68,7 @@ impl Verb for TokenIssue {
             let grant =
                 Grant { name: name.clone(), buckets: self.bucket.clone(), is_read_only: self.read_only };
             change(app, &members, &Admin::IssueToken((SecretHash::of(secret.as_bytes()), grant))).await?;
-            app.output.note("keep the secret: it cannot be shown again");
+            app.output.note("save the secret now: it cannot be shown again");
             secret.clone()
         };
         app.output.fact(
@@ -169,16 +169,17 @@ impl Item for TokenRow {
 
 /// Revoke an access token.
 ///
-/// Open connections are refused from their next request on. A node that is cut off accepts the token until it hears of this.
+/// Open connections are refused from their next request on. A partitioned node accepts the token until the
+/// revocation reaches it.
 #[derive(Debug, Args)]
 struct TokenRevoke {
-    /// Its name.
+    /// The token's name.
     #[arg(value_name = "NAME")]
     token: Name,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
-    /// Only say what would be revoked.
+    /// Only show what would be revoked.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -191,12 +192,16 @@ impl Verb for TokenRevoke {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
         if !tokens(&members).await?.iter().any(|token| token.grant.name == *name) {
-            let problem = Problem::new(Exit::NotFound, "unknown-token", format!("there is no token {name}"));
-            return Err(problem.try_this("`dynamo-ctl token list` shows all").into());
+            let problem = Problem::new(Exit::NotFound, "unknown-token", format!("unknown token {name}"));
+            return Err(problem.try_this("see `dynamo-ctl token list`").into());
         }
         if !dry_run {
-            agreed(&mut app.output, self.yes, &format!("shut out every application that uses {name}?"))
-                .await?;
+            agreed(
+                &mut app.output,
+                self.yes,
+                &format!("revoke access for every application that uses {name}?"),
+            )
+            .await?;
             change(app, &members, &Admin::RevokeToken(name.clone())).await?;
         }
         let line = format!("the token {name} {} revoked", if dry_run { "would be" } else { "is" });

@@ -1,6 +1,6 @@
-//! Names that a cluster told lately, one small file for each profile and subject under the XDG cache folder.
+//! Caches completion candidates under the XDG cache directory, one file per profile and subject.
 //!
-//! A cache that cannot be read or written is none.
+//! I/O errors count as cache misses.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder};

@@ -1,4 +1,4 @@
-//! Names as the cluster tells them now: of the first node that answers, within little time.
+//! Fetches completion candidates from the cluster, with a short timeout.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -97,7 +97,7 @@ fn names(view: &ClusterView, map: &ClusterMap) -> Names {
 fn node_in_words(node: &NodeView) -> String {
     let liveness = match node.liveness {
         Some(Liveness::Down) => ", down",
-        Some(Liveness::Suspect) => ", suspected",
+        Some(Liveness::Suspect) => ", suspect",
         _ => "",
     };
     let standing = match node.status {
@@ -133,7 +133,7 @@ async fn keys(observer: &Observer, kind: Kind) -> Option<Names> {
             Ok(Seen::Quarantine(page)) => page
                 .records
                 .iter()
-                .map(|record| (record.key.as_bytes().to_vec(), "set aside".to_owned()))
+                .map(|record| (record.key.as_bytes().to_vec(), "quarantined".to_owned()))
                 .collect(),
             _ => continue,
         };

@@ -1,7 +1,7 @@
-//! What shells complete: the command tree's own words, and names that live in profiles and in clusters.
+//! Shell completion of commands, and of names from profiles and clusters.
 //!
-//! A person waits with a finger on the key: whatever the cluster has not said within `PATIENCE` is taken from what it said
-//! last, or left out. Nothing is ever said of an error. Deliberately absent: any change of anything but the cache.
+//! If the cluster does not respond in time, cached names are used. Errors are never shown, and only the cache
+//! is written.
 
 mod cache;
 mod live;
@@ -174,6 +174,9 @@ mod tests {
             ("dynamo-ctl profile use ", Kind::Profile),
             ("dynamo-ctl node leave ", Kind::Member),
             ("dynamo-ctl node leave a ", Kind::Member),
+            ("dynamo-ctl node decommission ", Kind::Member),
+            ("dynamo-ctl node add ", Kind::Waiting),
+            ("dynamo-ctl bucket rm ", Kind::Bucket),
             ("dynamo-ctl node join ", Kind::Waiting),
             ("dynamo-ctl node replace a --by ", Kind::Waiting),
             ("dynamo-ctl node zone a ", Kind::Zone),

@@ -77,7 +77,7 @@ impl TryFrom<ChangeForm> for Change {
 
     fn try_from(form: ChangeForm) -> Result<Self, String> {
         let ChangeForm { change, node, weight, zone, is_new_zone, by } = form;
-        let missing = |field: &str| format!("a change of {node} has no `{field}`");
+        let missing = |field: &str| format!("the change for {node} is missing `{field}`");
         Ok(match change {
             Kind::Join => Self::Join { weight: weight.unwrap_or(1), zone, node },
             Kind::Leave => Self::Leave { node },
@@ -165,6 +165,6 @@ mod tests {
     #[test]
     fn what_a_change_cannot_do_without_is_named() {
         let form: ChangeForm = serde_json::from_str(r#"{"change": "replace", "node": "b"}"#).unwrap();
-        assert_eq!(Change::try_from(form), Err("a change of b has no `by`".to_owned()));
+        assert_eq!(Change::try_from(form), Err("the change for b is missing `by`".to_owned()));
     }
 }

@@ -1,4 +1,4 @@
-//! What holds for the whole cluster where a bucket or a request says nothing else.
+//! The output schema of the cluster-wide settings.
 
 use serde::Serialize;
 use shared::level::Durability;

@@ -1,22 +1,7 @@
-//! The shapes of machine output that several commands share. They only grow; a field never changes its meaning.
+//! Output schemas shared by several commands. Fields may be added, but never change their meaning.
 //!
-//! Ids are strings, moments are strings in RFC 3339, bytes and durations integers in base units; nodes are called by name.
-//!
-//! | room | noun |
-//! |---|---|
-//! | [`change`] | a change of the ring, staged or not |
-//! | [`clock`] | dots and vector clocks |
-//! | [`conflict`] | a key that has siblings, as the conflict index tells it |
-//! | [`sibling`] | one of the siblings of a key |
-//! | [`plan`] | a plan, which is also what a plan file holds |
-//! | [`operation`] | long work of the cluster |
-//! | [`node`] | a member, or a node that waits |
-//! | [`cluster`] | what holds for the whole cluster |
-//! | [`bucket`] | a bucket's settings, and where each comes from |
-//! | [`repair`] | tasks, rounds and reaping |
-//! | [`quarantine`] | a record that was set aside |
-//! | [`trace`] | what a request did, step by step |
-//! | [`verdict`] | how it ended |
+//! Ids are strings, timestamps are RFC 3339 strings, sizes and durations are integers, and nodes appear by
+//! name.
 
 pub mod bucket;
 pub mod change;

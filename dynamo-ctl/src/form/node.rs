@@ -1,4 +1,4 @@
-//! A member, a former member, or a node that waits.
+//! The output schema of a member, former member or waiting node.
 
 use serde::Serialize;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
@@ -103,9 +103,10 @@ impl Item for NodeForm {
         Column::new("IDEAL", |row| cell(row.ideal()).dash_if(!is_member(row.status))),
         Column::new("STORED", |row| or_dash(row.stored_bytes.map(bytes_for_people))),
         Column::new("STAGED", |row| cell(row.staged.join(", ")).dash_if(row.staged.is_empty())),
-        Column::wide("FIRST", |row| cell(row.first_replicas).dash_if(!is_member(row.status))),
+        Column::wide("PRIMARY", |row: &Self| cell(row.first_replicas).dash_if(!is_member(row.status)))
+            .formerly("FIRST"),
         Column::wide("DISK FREE", |row| or_dash(row.disk_free_bytes.map(bytes_for_people))),
-        Column::wide("STATE", |row| or_dash(row.state_version)),
+        Column::wide("METADATA", |row: &Self| or_dash(row.state_version)).formerly("STATE"),
         Column::wide("BOOT", |row| or_dash(row.boot)),
         Column::wide("ID", |row| cell(&row.id)),
     ];

@@ -1,4 +1,4 @@
-//! Long work of the cluster, for programs and in a table.
+//! The output schema of a long-running operation.
 
 use serde::Serialize;
 use shared::wire::cluster::ClusterView;
@@ -67,7 +67,7 @@ impl OperationForm {
             ),
             format!("plan {}, committed by {} at {}", self.plan, self.author, self.started),
             format!(
-                "{}: {} waiting, {} joint, {} handed over, {} settled",
+                "{}: {} waiting, {} streaming, {} handed off, {} done",
                 count(self.partitions.into(), "partition"),
                 self.waiting,
                 self.joint,
@@ -76,7 +76,7 @@ impl OperationForm {
             ),
         ];
         if !self.dropping.is_empty() {
-            lines.push(format!("old copies are still to go from {}", self.dropping.join(", ")));
+            lines.push(format!("old copies not yet deleted on {}", self.dropping.join(", ")));
         }
         if let Some(ended) = &self.ended {
             let took =
@@ -129,9 +129,9 @@ impl Item for OperationForm {
         Column::wide("PLAN", |row| cell(&row.plan)),
         Column::wide("ENDED", |row| or_dash(row.ended.as_ref())),
         Column::wide("WAITING", |row| cell(row.waiting)),
-        Column::wide("JOINT", |row| cell(row.joint)),
-        Column::wide("HANDED OVER", |row| cell(row.handed_over)),
-        Column::wide("SETTLED", |row| cell(row.settled)),
+        Column::wide("STREAMING", |row: &Self| cell(row.joint)).formerly("JOINT"),
+        Column::wide("HANDED OFF", |row: &Self| cell(row.handed_over)).formerly("HANDED OVER"),
+        Column::wide("DONE", |row: &Self| cell(row.settled)).formerly("SETTLED"),
         Column::wide("STALLED", |row| or_dash(row.stalled.as_ref())),
     ];
 }

@@ -1,4 +1,4 @@
-//! A plan for programs: what `plan show` prints, `plan export` writes and `plan apply` reads.
+//! The plan schema: what `plan show` prints, `plan export` writes and `plan apply` reads.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A record that a node has set aside.
+//! The output schema of a quarantined record.
 
 use serde::Serialize;
 use shared::map::ClusterMap;
@@ -59,7 +59,7 @@ impl QuarantinedForm {
             damaged,
             values: record.values.iter().map(value).collect(),
             name: preview(record.key.as_bytes(), 80),
-            preview: if damaged { "(damaged)".to_owned() } else { previews.collect::<Vec<_>>().join(" | ") },
+            preview: if damaged { "(corrupt)".to_owned() } else { previews.collect::<Vec<_>>().join(" | ") },
         }
     }
 }
@@ -70,7 +70,7 @@ impl Item for QuarantinedForm {
         Column::new("NODE", |row| cell(&row.node)),
         Column::new("BUCKET", |row| cell(&row.bucket)),
         Column::new("KEY", |row| cell(&row.name)),
-        Column::new("SET ASIDE", |row| cell(&row.quarantined)),
+        Column::new("QUARANTINED", |row: &Self| cell(&row.quarantined)).formerly("SET ASIDE"),
         Column::new("BYTES", |row| cell(bytes_for_people(row.bytes))),
         Column::new("VALUES", |row| cell(&row.preview).bad_if(row.damaged)),
     ];

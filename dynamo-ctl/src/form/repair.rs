@@ -1,4 +1,4 @@
-//! Repairs as one node tells of them: tasks, scheduled rounds, reaping.
+//! The output schema of a node's repair tasks, scheduled repairs and tombstone collection.
 
 use serde::Serialize;
 use shared::map::ClusterMap;
@@ -40,7 +40,7 @@ impl ScopeForm {
             self.peer.as_ref().map(|peer| format!("with {peer}")),
         ];
         let parts: Vec<String> = parts.into_iter().flatten().collect();
-        if parts.is_empty() { "everything".to_owned() } else { parts.join(", ") }
+        if parts.is_empty() { "all data".to_owned() } else { parts.join(", ") }
     }
 }
 
@@ -94,7 +94,7 @@ impl TaskForm {
         match (&self.ended, &self.stalled) {
             (None, Some(_)) => cell(format!("stalled at {}", percent(self.permille()))).warning(),
             (None, None) => cell(format!("running, {}", percent(self.permille()))),
-            (Some(_), _) if self.damaged > self.refilled => cell(format!("{} damaged", self.damaged)).bad(),
+            (Some(_), _) if self.damaged > self.refilled => cell(format!("{} corrupt", self.damaged)).bad(),
             (Some(_), _) if self.done < self.total => {
                 cell(format!("ended at {}", percent(self.permille()))).warning()
             }
@@ -106,9 +106,9 @@ impl TaskForm {
     pub fn found(&self) -> String {
         let records = format!("{}, {}", count(self.records, "record"), bytes_for_people(self.bytes));
         match self.task {
-            TaskKind::Repair => format!("{records} taken in"),
+            TaskKind::Repair => format!("{records} received"),
             TaskKind::Verify => format!(
-                "{records} read, {} damaged, {} refilled, {} leaves mended",
+                "{records} read, {} corrupt, {} repaired, {} Merkle leaves fixed",
                 self.damaged, self.refilled, self.leaves_mended
             ),
         }
@@ -160,7 +160,7 @@ impl RoundForm {
             ended,
             count(self.partitions.into(), "partition"),
             format!("{} differed", self.differed),
-            format!("{} taken in", count(self.records, "record")),
+            format!("{} received", count(self.records, "record")),
         ]
     }
 }
@@ -187,12 +187,12 @@ impl ComparisonForm {
 
     fn row(&self, node: &str) -> Vec<String> {
         let purpose = match self.purpose {
-            ComparisonPurpose::CatchUp => "after its start",
-            ComparisonPurpose::Fill => "to take a partition in",
-            ComparisonPurpose::Verify => "before an old copy goes",
-            ComparisonPurpose::Scheduled => "on schedule",
-            ComparisonPurpose::Invited => "as the other found a difference",
-            ComparisonPurpose::Demanded => "as demanded",
+            ComparisonPurpose::CatchUp => "catch-up after startup",
+            ComparisonPurpose::Fill => "partition transfer",
+            ComparisonPurpose::Verify => "check before deleting an old copy",
+            ComparisonPurpose::Scheduled => "scheduled",
+            ComparisonPurpose::Invited => "peer found a difference",
+            ComparisonPurpose::Demanded => "manual",
         };
         vec![
             node.to_owned(),
@@ -261,7 +261,7 @@ pub fn held_up<'a>(all: impl IntoIterator<Item = &'a ReapingForm>) -> Vec<String
     }
     let line = |(why, waiting_ms): (String, u64)| {
         let oldest = duration_for_people(waiting_ms);
-        format!("deleted keys wait to be reaped, the oldest for {oldest}: {why}")
+        format!("tombstone collection is blocked (oldest tombstone {oldest}): {why}")
     };
     known.into_iter().map(line).collect()
 }
@@ -326,12 +326,13 @@ impl Item for RepairForm {
             let peers = count(row.rounds.len() as u64, "peer");
             cell(format!("with {compared} of {peers}")).dash_if(row.rounds.is_empty())
         }),
-        Column::new("REAPING", |row| {
+        Column::new("TOMBSTONES", |row: &Self| {
             let (rows, since) =
-                (count(row.reaping.waiting, "row"), duration_for_people(row.reaping.waiting_ms));
-            let waiting = cell(format!("{rows} for {since}")).warning_if(!row.reaping.held_up.is_empty());
+                (count(row.reaping.waiting, "key"), duration_for_people(row.reaping.waiting_ms));
+            let waiting = cell(format!("{rows}, oldest {since}")).warning_if(!row.reaping.held_up.is_empty());
             waiting.dash_if(row.reaping.waiting == 0)
-        }),
+        })
+        .formerly("REAPING"),
         Column::new("QUARANTINED", |row| cell(row.quarantined).warning_if(row.quarantined > 0)),
         Column::wide("ID", |row| cell(&row.id)),
     ];
@@ -367,7 +368,7 @@ mod tests {
         let forms = [sample::repair().reaping, long].map(|reaping| ReapingForm::new(&reaping, &map));
         assert_eq!(
             held_up(&forms),
-            ["deleted keys wait to be reaped, the oldest for 2h0m: node-3 does not answer"]
+            ["tombstone collection is blocked (oldest tombstone 2h0m): node-3 does not answer"]
         );
         assert!(held_up(&[ReapingForm::new(&Reaping::default(), &map)]).is_empty());
     }

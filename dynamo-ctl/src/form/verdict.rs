@@ -83,22 +83,22 @@ impl Verdict {
             (Some(true), _) => {
                 let values = count(siblings - deletions, "value");
                 let deleted = if deletions > 0 {
-                    format!(" and {}", count(deletions, "deletion"))
+                    format!(" and {}", count(deletions, "tombstone"))
                 } else {
                     String::new()
                 };
                 let bytes = bytes_for_people(self.value_bytes.unwrap_or(0));
-                format!("found: {values}{deleted}, {bytes}, by {replicas}")
+                format!("found: {values}{deleted}, {bytes}, from {replicas}")
             }
-            (Some(false), _) => format!("not found, by {replicas}"),
+            (Some(false), _) => format!("not found on {replicas}"),
             (None, durability) => {
                 let durability = durability.map_or_else(String::new, |durability| format!(", {durability}"));
                 let fallbacks = match self.fallbacks {
-                    Some(fallbacks) if fallbacks > 0 => format!(", {fallbacks} of them for absent owners"),
+                    Some(fallbacks) if fallbacks > 0 => format!(", {fallbacks} hinted"),
                     _ => String::new(),
                 };
                 format!(
-                    "written by {replicas}{fallbacks}{durability}; the key has {}",
+                    "written to {replicas}{fallbacks}{durability}; the key has {}",
                     count(siblings, "sibling")
                 )
             }

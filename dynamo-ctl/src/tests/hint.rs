@@ -55,7 +55,7 @@ async fn an_owner_is_a_line_with_everybody_who_keeps_something_for_it() {
     assert_eq!(json["items"][0]["keepers"][0]["bytes"], 200, "{json}");
     let none = fixture.run("hint list --owner node-2 --from node-1").await;
     assert_eq!(none.code, 0, "{none:?}");
-    assert!(none.err.contains("note: nothing is kept for others"), "{none:?}");
+    assert!(none.err.contains("note: no pending hints"), "{none:?}");
     let unknown = fixture.run("hint list --owner node-33").await;
     assert_eq!(unknown.code, 4, "{unknown:?}");
     assert!(unknown.err.contains("did you mean node-3?"), "{unknown:?}");
@@ -71,16 +71,14 @@ async fn what_is_sent_arrives_or_it_is_said_why_it_stays() {
     let stays = fixture.run("hint send --owner node-3 --from node-1").await;
     assert_eq!(stays.code, 3, "{stays:?}");
     assert!(
-        stays
-            .err
-            .contains("error: 2 hints stay where they are\ncause: at node-1 for node-3: node-3 is down\n")
+        stays.err.contains("error: 2 hints still pending\ncause: on node-1 for node-3: node-3 is down\n")
     );
     assert_eq!(fixture.with(|fake| fake.told.clone()), [Admin::SendHints { owner: Some(NodeId(3)) }]);
 
     fixture.with(|fake| fake.view.nodes[2].liveness = Some(Liveness::Up));
     let late = fixture.run("hint send --from node-1 --timeout 1s").await;
     assert_eq!(late.code, 8, "{late:?}");
-    assert!(late.err.contains("error: 2 hints are still on their way\n"), "{late:?}");
+    assert!(late.err.contains("error: 2 hints not delivered yet\n"), "{late:?}");
     // It is gone at the second look.
     let mut looks = 0;
     fixture.with(|fake| {
@@ -101,7 +99,7 @@ async fn giving_up_wants_the_owners_name_and_says_what_stays() {
     tell(&fixture, keeping([2, 7], &[]));
     let unasked = fixture.run("hint drop --owner node-3 --from node-1").await;
     assert_eq!(unasked.code, 2, "{unasked:?}");
-    assert!(unasked.err.contains("2 hints for node-3 would be given to the other owners"), "{unasked:?}");
+    assert!(unasked.err.contains("copies 2 hints for node-3 to the other replicas"), "{unasked:?}");
     let answers = fixture.run("hint drop --owner node-2 --confirm=node-2").await;
     assert_eq!(answers.code, 9, "{answers:?}");
     assert!(answers.err.contains("`dynamo-ctl hint send --owner node-2`"), "{answers:?}");
@@ -111,7 +109,7 @@ async fn giving_up_wants_the_owners_name_and_says_what_stays() {
     let some = fixture.run("hint drop --owner node-3 --from node-1 --confirm=node-3").await;
     assert_eq!(some.code, 3, "{some:?}");
     assert!(some.err.contains("fewer than 2 other owners"), "{some:?}");
-    assert!(some.err.contains("--accept-loss forgets them all the same"), "{some:?}");
+    assert!(some.err.contains("--accept-loss to drop them anyway"), "{some:?}");
     tell(&fixture, keeping([2, 0], &[drop(0, true)]));
     let line = "hint drop --owner node-3 --from node-1 --accept-loss --confirm=node-3 -o json";
     let lost = fixture.run(line).await;

@@ -44,8 +44,8 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
     let partly = fixture.run("repair start").await;
     assert_eq!(partly.code, 3, "node-3 is down: {partly:?}");
     assert!(partly.out.starts_with("repair of everything\nNODE    OUTCOME"), "{partly:?}");
-    assert!(partly.err.contains("error: 1 of 3 nodes could not be asked\n"), "{partly:?}");
-    assert!(partly.err.contains("`dynamo-ctl repair status` tells how far"), "{partly:?}");
+    assert!(partly.err.contains("error: 1 of 3 nodes failed to start the task\n"), "{partly:?}");
+    assert!(partly.err.contains("check progress with `dynamo-ctl repair status`"), "{partly:?}");
     let mut asked = fixture.with(|fake| std::mem::take(&mut fake.told_at));
     asked.sort_unstable();
     assert_eq!(asked, [0, 1]);
@@ -68,10 +68,10 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
     for (code, line, said) in [
         (4, "repair start --bucket defualt", "did you mean default?"),
         (4, "repair start --node node-9", "did you mean node-"),
-        (4, "repair start --peer nobody", "no node is called `nobody`"),
+        (4, "repair start --peer nobody", "node `nobody` not found"),
         (2, "repair verify --partition 8", "there is no partition 8"),
         (2, "repair verify --partition 2 --node node-4", "node-4 does not hold partition 2"),
-        (2, "repair start --node node-1 --peer node-1", "nobody is left to be compared with node-1"),
+        (2, "repair start --node node-1 --peer node-1", "no other node is selected to repair against node-1"),
     ] {
         let ran = fixture.run(line).await;
         assert_eq!((ran.code, ran.out.as_str()), (code, ""), "{line}: {ran:?}");
@@ -107,7 +107,7 @@ async fn tasks_are_waited_for_and_what_they_found_is_told() {
     tell(&fixture, vec![with(&running), RepairStatus::default()]);
     let lost = fixture.run("repair verify --node node-1 --wait --progress none").await;
     assert_eq!(lost.code, 3, "{lost:?}");
-    assert!(lost.err.contains("cause: node-1: lost: the node was started again\n"), "{lost:?}");
+    assert!(lost.err.contains("cause: node-1: aborted: the node restarted\n"), "{lost:?}");
     tell(&fixture, vec![with(&half)]);
     let late = fixture.run("repair verify --node node-1 --wait --progress none --timeout 1s").await;
     assert_eq!(late.code, 8, "{late:?}");
@@ -122,10 +122,10 @@ async fn the_status_of_repairs_names_who_holds_up_reaping_and_who_is_silent() {
     let status = fixture.run("repair status").await;
     assert_eq!(status.code, 3, "node-3 is down: {status:?}");
     let lines: Vec<&str> = status.out.lines().collect();
-    assert_eq!(lines[0], "partitions are compared with their other owners every 10m0s");
-    assert_eq!(lines[1], "! deleted keys wait to be reaped, the oldest for 1h0m: node-3 does not answer");
-    assert!(lines[2].starts_with("! 4 records are set aside: "), "{status:?}");
-    assert!(lines[3].starts_with("! node-3 cannot be asked: "), "{status:?}");
+    assert_eq!(lines[0], "anti-entropy repair runs every 10m0s");
+    assert_eq!(lines[1], "! tombstone collection is blocked (oldest tombstone 1h0m): node-3 does not answer");
+    assert!(lines[2].starts_with("! quarantined records: 4; "), "{status:?}");
+    assert!(lines[3].starts_with("! cannot query node-3: "), "{status:?}");
     assert!(
         status.out.contains("node-2  repair  everything  16 of 16  12 records, 2.0KiB taken in"),
         "{status:?}"
@@ -235,7 +235,7 @@ async fn what_was_set_aside_is_listed_page_by_page() {
     set_aside(&fixture, [Vec::new(), Vec::new()]);
     let silent = fixture.run("repair quarantine list").await;
     assert_eq!(
-        (silent.code, silent.err.contains("nothing is set aside")),
+        (silent.code, silent.err.contains("no quarantined records")),
         (3, false),
         "who knows? {silent:?}"
     );
@@ -277,7 +277,7 @@ async fn what_was_set_aside_is_put_back_beside_what_is_there_and_then_forgotten(
     set_aside(&fixture, [vec![two], vec![same]]);
     let dry = fixture.run("repair quarantine restore there --node node-1 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");
-    assert!(dry.out.contains("node-1  would put back  1"), "the milk is there: {dry:?}");
+    assert!(dry.out.contains("node-1  would restore  1"), "the milk is there: {dry:?}");
     assert!(fixture.with(|fake| fake.told.is_empty()));
 
     fixture.with(|fake| fake.view.nodes.remove(2));
@@ -292,7 +292,7 @@ async fn what_was_set_aside_is_put_back_beside_what_is_there_and_then_forgotten(
 
     let absent = fixture.run("repair quarantine restore elsewhere").await;
     assert_eq!(absent.code, 4, "{absent:?}");
-    assert!(absent.err.starts_with("error: nobody has set `elsewhere` aside\n"), "{absent:?}");
+    assert!(absent.err.starts_with("error: `elsewhere` is not quarantined\n"), "{absent:?}");
 }
 
 #[tokio::test]
@@ -344,7 +344,7 @@ async fn what_was_set_aside_is_forgotten_only_with_consent() {
     set_aside(&fixture, [vec![record(1, "a", &["x"]), record(1, "b", &[])], vec![record(1, "b", &["y"])]]);
     let unasked = fixture.run("repair quarantine drop --all").await;
     assert_eq!(unasked.code, 2, "{unasked:?}");
-    assert!(unasked.err.contains("hint: --yes gives it"), "{unasked:?}");
+    assert!(unasked.err.contains("hint: pass --yes to confirm"), "{unasked:?}");
     assert_eq!(fixture.run("repair quarantine drop --all --dry-run -o name").await.out, "a\nb\n");
     assert!(fixture.with(|fake| fake.told.is_empty()));
     let dropped = fixture.run("repair quarantine drop b --yes").await;
@@ -356,7 +356,7 @@ async fn what_was_set_aside_is_forgotten_only_with_consent() {
     let refused = fixture.run("repair quarantine drop --all --yes").await;
     assert_eq!(refused.code, 3, "{refused:?}");
     assert!(
-        refused.err.starts_with("error: 2 of 2 keys are set aside still\ncause: `a`: the store is busy"),
+        refused.err.starts_with("error: 2 of 2 keys still quarantined\ncause: `a`: the store is busy"),
         "{refused:?}"
     );
 }

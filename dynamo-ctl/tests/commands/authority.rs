@@ -2,7 +2,7 @@
 //! command; and what is said of authorities that end.
 
 use crate::site::Site;
-use dynamo_ctl::packaging::{AUTHORITY, FIRST_CLUSTER};
+use dynamo_ctl::manual::{AUTHORITY, FIRST_CLUSTER};
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
@@ -48,7 +48,7 @@ fn the_page_leads_to_another_authority_and_every_request_is_served_on_the_way() 
     let add = ["profile", "add", "late", "--cert", "old-alice/alice.pem", "--address", address];
     site.lab.ctl(&add).expect_code(0);
     let late = site.lab.ctl(&["--profile", "late", "get", "greeting"]).expect_code(13);
-    assert!(late.stderr.contains("an authority that is not this cluster's"), "{}", late.stderr);
+    assert!(late.stderr.contains("not signed by the cluster's CA"), "{}", late.stderr);
 }
 
 fn expect(lab: &Lab, code: i32, line: &str) -> Output {
@@ -61,20 +61,20 @@ fn what_an_authority_issues_ends_with_it_and_who_asks_for_longer_is_told() {
     expect(&lab, 0, "cert init --dir old --no-passphrase --days 2");
     let issue = "cert issue --dir old --role admin --name ann --days 365 --out ann -o json";
     let issued = expect(&lab, 0, issue);
-    assert!(issued.stderr.contains("it ends with the authority, on "), "{}", issued.stderr);
+    assert!(issued.stderr.contains("expires with the CA on "), "{}", issued.stderr);
     let issued: Value = serde_json::from_slice(&issued.stdout).unwrap();
     assert!(issued["days_left"].as_u64() <= Some(2), "{issued}");
     let short = expect(&lab, 0, "cert issue --dir old --role admin --name bob --days 1 --out bob");
-    assert!(!short.stderr.contains("authority"), "{}", short.stderr);
+    assert!(!short.stderr.contains("the CA"), "{}", short.stderr);
 
     let next = expect(&lab, 0, "cert init --successor-of old/ca.pem --dir new --no-passphrase");
-    assert!(next.stderr.contains("nobody believes it yet"), "{}", next.stderr);
+    assert!(next.stderr.contains("not trusted yet"), "{}", next.stderr);
     let renewed = expect(&lab, 0, "cert renew ann/ann.pem --dir new");
-    assert!(renewed.stderr.contains("ann/ca.pem does not believe"), "{}", renewed.stderr);
+    assert!(renewed.stderr.contains("ann/ca.pem does not contain the issuing CA"), "{}", renewed.stderr);
     let inspected = expect(&lab, 0, "cert inspect new/ca.pem");
-    assert!(inspected.stderr.contains("another authority is in the file"), "{}", inspected.stderr);
+    assert!(inspected.stderr.contains("contains another CA"), "{}", inspected.stderr);
     let planned = expect(&lab, 0, "cert retire --dir new --dry-run");
-    assert!(planned.text().contains("would be taken out: "), "{}", planned.text());
+    assert!(planned.text().contains("would remove: "), "{}", planned.text());
     let certificates = |file: &str| {
         std::fs::read_to_string(lab.path().join(file)).unwrap().matches("BEGIN CERTIFICATE").count()
     };

@@ -39,7 +39,7 @@ fn an_encrypted_authority_issues_and_renews_only_for_whoever_has_its_passphrase(
     assert_eq!(fs::metadata(lab.path().join("ca/ca.key")).unwrap().permissions().mode() & 0o777, 0o600);
 
     let issue = "cert issue --dir ca --role node --name n1 --san n1.example --san 192.0.2.1 --out n1";
-    for (file, word) in [("", "nobody can be asked"), (" --passphrase-file wrong", "does not open")] {
+    for (file, word) in [("", "cannot prompt"), (" --passphrase-file wrong", "wrong passphrase")] {
         let refused = expect(&lab, 2, &format!("{issue}{file}"));
         assert!(refused.stderr.contains(word), "{}", refused.stderr);
     }
@@ -68,7 +68,7 @@ fn an_encrypted_authority_issues_and_renews_only_for_whoever_has_its_passphrase(
 
     expect(&lab, 0, "cert init --dir other --no-passphrase");
     let foreign = expect(&lab, 9, "cert renew n1/n1.pem --dir other");
-    assert!(foreign.stderr.contains("another cluster"), "{}", foreign.stderr);
+    assert!(foreign.stderr.contains("different clusters"), "{}", foreign.stderr);
     for (code, issue) in [
         (9, "--role node --name n2 --out n1"),
         (2, "--role client --name ca --out n2"),

@@ -56,15 +56,14 @@ fn nodes_that_die_are_named_and_what_still_works_works() {
     cluster.kill9(2);
     let alone = expect(&lab, 6, &["get", "cart", "--timeout", "4s"]);
     // As soon as the other two are known to be down, nobody is asked.
-    let texts =
-        ["of the 2 wanted replicas answered", "too few replicas are in reach for the 2 that are wanted"];
+    let texts = ["of 2 required replicas responded", "too few replicas are reachable (2 required)"];
     assert!(texts.iter().any(|text| alone.stderr.contains(text)), "{}", alone.stderr);
     assert_eq!(expect(&lab, 0, &["get", "cart", "--r", "1"]).text(), "eggs");
 
     cluster.kill9(3);
     for line in [&["get", "cart"][..], &["put", "cart", "x"], &["keys"], &["status"], &["cluster", "show"]] {
         let nobody = expect(&lab, 12, &[line, &["--timeout", "1s"]].concat());
-        assert!(nobody.stderr.starts_with("error: no node can be reached\ncause: "), "{}", nobody.stderr);
+        assert!(nobody.stderr.starts_with("error: no node is reachable\ncause: "), "{}", nobody.stderr);
     }
 }
 
@@ -94,7 +93,7 @@ fn who_may_not_is_told_so() {
     // Nodes would not tell it how they are; it is not to be taken for their being down.
     for verb in ["status", "health", "doctor", "latency"] {
         let shop = expect(&lab, 13, &[&[verb][..], &as_whom("shop")].concat());
-        assert!(shop.stderr.contains("profile shop has a client's certificate"), "{}", shop.stderr);
+        assert!(shop.stderr.contains("profile shop has a client certificate"), "{}", shop.stderr);
     }
 }
 
@@ -140,7 +139,7 @@ fn a_cluster_is_made_of_certificates_and_waiting_nodes() {
     let lab = Lab::new();
     expect(&lab, 0, &["cert", "init", "--dir", "authority", "--no-passphrase"]);
     let again = expect(&lab, 9, &["cert", "init", "--dir", "authority"]);
-    assert!(again.stderr.contains("is there already"), "{}", again.stderr);
+    assert!(again.stderr.contains("already exists"), "{}", again.stderr);
     let nodes = ["n1", "n2", "n3"].map(|name| node(&lab, name));
     expect(
         &lab,
@@ -190,7 +189,7 @@ fn a_cluster_is_made_of_certificates_and_waiting_nodes() {
     assert_eq!(created["ring_version"], 1);
     book.close(|name| name == "cluster init");
     let twice = expect(&lab, 9, &[&init[..], &["n1", "n2", "n3"]].concat());
-    assert!(twice.stderr.contains("these nodes belong to a cluster already"), "{}", twice.stderr);
+    assert!(twice.stderr.contains("these nodes already belong to a cluster"), "{}", twice.stderr);
 
     assert!(await_until(PATIENCE, || lab.ctl(&["status"]).code == 0), "{:?}", lab.ctl(&["status"]));
     expect(&lab, 0, &["put", "--bucket", "carts", "cart", "milk"]);
@@ -217,6 +216,7 @@ fn what_stands_is_told_with_its_origin() {
 #[test]
 fn the_packager_gets_pages_and_scripts() {
     let lab = Lab::new();
+    assert_eq!(expect(&lab, 0, &["version"]).text(), expect(&lab, 0, &["--version"]).text());
     expect(&lab, 0, &["man", "pages"]);
     assert!(lab.path().join("pages/dynamo-ctl-cluster-init.1").is_file());
     for shell in ["bash", "zsh", "fish"] {

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use clap::Command;
-use dynamo_ctl::{cli, packaging};
+use dynamo_ctl::{cli, manual};
 use dynamo_handouts::manual::examples_of;
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
@@ -113,7 +113,7 @@ fn example(line: &str) -> Step {
 
 fn of_the_tree(command: &Command, found: &mut Vec<Step>) {
     // A group repeats examples of its verbs, which are typed in their own order.
-    if !command.has_subcommands() || command.get_name() == packaging::PROGRAM {
+    if !command.has_subcommands() || command.get_name() == manual::PROGRAM {
         found.extend(examples_of(command).iter().map(|line| example(line)));
     }
     for below in command.get_subcommands() {
@@ -137,8 +137,8 @@ fn of_the_manual() -> Vec<Step> {
     tree.build();
     let mut found = Vec::new();
     of_the_tree(&tree, &mut found);
-    for page in packaging::whole_manual(cli::command()) {
-        if page.section() == Some("1") && !page.name.starts_with(packaging::PROGRAM) {
+    for page in manual::whole_manual(cli::command()) {
+        if page.section() == Some("1") && !page.name.starts_with(manual::PROGRAM) {
             found.extend(of_a_page(&page.contents));
         }
     }
@@ -148,10 +148,11 @@ fn of_the_manual() -> Vec<Step> {
     found
 }
 
-/// Those of the README, which `readme.rs` runs.
+/// The examples in the README and the tutorial, which `readme.rs` runs.
 pub(super) fn of_the_readme() -> Vec<Step> {
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    steps(&fs::read_to_string(top.join("README.md")).unwrap())
+    let files = ["README.md", "shared/docs/tutorial.md"];
+    files.iter().flat_map(|file| steps(&fs::read_to_string(top.join(file)).unwrap())).collect()
 }
 
 /// Which examples are typed at the same time.

@@ -84,7 +84,11 @@ fn one_member_comes_back_under_another_address_and_a_copy_of_it_does_not_start_b
         .unwrap();
     let refused =
         lab.run("dynamo-node", &["run", "--config", copy.join("node.toml").to_str().unwrap()]).expect_code(4);
-    assert!(refused.stderr.contains(&format!("the node node-3 runs at {at}")), "{}", refused.stderr);
+    assert!(
+        refused.stderr.contains(&format!("node node-3 is already running at {at}")),
+        "{}",
+        refused.stderr
+    );
     is_well_at(&lab, cluster.addresses());
 
     // Where the two do not reach each other, both run, and the other members hear them by turns.
@@ -103,9 +107,9 @@ fn one_member_comes_back_under_another_address_and_a_copy_of_it_does_not_start_b
     assert_eq!(found["node"], "node-3");
     assert!(found["what"].as_str().unwrap().contains(&at.to_string()), "{found}");
     let status = lab.ctl(&["status"]).expect_code(10);
-    assert!(status.text().contains("two machines run as node-3"), "{}", status.text());
+    assert!(status.text().contains("two hosts are running as node-3"), "{}", status.text());
     let is_logged = || {
-        let says = |node| cluster.log(node).contains("two machines run as the member node-3");
+        let says = |node| cluster.log(node).contains("two machines are running as member node-3");
         [1, 2, 4].into_iter().any(says)
     };
     assert!(await_until(PATIENCE, is_logged), "whoever hears both says so in its log");

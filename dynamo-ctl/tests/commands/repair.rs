@@ -62,14 +62,14 @@ fn replicas_are_compared_and_read_back_at_once_and_whoever_is_down_is_told() {
         assert_eq!(node["rounds"].as_array().unwrap().len(), 2, "{node}");
     }
     let table = expect(&lab, 0, &["repair", "status"]);
-    assert!(table.text().starts_with("partitions are compared with their other owners every "), "{table:?}");
+    assert!(table.text().starts_with("anti-entropy repair runs every "), "{table:?}");
     assert_eq!(items(&json(&lab, 0, &["repair", "quarantine", "list"])).len(), 0);
     expect(&lab, 4, &["repair", "quarantine", "restore", "cart:1"]);
     expect(&lab, 4, &["repair", "quarantine", "drop", "--all", "--yes"]);
 
     cluster.kill9(3);
     let partly = expect(&lab, 3, &["repair", "start", "--timeout", "5s"]);
-    assert!(partly.stderr.contains("error: 1 of 3 nodes could not be asked\n"), "{partly:?}");
+    assert!(partly.stderr.contains("error: 1 of 3 nodes failed to start the task\n"), "{partly:?}");
     let is_missed =
         || lab.ctl(&["repair", "start", "--node", "node-1", "--wait", "--timeout", TASK_MAX]).code == 3;
     assert!(await_until(PATIENCE, is_missed), "node-3 was compared: {:?}", lab.ctl(&["repair", "status"]));
@@ -137,7 +137,7 @@ fn what_only_an_old_copy_of_a_store_has_is_set_aside_and_put_back_or_forgotten_b
     assert!(await_until(OVER, is_set_aside), "{:?}", lab.ctl(&["repair", "status"]));
     assert!(await_until(PATIENCE, is_up), "{:?}", lab.ctl(&["status"]));
     let noticed = expect(&lab, 0, &["status"]);
-    assert!(noticed.text().contains("records set aside"), "{noticed:?}");
+    assert!(noticed.text().contains("records in quarantine"), "{noticed:?}");
     for key in ["wanted", "unwanted"] {
         expect(&lab, 4, &["get", key, "--r", "3"]);
     }
@@ -149,7 +149,7 @@ fn what_only_an_old_copy_of_a_store_has_is_set_aside_and_put_back_or_forgotten_b
     );
 
     let dry = expect(&lab, 0, &["repair", "quarantine", "restore", "wanted", "--dry-run"]);
-    assert!(dry.text().contains("would put back"), "{dry:?}");
+    assert!(dry.text().contains("would restore"), "{dry:?}");
     expect(&lab, 4, &["get", "wanted"]);
     let mut book = Book::open();
     let restore = ["repair", "quarantine", "restore", "wanted"];

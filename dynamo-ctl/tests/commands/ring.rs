@@ -83,7 +83,7 @@ fn a_waiting_node_joins_and_a_member_leaves_and_no_key_is_missed() {
     expect(&lab, 4, &["plan", "show"]);
     let joined = expect(&lab, 0, &["node", "join", "node-4"]);
     assert!(joined.text().contains("join node-4 (weight 1)"), "{joined:?}");
-    assert!(joined.stderr.contains("`dynamo-ctl plan commit` does it"), "{joined:?}");
+    assert!(joined.stderr.contains("then run `dynamo-ctl plan commit`"), "{joined:?}");
     let plan = free_plan(&lab);
     assert_eq!(plan["plan"], dry["plan"], "what was looked at is what is staged");
     assert_eq!(plan["live_replicas_least"], 3);
@@ -91,7 +91,7 @@ fn a_waiting_node_joins_and_a_member_leaves_and_no_key_is_missed() {
     assert_eq!((&newcomer["replicas_before"], &newcomer["replicas_after"]), (&0.into(), &12.into()));
 
     let unasked = expect(&lab, 2, &["plan", "commit"]);
-    assert!(unasked.stderr.contains("hint: --yes gives it"), "{unasked:?}");
+    assert!(unasked.stderr.contains("hint: pass --yes to confirm"), "{unasked:?}");
     let operation = commit_with(&lab, &[plan["plan"].as_str().unwrap(), "-o", "name"]);
     let operation = operation.text().trim();
     let waited = expect(&lab, 0, &["op", "wait", operation, "--progress", "plain", "--timeout", OVER]);
@@ -128,18 +128,18 @@ fn what_does_not_fit_is_refused_with_the_reason_and_nothing_is_staged_by_halves(
     let lab = Lab::new();
     let _cluster = with_a_node_that_waits(&lab);
     for (code, line, said) in [
-        (5, &["node", "join", "node-4", "node-1"][..], "node-1 is a member already"),
+        (5, &["node", "join", "node-4", "node-1"][..], "node-1 is already a member"),
         (4, &["node", "join", "node-5"], "did you mean node-"),
         (2, &["node", "join", "node-4", "--weight", "0"], "0 is not in 1.."),
         (2, &["node", "join", "node-4", "--weight", "-1"], "-1 is not in 1.."),
         (2, &["node", "weight", "node-1", "0"], "0 is not in 1.."),
         (9, &["node", "leave", "node-1", "node-2", "node-3"], "nothing was staged"),
-        (5, &["node", "leave", "node-4"], "is no member yet"),
-        (4, &["node", "zone", "node-1", "rack-b"], "--new makes it a new one"),
+        (5, &["node", "leave", "node-4"], "is not a member yet"),
+        (4, &["node", "zone", "node-1", "rack-b"], "--new to create"),
         (9, &["node", "remove", "node-1", "--confirm=node-1"], "node-1 is up"),
-        (4, &["op", "cancel", "0123456789abcdef"], "no operation is called"),
+        (4, &["op", "cancel", "0123456789abcdef"], "operation `0123456789abcdef` not found"),
         (4, &["plan", "clear", "17"], "no staged change has the number 17"),
-        (2, &["transfer", "limit", "--bytes-per-second", "fast"], "`fast` is no"),
+        (2, &["transfer", "limit", "--bytes-per-second", "fast"], "`fast` is not a size"),
     ] {
         let refused = expect(&lab, code, line);
         assert!(refused.stderr.contains(said), "{line:?}: {}", refused.stderr);
@@ -251,7 +251,7 @@ fn whoever_watches_may_go_and_whoever_is_asked_may_die_and_the_operation_goes_on
         assert!(told.success());
         let (code, said) = waiting.finish();
         assert_eq!(code, wanted, "{said}");
-        assert!(said.contains(&format!("`dynamo-ctl op wait {operation}` comes back to it")), "{said}");
+        assert!(said.contains(&format!("follow it with `dynamo-ctl op wait {operation}`")), "{said}");
     }
 
     // Everybody whom the tool could ask dies once, one after the other.

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 
-use dynamo_ctl::packaging::OPERATIONS;
+use dynamo_ctl::manual::OPERATIONS;
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Cluster, Lab, await_until};
 
@@ -147,7 +147,7 @@ fn drain_and_readiness_follow_the_quorum() {
     let mut cluster = lab.dev(&["--partitions", "16"]);
     await_readiness(&cluster, 1, "200", "ok");
     lab.bash("dynamo-ctl bucket set all --create --r 3").expect_code(0);
-    expect_refusal(&lab, "node-2", "reads would fail in 16 of 16 partitions of the bucket all");
+    expect_refusal(&lab, "node-2", "reads would fail in 16 of 16 partitions of bucket all");
     lab.bash("dynamo-ctl bucket set all --r 2").expect_code(0);
 
     let mut client = connect(&address(&cluster, 3, "redis"));
@@ -172,7 +172,7 @@ fn drain_and_readiness_follow_the_quorum() {
     await_readiness(&cluster, 1, "200", "ok");
     let waiting = cluster.add(None);
     reconfigure(&mut cluster, waiting, "", &format!("{}.4", own_network()), "plain_text = true");
-    await_readiness(&cluster, waiting, "503", "waits for a cluster");
+    await_readiness(&cluster, waiting, "503", "waiting to join a cluster");
 }
 
 #[test]
@@ -205,9 +205,9 @@ fn the_gateway_presents_an_ordinary_certificate_and_reloads_it() {
     let check = format!("dynamo-node check --config {}/node.toml", cluster.node(1).display());
     assert!(lab.bash(&check).expect_code(0).text().contains("gateway certificate: CN=shop"));
     let refused = lab.bash(&format!("mv old.key gateway.key && {check}")).expect_code(2);
-    assert!(refused.stderr.contains("gateway.key does not belong"), "{refused:?}");
+    assert!(refused.stderr.contains("gateway.key does not match"), "{refused:?}");
     cluster.reload(1);
-    assert!(await_until(PATIENCE, || cluster.log(1).contains("the old ones stay")));
+    assert!(await_until(PATIENCE, || cluster.log(1).contains("certificate reload failed")));
     assert!(is_served());
 }
 

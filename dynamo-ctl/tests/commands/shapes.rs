@@ -151,6 +151,7 @@ fn looking(lab: &Lab, book: &mut Book) {
     book.note(lab, "config show", 0, &["config", "show", "--origin"]);
     book.note(lab, "config check", 0, &["config", "check"]);
     book.note(lab, "explain", 0, &["explain", "down"]);
+    book.note(lab, "version", 0, &["version"]);
     book.note(lab, "cert init", 0, &["cert", "init", "--dir", "authority", "--no-passphrase"]);
     let issue = ["cert", "issue", "--dir", "authority", "--role", "node", "--name", "n1", "--out", "n1"];
     book.note(lab, "cert issue", 0, &issue);
@@ -255,7 +256,7 @@ fn a_death(lab: &Lab, cluster: &mut Cluster, book: &mut Book) {
     let seen = book.note(lab, "status --from", 10, &["status", "--from", "all"]);
     assert_eq!(seen["silent"][0]["node"], "node-3", "{seen}");
     let down = expect(lab, 10, &["status", "--from", "all"]);
-    assert!(down.text().contains("no answer") && down.text().contains("down"), "{down:?}");
+    assert!(down.text().contains("no response") && down.text().contains("down"), "{down:?}");
     let silent = book.note(lab, "status", 10, &["status"]);
     let silent =
         silent["items"].as_array().unwrap().iter().find(|node| node["name"] == "node-3").unwrap().clone();

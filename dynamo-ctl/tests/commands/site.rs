@@ -131,7 +131,7 @@ impl Site {
 
     /// How often the node of a machine has taken over new certificates.
     fn reloads(&self, machine: &str) -> usize {
-        self.log(machine).matches("new certificates are in use").count()
+        self.log(machine).matches("certificates reloaded").count()
     }
 
     fn log(&self, machine: &str) -> String {

@@ -1,4 +1,4 @@
-//! One line of an audit, as it is shown.
+//! Formats one audit log entry.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -83,8 +83,8 @@ impl AuditRow {
         match (self.event.as_str(), self.outcome.as_deref()) {
             (_, Some("done")) => cell("done").good(),
             (_, Some(failure)) => cell(failure).warning(),
-            ("asked", None) => cell("not answered").warning(),
-            ("damaged", None) => cell("damaged").bad(),
+            ("asked", None) => cell("no response").warning(),
+            ("damaged", None) => cell("corrupt").bad(),
             (_, None) => cell("-"),
         }
     }
@@ -107,9 +107,10 @@ impl Item for AuditRow {
         Column::new("WHAT", |row| cell(row.what_for_people())),
         Column::new("OUTCOME", Self::outcome_for_people),
         Column::wide("DETAIL", |row| or_dash(row.detail.as_ref())),
-        Column::wide("STATE", |row| {
+        Column::wide("METADATA", |row: &Self| {
             cell(format!("{} > {}", or_dash(row.state_before).text, or_dash(row.state_after).text))
-        }),
+        })
+        .formerly("STATE"),
         Column::wide("SERIAL", |row| or_dash(row.serial.as_ref())),
         Column::wide("LINE", |row| cell(row.sequence)),
     ];

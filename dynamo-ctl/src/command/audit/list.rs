@@ -1,4 +1,4 @@
-//! `audit list`: who changed what at which node, and who was refused.
+//! `audit list`: lists and verifies the nodes' audit logs.
 
 use std::collections::BTreeSet;
 
@@ -10,34 +10,35 @@ use crate::units::duration;
 /// How many lines are shown unless --limit says otherwise.
 const LINES: usize = 50;
 
-/// List who changed what, and who was refused.
+/// List administrative changes and refused requests.
 ///
-/// Every node logs each requested change and each refusal before it answers. This reads the logs of all members and of the
-/// profile's nodes, and shows the newest line last. Exits 3 if some nodes cannot be read.
+/// Each node logs every change request and refusal before it responds. This reads the logs of all members and
+/// of the nodes in the profile, and prints the newest entry last. Exits 3 if some logs cannot be read.
 ///
-/// Each line carries the hash of the previous line of the same node. --verify follows these chains from the beginning, and
-/// exits 10 if one is broken. To detect that the end of a chain was cut off, you must have kept its last hash.
+/// Each entry contains the hash of the node's previous entry. --verify checks these hash chains from the
+/// start, and exits 10 if one is broken. To detect truncation, compare with a last hash that you saved
+/// earlier.
 #[derive(Debug, Args)]
 pub(super) struct AuditList {
     /// Only this node's log.
     #[arg(long, value_name = "NAME")]
     node: Option<Name>,
-    /// Show this many of the newest lines; 0 for all.
+    /// Show the newest N entries; 0 for all.
     #[arg(short = 'n', long, value_name = "N", default_value_t = LINES)]
     limit: usize,
-    /// Only lines whose role and name contain this text.
+    /// Only entries whose caller (role and name) contains this text.
     #[arg(long, value_name = "TEXT")]
     who: Option<String>,
     /// Only changes whose description contains this text.
     #[arg(long, value_name = "TEXT")]
     what: Option<String>,
-    /// Only lines since this time: a duration before now, or an RFC 3339 timestamp.
+    /// Only entries since this time: a duration before now, or an RFC 3339 timestamp.
     #[arg(long, value_name = "WHEN", value_parser = since)]
     since: Option<u64>,
     /// Only refusals.
     #[arg(long)]
     refused: bool,
-    /// Also show the request lines of answered requests.
+    /// Also show the request entry that precedes each response.
     #[arg(long)]
     all: bool,
     /// Check the hash chain of every node.
@@ -68,9 +69,8 @@ impl Verb for AuditList {
         let observer = app.observer().await?;
         let mut audits = read::all(&observer, self.node.as_ref()).await?;
         if let (Some(name), true) = (&self.node, audits.is_empty()) {
-            let unknown =
-                Problem::new(Exit::NotFound, "unknown-node", format!("no node is called `{name}` here"));
-            return Err(unknown.try_this("`dynamo-ctl status` names the members").into());
+            let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("node `{name}` not found"));
+            return Err(unknown.try_this("run `dynamo-ctl status` to list the members").into());
         }
         if audits.iter().all(|audit| audit.read.is_err())
             && let Some(Audit { read: Err(problem), .. }) = audits.pop()
@@ -82,7 +82,7 @@ impl Verb for AuditList {
         app.output.document(&document)?;
         if document.head.left_out > 0 {
             let more = document.head.left_out;
-            app.output.note(&format!("{more} earlier lines are not shown; --limit 0 shows all"));
+            app.output.note(&format!("{more} earlier lines omitted; use --limit 0 to show all"));
         }
         Ok(exit)
     }
@@ -149,13 +149,13 @@ impl AuditList {
     fn words(&self, audit: &Audit) -> Option<String> {
         let name = &audit.node;
         match &audit.read {
-            Err(problem) => Some(format!("! {name} cannot be read: {}", problem.why())),
+            Err(problem) => Some(format!("! cannot read the audit log of {name}: {}", problem.why())),
             Ok(_) if !self.verify => None,
             Ok(whole) if whole.breaks.is_empty() => {
-                let (lines, hash) = (whole.lines.len(), whole.chain.hash());
-                Some(format!("{name}: the chain of {lines} lines holds; the last hash is {hash}"))
+                let (lines, hash) = (count(whole.lines.len() as u64, "line"), whole.chain.hash());
+                Some(format!("{name}: hash chain intact ({lines}); last hash {hash}"))
             }
-            Ok(whole) => Some(format!("! {name}: the chain does not hold: {}", whole.breaks.join("; "))),
+            Ok(whole) => Some(format!("! {name}: hash chain broken: {}", whole.breaks.join("; "))),
         }
     }
 }
@@ -166,8 +166,9 @@ fn since(text: &str) -> Result<u64, String> {
         return Ok(now_ms().saturating_sub(in_ms(before)));
     }
     let moment = text.parse::<jiff::Timestamp>();
-    let moment = moment
-        .map_err(|_| format!("`{text}` is neither a duration (24h) nor a moment (2026-11-01T00:00:00Z)"))?;
+    let moment = moment.map_err(|_| {
+        format!("`{text}` is neither a duration (24h) nor a timestamp (2026-11-01T00:00:00Z)")
+    })?;
     Ok(u64::try_from(moment.as_millisecond()).unwrap_or(0))
 }
 
@@ -262,8 +263,8 @@ mod tests {
         assert_eq!(listing(0, false, false).judge(&broken), Exit::Ok);
         let document = list.document(broken);
         assert_eq!(document.head.holds, Some(false));
-        assert!(document.lines[0].contains("! n1: the chain does not hold: what stands in place of line 2"));
-        assert!(document.lines[1].starts_with("n2: the chain of 1 lines holds; the last hash is "));
+        assert!(document.lines[0].contains("! n1: hash chain broken: line 2 is not a valid"));
+        assert!(document.lines[1].starts_with("n2: hash chain intact (1 line); last hash "));
         let shown: Vec<_> =
             document.items.iter().map(|line| (line.node.as_str(), line.event.as_str())).collect();
         assert_eq!(shown, [("n1", "note"), ("n1", "damaged"), ("n2", "note"), ("n1", "note")]);

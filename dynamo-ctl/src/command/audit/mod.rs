@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl audit`.
+//! The subcommands of `dynamo-ctl audit`.
 
 mod line;
 mod list;
@@ -6,5 +6,4 @@ mod read;
 
 use crate::verb::{Entry, group, verb};
 
-pub(super) const GROUP: Entry =
-    group("audit", "Show who changed what, and who was refused", &[verb::<list::AuditList>("list")]);
+pub(super) const GROUP: Entry = group("audit", "Inspect the audit log", &[verb::<list::AuditList>("list")]);

@@ -1,4 +1,4 @@
-//! Reading the audits of nodes, each from its beginning, and following their chains.
+//! Reads each node's audit log and verifies its hash chain.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! The certificate authority on disk, and what issuing from it needs.
+//! Loads the CA from disk, with helpers for issuing certificates.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -21,7 +21,7 @@ pub(super) async fn authority(
     passphrase: &PassphraseArgs,
 ) -> Result<Authority, Problem> {
     let (certificate, key) = authority_in(folder);
-    let with_hint = |error| Problem::from(error).try_this("`dynamo-ctl cert init` makes an authority");
+    let with_hint = |error| Problem::from(error).try_this("run `dynamo-ctl cert init` to create a CA");
     let sealed_pem = files::read_pem(&key).ok().filter(|key_pem| sealed::is_sealed(key_pem));
     let Some(sealed_pem) = sealed_pem else { return Authority::read(&certificate, &key).map_err(with_hint) };
     let mode = fs::metadata(&key).map_err(|error| Problem::file("read", &key, &error))?.mode() & 0o7777;
@@ -45,11 +45,11 @@ pub(super) fn window(
     let (wanted, ends) = (Window::days_from(clock.now(), days), authority.window().not_after);
     if clock.now() >= ends {
         return Err(Problem::from(AuthorityError::Ended { not_after: ends })
-            .try_this("`dynamo-ctl cert init --successor-of` makes the next one: see dynamo-authority(7)"));
+            .try_this("rotate the CA with `dynamo-ctl cert init --successor-of`; see dynamo-authority(7)"));
     }
     if wanted.not_after > ends {
         output.note(&format!(
-            "it ends with the authority, on {}, and not after {}; `dynamo-ctl cert init --successor-of` makes the next authority",
+            "the certificate expires with the CA on {}, before the requested {}; rotate the CA with `dynamo-ctl cert init --successor-of`",
             moment(ends.saturating_mul(1000)),
             count(u64::from(days), "day"),
         ));
@@ -60,8 +60,8 @@ pub(super) fn window(
 /// Refuses to write over what is there.
 pub(super) fn refuse_to_replace(path: &Path) -> Result<(), Problem> {
     if path.exists() {
-        return Err(Problem::new(Exit::Refused, "exists", format!("{} is there already", path.display()))
-            .try_this("choose another folder, or move it away"));
+        return Err(Problem::new(Exit::Refused, "exists", format!("{} already exists", path.display()))
+            .try_this("choose another directory, or move the existing file"));
     }
     Ok(())
 }
@@ -70,7 +70,8 @@ pub(super) fn refuse_to_replace(path: &Path) -> Result<(), Problem> {
 pub(crate) fn random<const BYTES: usize>() -> Result<[u8; BYTES], Problem> {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes).map_err(|error| {
-        Problem::new(Exit::Other, "no-randomness", "no random number can be had").because(error.to_string())
+        Problem::new(Exit::Other, "no-randomness", "the system's random number generator failed")
+            .because(error.to_string())
     })?;
     Ok(bytes)
 }

@@ -1,4 +1,4 @@
-//! Certificates that end soon, in words: the own one, those that nodes show, and the authority's.
+//! Expiry warnings for certificates and the CA.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ pub(crate) const SOON_DAYS: u64 = 30;
 /// begins, and `until` its last second since 1970.
 pub(crate) fn warning(whose: &str, until: u64, clock: &Clock) -> Option<String> {
     let when = ending(until, SOON_DAYS, clock)?;
-    Some(format!("{whose} certificate {when}; `dynamo-ctl cert renew` renews it"))
+    Some(format!("{whose} certificate {when}; renew it with `dynamo-ctl cert renew`"))
 }
 
 /// What is to be said of the authorities in a file: when the last of them ends, earlier than of certificates, since replacing it
@@ -24,7 +24,7 @@ pub(crate) fn of_authority(ca: &Path, clock: &Clock) -> Option<String> {
     let all = Believed::all_in(&files::read_pem(ca).ok()?).ok()?;
     let last = newest(&all, |authority| authority.not_before)?;
     let when = ending(last.not_after, SOON_DAYS * EARLIER, clock)?;
-    Some(format!("the cluster's authority {when}; dynamo-authority(7) replaces it"))
+    Some(format!("the cluster's CA {when}; see dynamo-authority(7) to rotate it"))
 }
 
 fn ending(until: u64, soon_days: u64, clock: &Clock) -> Option<String> {

@@ -1,4 +1,4 @@
-//! `cert init`: the authority of a new cluster, or the next one of a cluster that is there.
+//! `cert init`: creates the CA of a new cluster, or the successor of an existing CA.
 
 use dynamo_transport::{Authority, Clock, Window, files};
 use shared::id::ClusterId;
@@ -8,29 +8,29 @@ use crate::command::cert::passphrase::{PassphraseArgs, wrong};
 use crate::command::cert::sealed;
 use crate::prelude::*;
 
-/// Create the certificate authority of a cluster.
+/// Create a cluster's certificate authority (CA).
 ///
-/// Generates the cluster's id and writes ca.pem and ca.key. Every node and client needs ca.pem. Keep ca.key on the
-/// administrator's machine: its holder can make any machine a member. The key is encrypted with a passphrase, which you type
-/// or give in a file. With --no-passphrase it is not encrypted, so keep the folder safe.
+/// Generates the cluster id and writes ca.pem and ca.key. Every node and client needs ca.pem. Keep ca.key on
+/// the administrator's machine: anyone who has it can add members. The key is encrypted with a passphrase,
+/// read from a prompt or a file. With --no-passphrase it is stored unencrypted, so protect the directory.
 ///
-/// --successor-of creates the next authority of a running cluster. It needs only the old authority's certificate, not its
-/// key or passphrase. The new ca.pem holds both certificates, for the time in which both are trusted. See
-/// dynamo-authority(7).
+/// --successor-of creates a replacement CA for a running cluster. It needs only the old CA certificate, not
+/// its key or passphrase. The new ca.pem contains both certificates, so that both are trusted during the
+/// rotation. See dynamo-authority(7).
 #[derive(Debug, Args)]
 pub(super) struct CertInit {
-    /// The folder of the authority; it is made if it is missing.
+    /// The CA directory; created if missing.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Make the next authority of the cluster whose ca.pem this is, instead of one for a new cluster.
+    /// Create a successor to the CA in this ca.pem, keeping the cluster id.
     #[arg(long, value_name = "FILE")]
     successor_of: Option<PathBuf>,
-    /// How long the authority is valid.
+    /// Validity period of the CA.
     #[arg(long, value_name = "DAYS", default_value_t = 3650, value_parser = clap::value_parser!(u32).range(1..))]
     days: u32,
     #[command(flatten)]
     passphrase: PassphraseArgs,
-    /// Leave the key unencrypted: anybody who reads it can issue certificates.
+    /// Store the key unencrypted: anyone who can read it can issue certificates.
     #[arg(long, conflicts_with = "passphrase_file")]
     no_passphrase: bool,
 }
@@ -59,8 +59,8 @@ impl Verb for CertInit {
         refuse_to_replace(&key)?;
         let before = self.successor_of.as_deref().map(read).transpose()?;
         if !self.no_passphrase && !self.passphrase.is_given() && !app.output.is_interactive {
-            return Err(wrong("nobody can be asked for a passphrase")
-                .try_this("--passphrase-file FILE names one; --no-passphrase leaves the key open")
+            return Err(wrong("cannot prompt for a passphrase without a terminal")
+                .try_this("use --passphrase-file FILE, or --no-passphrase to store the key unencrypted")
                 .into());
         }
         let passphrase = if self.no_passphrase {
@@ -88,20 +88,20 @@ impl Verb for CertInit {
         let encrypted = passphrase.is_some();
         let head = Created { cluster: cluster.to_string(), certificate, key, encrypted };
         let state = if encrypted {
-            "encrypted; it and its passphrase are for nobody else"
+            "encrypted; keep the key and its passphrase secret"
         } else {
-            "NOT encrypted: keep the folder apart, off every node"
+            "NOT encrypted: protect this directory and keep it off the nodes"
         };
         let lines = vec![
-            format!("authority of the cluster {cluster}"),
-            format!("certificate {}, for everybody in it", head.certificate.display()),
+            format!("CA of cluster {cluster}"),
+            format!("certificate {}, needed by every node and client", head.certificate.display()),
             format!("key         {}, {state}", head.key.display()),
         ];
         let ca = head.certificate.display().to_string();
         app.output.document(&Document::plain("authority", head, lines))?;
         if before.is_some() {
             app.output.note(&format!(
-                "nobody believes it yet: bring {ca} to every node and every profile before anything that it issues"
+                "the new CA is not trusted yet: copy {ca} to every node and profile before using certificates that it issues"
             ));
         }
         Ok(Exit::Ok)

@@ -1,4 +1,4 @@
-//! `cert inspect`: whom a certificate speaks for, and until when.
+//! `cert inspect`: shows a certificate's identity and validity period.
 
 use dynamo_transport::authority::{Believed, describe, names_of};
 use dynamo_transport::{Clock, Identity, Window, files};
@@ -13,7 +13,7 @@ use crate::prelude::*;
 /// This reads only the file. It does not check whether a cluster trusts the certificate.
 #[derive(Debug, Args)]
 pub(super) struct CertInspect {
-    /// The certificate, PEM.
+    /// The certificate file (PEM).
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }
@@ -32,7 +32,8 @@ impl Verb for CertInspect {
             of_an_authority(app, cluster, window)?;
             for other in Believed::all_in(&pem)?.iter().skip(1) {
                 let until = moment(other.not_after.saturating_mul(1000));
-                app.output.note(&format!("another authority is in the file: {}, until {until}", other.name));
+                app.output
+                    .note(&format!("the file contains another CA: {}, valid until {until}", other.name));
             }
             if let Some(warning) = expiry::of_authority(&self.file, &Clock::system()) {
                 app.output.note(&warning);
@@ -43,7 +44,7 @@ impl Verb for CertInspect {
         let names = names_of(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
         let head = CertificateForm::new(&identity, &Clock::system(), &names);
         if !head.valid {
-            app.output.note("the certificate is not valid now");
+            app.output.note("the certificate is expired or not yet valid");
         } else if let Some(warning) = expiry::warning("the", identity.not_after, &Clock::system()) {
             app.output.note(&warning);
         }
@@ -75,7 +76,7 @@ fn of_an_authority(app: &mut App, cluster: ClusterId, window: Window) -> Result<
         days_left: window.not_after.saturating_sub(now) / 86_400,
     };
     let lines = vec![
-        "role        authority: it signs everybody's certificate".to_owned(),
+        "role        authority (CA)".to_owned(),
         format!("cluster     {}", head.cluster),
         format!("valid from  {}", head.not_before),
         format!("valid until {} ({} days left)", head.not_after, head.days_left),

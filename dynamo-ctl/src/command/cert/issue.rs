@@ -12,13 +12,13 @@ use crate::prelude::*;
 
 /// Issue a certificate.
 ///
-/// Writes NAME.pem, NAME.key and a copy of the authority's ca.pem. A certificate names an identity, not an address, so a
-/// node can move and keep it. Nodes check the cluster, the role and the name; --san is only for other software.
+/// Writes NAME.pem, NAME.key and a copy of ca.pem. A certificate names an identity, not an address, so a node
+/// can move and keep it. Nodes check the cluster, the role and the name; --san is only for other software.
 ///
-/// A node's certificate carries its id. To renew it, use `cert renew` or give the same --node-id.
+/// A node's certificate carries its id. To renew it, use `cert renew` or pass the same --node-id.
 #[derive(Debug, Args)]
 pub(super) struct CertIssue {
-    /// The folder of the authority.
+    /// The CA directory.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
     /// The holder's role.
@@ -27,18 +27,18 @@ pub(super) struct CertIssue {
     /// The holder's name.
     #[arg(long, value_name = "NAME")]
     name: Name,
-    /// How long it is valid; no longer than the authority.
+    /// Validity period, capped at the CA's expiry.
     #[arg(long, value_name = "DAYS", default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..))]
     days: u32,
-    /// A node's id, 16 hexadecimal digits [default: a new one].
+    /// The node id, 16 hexadecimal digits [default: random].
     #[arg(long, value_name = "ID")]
     node_id: Option<NodeId>,
-    /// A name or an address of the machine, to stand in the certificate too; may be given several times.
+    /// Add a host name or IP address as a subject alternative name; repeatable.
     #[arg(long = "san", value_name = "NAME", value_parser = machine)]
     names: Vec<String>,
     #[command(flatten)]
     passphrase: PassphraseArgs,
-    /// The folder to write to; it is made if it is missing.
+    /// The output directory; created if missing.
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
 }
@@ -46,13 +46,13 @@ pub(super) struct CertIssue {
 /// The roles, as the command line spells them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum RoleName {
-    /// A node.
+    /// A storage node.
     Node,
-    /// May change the cluster and use its data.
+    /// Can administer the cluster, and read and write data.
     Admin,
-    /// Has read-only access to the state of the cluster.
+    /// Can view the state of the cluster.
     Operator,
-    /// May use data.
+    /// Can read and write data.
     Client,
 }
 
@@ -78,7 +78,7 @@ impl Verb for CertIssue {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if self.name.as_str() == "ca" {
-            let error = "`ca` is what the files of the authority are called";
+            let error = "the name `ca` is reserved for the CA's files";
             return Err(Problem::usage(error).try_this("choose another name").into());
         }
         let certificate = self.out.join(format!("{}.pem", self.name));
@@ -110,7 +110,7 @@ impl CertIssue {
     fn subject(&self) -> Result<Subject, Problem> {
         let name = self.name.clone();
         if self.node_id.is_some() && self.role != RoleName::Node {
-            return Err(Problem::usage("only a node's certificate carries a node id"));
+            return Err(Problem::usage("--node-id requires --role node"));
         }
         Ok(match self.role {
             RoleName::Node => {
@@ -134,9 +134,9 @@ fn is_believed_beside(issued: &Issued, ca: &Path, clock: &Clock) -> Result<bool,
     let pem = files::read_pem(ca).map_err(|error| Problem::file("read", ca, &error))?;
     let usable = Credentials::from_pem(&pem, &issued.certificate_pem, &issued.key_pem, clock);
     usable.map(|_| true).map_err(|_| {
-        let error = format!("{} is there already, and is not of this authority", ca.display());
+        let error = format!("{} already exists and belongs to a different CA", ca.display());
         let refused = Problem::new(Exit::Refused, "exists", error).because("nothing was written");
-        refused.try_this("choose another folder, or move it away")
+        refused.try_this("choose another directory, or move the existing file")
     })
 }
 
@@ -147,5 +147,5 @@ fn machine(text: &str) -> Result<String, String> {
     if is_address || (!text.is_empty() && text.len() <= 253 && text.chars().all(is_fit)) {
         return Ok(text.to_owned());
     }
-    Err("it is neither the name of a machine nor an address".to_owned())
+    Err("expected a host name or an IP address".to_owned())
 }

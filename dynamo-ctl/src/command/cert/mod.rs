@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl cert`.
+//! The subcommands of `dynamo-ctl cert`.
 
 pub(super) mod authority;
 pub(crate) mod expiry;
@@ -16,7 +16,7 @@ use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "cert",
-    "Manage the cluster's certificate authority and its certificates",
+    "Manage the cluster's CA and certificates",
     &[
         verb::<init::CertInit>("init"),
         verb::<issue::CertIssue>("issue"),

@@ -1,4 +1,4 @@
-//! The passphrase of an authority's key: out of a file or typed unseen, never out of a flag or the environment.
+//! Reads the CA key's passphrase from a file or a prompt, never from a flag or the environment.
 
 use std::fs;
 use std::io;
@@ -15,7 +15,8 @@ const BYTES_MAX: usize = 1024;
 /// Where the passphrase is.
 #[derive(Debug, Args)]
 pub(super) struct PassphraseArgs {
-    /// The passphrase of the authority's key is the first line of this file; - for standard input [default: it is asked for].
+    /// Read the CA key's passphrase from the first line of this file; `-` for standard input [default:
+    /// prompt].
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
@@ -60,7 +61,7 @@ impl PassphraseArgs {
     pub(super) async fn known(&self, output: &mut Output, of: &Path) -> Result<Passphrase, Problem> {
         match &self.passphrase_file {
             Some(file) => from_file(file).await,
-            None => typed(output, &format!("passphrase of {}:", of.display())).await,
+            None => typed(output, &format!("passphrase for {}:", of.display())).await,
         }
     }
 
@@ -69,9 +70,9 @@ impl PassphraseArgs {
         if let Some(file) = &self.passphrase_file {
             return from_file(file).await;
         }
-        let first = typed(output, &format!("new passphrase of {}:", of.display())).await?;
-        let again = typed(output, "once more:").await?;
-        if first == again { Ok(first) } else { Err(wrong("the two passphrases differ")) }
+        let first = typed(output, &format!("new passphrase for {}:", of.display())).await?;
+        let again = typed(output, "repeat the passphrase:").await?;
+        if first == again { Ok(first) } else { Err(wrong("the passphrases do not match")) }
     }
 }
 
@@ -96,13 +97,12 @@ async fn from_file(file: &Path) -> Result<Passphrase, Problem> {
 
 async fn typed(output: &mut Output, question: &str) -> Result<Passphrase, Problem> {
     if !output.is_interactive {
-        return Err(wrong("the authority's key wants a passphrase, and nobody can be asked")
-            .try_this("--passphrase-file FILE names a file that holds it; - is standard input"));
+        return Err(wrong("cannot prompt for the CA key's passphrase without a terminal")
+            .try_this("use --passphrase-file FILE, or `--passphrase-file -` for standard input"));
     }
     output.ask(question);
-    let unseen = NoEcho::begin().map_err(|error| {
-        wrong("the terminal shows what is typed, and cannot be told not to").because(error.to_string())
-    })?;
+    let unseen =
+        NoEcho::begin().map_err(|error| wrong("cannot turn off terminal echo").because(error.to_string()))?;
     let line = stdio::line().await;
     drop(unseen);
     output.tell(&[String::new()]);

@@ -12,27 +12,28 @@ use crate::prelude::*;
 
 /// Renew a certificate.
 ///
-/// The new certificate has the same identity and host names, and a new key. It replaces the old files, which are kept as
-/// NAME.pem.old and NAME.key.old; --out writes it elsewhere instead. A node loads it on SIGHUP, a tool at its next start.
+/// The new certificate has the same identity and host names, and a new key. It replaces the old files, which
+/// are kept as NAME.pem.old and NAME.key.old; --out writes it elsewhere instead. A node loads it on SIGHUP, a
+/// tool at its next start.
 ///
-/// The old certificate stays valid until it expires. It may come from an earlier authority of the same cluster.
+/// The old certificate stays valid until it expires. It may come from an earlier CA of the same cluster.
 #[derive(Debug, Args)]
 pub(super) struct CertRenew {
-    /// The certificate to renew, PEM.
+    /// The certificate to renew (PEM).
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// The folder of the authority.
+    /// The CA directory.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// How long the new one is valid; no longer than the authority.
+    /// Validity period, capped at the CA's expiry.
     #[arg(long, value_name = "DAYS", default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..))]
     days: u32,
-    /// Write it into this folder instead; it is made if it is missing.
+    /// Write to this directory instead; created if missing.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
     passphrase: PassphraseArgs,
-    /// Only say what the new one would be.
+    /// Show the new certificate without writing it.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -63,9 +64,17 @@ impl Verb for CertRenew {
         let names = names_of(&pem).map_err(|error| not_an_identity(&self.file, &error))?;
         let authority = authority(&mut app.output, &self.dir, &self.passphrase).await?;
         if old.cluster != authority.cluster() {
-            let error = format!("{} is of another cluster than {}", self.file.display(), self.dir.display());
+            let error = format!(
+                "{} and the CA in {} belong to different clusters",
+                self.file.display(),
+                self.dir.display()
+            );
             return Err(Problem::new(Exit::Refused, "other-cluster", error)
-                .because(format!("{}, and {}", old.cluster, authority.cluster()))
+                .because(format!(
+                    "the certificate is for cluster {}, the CA for {}",
+                    old.cluster,
+                    authority.cluster()
+                ))
                 .into());
         }
         let clock = Clock::system();
@@ -79,7 +88,7 @@ impl Verb for CertRenew {
         if is_not_believed_beside(&issued, &ca, &clock) {
             let dir = self.dir.join("ca.pem");
             app.output.note(&format!(
-                "{} does not believe the authority that issued it: bring {} there and to every node first",
+                "{} does not contain the issuing CA: first copy {} there and to every node",
                 ca.display(),
                 dir.display()
             ));
@@ -87,8 +96,8 @@ impl Verb for CertRenew {
         let old_described = CertificateForm::new(&old, &clock, &names);
         let described = CertificateForm::new(&issued.identity, &clock, &names);
         let mut lines = described.lines();
-        lines.push(format!("before      until {}", old_described.not_after));
-        let verb = if self.dry_run { "would go to" } else { "written to " };
+        lines.push(format!("old expiry  {}", old_described.not_after));
+        let verb = if self.dry_run { "would write" } else { "written to " };
         lines.push(format!("{verb} {}, {}", certificate.display(), key.display()));
         let old_not_after = old_described.not_after;
         let head = Renewed { certificate, key, old_not_after, dry_run: self.dry_run, described };
@@ -136,6 +145,6 @@ fn subject(identity: &Identity) -> Result<Subject, Problem> {
         ("admin", _) => Ok(Subject::Admin(name)),
         ("operator", _) => Ok(Subject::Operator(name)),
         ("client", _) => Ok(Subject::Client(name)),
-        (other, _) => Err(Problem::usage(format!("nobody is renewed as {other}"))),
+        (other, _) => Err(Problem::usage(format!("cannot renew a certificate with role {other}"))),
     }
 }

@@ -1,4 +1,4 @@
-//! Describes a certificate to people and to programs.
+//! Formats a certificate for text and machine output.
 
 use std::io;
 
@@ -8,7 +8,7 @@ use crate::prelude::*;
 
 /// A file that should be a certificate of somebody.
 pub(super) fn not_an_identity(file: &Path, error: &NotAnIdentity) -> Problem {
-    Problem::usage(format!("{} speaks for nobody", file.display())).because(error.to_string())
+    Problem::usage(format!("{} contains no Dynamo identity", file.display())).because(error.to_string())
 }
 
 /// Says what a certificate is, or what became of it; the name is whose it is.
@@ -56,9 +56,12 @@ impl CertificateForm {
 
     pub(super) fn lines(&self) -> Vec<String> {
         let node = self.node.iter().map(|node| format!("node id     {node}"));
-        let names = (!self.san.is_empty()).then(|| format!("machines    {}", self.san.join(", ")));
-        let state =
-            if self.valid { format!("{} days left", self.days_left) } else { "not valid now".to_owned() };
+        let names = (!self.san.is_empty()).then(|| format!("hosts       {}", self.san.join(", ")));
+        let state = if self.valid {
+            format!("{} days left", self.days_left)
+        } else {
+            "not currently valid".to_owned()
+        };
         [format!("role        {}", self.role), format!("name        {}", self.name)]
             .into_iter()
             .chain(node)

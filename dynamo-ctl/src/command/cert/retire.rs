@@ -1,4 +1,4 @@
-//! `cert retire`: removes earlier authorities from `ca.pem`.
+//! `cert retire`: removes old CAs from `ca.pem`.
 
 use std::fs;
 
@@ -8,17 +8,17 @@ use dynamo_transport::{Authority, files};
 use crate::command::cert::authority::authority_in;
 use crate::prelude::*;
 
-/// Remove earlier authorities from ca.pem.
+/// Remove old CAs from ca.pem.
 ///
-/// This is the last step in replacing an authority: see dynamo-authority(7). Only the newest authority stays in the file,
-/// and the old file is kept as ca.pem.old. It takes effect when you copy the file to the nodes and profiles. Give everybody
-/// a certificate of the new authority first: `dynamo-ctl doctor` lists who lacks one.
+/// This is the last step of a CA rotation: see dynamo-authority(7). Only the newest CA stays in the file, and
+/// the old file is kept as ca.pem.old. It takes effect when you copy the file to the nodes and profiles.
+/// First reissue every certificate from the new CA: `dynamo-ctl doctor` lists those that remain.
 #[derive(Debug, Args)]
 pub(super) struct CertRetire {
-    /// The folder of the new authority.
+    /// The directory of the new CA.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Only say which ones would be taken out.
+    /// Only show which CAs would be removed.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -49,8 +49,8 @@ impl Verb for CertRetire {
         if !self.dry_run && !retired.is_empty() {
             write(&certificate, &newest_pem)?;
         }
-        let verb = if self.dry_run { "would be taken out" } else { "taken out" };
-        let lines = [format!("{} believes {}", certificate.display(), newest.name)]
+        let verb = if self.dry_run { "would remove" } else { "removed" };
+        let lines = [format!("trusted CA in {}: {}", certificate.display(), newest.name)]
             .into_iter()
             .chain(retired.iter().map(|name| format!("{verb}: {name}")))
             .collect();
@@ -58,7 +58,7 @@ impl Verb for CertRetire {
         let head = Retirement { certificate, authority: newest.name, retired, dry_run: self.dry_run };
         app.output.document(&Document::plain("authority-retired", head, lines))?;
         if is_done {
-            app.output.note("there is no other authority in it: nothing was changed");
+            app.output.note("the file contains no other CA; nothing was changed");
         }
         Ok(Exit::Ok)
     }

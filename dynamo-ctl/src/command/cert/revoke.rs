@@ -11,26 +11,26 @@ use crate::prelude::*;
 
 /// Revoke a certificate permanently.
 ///
-/// Every node closes the certificate's open connections at once, and refuses new ones with a reason. The revocation is part
-/// of the declared state, so absent nodes learn of it when they return. It cannot be undone: to let the holder in again,
-/// issue a new certificate.
+/// Every node immediately closes connections that use the certificate, and rejects new ones with a reason.
+/// The revocation is stored in the cluster metadata, so nodes that are down apply it when they return. It
+/// cannot be undone: to restore access, issue a new certificate.
 ///
-/// A node's name means the certificate that the node uses now. Give the node a new one first, or it is cut off until it has
-/// one.
+/// Naming a node revokes its current certificate. Install a new one first, or the node stays disconnected
+/// until you do.
 #[derive(Debug, Args)]
 pub(super) struct CertRevoke {
-    /// The node whose certificate it is.
+    /// Revoke this node's current certificate.
     #[arg(value_name = "NODE", required_unless_present_any = ["serial", "cert"], conflicts_with_all = ["serial", "cert"])]
     node: Option<Name>,
-    /// Its serial number, hexadecimal digits.
+    /// The certificate's serial number, in hexadecimal.
     #[arg(long, value_name = "SERIAL", value_parser = serial, conflicts_with = "cert")]
     serial: Option<String>,
-    /// The certificate itself, PEM.
+    /// The certificate file (PEM).
     #[arg(long, value_name = "FILE")]
     cert: Option<PathBuf>,
     #[command(flatten)]
     confirm: Confirm,
-    /// Only say what would be revoked, and who shows it now.
+    /// Only show what would be revoked, and which nodes use it.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -86,7 +86,7 @@ impl CertRevoke {
         if let Some(file) = &self.cert {
             let identity = identity_in(file)?;
             if identity.cluster != members.view.cluster {
-                let error = format!("{} is of another cluster", file.display());
+                let error = format!("{} belongs to another cluster", file.display());
                 return Err(Problem::new(Exit::Usage, "other-cluster", error));
             }
             return Ok(RevokedCertificate {
@@ -97,13 +97,10 @@ impl CertRevoke {
         if let Some(serial) = &self.serial {
             return Ok(RevokedCertificate { serial: serial.clone(), holder: None });
         }
-        let name = self
-            .node
-            .as_ref()
-            .ok_or_else(|| Problem::usage("a node, a serial number or a file is wanted"))?;
+        let name = self.node.as_ref().ok_or_else(|| Problem::usage("specify a node, --serial or --cert"))?;
         let node = members.member(name).map_err(|problem| {
             problem.try_this(
-                "only nodes are known by name; --cert FILE or --serial says whose certificate else is meant",
+                "only node certificates can be selected by name; use --cert FILE or --serial for others",
             )
         })?;
         let whoami = shown
@@ -114,9 +111,9 @@ impl CertRevoke {
             Problem::new(
                 Exit::Unavailable,
                 "no-serial",
-                format!("{name} does not answer, and only it knows its certificate"),
+                format!("cannot look up the certificate of {name}: the node is unreachable"),
             )
-            .try_this("--cert FILE or --serial says which certificate is meant")
+            .try_this("select the certificate with --cert FILE or --serial")
         })?;
         Ok(RevokedCertificate { serial, holder: Some(format!("node {name}")) })
     }
@@ -126,7 +123,7 @@ impl CertRevoke {
 fn at_stake(certificate: &RevokedCertificate, shown_by: &[Name]) -> Result<Name, Problem> {
     match shown_by.first() {
         Some(node) => Ok(node.clone()),
-        None => certificate.serial.parse().map_err(|_| Problem::usage("this is no serial number")),
+        None => certificate.serial.parse().map_err(|_| Problem::usage("invalid serial number")),
     }
 }
 
@@ -134,9 +131,9 @@ fn at_stake(certificate: &RevokedCertificate, shown_by: &[Name]) -> Result<Name,
 fn refuse_own(certificate: &RevokedCertificate, own: Option<PathBuf>) -> Result<(), Problem> {
     let own = own.and_then(|file| identity_in(&file).ok());
     if own.is_some_and(|own| own.serial == certificate.serial) {
-        let error = "this is the certificate that you use yourself";
+        let error = "cannot revoke the certificate that this profile uses";
         return Err(Problem::new(Exit::Refused, "own-certificate", error)
-            .try_this("have it revoked by another administrator, or under another profile"));
+            .try_this("use another profile, or ask another administrator"));
     }
     Ok(())
 }
@@ -144,7 +141,7 @@ fn refuse_own(certificate: &RevokedCertificate, own: Option<PathBuf>) -> Result<
 fn identity_in(file: &Path) -> Result<Identity, Problem> {
     let pem = files::read_pem(file).map_err(|error| Problem::file("read", file, &error))?;
     Identity::from_pem(&pem).map_err(|error| {
-        Problem::usage(format!("{} speaks for nobody", file.display())).because(error.to_string())
+        Problem::usage(format!("{} contains no Dynamo identity", file.display())).because(error.to_string())
     })
 }
 
@@ -154,7 +151,7 @@ fn serial(text: &str) -> Result<String, String> {
     if !digits.is_empty() && digits.chars().all(|c| c.is_ascii_hexdigit()) {
         Ok(serial_in_certificate(&digits))
     } else {
-        Err("hexadecimal digits are wanted, as `dynamo-ctl cert inspect` shows them".to_owned())
+        Err("expected hexadecimal digits, as shown by `dynamo-ctl cert inspect`".to_owned())
     }
 }
 
@@ -180,12 +177,11 @@ impl Revocation {
     }
 
     fn warning(&self) -> Vec<String> {
-        let what = format!("the certificate {} would be believed no more, for good", self.whose());
+        let what = format!("this permanently revokes certificate {}", self.whose());
         match self.shown_by.first() {
             None => vec![what],
             Some(node) => {
-                let out =
-                    format!("{node} shows it now, and nobody would speak to {node} until it had another one");
+                let out = format!("{node} uses it, and will be disconnected until it has a new certificate");
                 vec![what, out]
             }
         }
@@ -193,11 +189,11 @@ impl Revocation {
 
     fn lines(&self) -> Vec<String> {
         let mut lines = vec![match (self.changed, self.dry_run) {
-            (false, _) => format!("the certificate {} is revoked already", self.whose()),
-            (true, true) => format!("would revoke the certificate {}", self.whose()),
-            (true, false) => format!("the certificate {} is revoked", self.whose()),
+            (false, _) => format!("certificate {} is already revoked", self.whose()),
+            (true, true) => format!("would revoke certificate {}", self.whose()),
+            (true, false) => format!("revoked certificate {}", self.whose()),
         }];
-        lines.extend(self.shown_by.iter().map(|node| format!("! {node} shows it now")));
+        lines.extend(self.shown_by.iter().map(|node| format!("! in use by {node}")));
         lines
     }
 }
@@ -215,7 +211,7 @@ impl Verb for CertListRevoked {
         let members = Members::find(app).await?;
         let items: Vec<RevokedForm> = members.view.revoked.iter().map(RevokedForm::new).collect();
         if items.is_empty() {
-            app.output.note("no certificate is revoked");
+            app.output.note("no revoked certificates");
         }
         app.output.list("revoked", (), items)?;
         Ok(Exit::Ok)

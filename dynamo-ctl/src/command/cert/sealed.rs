@@ -1,5 +1,4 @@
-//! An authority's key, encrypted with a passphrase: PKCS #8 with scrypt and AES-256 (RFC 8018), in PEM, as other tools read
-//! it (`openssl pkey -in ca.key`).
+//! Encrypts the CA key as PKCS #8 PEM with scrypt and AES-256 (RFC 8018), which `openssl pkey` can read.
 
 use pkcs8::der::Decode;
 use pkcs8::der::pem::LineEnding;
@@ -46,13 +45,12 @@ pub(super) fn seal(key_pem: &str, passphrase: &Passphrase) -> Result<String, Pro
 /// Decrypts a key.
 pub(super) fn open(sealed_pem: &str, passphrase: &Passphrase) -> Result<String, Problem> {
     let unreadable = |what: &dyn std::fmt::Display| {
-        wrong("the authority's key is encrypted in a way that is not understood").because(what.to_string())
+        wrong("the CA key uses an unsupported encryption format").because(what.to_string())
     };
     let (_, document) = SecretDocument::from_pem(sealed_pem).map_err(|error| unreadable(&error))?;
     let info = EncryptedPrivateKeyInfo::from_der(document.as_bytes()).map_err(|error| unreadable(&error))?;
     let key = passphrase.spellings().find_map(|spelling| info.decrypt(spelling).ok()).ok_or_else(|| {
-        wrong("the passphrase does not open the authority's key")
-            .try_this("type it again, or name another file")
+        wrong("wrong passphrase for the CA key").try_this("try again, or check --passphrase-file")
     })?;
     let pem = key.to_pem(OPEN, LineEnding::LF).map_err(|error| unreadable(&error))?;
     Ok(pem.to_string())

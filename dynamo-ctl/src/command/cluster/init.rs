@@ -1,4 +1,4 @@
-//! `cluster init`: the first declared state, out of waiting nodes.
+//! `cluster init`: bootstraps a cluster from waiting nodes.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -16,44 +16,44 @@ use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::units::size;
 
-/// Create a cluster out of waiting nodes.
+/// Bootstrap a cluster from waiting nodes.
 ///
-/// Every node is asked who it is first; all of them must wait with empty stores. N and Q cannot be changed
-/// afterwards: that takes another cluster, and `export` and `import`. A node is named by its address, or by its name where the
-/// profile lists its address.
+/// Every node must be reachable and have an empty store. The replication factor (N) and partition count (Q)
+/// are permanent: to change them, `export` the data and `import` it into a new cluster. Specify a node by
+/// address, or by name if its address is in the profile.
 #[derive(Debug, Args)]
 pub(super) struct ClusterInit {
     /// The name of the cluster.
     #[arg(long, value_name = "NAME")]
     name: Name,
-    /// N: replicas of every key, for good.
+    /// Replication factor; cannot be changed later.
     #[arg(long, value_name = "N", default_value_t = 3)]
     replicas: u8,
-    /// R: answers that a get waits for [default: a majority of N].
+    /// Read quorum [default: a majority of N].
     #[arg(long, value_name = "R")]
     r: Option<u8>,
-    /// W: replicas that a put waits for [default: a majority of N].
+    /// Write quorum [default: a majority of N].
     #[arg(long, value_name = "W")]
     w: Option<u8>,
-    /// Q: into how many partitions the ring is cut; a power of two from 8 to 65536, for good.
+    /// Number of partitions, a power of two from 8 to 65536; cannot be changed later.
     #[arg(long, value_name = "Q", default_value_t = Partitions::DEFAULT.count())]
     partitions: u32,
-    /// Only owners of a key count, never fallbacks, unless a bucket or a request says otherwise.
+    /// Default to strict quorums: count only a key's owners, never fallback nodes.
     #[arg(long)]
     strict: bool,
-    /// What counts as written, synced or buffered.
+    /// When a replica acknowledges a write: synced or buffered.
     #[arg(long, value_name = "LEVEL", default_value_t = Durability::Synced)]
     durability: Durability,
-    /// A bucket to create; may be given several times. `default` is always there.
+    /// Create this bucket in addition to `default`; repeatable.
     #[arg(long = "bucket", value_name = "NAME")]
     buckets: Vec<Name>,
-    /// Longest value.
+    /// Maximum value size.
     #[arg(long, value_name = "SIZE", default_value_t = VALUE_BYTES_MAX_DEFAULT as u64, value_parser = size)]
     value_bytes_max: u64,
-    /// Only say what would be created.
+    /// Only show what would be created.
     #[arg(short = 'n', long)]
     dry_run: bool,
-    /// The first members: host:port, or a name.
+    /// The initial members, as host:port or by name.
     #[arg(value_name = "NODE", required = true)]
     nodes: Vec<String>,
 }
@@ -70,7 +70,7 @@ impl Verb for ClusterInit {
         let found = self.find(app).await?;
         let (first, members) = checked(found, quorum)?;
         if !quorum.overlaps() {
-            app.output.note(&format!("R+W is not above N ({quorum}): a get may miss the newest put"));
+            app.output.note(&format!("R+W<=N ({quorum}): a read may miss an acknowledged write"));
         }
         let init = Init {
             name: self.name.clone(),
@@ -135,7 +135,7 @@ fn not_known(error: ClientError) -> Problem {
     if problem.outcome == StateAfter::Unknown {
         "outcome unknown: the cluster may or may not have been created".clone_into(&mut problem.error);
         problem.hint = Some(
-            "`dynamo-ctl status` tells whether there is one; if not, see whether the nodes reach each other, and try again in 20 s".to_owned(),
+            "run `dynamo-ctl status`; if there is no cluster, check connectivity between the nodes and retry in 20s".to_owned(),
         );
     }
     problem
@@ -153,11 +153,11 @@ fn by_name(name: &str, listed: &[(SocketAddr, Whoami)]) -> Result<(SocketAddr, W
         let unknown = Problem::new(
             Exit::NotFound,
             "unknown-node",
-            format!("no node of that name answers at the profile's addresses: `{name}`"),
+            format!("no node named `{name}` responds at the profile's addresses"),
         );
         match near.first() {
             Some(near) => unknown.try_this(format!("did you mean {near}?")),
-            None => unknown.try_this("name it by its address, host:port"),
+            None => unknown.try_this("specify the node as host:port"),
         }
     })
 }
@@ -173,7 +173,7 @@ async fn at_address(node: &str, observer: &Observer) -> Result<(SocketAddr, Whoa
         }
     }
     // `resolve` returns at least one address.
-    Err(failed.map_or_else(|| Problem::usage(format!("`{node}` has no address")), Problem::from).into())
+    Err(failed.map_or_else(|| Problem::usage(format!("cannot resolve `{node}`")), Problem::from).into())
 }
 
 /// Where to send it, and the members, if a cluster can be made of these nodes.
@@ -185,26 +185,28 @@ fn checked(
     let taken: Vec<String> = found
         .iter()
         .filter_map(|(_, who)| {
-            who.state_version.map(|version| format!("{} (state version {version})", who.name))
+            who.state_version.map(|version| format!("{} (metadata version {version})", who.name))
         })
         .collect();
     if !taken.is_empty() {
         let taken = taken.join(", ");
-        return Err(refused(format!("these nodes belong to a cluster already: {taken}"))
-            .try_this("`dynamo-ctl cluster show` shows it"));
+        return Err(refused(format!("these nodes already belong to a cluster: {taken}"))
+            .try_this("see `dynamo-ctl cluster show`"));
     }
     let (mut ids, mut names) = (BTreeSet::new(), BTreeSet::new());
     for (_, who) in &found {
         if !ids.insert(who.node) {
-            return Err(Problem::usage(format!("{} is named twice", who.name)));
+            return Err(Problem::usage(format!("{} is listed twice", who.name)));
         }
         if !names.insert(&who.name) {
-            return Err(refused(format!("two nodes are called {}", who.name)));
+            return Err(refused(format!("two nodes are named {}", who.name)));
         }
     }
     if found.len() < usize::from(quorum.n()) {
         let (wanted, given) = (quorum.n(), found.len());
-        return Err(Problem::usage(format!("N={wanted} wants at least {wanted} nodes; {given} are named")));
+        return Err(Problem::usage(format!(
+            "replication factor {wanted} requires at least {wanted} nodes; {given} given"
+        )));
     }
     let first = found.first().map(|(address, _)| *address);
     let members = found.into_iter().map(|(_, who)| InitMember {
@@ -215,7 +217,7 @@ fn checked(
         weight: 1,
     });
     let members = members.collect();
-    first.map(|first| (first, members)).ok_or_else(|| Problem::usage("no node is named"))
+    first.map(|first| (first, members)).ok_or_else(|| Problem::usage("no nodes given"))
 }
 
 /// What is created, for programs.
@@ -326,9 +328,9 @@ mod tests {
         assert_eq!(members.iter().map(|member| member.node.0).collect::<Vec<_>>(), [2, 1, 3]);
 
         assert_eq!(problem(vec![waiting(1), waiting(2)]).0, 2);
-        assert_eq!(problem(vec![waiting(1), waiting(1), waiting(2)]), (2, "n1 is named twice".into()));
+        assert_eq!(problem(vec![waiting(1), waiting(1), waiting(2)]), (2, "n1 is listed twice".into()));
         let taken = vec![waiting(1), node(2, Some(4)), waiting(3)];
-        let wanted = "these nodes belong to a cluster already: n2 (state version 4)";
+        let wanted = "these nodes already belong to a cluster: n2 (metadata version 4)";
         assert_eq!(problem(taken), (9, wanted.into()));
     }
 

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl cluster`.
+//! The subcommands of `dynamo-ctl cluster`.
 
 mod init;
 mod set;

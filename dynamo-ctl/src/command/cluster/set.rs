@@ -1,4 +1,4 @@
-//! `cluster set`: changes what holds where a bucket or a request says nothing else.
+//! `cluster set`: changes the cluster-wide defaults.
 
 use shared::key::VALUE_BYTES_MAX;
 use shared::level::Durability;
@@ -14,40 +14,43 @@ use crate::units::size;
 
 /// Change the cluster's settings, which buckets and requests may override.
 ///
-/// Settings that you do not name keep their values. The members agree on the change as one version of the declared state. If
-/// the settings changed since they were read, or --if-version does not match, this changes nothing and exits 5.
+/// Settings that you omit keep their values. The members agree on the change as one version of the cluster
+/// metadata. If the settings changed since they were read, or --if-version does not match, this changes
+/// nothing and exits 5.
 ///
-/// R+W<=N is allowed with a warning. A new R or W is not retroactive: a write acknowledged at a smaller W may stay on that
-/// few replicas until they are compared. N and Q cannot be changed. `transfer limit` sets the limits of transfers.
+/// R+W<=N is allowed with a warning. A new R or W is not retroactive: a write acknowledged at a smaller W may
+/// stay under-replicated until anti-entropy repair. N and Q cannot be changed. Use `transfer limit` to
+/// throttle ring changes.
 ///
-/// Background work speeds up while requests meet --latency-objective, and slows down to --background-min while they do not.
-/// Changes take effect at once. `background_percent_min` in node.toml raises the minimum of one node.
+/// Background work speeds up while requests meet --latency-objective, and slows down to --background-min
+/// while they do not. Changes take effect at once. `background_percent_min` in node.toml raises the minimum
+/// of one node.
 #[derive(Debug, Args)]
 pub(super) struct ClusterSet {
-    /// Answers that a get waits for, from 1 to N.
+    /// Read quorum, from 1 to N.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..), allow_negative_numbers = true)]
     r: Option<u8>,
-    /// Replicas that a put waits for, from 1 to N.
+    /// Write quorum, from 1 to N.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..), allow_negative_numbers = true)]
     w: Option<u8>,
-    /// Only owners of a key count, never fallbacks.
+    /// Use strict quorums: count only a key's owners, never fallback nodes.
     #[arg(long, conflicts_with = "sloppy")]
     strict: bool,
-    /// Fallbacks count where owners are missing.
+    /// Use sloppy quorums: fallback nodes count in place of unreachable owners.
     #[arg(long)]
     sloppy: bool,
-    /// What counts as written: synced or buffered.
+    /// When a replica acknowledges a write: synced or buffered.
     #[arg(long, value_name = "LEVEL")]
     durability: Option<Durability>,
-    /// Longest value.
+    /// Maximum value size.
     #[arg(long, value_name = "SIZE", value_parser = value_max)]
     value_max: Option<u64>,
-    /// Most siblings that a key may have.
+    /// Maximum number of siblings per key.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(SIBLINGS_MAX_MOST)), allow_negative_numbers = true)]
     siblings_max: Option<u32>,
     #[command(flatten)]
     tuning: TuningArgs,
-    /// Only if the declared state still has this version, as `cluster show` told it.
+    /// Apply only if the metadata version, shown by `cluster show`, still matches.
     #[arg(long, value_name = "VERSION")]
     if_version: Option<u64>,
     /// Only show the settings before and after.
@@ -70,8 +73,8 @@ impl Verb for ClusterSet {
         let before = map.settings();
         let after = self.applied_to(before);
         if self.says_nothing() {
-            return Err(Problem::usage("nothing is said to be changed")
-                .try_this("--help tells what can be")
+            return Err(Problem::usage("no settings given")
+                .try_this("see `dynamo-ctl cluster set --help`")
                 .into());
         }
         self.refuse_stale(&map)?;
@@ -132,9 +135,9 @@ impl ClusterSet {
         match self.if_version.filter(|version| *version != map.version) {
             None => Ok(()),
             Some(read) => {
-                let error = format!("the declared state has version {} by now, not {read}", map.version);
+                let error = format!("the metadata version is now {}, not {read}", map.version);
                 Err(Problem::new(Exit::Conflict, "stale-version", error)
-                    .try_this("`dynamo-ctl cluster show` tells how it is now"))
+                    .try_this("run `dynamo-ctl cluster show` to see the current settings"))
             }
         }
     }
@@ -145,21 +148,21 @@ fn check(after: ClusterSettings, map: &ClusterMap) -> Result<(), Problem> {
     let wrong = |error: String| Problem::new(Exit::Usage, "bad-setting", error);
     map.quorum.with(Some(after.r), Some(after.w)).map_err(|error| {
         let max = map.quorum.n();
-        wrong(format!("{0}={1} is out of range: {0} lies between 1 and N={max}", error.name, error.given))
+        wrong(format!("{0}={1} is out of range: {0} must be between 1 and N={max}", error.name, error.given))
     })?;
     let is_longer = |own: &u64| *own > after.value_bytes_max;
     match map.buckets.values().find(|bucket| bucket.value_bytes_max.as_ref().is_some_and(is_longer)) {
-        Some(bucket) => Err(wrong(format!("the bucket {} allows longer values", bucket.name))
-            .try_this(format!("`dynamo-ctl bucket set {} --value-max` changes that", bucket.name))),
+        Some(bucket) => Err(wrong(format!("bucket {} has a larger value size limit", bucket.name))
+            .try_this(format!("lower it first with `dynamo-ctl bucket set {} --value-max`", bucket.name))),
         None => Ok(()),
     }
 }
 
 fn value_max(text: &str) -> Result<u64, String> {
     match size(text)? {
-        0 => Err("nothing could be written then".to_owned()),
+        0 => Err("must be greater than zero".to_owned()),
         bytes if bytes > VALUE_BYTES_MAX as u64 => {
-            Err(format!("no cluster allows more than {}", bytes_for_people(VALUE_BYTES_MAX as u64)))
+            Err(format!("must be at most {}", bytes_for_people(VALUE_BYTES_MAX as u64)))
         }
         bytes => Ok(bytes),
     }
@@ -179,7 +182,7 @@ struct SettingsChange {
 impl SettingsChange {
     fn lines(&self) -> Vec<String> {
         let what = match (self.changed, self.dry_run) {
-            (false, _) => "it is so already:".to_owned(),
+            (false, _) => "unchanged:".to_owned(),
             (true, true) => "would change:".to_owned(),
             (true, false) => "changed:".to_owned(),
         };
@@ -193,10 +196,12 @@ fn warn(output: &mut Output, before: ClusterSettings, after: ClusterSettings, ch
         output.note(&warning);
     }
     if after.w > before.w || after.r < before.r {
-        output.note("what was acknowledged so far is on as few replicas as it was, until they were compared: `dynamo-ctl repair start`");
+        output.note(
+            "earlier writes may be on too few replicas for the new quorums; run `dynamo-ctl repair start`",
+        );
     }
     if after.durability == Durability::Buffered && before.durability != Durability::Buffered {
-        output.note("buffered: a power cut may lose what was acknowledged in the last moments");
+        output.note("with buffered durability, a power failure can lose recently acknowledged writes");
     }
 }
 
@@ -232,7 +237,7 @@ mod tests {
         let loose = stage.run("cluster set --r 1 --w 1 --durability buffered -o json").await;
         assert_eq!(loose.code, 0, "{loose:?}");
         assert!(loose.err.contains("R=1 + W=1 <= N=3: a read may miss an acknowledged write"), "{loose:?}");
-        assert!(loose.err.contains("buffered: a power cut"), "{loose:?}");
+        assert!(loose.err.contains("buffered durability, a power failure"), "{loose:?}");
         assert_eq!(loose.json()["after"]["overlaps"], false);
         let told = stage.with(|fake| std::mem::take(&mut fake.told));
         let [Admin::SetCluster { before, version: None, after }] = told.as_slice() else {

@@ -1,4 +1,4 @@
-//! `cluster show`: the declared state.
+//! `cluster show`: prints the cluster metadata.
 
 use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
@@ -9,7 +9,7 @@ use crate::command::cert::revoke::RevokedForm;
 use crate::command::transfer::limits::line as limits_in_words;
 use crate::prelude::*;
 
-/// Show the declared members, buckets and settings.
+/// Show the cluster's members, buckets and settings.
 ///
 /// To see which nodes are up, use `dynamo-ctl status`.
 #[derive(Debug, Args)]
@@ -110,11 +110,11 @@ fn document(
         .collect();
     let mut lines = vec![
         format!(
-            "cluster {} ({})  ring version {}, declared state {}",
+            "cluster {} ({})  ring version {}, metadata version {}",
             map.name, map.cluster, view.ring_version, map.version
         ),
         format!(
-            "{}  Q={}  {}, {}, values up to {}, {} siblings at most",
+            "{}  Q={}  {}, {}, values up to {}, up to {} siblings",
             map.quorum,
             map.partitions.count(),
             if map.strict { "strict" } else { "sloppy" },
@@ -132,7 +132,7 @@ fn document(
     }));
     if !view.revoked.is_empty() {
         let revoked = count(view.revoked.len() as u64, "certificate");
-        lines.push(format!("{revoked} revoked: `dynamo-ctl cert list-revoked` names them"));
+        lines.push(format!("{revoked} revoked; see `dynamo-ctl cert list-revoked`"));
     }
     lines.extend(map.buckets.values().map(|bucket| format!("bucket {}", for_people(bucket))));
     let mut items: Vec<MemberRow> = map
@@ -181,8 +181,8 @@ fn for_people(bucket: &Bucket) -> String {
         bucket.durability.map(|durability| durability.to_string()),
         (bucket.conflict_policy == ConflictPolicy::Lww).then(|| "last writer wins".to_owned()),
         bucket.value_bytes_max.map(|bytes| format!("values up to {}", bytes_for_people(bytes))),
-        bucket.time_to_live_ms.map(|ms| format!("values hide after {}", duration_for_people(ms))),
-        bucket.siblings_max.map(|siblings| format!("{siblings} siblings at most")),
+        bucket.time_to_live_ms.map(|ms| format!("TTL {}", duration_for_people(ms))),
+        bucket.siblings_max.map(|siblings| format!("up to {siblings} siblings")),
     ];
     let own: Vec<String> = own.into_iter().flatten().collect();
     if own.is_empty() { bucket.name.to_string() } else { format!("{}: {}", bucket.name, own.join(", ")) }
@@ -214,6 +214,6 @@ mod tests {
         let own = Bucket { w: Some(3), strict: Some(true), conflict_policy: ConflictPolicy::Lww, ..plain };
         assert_eq!(for_people(&own), "default: W=3, strict, last writer wins");
         let bounded = Bucket { time_to_live_ms: Some(3_600_000), siblings_max: Some(8), ..plain_bucket() };
-        assert_eq!(for_people(&bounded), "default: values hide after 1h0m, 8 siblings at most");
+        assert_eq!(for_people(&bounded), "default: TTL 1h0m, up to 8 siblings");
     }
 }

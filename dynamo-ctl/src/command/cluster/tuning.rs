@@ -56,7 +56,7 @@ impl TuningArgs {
 fn milliseconds(text: &str) -> Result<u32, String> {
     let mut settings = Tuning::default().background;
     settings.latency_objective_ms =
-        u32::try_from(in_ms(units::duration(text)?)).map_err(|_| "it is too long")?;
+        u32::try_from(in_ms(units::duration(text)?)).map_err(|_| "duration too long")?;
     settings.validate().map(|()| settings.latency_objective_ms)
 }
 

@@ -1,4 +1,4 @@
-//! `config check`: whether the file of profiles is good, and what in it is not, by its line.
+//! `config check`: validates the configuration file.
 
 use dynamo_client::address::is_written_well;
 use dynamo_client::{Pair, Profile, Profiles};
@@ -6,9 +6,9 @@ use dynamo_transport::{Credentials, Role, files};
 
 use crate::prelude::*;
 
-/// Check the file of profiles: its syntax, its names, and the certificates it points to.
+/// Validate the configuration file: syntax, profiles and certificates.
 ///
-/// This contacts no node. It lists each mistake with its line, and exits 2 if there is one.
+/// Does not contact any node. Lists each problem with its line number, and exits 2 if there are any.
 #[derive(Debug, Args)]
 pub(super) struct ConfigCheck {}
 
@@ -48,17 +48,13 @@ impl Verb for ConfigCheck {
         };
         let wrong = items.len() as u64;
         let profiles = count(head.profiles as u64, "profile");
-        let lines = if wrong == 0 {
-            vec![format!("{}: {profiles}, nothing is wrong", head.file)]
-        } else {
-            Vec::new()
-        };
+        let lines =
+            if wrong == 0 { vec![format!("{}: {profiles}, no problems", head.file)] } else { Vec::new() };
         app.output.document(&Document { kind: "config-check", head, lines, items })?;
         if wrong == 0 {
             return Ok(Exit::Ok);
         }
-        let error =
-            format!("{} in {}", count(wrong, "thing is wrong").replace("wrongs", "wrong"), path.display());
+        let error = format!("{} in {}", count(wrong, "problem"), path.display());
         Err(Problem::new(Exit::Usage, "config", error).into())
     }
 }
@@ -72,7 +68,11 @@ fn findings(profiles: &Profiles, path: &Path, text: &str) -> Vec<Finding> {
     if let Some(current) = profiles.current()
         && profiles.get(current).is_err()
     {
-        found(line_of(text, None, "current"), None, format!("the current profile `{current}` is not there"));
+        found(
+            line_of(text, None, "current"),
+            None,
+            format!("the current profile `{current}` does not exist"),
+        );
     }
     for (name, profile) in profiles.iter() {
         for (key, what) in wrongs(&profile) {
@@ -86,7 +86,7 @@ fn findings(profiles: &Profiles, path: &Path, text: &str) -> Vec<Finding> {
 fn wrongs(profile: &Profile) -> Vec<(&'static str, String)> {
     let mut wrongs = Vec::new();
     if profile.addresses.is_empty() {
-        wrongs.push(("addresses", "there are no addresses".to_owned()));
+        wrongs.push(("addresses", "no addresses configured".to_owned()));
     }
     for address in &profile.addresses {
         if !is_written_well(address) {
@@ -99,7 +99,7 @@ fn wrongs(profile: &Profile) -> Vec<(&'static str, String)> {
         ("client", Role::Client, &profile.client),
     ];
     if pairs.iter().all(|(_, _, pair)| pair.is_none()) {
-        wrongs.push(("", "it names no certificate, so that nothing can be done with it".to_owned()));
+        wrongs.push(("", "no certificate configured".to_owned()));
     }
     for (key, role, pair) in pairs {
         let Some(Pair { cert, key: secret }) = pair else { continue };
@@ -146,7 +146,7 @@ impl Item for Finding {
         Column::new("FILE", |row| cell(&row.file)),
         Column::new("LINE", |row| or_dash(row.line)),
         Column::new("PROFILE", |row| or_dash(row.profile.as_ref())),
-        Column::new("WHAT", |row| cell(&row.what).bad()),
+        Column::new("PROBLEM", |row: &Self| cell(&row.what).bad()).formerly("WHAT"),
     ];
 
     fn name(&self) -> String {
@@ -174,7 +174,7 @@ mod tests {
         assert_eq!(told[1], (Some(5), "`nowhere` is not host:port"));
         assert_eq!(told[2].0, Some(7));
         assert!(told[2].1.contains("ca.pem"), "{}", told[2].1);
-        assert_eq!(told[3], (Some(10), "there are no addresses"));
+        assert_eq!(told[3], (Some(10), "no addresses configured"));
         assert_eq!(told[4].0, Some(13), "{told:?}");
         assert_eq!((told[5].0, told[6].0), (Some(18), Some(17)), "{told:?}");
         assert_eq!(found[0].name(), format!("{}:2", path.display()));

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl config`.
+//! The subcommands of `dynamo-ctl config`.
 
 mod check;
 mod show;

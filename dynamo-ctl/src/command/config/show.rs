@@ -11,7 +11,7 @@ use crate::prelude::*;
 /// Thresholds of `doctor` are shown only if the file changes them; `doctor --thresholds` lists all.
 #[derive(Debug, Args)]
 pub(super) struct ConfigShow {
-    /// Tell where each value came from.
+    /// Show the source of each value.
     #[arg(long)]
     origin: bool,
 }

@@ -1,4 +1,4 @@
-//! `hint drop`: drops the hints for an absent owner.
+//! `hint drop`: drops the hints for an unreachable node.
 
 use shared::wire::admin::Admin;
 use shared::wire::cluster::NodeView;
@@ -9,17 +9,17 @@ use crate::consent::Confirm;
 use crate::prelude::*;
 use crate::progress::Mode;
 
-/// Drop the hints for an absent owner.
+/// Drop the hints for an unreachable node.
 ///
-/// A hint counted towards a write's quorum. So each record first goes to the other owners of its key, and is dropped only
-/// when W of them have synced it. No acknowledged write is lost, and the owner gets the records from the others when it
-/// returns.
+/// Hints count towards write quorums, so each is first copied to the key's other replicas, and dropped only
+/// once W of them have synced it. No acknowledged write is lost, and the node catches up through anti-entropy
+/// repair when it returns.
 ///
-/// Hints that too few owners confirm stay, and the exit status is 3. --accept-loss drops them too, which loses any
-/// acknowledged write that has no other copy. The command is refused while the owner answers.
+/// Hints that too few replicas confirm are kept, and the exit status is 3. --accept-loss drops them too,
+/// which loses any acknowledged write that has no other copy. The command is refused while the node is up.
 #[derive(Debug, Args)]
 pub(super) struct HintDrop {
-    /// The absent owner.
+    /// The unreachable node that the hints are for.
     #[arg(long, value_name = "NODE")]
     owner: Name,
     /// Only hints that this node holds.
@@ -30,7 +30,7 @@ pub(super) struct HintDrop {
     accept_loss: bool,
     #[command(flatten)]
     confirm: Confirm,
-    /// Only say what would be given up.
+    /// Only show what would be dropped.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -52,7 +52,7 @@ impl Verb for HintDrop {
         kept.silent.retain(|(node, _)| node.node != owner.node);
         let mut lines = DeliveryRow::all(&members, &kept, Some(owner.node));
         if lines.is_empty() {
-            app.output.note(&format!("nothing is kept for {}", owner.name));
+            app.output.note(&format!("no hints for {}", owner.name));
         }
         if !self.dry_run && !lines.is_empty() {
             let hints: u64 = lines.iter().map(|line| line.before).sum();
@@ -60,13 +60,13 @@ impl Verb for HintDrop {
             self.confirm.wait(&mut app.output, &owner.name).await?;
             self.give_up(app, &members, &kept, &owner, &mut lines).await?;
         }
-        let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "are not given up yet") };
+        let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "not dropped yet") };
         let head = DeliveryHead::of(&lines, self.dry_run);
         app.output.list("hints-dropped", head, lines)?;
         match (judged, kept.missing()) {
             (Ok(exit), None) => Ok(exit),
             (Err(problem), _) => {
-                let hint = "they go by themselves when enough owners are back; --accept-loss forgets them all the same";
+                let hint = "retry when more replicas are up, or use --accept-loss to drop them anyway";
                 let is_kept = problem.code == "hints-stay" && problem.hint.is_none();
                 Err(if is_kept { problem.try_this(hint) } else { problem }.into())
             }
@@ -80,11 +80,11 @@ impl HintDrop {
         let (hints, name) = (count(hints, "hint"), &owner.name);
         let what = if self.accept_loss {
             format!(
-                "{hints} for {name} would be forgotten as they are: acknowledged writes that are nowhere else would be LOST."
+                "this drops {hints} for {name} without confirmation from other replicas: acknowledged writes with no other copy will be LOST."
             )
         } else {
             format!(
-                "{hints} for {name} would be given to the other owners, and forgotten where W of them have confirmed."
+                "this copies {hints} for {name} to the other replicas, and drops those that W replicas confirm."
             )
         };
         vec![what]
@@ -105,7 +105,7 @@ impl HintDrop {
             // A node forgets what it was asked when it is started again: then nothing is under way there.
             let Some(drop) = view.drops.iter().find(|drop| drop.owner == line.owner_id) else {
                 line.outcome = Outcome::Stays;
-                line.why = Some("the node was started again meanwhile".to_owned());
+                line.why = Some("the node restarted".to_owned());
                 return;
             };
             if drop.ended_ms.is_some() {
@@ -123,7 +123,7 @@ fn refuse_one_that_answers(owner: &NodeView) -> Result<(), Problem> {
     if standing(Some(owner)) != "up" {
         return Ok(());
     }
-    let error = format!("{} answers: what is kept for it goes home", owner.name);
+    let error = format!("{} is up, so its hints will be delivered", owner.name);
     Err(Problem::new(Exit::Refused, "owner-answers", error)
-        .try_this(format!("`dynamo-ctl hint send --owner {}` sends it at once", owner.name)))
+        .try_this(format!("run `dynamo-ctl hint send --owner {}` to deliver them now", owner.name)))
 }

@@ -113,7 +113,7 @@ pub(super) async fn follow(
     judge: impl Fn(&mut DeliveryRow, &HintsView),
 ) -> Result<(), Stop> {
     app.if_interrupted =
-        Some("it goes on in the nodes; `dynamo-ctl hint list` tells how far it is".to_owned());
+        Some("the nodes continue in the background; check progress with `dynamo-ctl hint list`".to_owned());
     let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
     let mut display = Display::new(progress, &app.output);
     loop {
@@ -157,9 +157,9 @@ pub(super) fn verdict(lines: &[DeliveryRow], not_finished: &str) -> Result<Exit,
         return Err(Problem::new(
             Exit::Partly,
             "hints-stay",
-            format!("{} stay where they are", count(stay, "hint")),
+            format!("{} still pending", count(stay, "hint")),
         )
-        .because(format!("at {} for {}: {why}", line.node, line.owner)));
+        .because(format!("on {} for {}: {why}", line.node, line.owner)));
     }
     if of(Outcome::Begun).next().is_some() {
         let left: u64 = of(Outcome::Begun).map(|line| line.left).sum();
@@ -168,7 +168,7 @@ pub(super) fn verdict(lines: &[DeliveryRow], not_finished: &str) -> Result<Exit,
             "not-finished",
             format!("{} {not_finished}", count(left, "hint")),
         )
-        .try_this("it goes on in the nodes: `dynamo-ctl hint list` tells how far"));
+        .try_this("the nodes continue in the background; check progress with `dynamo-ctl hint list`"));
     }
     Ok(Exit::Ok)
 }
@@ -208,13 +208,13 @@ impl Item for DeliveryRow {
         Column::new("BEFORE", |row| cell(row.before)),
         Column::new("LEFT", |row| cell(row.left)),
         Column::new("OUTCOME", |row| match row.outcome {
-            Outcome::Would => cell("would be asked"),
-            Outcome::Begun => cell("under way").warning(),
+            Outcome::Would => cell("would start"),
+            Outcome::Begun => cell("running").warning(),
             Outcome::Done => cell("done").good(),
-            Outcome::Stays => cell("some stay").warning(),
-            Outcome::Failed => cell("not begun").bad(),
+            Outcome::Stays => cell("incomplete").warning(),
+            Outcome::Failed => cell("not started").bad(),
         }),
-        Column::new("WHY", |row| or_dash(row.why.as_ref())),
+        Column::new("REASON", |row: &Self| or_dash(row.why.as_ref())).formerly("WHY"),
     ];
 
     fn name(&self) -> String {

@@ -1,4 +1,4 @@
-//! `hint list`: what nodes keep for absent owners.
+//! `hint list`: shows the hinted handoff backlog.
 
 use dynamo_client::findings::background::Activity;
 use shared::wire::background::JobKind;
@@ -8,11 +8,11 @@ use shared::wire::hint::HintsKept;
 use crate::command::hint::read::{Kept, standing};
 use crate::prelude::*;
 
-/// List hints: writes that nodes hold for absent owners.
+/// List hints: writes held for unreachable replicas.
 ///
-/// Each line shows an owner, the amount of its hints, the age of the oldest, and the nodes that hold them. Hints are
-/// delivered when the owner returns, and never expire. After a restart a node knows only a lower bound for their age. Exits
-/// 3 if some members do not answer.
+/// Each row shows a target node, the number and size of its hints, the age of the oldest, and the nodes that
+/// hold them. Hints are delivered when the target returns, and never expire. After a restart, a node reports
+/// only a lower bound for their age. Exits 3 if some members do not respond.
 #[derive(Debug, Args)]
 pub(super) struct HintList {
     /// Only hints for this node.
@@ -41,7 +41,7 @@ impl Verb for HintList {
             owners.map(|(owner, keepers)| HintRow::new(&members, owner, &keepers)).collect();
         items.sort_by(|one, other| one.owner.cmp(&other.owner));
         if items.is_empty() {
-            app.output.note("nothing is kept for others");
+            app.output.note("no pending hints");
         }
         let is_all = owner.is_none() && self.from.is_none() && !items.is_empty();
         let background = Vec::from_iter(if is_all { members.activity(JobKind::Handoff).await } else { None });
@@ -137,14 +137,15 @@ impl Item for HintRow {
     const KIND: &str = "hint";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("OWNER", |row| cell(&row.owner)),
-        Column::new("STANDING", |row| cell(row.standing).good().warning_if(row.standing != "up")),
+        Column::new("STATUS", |row: &Self| cell(row.standing).good().warning_if(row.standing != "up"))
+            .formerly("STANDING"),
         Column::new("HINTS", |row| cell(row.hints)),
         Column::new("BYTES", |row| or_dash(row.bytes.map(bytes_for_people))),
         Column::new("OLDEST", |row| {
             let age = duration_for_people(row.oldest_ms);
             cell(if row.is_older { format!("over {age}") } else { age })
         }),
-        Column::narrow("KEPT BY", |row| row.kept_by(false)),
-        Column::wide("KEPT BY", |row| row.kept_by(true)),
+        Column::narrow("HELD BY", |row: &Self| row.kept_by(false)).formerly("KEPT BY"),
+        Column::wide("HELD BY", |row: &Self| row.kept_by(true)).formerly("KEPT BY"),
     ];
 }

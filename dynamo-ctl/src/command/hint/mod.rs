@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl hint`.
+//! The subcommands of `dynamo-ctl hint`.
 
 mod drop;
 mod follow;
@@ -10,6 +10,6 @@ use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "hint",
-    "List, deliver or drop the writes kept for absent owners",
+    "Inspect and control hinted handoff",
     &[verb::<list::HintList>("list"), verb::<send::HintSend>("send"), verb::<drop::HintDrop>("drop")],
 );

@@ -72,8 +72,7 @@ impl Kept {
     pub(super) fn missing(&self) -> Option<Problem> {
         let (_, first) = self.silent.first()?;
         let of = self.silent.len() + self.told.len();
-        let error =
-            format!("{} of {} did not tell what they keep", self.silent.len(), count(of as u64, "node"));
+        let error = format!("{} of {} did not report hints", self.silent.len(), count(of as u64, "node"));
         Some(Problem::new(Exit::Partly, "nodes-missing", error).because(first.why()))
     }
 }

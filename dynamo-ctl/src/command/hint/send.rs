@@ -9,11 +9,11 @@ use crate::command::hint::read::{Kept, standing};
 use crate::prelude::*;
 use crate::progress::Mode;
 
-/// Deliver hints now, and wait until they arrive.
+/// Deliver hints now, and wait for completion.
 ///
-/// Nodes deliver hints by themselves when the owner returns. This makes them scan all hints again, and waits for at most
-/// --timeout. Hints for an absent owner stay. Hints for a former owner go to the present owners. Exits 3 if some hints stay,
-/// 8 if some are still on their way.
+/// Hinted handoff starts automatically when a node returns. This makes the nodes rescan all hints, and waits
+/// up to --timeout. Hints for an unreachable node are kept. Hints for a former owner go to the current
+/// owners. Exits 3 if some hints cannot be delivered, and 8 if delivery is still in progress.
 #[derive(Debug, Args)]
 pub(super) struct HintSend {
     /// Only hints for this node.
@@ -22,10 +22,10 @@ pub(super) struct HintSend {
     /// Only hints that this node holds.
     #[arg(long, value_name = "NODE")]
     from: Option<Name>,
-    /// How progress is shown; `auto` shows it only on a terminal.
+    /// Progress display; `auto` shows it only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
-    /// Only say what would be sent.
+    /// Only show what would be sent.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -44,7 +44,7 @@ impl Verb for HintSend {
         let kept = Kept::read(&members, self.from.as_ref()).await?;
         let mut lines = DeliveryRow::all(&members, &kept, owner);
         if lines.is_empty() {
-            app.output.note("nothing is kept for others");
+            app.output.note("no pending hints");
         }
         if !self.dry_run && !lines.is_empty() {
             let keepers = kept.keepers(owner);
@@ -67,7 +67,7 @@ impl Verb for HintSend {
             })
             .await?;
         }
-        let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "are still on their way") };
+        let judged = if self.dry_run { Ok(Exit::Ok) } else { verdict(&lines, "not delivered yet") };
         let head = DeliveryHead::of(&lines, self.dry_run);
         app.output.list("hints-sent", head, lines)?;
         match (judged, kept.missing()) {

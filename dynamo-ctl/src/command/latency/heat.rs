@@ -1,4 +1,4 @@
-//! A heat map of letters: columns are time, rows how long requests took, and the darker a cell, the more of them.
+//! A text heat map of request counts: time across, latency up.
 
 use serde::Serialize;
 use shared::wire::telemetry::{Histogram, OperationSample, Sample};

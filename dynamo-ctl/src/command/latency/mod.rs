@@ -1,4 +1,4 @@
-//! `latency`: how long requests took, out of the nodes' own memory.
+//! `latency`: reports request latency from the nodes' metric history.
 
 mod heat;
 mod report;
@@ -18,14 +18,14 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// Seconds are remembered for so long; what lies before, by tens of them.
 const SECONDS_KEPT: Duration = Duration::from_mins(15);
 
-/// Show the latency of reads and writes: percentiles by rank and by replica, and a heat map.
+/// Show read and write latency: percentiles by response rank and replica, and a heat map.
 ///
-/// The coordinator measures times from the start of a request. RANK 1 is the first replica that answered; the rank marked
-/// `quorum` completed the request, by the cluster's own R and W. DECIDED shows how often a replica's answer completed the
-/// quorum.
+/// Times are measured at the coordinator, from the start of the request. Rank 1 is the first replica to
+/// respond; the rank marked `quorum` completes a request at the cluster's default R or W. DECIDED shows how
+/// often a replica's response completed the quorum.
 ///
-/// Nodes keep 15 minutes in steps of a second, and 6 hours in steps of ten seconds; the latter overstate times by at most
-/// one part in 32. Exits 3 if a member does not answer.
+/// Nodes keep 15 minutes of history at 1s resolution and 6 hours at 10s; the latter overstates latency by at
+/// most 1/32. Exits 3 if a member does not respond.
 #[derive(Debug, Args)]
 pub(super) struct Latency {
     /// How far to look back.
@@ -42,11 +42,11 @@ pub(super) struct Latency {
 /// How requests are divided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum By {
-    /// By the node that coordinated.
+    /// By coordinator node.
     Coordinator,
-    /// By the replica that answered.
+    /// By responding replica.
     Replica,
-    /// By the rank of the answer.
+    /// By order of response.
     Rank,
 }
 
@@ -99,9 +99,9 @@ impl Verb for Latency {
         match silent.into_iter().next() {
             None => Ok(Exit::Ok),
             Some((first, problem)) => {
-                let error = format!("what {first} coordinated is missing");
+                let error = format!("latency data from {first} is missing");
                 let missing = Problem::new(Exit::Partly, "members-missing", error).because(problem.why());
-                Err(missing.try_this("`dynamo-ctl status` tells which nodes are down").into())
+                Err(missing.try_this("run `dynamo-ctl status` to see which nodes are down").into())
             }
         }
     }
@@ -129,6 +129,6 @@ impl Memories {
     fn in_words(&self) -> String {
         let nodes = count(self.nodes.len() as u64, "coordinator");
         let seconds = duration_for_people(self.seconds() * 1000);
-        format!("{seconds} remembered by {nodes}")
+        format!("{seconds} of history from {nodes}")
     }
 }

@@ -1,4 +1,4 @@
-//! Latency as it is printed: percentiles of all requests and of their parts, and heat maps below.
+//! Prints latency percentiles and heat maps.
 
 use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSample, Sample};
 
@@ -114,10 +114,10 @@ pub(super) fn print(
         put: heat(memories, |sample| &sample.puts, width),
     };
     let mut lines = vec![memories.in_words()];
-    lines.extend(silent.iter().map(|(name, _)| format!("! {name} does not answer")));
+    lines.extend(silent.iter().map(|(name, _)| format!("! {name} is unreachable")));
     lines.extend(operations.iter().filter_map(|operation| in_words(operation, &items)));
     if items.iter().all(|row| row.count == 0) {
-        lines.push("nothing was asked in this time".to_owned());
+        lines.push("no requests in this period".to_owned());
     }
     let is_shown = by.is_none() && !output.shape.no_headers;
     let below = if is_shown {
@@ -206,7 +206,7 @@ fn in_words(operation: &Operation, rows: &[LatencyRow]) -> Option<String> {
     let deciding = replicas().max_by_key(|row| row.decided)?;
     let slowest = replicas().max_by_key(|row| row.p99_us)?;
     Some(format!(
-        "{}s: {} decides {}, {} is the slowest replica (p99 {})",
+        "{}s: {} completes {} of quorums, {} is the slowest replica (p99 {})",
         operation.name,
         deciding.name,
         units::percent(deciding.decided_permille.unwrap_or(0)),

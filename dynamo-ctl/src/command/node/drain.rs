@@ -1,4 +1,4 @@
-//! `node drain`: a node leaves its work to others, so that it can be stopped.
+//! `node drain`: moves traffic away from a node before it is stopped.
 
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::{NodeView, Status};
@@ -13,17 +13,18 @@ use crate::survey::Survey;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Move a node's work to others, so that it can be stopped without disruption.
+/// Move traffic away from a node, so that it can be stopped without disruption.
 ///
-/// The node keeps its data, answers, and counts towards every quorum. But clients and nodes ask others first. It forwards
-/// requests, serves as a fallback only if no other node can, and delivers its hints. Its readiness check fails, so load
-/// balancers stop sending it connections.
+/// The node keeps its data, still responds, and counts towards quorums, but clients and peers prefer other
+/// nodes. It forwards requests, serves as a fallback only if no other node can, and delivers its hints. Its
+/// readiness check fails, so load balancers stop sending it connections.
 ///
-/// Exits 9 if stopping the node would leave a partition without a read or write quorum in any bucket. Other draining nodes
-/// count as stopped. A node that is still catching up after a restart is awaited for up to --timeout.
+/// Exits 9 if stopping the node would leave a partition without a read or write quorum in any bucket. Other
+/// draining nodes count as stopped. If a node is still catching up after a restart, this waits for it for up
+/// to --timeout.
 ///
-/// This waits until the node is idle, and exits 8 if it is still busy after --timeout. A restart of the node ends the drain,
-/// and so does --undo.
+/// The command returns when the node is idle, or exits 8 if it is still busy after --timeout. Restarting the
+/// node or running --undo ends the drain.
 #[derive(Debug, Args)]
 pub(super) struct NodeDrain {
     /// The node, by name or id.
@@ -35,7 +36,7 @@ pub(super) struct NodeDrain {
     /// Drain even if stopping the node would lose a quorum.
     #[arg(long, conflicts_with = "undo")]
     force: bool,
-    /// Only check the quorums, and say what it would leave to others.
+    /// Only check the quorums and show what would happen.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -52,9 +53,12 @@ impl Verb for NodeDrain {
         let members = Members::find(app).await?;
         let node = members.member(&self.node)?.clone();
         if !matches!(node.status, Status::Joining | Status::Active | Status::Leaving) {
-            return Err(
-                Problem::new(Exit::Refused, "not-a-member", format!("{} is no member", node.name)).into()
-            );
+            return Err(Problem::new(
+                Exit::Refused,
+                "not-a-member",
+                format!("{} is not a member", node.name),
+            )
+            .into());
         }
         let status = members.observer().status(node.address).await;
         let mut status = status.map_err(|error| not_done_by(&node.name, error))?;
@@ -75,8 +79,11 @@ impl Verb for NodeDrain {
         }
         let drained = Drained::new(self, &status);
         let is_finished = self.undo || self.dry_run || drained.is_over;
-        let left =
-            format!("{} under way, {} on their way", drained.coordinating, count(drained.hints, "hint"));
+        let left = format!(
+            "requests in flight: {}; {} to deliver",
+            drained.coordinating,
+            count(drained.hints, "hint")
+        );
         app.output.fact(
             "drain",
             drained,
@@ -88,7 +95,10 @@ impl Verb for NodeDrain {
         }
         Err(Problem::new(Exit::NotFinished, "not-finished", format!("{} is not drained yet", node.name))
             .because(left)
-            .try_this(format!("`dynamo-ctl node drain {}` waits on; `--undo` takes it back", node.name))
+            .try_this(format!(
+                "run `dynamo-ctl node drain {}` again to keep waiting, or add --undo to cancel",
+                node.name
+            ))
             .into())
     }
 }
@@ -125,8 +135,10 @@ impl NodeDrain {
     }
 
     async fn wait(&self, app: &mut App, members: &Members, node: &NodeView, first: NodeStatus) -> NodeStatus {
-        let come_back =
-            format!("{} goes on draining; `node drain {} --undo` takes it back", node.name, node.name);
+        let come_back = format!(
+            "{} is still draining; cancel with `dynamo-ctl node drain {} --undo`",
+            node.name, node.name
+        );
         app.if_interrupted = Some(come_back);
         let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
         let mut last = first;
@@ -147,14 +159,14 @@ impl NodeDrain {
         let stay = if kept == 0 {
             String::new()
         } else {
-            format!("; {} for members that are away stay on its disk", count(kept, "hint"))
+            format!("; it still holds {} for unreachable members", count(kept, "hint"))
         };
         vec![match (self.dry_run, self.undo, status.drain) {
-            (true, true, _) => format!("{name} would do its share again"),
+            (true, true, _) => format!("would return {name} to service"),
             (true, false, _) => {
-                format!("{name} would leave its work to others; it keeps {}", count(kept, "hint"))
+                format!("would drain {name}, which holds {}", count(kept, "hint"))
             }
-            (false, true, _) => format!("{name} does its share again"),
+            (false, true, _) => format!("{name} is back in service"),
             (false, false, Some(drain)) if drain.is_drained() => {
                 let verdict = if is_safe { "it can be stopped" } else { "stopping it will cause an outage" };
                 format!("{name} is drained: {verdict}{stay}")
@@ -170,7 +182,7 @@ fn warn_of_others(app: &mut App, members: &Members, node: &NodeView, is_undone: 
     let others: Vec<&str> = members.members().filter(is_spared).map(|other| other.name.as_str()).collect();
     if !others.is_empty() && !is_undone {
         let others = others.join(", ");
-        app.output.note(&format!("{others} is draining or away too: fewer nodes are left to do the work"));
+        app.output.note(&format!("capacity is already reduced; draining or unreachable: {others}"));
     }
 }
 

@@ -1,4 +1,4 @@
-//! `node list`: members, former members, and nodes that wait.
+//! `node list`: lists members, former members and waiting nodes.
 
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 
@@ -6,14 +6,15 @@ use crate::form::node::NodeForm;
 use crate::lookup;
 use crate::prelude::*;
 
-/// List members, and nodes that wait to join.
+/// List members and nodes waiting to join.
 ///
-/// STATUS is the declared status: waiting (a certificate and an empty store, not a member), joining (receives its share),
-/// active, leaving (hands over its data), and with --all also left. SEEN is the liveness that the answering member observes.
-/// IDEAL is the number of replicas that the node's weight gives it. STAGED lists its changes that wait for `plan commit`.
+/// STATUS is the membership state: waiting (has a certificate and an empty store, not yet a member), joining
+/// (receiving data), active, leaving (streaming its data to others) or, with --all, left. SEEN is liveness as
+/// reported by the queried member. IDEAL is the node's target replica count, based on its weight. STAGED
+/// lists changes awaiting `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeList {
-    /// Former members as well.
+    /// Include former members.
     #[arg(long)]
     all: bool,
 }
@@ -44,10 +45,10 @@ fn notes(view: &ClusterView) -> Vec<String> {
     let typed = |node: &&NodeView| lookup::to_type(&view.nodes, node);
     let can_join: Vec<String> = can_join.iter().map(typed).collect();
     let join = (!can_join.is_empty())
-        .then(|| format!("`dynamo-ctl node join {}` stages who waits", can_join.join(" ")));
+        .then(|| format!("run `dynamo-ctl node join {}` to stage the join", can_join.join(" ")));
     let others = cannot.iter().map(|node| {
         format!(
-            "{} waits under a name that is taken; `dynamo-ctl node show {}` tells what helps",
+            "{} cannot join because its name is taken; see `dynamo-ctl node show {}`",
             node.name,
             typed(node)
         )

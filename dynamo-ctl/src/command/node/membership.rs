@@ -12,19 +12,20 @@ use crate::form::change::StagedForm;
 use crate::lookup;
 use crate::prelude::*;
 
-/// Stage waiting nodes as new members.
+/// Stage adding waiting nodes to the cluster.
 ///
-/// A node waits when it runs with a certificate of this cluster, `seeds` that reach it, and an empty store; `node list`
-/// shows who does. Several that join in one plan move less than one after the other. Nothing moves until `plan commit`.
+/// A node is waiting once it runs with a certificate for this cluster, reachable `seeds` and an empty store;
+/// see `node list`. Adding several nodes in one plan moves less data than adding them one by one. No data
+/// moves until `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeJoin {
     /// The nodes, by name or id.
     #[arg(value_name = "NODE", required = true)]
     nodes: Vec<Name>,
-    /// Their share of the ring relative to the others'.
+    /// Relative share of the ring for each node.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
     weight: u32,
-    /// Their failure zone [default: the one of each node's own configuration].
+    /// Failure zone [default: from each node's configuration].
     #[arg(long, value_name = "ZONE")]
     zone: Option<Name>,
     #[command(flatten)]
@@ -53,12 +54,12 @@ impl Verb for NodeJoin {
     }
 }
 
-/// Stage the departure of live members.
+/// Stage decommissioning live members.
 ///
-/// The node hands over its data before it goes, so no replica is missing at any time. Its name and id are never used again.
-/// Nothing moves until `plan commit`.
+/// The node streams its data to the new owners before it leaves, so no partition becomes under-replicated.
+/// Its name and id cannot be reused. No data moves until `plan commit`.
 ///
-/// For a lost node, use `node replace` if a new node takes its place, and `node remove` if none does.
+/// For a dead node, use `node replace` if you have a replacement, or `node remove` if not.
 #[derive(Debug, Args)]
 pub(super) struct NodeLeave {
     /// The nodes, by name or id.
@@ -85,19 +86,21 @@ impl Verb for NodeLeave {
     }
 }
 
-/// Stage a waiting node in the place of a member that is lost.
+/// Stage replacing a dead member with a waiting node.
 ///
-/// The new node takes over the lost one's partitions, weight and zone, and fills them from the other replicas; nothing
-/// else moves. Until then those partitions have a replica less, and writes that only the lost node had are gone: see the
-/// least live replicas in `plan show`. The lost node never comes back under its name. If it is only down, start it again
-/// instead; if it is alive and to go, `node leave` loses no replica on the way; if nobody is to take its place,
-/// `node remove`. Nothing moves until `plan commit`.
+/// The new node inherits the dead node's partitions, weight and zone, and rebuilds the data from the other
+/// replicas; nothing else moves. Until then those partitions are under-replicated (`plan show` gives the
+/// minimum number of live replicas). Writes stored only on the dead node are lost, and it can never rejoin
+/// under its name. No data moves until `plan commit`.
+///
+/// If the node is only down, restart it instead. Use `node leave` to decommission a live node without losing
+/// redundancy, or `node remove` if there is no replacement.
 #[derive(Debug, Args)]
 pub(super) struct NodeReplace {
-    /// The lost member.
+    /// The dead member.
     #[arg(value_name = "NODE")]
     node: Name,
-    /// The waiting node.
+    /// The waiting node that replaces it.
     #[arg(long, value_name = "NEW")]
     by: Name,
     #[command(flatten)]
@@ -131,13 +134,14 @@ impl Verb for NodeReplace {
     }
 }
 
-/// Stage the removal of a member that is lost for good.
+/// Stage removing a permanently dead member.
 ///
-/// What it held is made anew on the others, from the replicas that are left. Until that is done those partitions have a
-/// replica less, and writes that only the lost node had are gone: see the least live replicas in `plan show`. The node
-/// never comes back under its name. If it is only down, start it again instead; if it is alive and to go, `node leave`
-/// loses no replica on the way; if a new node is to take its place, `node replace` moves least. Nothing moves until
-/// `plan commit`.
+/// Its partitions are rebuilt on other nodes from the surviving replicas. Until then they are
+/// under-replicated (`plan show` gives the minimum number of live replicas). Writes stored only on the dead
+/// node are lost, and it can never rejoin under its name. No data moves until `plan commit`.
+///
+/// If the node is only down, restart it instead. Use `node leave` to decommission a live node without losing
+/// redundancy. If you have a replacement, `node replace` moves less data.
 #[derive(Debug, Args)]
 pub(super) struct NodeRemove {
     /// The node, by name or id.
@@ -179,27 +183,27 @@ async fn consent_to_lose(
     let plan = of_these(members, vec![change.clone()]).await?.plan;
     app.output.tell(&[
         format!(
-            "{node} would be taken for lost: what only it has would be gone for good, and it could never come back under this name."
+            "{node} will be treated as permanently lost: data stored only there will be gone, and it can never rejoin under this name."
         ),
         format!(
-            "until its partitions were filled anew, some of them would have {} live, of {}.",
-            count(plan.live_replicas_least.into(), "replica"),
+            "until the rebuild completes, some partitions will have only {} of {}.",
+            count(plan.live_replicas_least.into(), "live replica"),
             plan.n
         ),
     ]);
     confirm.wait(&mut app.output, node).await
 }
 
-/// Stage another weight for a member.
+/// Stage a change to a member's weight.
 ///
-/// A node of weight 2 holds twice as many replicas as one of weight 1, as far as there are enough nodes and zones to put
-/// the others on. Nothing moves until `plan commit`.
+/// A node of weight 2 holds twice as many replicas as one of weight 1, if the number of nodes and zones
+/// allows it. No data moves until `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeWeight {
     /// The node, by name or id.
     #[arg(value_name = "NODE")]
     node: Name,
-    /// Its share relative to the others'; at least 1.
+    /// Relative share of the ring; at least 1.
     #[arg(value_name = "WEIGHT", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
     weight: u32,
     #[command(flatten)]
@@ -219,10 +223,10 @@ impl Verb for NodeWeight {
     }
 }
 
-/// Stage another failure zone for a member.
+/// Stage moving a member to another failure zone.
 ///
-/// Replicas of a partition go to different zones if there are enough zones. A zone without members needs --new, which guards
-/// against typing mistakes. Nothing moves until `plan commit`.
+/// Replicas of a partition go to different zones if there are enough zones. A zone without members needs
+/// --new, which guards against typos. No data moves until `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct NodeZone {
     /// The node, by name or id.
@@ -270,19 +274,19 @@ fn is_known(zone: &Name, view: &ClusterView) -> Result<(), Problem> {
     }
     let near = near(zone.as_str(), known.iter().copied());
     let hint = match near.first() {
-        Some(near) => format!("did you mean {near}? --new makes it a new one"),
-        None => "--new makes it a new one".to_owned(),
+        Some(near) => format!("did you mean {near}? Use --new to create a zone"),
+        None => "use --new to create the zone".to_owned(),
     };
     let known: Vec<&Name> = known.into_iter().collect();
-    Err(Problem::new(Exit::NotFound, "unknown-zone", format!("no member is in a zone `{zone}`"))
-        .because(format!("there is {}", few(&known, 10)))
+    Err(Problem::new(Exit::NotFound, "unknown-zone", format!("unknown zone `{zone}`"))
+        .because(format!("existing zones: {}", few(&known, 10)))
         .try_this(hint))
 }
 
 /// Whether a change is only looked at.
 #[derive(Debug, Args)]
 struct DryRun {
-    /// Only show the plan that this would give, together with what is staged; stage nothing.
+    /// Show the resulting plan, including changes already staged, without staging anything.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -291,7 +295,7 @@ struct DryRun {
 fn each_once(nodes: Vec<&NodeView>) -> Result<Vec<&NodeView>, Problem> {
     let mut seen = BTreeSet::new();
     match nodes.iter().find(|node| !seen.insert(node.node)) {
-        Some(twice) => Err(Problem::usage(format!("{} is named twice", twice.name))),
+        Some(twice) => Err(Problem::usage(format!("{} is listed twice", twice.name))),
         None => Ok(nodes),
     }
 }

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl node`.
+//! The subcommands of `dynamo-ctl node`.
 
 mod drain;
 mod list;
@@ -9,7 +9,7 @@ use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "node",
-    "List nodes, and stage changes of membership",
+    "List, drain, add and decommission nodes",
     &[
         verb::<list::NodeList>("list"),
         verb::<show::NodeShow>("show"),

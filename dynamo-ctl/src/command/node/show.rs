@@ -32,25 +32,25 @@ impl Verb for NodeShow {
 
 fn lines(node: &NodeForm) -> Vec<String> {
     let version = node.state_version.map_or_else(|| "none".to_owned(), |version| version.to_string());
-    let boot = node.boot.map_or_else(String::new, |boot| format!(", start {boot}"));
+    let boot = node.boot.map_or_else(String::new, |boot| format!(", boot {boot}"));
     let mut lines = vec![
         match (&node.address, &node.zone) {
             (Some(address), Some(zone)) => format!("{}  {address}  zone {zone}", node.name),
             _ => node.name.clone(),
         },
         format!("{}, seen: {}", variant_name(&node.status), node.seen().text),
-        format!("id {}, state version {version}{boot}", node.id),
+        format!("id {}, metadata version {version}{boot}", node.id),
     ];
     if node.weight > 0 {
         lines.push(format!(
-            "weight {}: {} replicas of an ideal {}, the first of its list for {}",
+            "weight {}: {} replicas (ideal {}), primary for {} partitions",
             node.weight,
             node.replicas,
             node.ideal(),
             node.first_replicas
         ));
     }
-    let bytes = [(node.stored_bytes, "stored"), (node.disk_free_bytes, "free on its disk")];
+    let bytes = [(node.stored_bytes, "stored"), (node.disk_free_bytes, "disk free")];
     let bytes = bytes.map(|(bytes, what)| bytes.map(|bytes| format!("{} {what}", bytes_for_people(bytes))));
     let bytes: Vec<String> = bytes.into_iter().flatten().collect();
     if !bytes.is_empty() {
@@ -66,7 +66,7 @@ fn next(form: &NodeForm, node: &NodeView, view: &ClusterView) -> Option<String> 
         return None;
     }
     Some(match lookup::has_own_name(&view.nodes, node) {
-        Ok(()) => format!("it is no member; `dynamo-ctl node join {}` stages that", form.typed),
+        Ok(()) => format!("not a member yet; run `dynamo-ctl node join {}` to stage the join", form.typed),
         Err(Problem { error, hint, .. }) => format!("{error}; {}", hint.unwrap_or_default()),
     })
 }

@@ -1,4 +1,4 @@
-//! `op cancel`: takes an operation back.
+//! `op cancel`: rolls back a running operation.
 
 use shared::wire::admin::{Admin, Done};
 
@@ -7,17 +7,17 @@ use crate::form::operation::OperationForm;
 use crate::members::strange;
 use crate::prelude::*;
 
-/// Cancel an operation.
+/// Cancel a running operation.
 ///
-/// Partitions that were not handed over yet stay where they were, and their partial copies are dropped. Partitions that were
-/// handed over move back, unless the node that would receive them is down. To undo a finished operation, stage the opposite
-/// change.
+/// Partitions not yet handed off stay with their current owners, and partial copies are deleted. Partitions
+/// already handed off move back, unless the receiving node is down. To undo a finished operation, stage the
+/// opposite change.
 #[derive(Debug, Args)]
 pub(super) struct OpCancel {
     /// The operation's id, or a prefix of it.
     #[arg(value_name = "ID")]
     id: String,
-    /// Only say what would be taken back.
+    /// Only show what would be rolled back.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -34,27 +34,31 @@ impl Verb for OpCancel {
         let (back, form) =
             (operation.handed_over + operation.settled, OperationForm::new(operation, &members.view));
         if operation.state.is_over() {
-            return Err(Problem::new(Exit::Conflict, "operation-over", format!("operation {id} is over"))
-                .because(format!("it is {}", variant_name(&operation.state)))
-                .try_this("stage the opposite to take back what it did")
-                .into());
+            return Err(Problem::new(
+                Exit::Conflict,
+                "operation-over",
+                format!("operation {id} has already finished"),
+            )
+            .because(format!("it is {}", variant_name(&operation.state)))
+            .try_this("to undo a finished operation, stage the opposite change")
+            .into());
         }
         let stay = count(stay.into(), "partition");
-        let unless = if back > 0 { ", unless a node that would take them in again is down" } else { "" };
-        let what = format!("{stay} stay where they were, {back} move back{unless}");
+        let unless = if back > 0 { ", unless a receiving node is down" } else { "" };
+        let what = format!("{stay} will stay in place, {back} will move back{unless}");
         if self.dry_run {
             print(&mut app.output, form)?;
-            app.output.note(&format!("would cancel it: {what}"));
+            app.output.note(&format!("would cancel: {what}"));
             return Ok(Exit::Ok);
         }
         let Done::Cancelling { version } = members.change(app, &Admin::Cancel { operation: id }).await?
         else {
             return Err(strange().into());
         };
-        let lines = vec![format!("operation {id} is being taken back: {what}")];
+        let lines = vec![format!("cancelling operation {id}: {what}")];
         let head = Cancelling { operation: id.to_string(), version };
         app.output.fact("cancelling", head, lines, &id.to_string())?;
-        app.output.note(&format!("`dynamo-ctl op wait {id}` watches it"));
+        app.output.note(&format!("follow it with `dynamo-ctl op wait {id}`"));
         Ok(Exit::Ok)
     }
 }

@@ -1,11 +1,11 @@
-//! `op list`: what is under way, and what was last.
+//! `op list`: lists running and recent operations.
 
 use crate::form::operation::OperationForm;
 use crate::prelude::*;
 
-/// List operations: the one under way, and the last that ended, the newest first.
+/// List running and recent operations, newest first.
 ///
-/// MOVED counts partitions whose new owners answer. `ring history` shows all that ever changed the ring.
+/// MOVED counts partitions now served by their new owners. See `ring history` for older ring changes.
 #[derive(Debug, Args)]
 pub(super) struct OpList {}
 
@@ -22,7 +22,7 @@ impl Verb for OpList {
         let items: Vec<OperationForm> =
             view.operations.iter().map(|operation| OperationForm::new(operation, &view)).collect();
         if items.is_empty() {
-            app.output.note("there is no operation");
+            app.output.note("no operations");
         }
         app.output.list("operations", (), items)?;
         Ok(Exit::Ok)

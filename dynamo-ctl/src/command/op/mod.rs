@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl op`.
+//! The subcommands of `dynamo-ctl op`.
 
 mod cancel;
 mod list;

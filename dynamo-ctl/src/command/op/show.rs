@@ -3,7 +3,7 @@
 use crate::form::operation::OperationForm;
 use crate::prelude::*;
 
-/// Show an operation: its changes, its progress, and anything that holds it up.
+/// Show an operation's changes and progress, and why it is stalled if it is.
 #[derive(Debug, Args)]
 pub(super) struct OpShow {
     /// The operation's id, or a prefix of it.

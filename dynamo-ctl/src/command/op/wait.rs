@@ -1,4 +1,4 @@
-//! `op wait`: watches an operation to its end, whichever node dies meanwhile.
+//! `op wait`: follows an operation to completion, failing over between nodes.
 
 use std::time::Instant;
 
@@ -27,14 +27,14 @@ const TRANSFERS_MAX: Duration = Duration::from_millis(700);
 /// For so long nobody may answer, or nobody know the operation, before this ends. The operation does not.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
 
-/// Wait for an operation to end, and show its progress.
+/// Wait for an operation to finish, and show its progress.
 ///
-/// This asks any member that answers, so it survives the loss of a node. Progress goes to standard error: on a terminal a
-/// bar for each pair of nodes, with rate and time left, and plain lines elsewhere. The last line says what limits the rate.
-/// Ctrl-C stops the waiting, not the operation.
+/// Polls any reachable member, so it survives node failures. Progress goes to standard error: on a terminal,
+/// a bar with rate and time remaining for each pair of nodes; otherwise plain lines. The last line shows what
+/// limits the rate. Ctrl-C stops waiting but does not cancel the operation.
 ///
-/// Exits 0 when the operation is done, 14 if it was cancelled, and 8 if it still runs after --timeout, which here limits the
-/// whole wait.
+/// Exits 0 when the operation completes, 14 if it was cancelled, and 8 if it is still running after
+/// --timeout, which here limits the total wait.
 #[derive(Debug, Args)]
 pub(super) struct OpWait {
     /// The operation's id, or a prefix of it [default: the running one, else the last].
@@ -47,7 +47,7 @@ pub(super) struct OpWait {
 /// How to wait.
 #[derive(Debug, Args)]
 pub(crate) struct WaitArgs {
-    /// How progress is shown.
+    /// Progress display.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     pub progress: Mode,
 }
@@ -79,8 +79,8 @@ pub(crate) async fn wait(
     id: OperationId,
     how: &WaitArgs,
 ) -> Result<Exit, Stop> {
-    let come_back = format!("`dynamo-ctl op wait {id}` comes back to it");
-    app.if_interrupted = Some(format!("operation {id} goes on in the cluster; {come_back}"));
+    let come_back = format!("follow it with `dynamo-ctl op wait {id}`");
+    app.if_interrupted = Some(format!("operation {id} continues in the cluster; {come_back}"));
     let wait_max = (app.origin("timeout") == Origin::Flag).then(|| app.timeout());
     let look_max = if app.origin("timeout") == Origin::Environment { app.timeout() } else { LOOK_MAX };
     let mut display = Display::new(how.progress, &app.output);
@@ -181,7 +181,7 @@ impl Watch {
         Err(Problem::new(
             Exit::NotFound,
             "unknown-operation",
-            format!("nobody knows operation {} any more", self.id),
+            format!("no member has a record of operation {}", self.id),
         ))
     }
 
@@ -200,19 +200,19 @@ fn over(app: &mut App, operation: &Operation, members: &Members) -> Result<Exit,
             "operation-cancelled",
             format!("operation {} was cancelled", operation.id),
         )
-        .try_this("`dynamo-ctl ring show` shows the ring as it is now")
+        .try_this("run `dynamo-ctl ring show` to see the current ring")
         .into()),
         _ => Ok(Exit::Ok),
     }
 }
 
 fn not_finished(id: OperationId, operation: Option<&Operation>) -> Problem {
-    let problem = Problem::new(Exit::NotFinished, "not-finished", format!("operation {id} is not over yet"));
+    let problem = Problem::new(Exit::NotFinished, "not-finished", format!("operation {id} is still running"));
     match operation {
-        None => problem.because("nobody told how far it is"),
-        Some(Operation { stalled: Some(reason), .. }) => problem.because(format!("it stalls: {reason}")),
+        None => problem.because("no member reported progress"),
+        Some(Operation { stalled: Some(reason), .. }) => problem.because(format!("stalled: {reason}")),
         Some(Operation { handed_over, settled, partitions, .. }) => {
-            problem.because(format!("{} of {partitions} partitions are handed over", handed_over + settled))
+            problem.because(format!("{} of {partitions} partitions handed off", handed_over + settled))
         }
     }
 }
@@ -227,7 +227,7 @@ mod tests {
         let mut operation = sample::operation();
         let problem = not_finished(operation.id, Some(&operation));
         assert_eq!(problem.exit.code(), 8);
-        assert_eq!(problem.cause.unwrap(), "1 of 2 partitions are handed over");
+        assert_eq!(problem.cause.unwrap(), "1 of 2 partitions handed off");
         operation.stalled = Some("n1 is down".into());
         assert_eq!(not_finished(operation.id, Some(&operation)).cause.unwrap(), "it stalls: n1 is down");
     }

@@ -1,4 +1,4 @@
-//! `plan apply`: stages what a plan file holds.
+//! `plan apply`: stages the changes in a plan file.
 
 use shared::id::PlanId;
 use shared::wire::cluster::ClusterView;
@@ -9,10 +9,11 @@ use crate::command::plan::staging::{of_these, stage};
 use crate::form::change::StagedForm;
 use crate::prelude::*;
 
-/// Stage the changes of a plan file.
+/// Stage the changes in a plan file.
 ///
-/// This stages all of them or none. It exits 9 for a plan of another cluster. It exits 5 if the plan starts from an older
-/// ring, if its changes would now give a different plan, or if other changes are staged. Nothing moves until `plan commit`.
+/// Stages all changes or none. Exits 9 if the plan is for another cluster. Exits 5 if it is based on an older
+/// ring, if its changes now produce a different plan, or if other changes are staged. No data moves until
+/// `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct PlanApply {
     /// The plan; `-` for standard input.
@@ -37,7 +38,7 @@ impl Verb for PlanApply {
         let members = Members::find(app).await?;
         file::check(&plan, &members.view)?;
         if is_staged(&members.view, &changes)? {
-            app.output.note("these changes are staged already; `dynamo-ctl plan show` shows their plan");
+            app.output.note("these changes are already staged; see `dynamo-ctl plan show`");
             return Ok(Exit::Ok);
         }
         let now = of_these(&members, changes.clone()).await?;
@@ -58,8 +59,8 @@ pub(super) fn is_staged(view: &ClusterView, changes: &[Change]) -> Result<bool, 
     }
     let staged: Vec<String> = view.staged.iter().map(|staged| staged.change.to_string()).collect();
     Err(Problem::new(Exit::Conflict, "others-staged", "other changes are staged")
-        .because(format!("together with them this would be another plan: {}", staged.join(", ")))
-        .try_this("commit them, or take them back with `dynamo-ctl plan clear`"))
+        .because(format!("they would alter this plan: {}", staged.join(", ")))
+        .try_this("commit them, or discard them with `dynamo-ctl plan clear`"))
 }
 
 /// Whether the cluster makes the same plan of the changes as when the file was written.
@@ -69,8 +70,8 @@ fn is_the_same(id: PlanId, now: Option<&str>) -> Result<(), Problem> {
         return Ok(());
     }
     Err(Problem::new(Exit::Conflict, "stale-plan", "the plan is stale")
-        .because(format!("the cluster makes the plan {now} of these changes now, not {id}"))
-        .try_this("take the `plan` out of the file to stage its changes all the same"))
+        .because(format!("these changes now produce plan {now}, not {id}"))
+        .try_this("remove the `plan` field from the file to stage its changes anyway"))
 }
 
 #[cfg(test)]

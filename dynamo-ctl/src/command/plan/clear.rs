@@ -1,4 +1,4 @@
-//! `plan clear`: takes staged changes back.
+//! `plan clear`: discards staged changes.
 
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::ClusterView;
@@ -15,7 +15,7 @@ pub(super) struct PlanClear {
     /// Numbers of staged changes [default: all].
     #[arg(value_name = "NUMBER")]
     numbers: Vec<u64>,
-    /// Only say what would be taken back.
+    /// Only show what would be discarded.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -32,13 +32,13 @@ impl Verb for PlanClear {
             app.output.note("nothing is staged");
             return Ok(Exit::Ok);
         }
-        let mut lines = vec!["would take back:".to_owned()];
+        let mut lines = vec!["would discard:".to_owned()];
         if !self.dry_run {
             let done = members.change(app, &Admin::Clear { numbers: self.numbers.clone() }).await?;
             if let Done::Cleared { numbers, .. } = done {
                 items.retain(|item| numbers.contains(&item.number));
             }
-            lines = vec!["taken back:".to_owned()];
+            lines = vec!["discarded:".to_owned()];
         }
         app.output.document(&Document { kind: "cleared", head: (), lines, items })?;
         Ok(Exit::Ok)
@@ -55,7 +55,7 @@ fn chosen(view: &ClusterView, numbers: &[u64]) -> Result<Vec<StagedForm>, Proble
             "unknown-number",
             format!("no staged change has the number {number}"),
         );
-        return Err(unknown.try_this("`dynamo-ctl plan clear --dry-run` shows all that are staged"));
+        return Err(unknown.try_this("run `dynamo-ctl plan clear --dry-run` to list the staged changes"));
     }
     let chosen = view.staged.iter().filter(|known| numbers.is_empty() || numbers.contains(&known.number));
     Ok(chosen.map(StagedForm::from).collect())

@@ -1,4 +1,4 @@
-//! `plan commit`: does what was planned.
+//! `plan commit`: starts the staged ring change.
 
 use shared::id::{OperationId, PlanId};
 use shared::wire::admin::{Admin, Commit, Done};
@@ -21,27 +21,28 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// What committing without a majority risks; told before it is done.
 const RISKS: [&str; 4] = [
-    "committing without a majority begins a new lineage of this cluster.",
-    "if the members that are not reached are alive somewhere, they and these go on apart, and both take writes.",
-    "who comes back and is a member here takes this state over with its data; who was removed stays out; if they have \
-     changed their own state meanwhile, there are two clusters until one side is wiped.",
-    "if a majority can be started again, do that instead.",
+    "committing without a majority forks the cluster metadata into a new lineage.",
+    "split-brain risk: if the unreachable members are still running, both sides will accept writes.",
+    "returning members adopt this metadata and keep their data; removed nodes cannot rejoin. If they have \
+     also changed their metadata, there are two clusters until you wipe one.",
+    "if you can restart a majority of the members, do that instead.",
 ];
 
-/// Commit the staged changes: partitions begin to move.
+/// Commit the staged changes and start rebalancing.
 ///
-/// This shows a summary and asks for confirmation; scripts give --yes. It commits exactly the plan shown, and exits 5 if the
-/// ring or the staged changes have changed meanwhile. It exits 9 if something blocks the plan; --insist overrides the
-/// objections that allow it.
+/// Shows a summary and asks for confirmation; use --yes in scripts. Commits exactly the plan shown, and exits
+/// 5 if the ring or the staged changes have changed since. Exits 9 if the plan is blocked; --insist overrides
+/// some blockers.
 ///
-/// The cluster carries out the plan as an operation, even if this tool exits. `op wait` follows it, and `op cancel` cancels
-/// it.
+/// The cluster runs the plan as an operation, which continues after this command exits. Follow it with `op
+/// wait`, or cancel it with `op cancel`.
 ///
-/// If a majority of the members is lost for good, the rest cannot agree on any change. --without-majority commits with the
-/// reachable members and begins a new lineage. A returning node that is still a member adopts this state and keeps its data;
-/// a removed node stays out. If the lost members are alive somewhere, both sides accept writes. If they have changed their
-/// own state too, there are two clusters until you wipe one. You must confirm with the cluster's name. Use --file if nothing
-/// was staged before the majority was lost.
+/// If a majority of the members is permanently lost, the rest cannot agree on any change. --without-majority
+/// commits with the reachable members and forks the cluster metadata into a new lineage. A returning member
+/// adopts this metadata and keeps its data; a removed node cannot rejoin. This risks split brain: if the lost
+/// members are still running, both sides accept writes, and if they have also changed their metadata, there
+/// are two clusters until you wipe one. You must confirm with the cluster's name. Use --file if nothing was
+/// staged before the majority was lost.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
 pub(super) struct PlanCommit {
@@ -51,7 +52,7 @@ pub(super) struct PlanCommit {
     /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
-    /// Override the objections that allow it.
+    /// Commit despite overridable blockers.
     #[arg(long)]
     insist: bool,
     /// Wait for the operation, as `op wait` does.
@@ -59,15 +60,15 @@ pub(super) struct PlanCommit {
     wait: bool,
     #[command(flatten)]
     how: WaitArgs,
-    /// Commit without the agreement of a majority, which is lost for good.
+    /// Force the commit after a majority of the members is permanently lost.
     #[arg(long, conflicts_with = "yes")]
     without_majority: bool,
-    /// The plan to commit without a majority; `-` for standard input [default: what is staged].
+    /// The plan to commit without a majority; `-` for standard input [default: the staged plan].
     #[arg(long, value_name = "FILE", requires = "without_majority")]
     file: Option<PathBuf>,
     #[command(flatten)]
     confirm: Confirm,
-    /// Only show what would be committed, and whether it could be.
+    /// Only show the plan and check for blockers.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -121,13 +122,13 @@ impl Verb for PlanCommit {
             other => other?,
         };
         if self.wait {
-            app.output.note(&format!("operation {operation} carries plan {id} out"));
+            app.output.note(&format!("started operation {operation} for plan {id}"));
             return wait(app, members, operation, &self.how).await;
         }
-        let lines = vec![format!("committed: operation {operation} carries plan {id} out")];
+        let lines = vec![format!("committed: started operation {operation} for plan {id}")];
         let committed = Committed { operation: operation.to_string(), plan: id.to_string(), version };
         app.output.fact("commit", committed, lines, &operation.to_string())?;
-        app.output.note(&format!("`dynamo-ctl op wait {operation}` watches it"));
+        app.output.note(&format!("follow it with `dynamo-ctl op wait {operation}`"));
         Ok(Exit::Ok)
     }
 }
@@ -179,7 +180,7 @@ impl PlanCommit {
     ) -> Result<(u64, OperationId), Stop> {
         let without_majority = self.without_majority.then(|| file::changes(plan)).transpose()?;
         let commit = Commit { plan: id, insist: self.insist, without_majority };
-        app.if_interrupted = Some("it may be committed all the same; `dynamo-ctl op list` tells".to_owned());
+        app.if_interrupted = Some("the plan may have been committed; check `dynamo-ctl op list`".to_owned());
         let done = members.change(app, &Admin::Commit(commit)).await?;
         app.if_interrupted = None;
         match done {
@@ -205,12 +206,12 @@ fn is_still_staged(read: PlanId, view: &ClusterView) -> Result<(), Problem> {
     if !view.staged.is_empty() {
         return Ok(());
     }
-    let stale = Problem::new(Exit::Conflict, "stale-plan", format!("plan {read} is not staged any more"));
+    let stale = Problem::new(Exit::Conflict, "stale-plan", format!("plan {read} is no longer staged"));
     Err(match view.operations.iter().find(|operation| operation.plan == read) {
         Some(operation) => stale
             .because(format!("{} committed it: operation {}", operation.author.name, operation.id))
-            .try_this(format!("`dynamo-ctl op wait {}` watches it", operation.id)),
-        None => stale.try_this("`dynamo-ctl ring history` tells who changed the ring"),
+            .try_this(format!("follow it with `dynamo-ctl op wait {}`", operation.id)),
+        None => stale.try_this("see `dynamo-ctl ring history` for recent ring changes"),
     })
 }
 
@@ -221,10 +222,10 @@ fn pinned(read: Option<PlanId>, now: &PlanForm) -> Result<PlanId, Problem> {
         Some(read) if read != now_id => {
             Err(Problem::new(Exit::Conflict, "stale-plan", "another plan is staged now")
                 .because(format!(
-                    "what is staged on ring version {} is plan {now_id}, not {read}",
+                    "the changes staged on ring version {} produce plan {now_id}, not {read}",
                     now.base_ring_version
                 ))
-                .try_this("`dynamo-ctl plan show` shows it"))
+                .try_this("review it with `dynamo-ctl plan show`"))
         }
         _ => Ok(now_id),
     }

@@ -7,17 +7,17 @@ use crate::command::plan::staging::of_what_is_staged;
 use crate::form::plan::PlanForm;
 use crate::prelude::*;
 
-/// Show which partitions change their replicas.
+/// Show the partitions that a plan reassigns.
 ///
-/// Without a file: from the ring as it is to the plan of what is staged. With one file: from the ring that its plan starts
-/// from to that plan. With two: from what the first plan ends with to what the second does; they must start from the
-/// same ring. Partitions that do not change are not shown.
+/// With no file, compares the current ring with the staged plan. With one file, compares that plan with its
+/// base ring. With two, compares the results of both plans, which must have the same base ring. Unchanged
+/// partitions are omitted.
 #[derive(Debug, Args)]
 pub(super) struct PlanDiff {
     /// A plan file; `-` for standard input.
     #[arg(value_name = "A")]
     first: Option<PathBuf>,
-    /// Another one.
+    /// A second plan file to compare with.
     #[arg(value_name = "B")]
     second: Option<PathBuf>,
 }
@@ -67,7 +67,7 @@ pub(crate) struct Changed {
 /// Partitions that change, as a result.
 pub(crate) fn document(from: String, to: String, items: Vec<Changed>) -> Document<Compared, Changed> {
     let changed = count(items.len() as u64, "partition");
-    let lines = vec![format!("from {from} to {to}: {changed} with other replicas")];
+    let lines = vec![format!("from {from} to {to}: {changed} reassigned")];
     Document { kind: "ring-diff", head: Compared { from, to }, lines, items }
 }
 
@@ -87,7 +87,7 @@ fn moves(plan: &PlanForm) -> (String, String, Vec<Changed>) {
 /// What two plans that start from the same ring leave different.
 fn between(first: &PlanForm, second: &PlanForm) -> Result<(String, String, Vec<Changed>), Problem> {
     if (&first.cluster, first.base_ring_version) != (&second.cluster, second.base_ring_version) {
-        return Err(Problem::new(Exit::Conflict, "other-base", "the plans do not start from the same ring")
+        return Err(Problem::new(Exit::Conflict, "other-base", "the plans are based on different rings")
             .because(format!(
                 "ring version {} of {}, and {} of {}",
                 first.base_ring_version, first.cluster, second.base_ring_version, second.cluster

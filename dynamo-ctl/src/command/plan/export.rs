@@ -7,11 +7,10 @@ use crate::command::plan::staging::of_what_is_staged;
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
 
-/// Write the plan of what is staged to a file.
+/// Write the staged plan to a file.
 ///
-/// The file is JSON: the version of its shape, the cluster, the version of the ring that the plan starts from, the plan's
-/// id, its changes, and what they would do. It can be kept, reviewed, compared (`plan diff`), and applied as long as the
-/// ring has not changed.
+/// The JSON file contains the schema version, cluster id, base ring version, plan id, changes and their
+/// effects. You can review it, compare it with `plan diff`, and apply it as long as the ring has not changed.
 #[derive(Debug, Args)]
 pub(super) struct PlanExport {
     /// The file to write; `-` for standard output.
@@ -39,7 +38,7 @@ impl Verb for PlanExport {
             app.output.flush()?;
         } else {
             write(&self.file, &text, self.force)?;
-            app.output.detail(&format!("the plan is in {}", self.file.display()));
+            app.output.detail(&format!("wrote the plan to {}", self.file.display()));
         }
         Ok(Exit::Ok)
     }
@@ -60,8 +59,8 @@ fn write(path: &Path, text: &str, replace: bool) -> Result<(), Problem> {
     let written = options.open(path).and_then(|mut file| file.write_all(text.as_bytes()));
     written.map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => {
-            Problem::new(Exit::Refused, "file-exists", format!("{} is there already", path.display()))
-                .try_this("--force replaces it")
+            Problem::new(Exit::Refused, "file-exists", format!("{} already exists", path.display()))
+                .try_this("use --force to overwrite it")
         }
         _ => Problem::file("write", path, &error),
     })

@@ -1,4 +1,4 @@
-//! A plan out of a file, and whether it still fits the cluster.
+//! Reads a plan file and validates it against the cluster.
 
 use std::path::Path;
 
@@ -18,19 +18,19 @@ const FILE_BYTES_MAX: usize = 64 << 20;
 pub(super) async fn read(path: &Path) -> Result<PlanFile, Problem> {
     let text = stdio::text(path, FILE_BYTES_MAX).await?;
     parse(&text).map_err(|reason| {
-        Problem::new(Exit::Usage, "not-a-plan", format!("{} holds no plan", path.display()))
+        Problem::new(Exit::Usage, "not-a-plan", format!("{} is not a valid plan file", path.display()))
             .because(reason)
-            .try_this("`dynamo-ctl plan export FILE` writes one")
+            .try_this("create one with `dynamo-ctl plan export FILE`")
     })
 }
 
 fn parse(text: &str) -> Result<PlanFile, String> {
     let file: PlanFile = serde_json::from_str(text).map_err(|error| error.to_string())?;
     if file.kind != KIND {
-        return Err(format!("it holds a {}", file.kind));
+        return Err(format!("expected kind `plan`, found `{}`", file.kind));
     }
     if file.schema > SCHEMA {
-        return Err(format!("it is of version {}, and this program knows {SCHEMA}", file.schema));
+        return Err(format!("schema version {} is newer than the supported version {SCHEMA}", file.schema));
     }
     if let Some(field) = file.unknown.keys().next() {
         return Err(format!("unknown field `{field}`"));
@@ -41,9 +41,9 @@ fn parse(text: &str) -> Result<PlanFile, String> {
 /// The changes in it, as nodes take them.
 pub(super) fn changes(plan: &PlanForm) -> Result<Vec<Change>, Problem> {
     let changes: Result<Vec<Change>, String> = plan.changes.iter().cloned().map(Change::try_from).collect();
-    let wrong = |reason: String| Problem::new(Exit::Usage, "not-a-plan", "this is no plan").because(reason);
+    let wrong = |reason: String| Problem::new(Exit::Usage, "not-a-plan", "invalid plan").because(reason);
     match changes {
-        Ok(changes) if changes.is_empty() => Err(wrong("it changes nothing".to_owned())),
+        Ok(changes) if changes.is_empty() => Err(wrong("it contains no changes".to_owned())),
         other => other.map_err(wrong),
     }
 }
@@ -52,7 +52,7 @@ pub(super) fn changes(plan: &PlanForm) -> Result<Vec<Change>, Problem> {
 pub(super) fn id(plan: &PlanForm) -> Result<Option<PlanId>, Problem> {
     let id = plan.plan.as_deref().map(str::parse).transpose();
     id.map_err(|error: shared::id::NotAnId| {
-        Problem::new(Exit::Usage, "not-a-plan", "this is no plan").because(error.to_string())
+        Problem::new(Exit::Usage, "not-a-plan", "invalid plan").because(error.to_string())
     })
 }
 
@@ -61,15 +61,15 @@ pub(super) fn check(plan: &PlanForm, view: &ClusterView) -> Result<(), Problem> 
     if plan.cluster != view.cluster.to_string() {
         return Err(Problem::new(Exit::Refused, "other-cluster", "the plan is for another cluster")
             .because(format!("it is for {}; this is {} ({})", plan.cluster, view.name, view.cluster))
-            .try_this("--profile names the cluster that is meant"));
+            .try_this("select the cluster with --profile"));
     }
     if plan.base_ring_version != view.ring_version {
         return Err(Problem::new(Exit::Conflict, "stale-plan", "the plan is stale")
             .because(format!(
-                "it starts from ring version {}, and the ring has version {}",
+                "it is based on ring version {}, but the current version is {}",
                 plan.base_ring_version, view.ring_version
             ))
-            .try_this("`dynamo-ctl plan show --file FILE` shows its changes; stage them anew"));
+            .try_this("list its changes with `dynamo-ctl plan show --file FILE`, and stage them again"));
     }
     stays("n", plan.n.into(), view.quorum.n().into())?;
     stays("partitions", plan.partitions, view.partitions)
@@ -80,8 +80,9 @@ fn stays(field: &str, said: u32, is: u32) -> Result<(), Problem> {
     if said == 0 || said == is {
         return Ok(());
     }
-    Err(Problem::new(Exit::Usage, "not-a-plan", format!("no plan can change `{field}`"))
-        .because(format!("the file says {said}, and the cluster was created with {is}, for good")))
+    Err(Problem::new(Exit::Usage, "not-a-plan", format!("a plan cannot change `{field}`")).because(format!(
+        "the file has {said}, but the value was fixed at {is} when the cluster was created"
+    )))
 }
 
 #[cfg(test)]
@@ -105,7 +106,7 @@ mod tests {
         let unsaid = PlanForm { n: 0, partitions: 0, ..plan() };
         assert_eq!(check(&unsaid, &view), Ok(()));
         let fewer = check(&PlanForm { n: 2, ..plan() }, &view).unwrap_err();
-        assert_eq!((fewer.exit.code(), fewer.error.as_str()), (2, "no plan can change `n`"));
+        assert_eq!((fewer.exit.code(), fewer.error.as_str()), (2, "a plan cannot change `n`"));
     }
 
     #[test]

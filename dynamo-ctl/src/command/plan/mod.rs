@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl plan`.
+//! The subcommands of `dynamo-ctl plan`.
 
 mod apply;
 mod clear;

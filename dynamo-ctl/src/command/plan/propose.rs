@@ -1,4 +1,4 @@
-//! `plan propose`: ways to balance, side by side.
+//! `plan propose`: compares rebalancing options.
 
 use clap::ValueEnum;
 use shared::wire::plan::{Objective, Proposal};
@@ -8,16 +8,16 @@ use crate::form::plan::PlanFile;
 use crate::prelude::*;
 use crate::units::percent;
 
-/// Show ways to balance the cluster, side by side.
+/// Compare options for rebalancing the cluster.
 ///
-/// At least two candidates, each with what it would cost and what it would bring. Nothing is staged: below the table stand
-/// the commands that stage each of them, and -o json has the plans as `plan apply` reads them.
+/// Shows at least two candidate plans with their cost and benefit, followed by the commands that stage each.
+/// Nothing is staged. -o json includes the plans in the format that `plan apply` reads.
 #[derive(Debug, Args)]
 pub(super) struct PlanPropose {
-    /// What counts: shares by weight, bytes over the network, or replicas with a new place.
+    /// What to optimise: balance by weight (load), network traffic (bytes) or replicas moved (moves).
     #[arg(long, value_name = "OBJECTIVE", default_value = "load")]
     objective: Aim,
-    /// At most so many replicas may move [default: as many as it takes].
+    /// Maximum number of replicas to move [default: unlimited].
     #[arg(long, value_name = "N")]
     max_moves: Option<u32>,
 }

@@ -1,4 +1,4 @@
-//! A plan for people: what it is made of, what it costs, what it risks, and what stands in its way.
+//! Formats a plan's changes, cost, risks and blockers.
 
 use std::collections::BTreeMap;
 
@@ -29,28 +29,27 @@ pub(super) fn summary(plan: &PlanForm) -> Vec<String> {
 
 fn effects(plan: &PlanForm) -> [String; 5] {
     let time = match plan.time_ms {
-        Some(ms) => format!("about {} at the limits in force", duration_for_people(ms.max(1000))),
-        None => "as fast as it goes, since there is no limit".to_owned(),
+        Some(ms) => format!("about {} at the current limits", duration_for_people(ms.max(1000))),
+        None => "no rate limit".to_owned(),
     };
     let examples = few(&plan.live_replicas_examples, EXAMPLES_MAX);
     let is_whole = plan.live_replicas_least >= plan.n;
     let examples =
         if examples.is_empty() || is_whole { String::new() } else { format!(" (partitions {examples})") };
+    let minimum = match plan.replicas_moved_least {
+        least if least == plan.replicas_moved => "the minimum possible".to_owned(),
+        least => format!("lower bound: {least}"),
+    };
     let permille = |permille: u32| percent(permille.into());
     [
-        format!(
-            "{} a new place; no plan to these shares moves fewer than {}",
-            if plan.replicas_moved == 1 {
-                "1 replica gets".to_owned()
-            } else {
-                format!("{} replicas get", plan.replicas_moved)
-            },
-            plan.replicas_moved_least
-        ),
+        format!("{} will move ({minimum})", count(plan.replicas_moved.into(), "replica")),
         format!("{} to copy, {time}", bytes_for_people(plan.bytes)),
-        format!("live replicas on the way: at least {} of {}{examples}", plan.live_replicas_least, plan.n),
         format!(
-            "partitions in as many zones as there can be: {} of {}",
+            "live replicas during the change: at least {} of {}{examples}",
+            plan.live_replicas_least, plan.n
+        ),
+        format!(
+            "partitions with the best possible zone spread: {} of {}",
             becomes(&plan.zoned_before.to_string(), &plan.zoned_after.to_string()),
             plan.partitions
         ),
@@ -91,7 +90,7 @@ pub(super) fn objections(plan: &PlanForm) -> Vec<String> {
         by_node.entry(blocker.node.as_deref()).or_default().push(blocker);
     }
     let blockers = by_node.into_iter().flat_map(|(node, blockers)| {
-        let title = format!("! in the way at {}:", node.unwrap_or("the cluster as a whole"));
+        let title = format!("! blockers for {}:", node.unwrap_or("the cluster"));
         std::iter::once(title).chain(blockers.into_iter().map(|blocker| format!("    {}", one(blocker))))
     });
     blockers.chain(plan.warnings.iter().map(|warning| format!("warning: {warning}"))).collect()
@@ -106,7 +105,7 @@ fn one(blocker: &BlockerForm) -> String {
 
 /// What kind of thing is in the way, and where.
 fn in_short(blocker: &BlockerForm) -> String {
-    format!("{} ({})", blocker.code, blocker.node.as_deref().unwrap_or("the cluster as a whole"))
+    format!("{} ({})", blocker.code, blocker.node.as_deref().unwrap_or("the cluster"))
 }
 
 /// Why it cannot be committed, if it cannot. The reasons in full are among the [`objections`].
@@ -115,14 +114,13 @@ pub(super) fn blocked(plan: &PlanForm, insists: bool) -> Option<Problem> {
         plan.blockers.iter().filter(|blocker| !(insists && blocker.may_insist)).collect();
     let first = left.first()?;
     let reasons: Vec<String> = left.iter().map(|blocker| in_short(blocker)).collect();
-    let problem = Problem::new(Exit::Refused, "blocked", "something stands in the way of this plan")
-        .because(reasons.join(", "));
+    let problem = Problem::new(Exit::Refused, "blocked", "the plan is blocked").because(reasons.join(", "));
     Some(if left.iter().all(|blocker| blocker.may_insist) {
-        problem.try_this("mend it, or commit with --insist if you know better")
+        problem.try_this("fix the blockers, or override them with `dynamo-ctl plan commit --insist`")
     } else if first.code == "transfer" {
-        problem.try_this("`dynamo-ctl op wait` waits until the operation under way is done")
+        problem.try_this("wait for the running operation with `dynamo-ctl op wait`")
     } else {
-        problem.try_this("mend it first; `dynamo-ctl plan show` looks again")
+        problem.try_this("fix the blockers, then check again with `dynamo-ctl plan show`")
     })
 }
 

@@ -13,18 +13,18 @@ use crate::prelude::*;
 
 /// Show what the staged changes would do.
 ///
-/// The table shows each node's replicas and share of the ring before and after, and how much it receives and gives up. DISK
-/// PEAK is its disk usage when it has received everything and given up nothing yet.
+/// The table shows each node's replicas and share of the ring before and after, and how much it gains and
+/// loses. DISK PEAK is its disk usage after receiving all new replicas and before deleting old ones.
 ///
-/// The report also lists the transfers between nodes, their duration at the current limits, the fewest live replicas of any
-/// partition on the way, and anything that blocks a commit. Nothing changes until `plan commit`. Exits 4 if nothing is
-/// staged.
+/// The report also lists the transfers between nodes, their duration at the current limits, the fewest live
+/// replicas of any partition during the change, and anything that blocks a commit. Nothing changes until
+/// `plan commit`. Exits 4 if nothing is staged.
 ///
-/// The estimate assumes that a node receives 25,000 records/s or 30MiB/s, whichever is slower. During a ring change, its
-/// measured rate, time remaining and limit go to standard error.
+/// The estimate assumes that a node receives 25,000 records/s or 30MiB/s, whichever is slower. During a ring
+/// change, its measured rate, time remaining and limit go to standard error.
 #[derive(Debug, Args)]
 pub(super) struct PlanShow {
-    /// Show the plan in this file, as it was when it was written, without asking anybody; `-` for standard input.
+    /// Show a saved plan without contacting the cluster; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 }
@@ -48,7 +48,7 @@ impl Verb for PlanShow {
         let running = show_running(app, &members).await;
         let plan = of_what_is_staged(&members).await.map_err(|problem| match running {
             Some(id) if problem.exit == Exit::NotFound => {
-                problem.try_this(format!("`dynamo-ctl op wait {id}` follows the running change"))
+                problem.try_this(format!("follow the running change with `dynamo-ctl op wait {id}`"))
             }
             _ => problem,
         })?;
@@ -60,10 +60,12 @@ impl Verb for PlanShow {
         print(&mut app.output, plan, None)?;
         notes.iter().flatten().for_each(|note| app.output.note(note));
         if is_free {
-            app.output
-                .note(&format!("`dynamo-ctl plan commit {id}` does it; `dynamo-ctl plan clear` forgets it"));
+            app.output.note(&format!(
+                "commit with `dynamo-ctl plan commit {id}`, or discard with `dynamo-ctl plan clear`"
+            ));
         } else {
-            app.output.note("this cannot be committed as it is; `dynamo-ctl plan clear` forgets it");
+            app.output
+                .note("the plan is blocked; fix the blockers, or discard it with `dynamo-ctl plan clear`");
         }
         Ok(Exit::Ok)
     }

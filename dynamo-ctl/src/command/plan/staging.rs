@@ -13,7 +13,7 @@ use crate::prelude::*;
 pub(super) async fn of_what_is_staged(members: &Members) -> Result<PlanFile, Problem> {
     if members.view.staged.is_empty() {
         return Err(Problem::new(Exit::NotFound, "nothing-staged", "nothing is staged, so there is no plan")
-            .try_this("`dynamo-ctl node join NAME` and its like stage changes; `dynamo-ctl node list` shows who waits"));
+            .try_this("stage a change, such as `dynamo-ctl node join NAME`; `dynamo-ctl node list` shows waiting nodes"));
     }
     of_these(members, Vec::new()).await
 }
@@ -33,7 +33,7 @@ pub(crate) async fn stage(
 ) -> Result<Exit, Stop> {
     if dry_run {
         let plan = of_these(members, changes).await?;
-        print(&mut app.output, plan, Some("this would be the plan:"))?;
+        print(&mut app.output, plan, Some("resulting plan:"))?;
         app.output.note("nothing was staged");
         return Ok(Exit::Ok);
     }
@@ -50,8 +50,7 @@ pub(crate) async fn stage(
     });
     let lines = vec!["staged:".to_owned()];
     app.output.document(&Document { kind: "staged", head: (), lines, items: staged.collect() })?;
-    app.output.note(
-        "nothing moves yet: `dynamo-ctl plan show` tells what would happen, `dynamo-ctl plan commit` does it",
-    );
+    app.output
+        .note("no data moves yet: review with `dynamo-ctl plan show`, then run `dynamo-ctl plan commit`");
     Ok(Exit::Ok)
 }

@@ -8,36 +8,36 @@ use dynamo_transport::{Credentials, Role};
 
 use crate::prelude::*;
 
-/// Add a profile: a cluster's addresses, and the certificates to show there.
+/// Add a profile: a cluster's addresses and the certificates to authenticate with.
 ///
-/// A certificate's role (admin, operator or client) is read from it. Its key is the file beside it that ends in .key, and the
-/// authority's certificate is the ca.pem beside the first of them, as `cert issue` writes them. The first profile of all
-/// is the current one from then on. Give several addresses: whichever of them answers will do.
+/// The role (admin, operator or client) is read from each certificate. Files are expected as `cert issue`
+/// writes them: NAME.key next to NAME.pem, and ca.pem next to the first certificate. The first profile that
+/// you add becomes the current one. Give several addresses, so that any one node can be down.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "they are switches of the command line")]
 pub(super) struct ProfileAdd {
     /// The name of the profile.
     #[arg(value_name = "NAME")]
     name: Name,
-    /// A node to begin with, host:port; the others are learnt from it. May be given more than once.
+    /// A seed node as host:port, used to discover the others; repeatable.
     #[arg(long = "address", value_name = "ADDRESS", required = true, value_parser = address)]
     addresses: Vec<String>,
-    /// A certificate to show, PEM; one for each role at most.
+    /// A certificate (PEM); at most one per role.
     #[arg(long = "cert", value_name = "FILE", required = true)]
     certificates: Vec<PathBuf>,
-    /// The certificate of the cluster's authority, PEM [default: ca.pem beside the first certificate].
+    /// The CA certificate (PEM) [default: ca.pem next to the first certificate].
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
-    /// Change this cluster only where --profile names it: a mistake in the wrong window is refused.
+    /// Refuse changes to this cluster unless --profile is given explicitly.
     #[arg(long)]
     protected: bool,
-    /// Replace a profile of that name.
+    /// Overwrite an existing profile.
     #[arg(long)]
     force: bool,
-    /// Make it the current one.
+    /// Make it the current profile.
     #[arg(long)]
     current: bool,
-    /// Only say what would be changed.
+    /// Only show what would be changed.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -56,7 +56,7 @@ impl Verb for ProfileAdd {
             let mut taken = Problem::new(
                 Exit::Conflict,
                 "profile-exists",
-                format!("there is a profile `{}` in {}", self.name, profiles.path().display()),
+                format!("profile `{}` already exists in {}", self.name, profiles.path().display()),
             );
             taken.hint = Some("choose another name, or replace it with --force".to_owned());
             return Err(taken.into());
@@ -75,7 +75,7 @@ impl Verb for ProfileAdd {
             return Ok(Exit::Ok);
         }
         profiles.save()?;
-        app.output.detail(&format!("the profile {} is in {}", self.name, profiles.path().display()));
+        app.output.detail(&format!("saved profile {} to {}", self.name, profiles.path().display()));
         Ok(Exit::Ok)
     }
 }
@@ -105,8 +105,10 @@ impl ProfileAdd {
                 Role::Operator => &mut profile.operator,
                 Role::Client => &mut profile.client,
                 Role::Node => {
-                    let error =
-                        format!("{} is a node's certificate; tools show others", certificate.display());
+                    let error = format!(
+                        "{} is a node certificate; use an admin, operator or client certificate",
+                        certificate.display()
+                    );
                     return Err(Problem::usage(error));
                 }
             };
@@ -122,7 +124,7 @@ fn address(text: &str) -> Result<String, String> {
     let is_good = is_written_well(text);
     is_good
         .then(|| text.to_owned())
-        .ok_or_else(|| "addresses are written host:port, IPv6 in brackets: [::1]:7400".to_owned())
+        .ok_or_else(|| "expected host:port, with IPv6 addresses in brackets: [::1]:7400".to_owned())
 }
 
 fn absolute(path: &Path) -> Result<PathBuf, Problem> {

@@ -1,14 +1,14 @@
-//! `profile use` and `profile remove`: small edits of the file of profiles.
+//! `profile use` and `profile remove`.
 
 use crate::prelude::*;
 
-/// Make a profile the current one.
+/// Set the current profile.
 #[derive(Debug, Args)]
 pub(super) struct ProfileUse {
     /// The name of the profile.
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Only say what would be changed.
+    /// Only show what would be changed.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -26,18 +26,18 @@ impl Verb for ProfileUse {
             return Ok(Exit::Ok);
         }
         profiles.save()?;
-        app.output.detail(&format!("the current profile was {before} and is {} now", self.name));
+        app.output.detail(&format!("changed the current profile from {before} to {}", self.name));
         Ok(Exit::Ok)
     }
 }
 
-/// Remove a profile. Its certificates stay where they are.
+/// Remove a profile, keeping its certificate files.
 #[derive(Debug, Args)]
 pub(super) struct ProfileRemove {
     /// The name of the profile.
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Only say what would be changed.
+    /// Only show what would be changed.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -51,11 +51,11 @@ impl Verb for ProfileRemove {
         profiles.remove(&self.name)?;
         let file = profiles.path().display().to_string();
         if self.dry_run {
-            app.output.note(&format!("would take the profile {} out of {file}", self.name));
+            app.output.note(&format!("would remove profile {} from {file}", self.name));
             return Ok(Exit::Ok);
         }
         profiles.save()?;
-        app.output.detail(&format!("the profile {} is no longer in {file}", self.name));
+        app.output.detail(&format!("removed profile {} from {file}", self.name));
         Ok(Exit::Ok)
     }
 }

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl profile`.
+//! The subcommands of `dynamo-ctl profile`.
 
 mod add;
 mod edit;

@@ -52,7 +52,7 @@ impl ProfileForm {
         let mut lines = vec![
             format!("profile    {}{current}", self.name),
             format!("addresses  {}", profile.addresses.join(" ")),
-            format!("authority  {}", profile.ca.display()),
+            format!("CA         {}", profile.ca.display()),
         ];
         let pairs = [("admin", &profile.admin), ("operator", &profile.operator), ("client", &profile.client)];
         for (role, pair) in pairs {

@@ -1,4 +1,4 @@
-//! Beginning a task on several nodes, and what came of it on each.
+//! Starts a repair or verify task on several nodes, and reports each outcome.
 
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::NodeView;
@@ -21,7 +21,7 @@ pub(super) struct TaskArgs {
     pub(super) wait: bool,
     #[command(flatten)]
     pub(super) progress: WaitArgs,
-    /// Only say who would be asked.
+    /// Only show which nodes would run the task.
     #[arg(short = 'n', long)]
     pub(super) dry_run: bool,
 }
@@ -72,7 +72,7 @@ pub(super) async fn begin(
     let is_left = !how.wait && lines.iter().any(|line| line.outcome == Outcome::Begun);
     print(&mut app.output, head, lines)?;
     if is_left {
-        app.output.note("it goes on in the nodes: `dynamo-ctl repair status` tells how far");
+        app.output.note("running in the background; check progress with `dynamo-ctl repair status`");
     }
     ended?;
     judged.map(|()| Exit::Ok).map_err(Stop::from)
@@ -105,15 +105,15 @@ pub(super) enum Outcome {
 impl Outcome {
     fn in_words(self) -> &'static str {
         match self {
-            Self::WouldBegin => "would begin",
-            Self::Begun => "begun",
+            Self::WouldBegin => "would start",
+            Self::Begun => "started",
             Self::Done => "done",
-            Self::Incomplete => "not all of it",
-            Self::Failed => "not begun",
+            Self::Incomplete => "incomplete",
+            Self::Failed => "not started",
             Self::Unknown => "unknown",
-            Self::Lost => "lost: the node was started again",
-            Self::Superseded => "another one was begun in its place",
-            Self::Silent => "does not answer any more",
+            Self::Lost => "aborted: the node restarted",
+            Self::Superseded => "superseded by another task",
+            Self::Silent => "unreachable",
         }
     }
 }
@@ -169,7 +169,7 @@ fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
         return Err(if failed.len() == lines.len() {
             (*first).clone()
         } else {
-            partly(failed.len(), lines.len(), "could not be asked", first)
+            partly(failed.len(), lines.len(), "failed to start the task", first)
         });
     }
     let is_gone = |line: &&TaskRow| {
@@ -182,8 +182,8 @@ fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
         let told = first.task.as_ref().filter(|_| is_over).and_then(|task| task.stalled.as_deref());
         let why = format!("{}: {}", first.node, told.unwrap_or(first.outcome.in_words()));
         let why = Problem::new(Exit::Partly, "task-lost", why);
-        return Err(partly(gone.len(), lines.len(), "did not bring it to an end", &why)
-            .try_this("begin it again; what was done is done"));
+        return Err(partly(gone.len(), lines.len(), "did not complete the task", &why)
+            .try_this("run the command again; completed repairs are kept"));
     }
     let tasks = || lines.iter().filter_map(|line| line.task.as_ref());
     let left: u64 = tasks().map(|task| task.damaged.saturating_sub(task.refilled)).sum();
@@ -191,10 +191,10 @@ fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
         return Err(Problem::new(
             Exit::Degraded,
             "damage-left",
-            format!("{left} damaged records are not filled anew"),
+            format!("corrupt records not repaired: {left}"),
         )
-        .because("no other owner had them, or could be reached")
-        .try_this("begin again when all owners are up; the node's log names them"));
+        .because("no reachable replica has a copy")
+        .try_this("retry when all replicas are up; the node's log lists the records"));
     }
     Ok(())
 }
@@ -258,11 +258,11 @@ mod tests {
         let failed = |node: usize| TaskRow::failed(&sample::view().nodes[node], down());
         assert_eq!(judge(&[line(0, Outcome::Begun), line(1, Outcome::Done)]), Ok(()));
         let partly = judge(&[line(0, Outcome::Begun), failed(1)]).unwrap_err();
-        assert_eq!((partly.exit.code(), partly.error.as_str()), (3, "1 of 2 nodes could not be asked"));
+        assert_eq!((partly.exit.code(), partly.error.as_str()), (3, "1 of 2 nodes failed to start the task"));
         assert_eq!(partly.cause.unwrap(), "no answer");
         assert_eq!(judge(&[failed(0), failed(1)]).unwrap_err().exit.code(), 12);
         let lost = judge(&[line(0, Outcome::Done), line(1, Outcome::Lost)]).unwrap_err();
-        assert_eq!(lost.cause.unwrap(), "node-2: lost: the node was started again");
+        assert_eq!(lost.cause.unwrap(), "node-2: aborted: the node restarted");
         let half =
             Task { stalled: Some("node-3 does not answer".into()), ..sample::repair().tasks[0].clone() };
         let half = judge(&[TaskRow { task: Some(half), ..line(0, Outcome::Incomplete) }]).unwrap_err();
@@ -277,6 +277,6 @@ mod tests {
         };
         assert_eq!(judge(&[verified(3, 3)]), Ok(()));
         let left = judge(&[verified(3, 3), verified(2, 1)]).unwrap_err();
-        assert_eq!((left.exit.code(), left.error.as_str()), (10, "1 damaged records are not filled anew"));
+        assert_eq!((left.exit.code(), left.error.as_str()), (10, "corrupt records not repaired: 1"));
     }
 }

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl repair`.
+//! The subcommands of `dynamo-ctl repair`.
 
 mod begin;
 mod quarantine;
@@ -11,7 +11,7 @@ use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "repair",
-    "Compare replicas, verify stored data, and handle quarantined records",
+    "Run anti-entropy repair, verify stored data, and manage quarantined records",
     &[
         verb::<start::RepairStart>("start"),
         verb::<status::RepairStatus>("status"),

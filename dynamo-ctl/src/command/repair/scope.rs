@@ -14,10 +14,10 @@ pub(super) struct ScopeArgs {
     /// Only this bucket.
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
-    /// Only this partition; its owners are asked.
+    /// Only this partition, on the nodes that own it.
     #[arg(short, long, value_name = "NUMBER")]
     partition: Option<u32>,
-    /// Only these nodes are asked.
+    /// Run only on these nodes.
     #[arg(long, value_name = "NODE", num_args = 1..)]
     node: Vec<Name>,
 }
@@ -56,7 +56,7 @@ impl ScopeArgs {
         if let Some(peer) = peer {
             nodes.retain(|node| node.node != peer.node);
             if nodes.is_empty() {
-                let nobody = format!("nobody is left to be compared with {}", peer.name);
+                let nobody = format!("no other node is selected to repair against {}", peer.name);
                 return Err(Problem::usage(nobody));
             }
         }
@@ -76,14 +76,15 @@ fn owners_among(
     let Some(here) = ring.partitions.get(partition.0 as usize) else {
         let last = ring.partitions.len().saturating_sub(1);
         return Err(Problem::usage(format!("there is no partition {}", partition.0))
-            .because(format!("they are numbered from 0 to {last}")));
+            .because(format!("partitions are numbered 0 to {last}")));
     };
     let holds = |node: &NodeView| {
         here.owners.contains(&node.node) || here.next.as_ref().is_some_and(|next| next.contains(&node.node))
     };
     if let Some(stranger) = nodes.iter().find(|node| are_named && !holds(node)) {
         let error = format!("{} does not hold partition {}", stranger.name, partition.0);
-        return Err(Problem::usage(error).try_this("`dynamo-ctl ring show -o wide` tells who holds what"));
+        return Err(Problem::usage(error)
+            .try_this("run `dynamo-ctl ring show -o wide` to list each partition's owners"));
     }
     Ok(nodes.into_iter().filter(holds).collect())
 }
@@ -117,6 +118,6 @@ mod tests {
         let stranger = owners_among(nodes.clone(), PartitionId(2), &ring, true).unwrap_err();
         assert_eq!((stranger.exit.code(), stranger.error.as_str()), (2, "node-4 does not hold partition 2"));
         let beyond = owners_among(nodes, PartitionId(8), &ring, false).unwrap_err();
-        assert_eq!(beyond.cause.unwrap(), "they are numbered from 0 to 7");
+        assert_eq!(beyond.cause.unwrap(), "partitions are numbered 0 to 7");
     }
 }

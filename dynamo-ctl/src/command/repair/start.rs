@@ -6,19 +6,20 @@ use crate::command::repair::begin::{TaskArgs, TaskRow, begin};
 use crate::command::repair::scope::ScopeArgs;
 use crate::prelude::*;
 
-/// Compare replicas now, and copy the records that either side lacks.
+/// Run anti-entropy repair now.
 ///
-/// Every member compares its partitions with their other owners, as it also does on a schedule. Nothing is locked, and
-/// requests are served meanwhile. Without --wait this returns once the work has begun. With it, progress goes to standard
-/// error, and Ctrl-C stops the waiting, not the work.
+/// Each member compares Merkle trees with the other replicas of its partitions, and exchanges missing
+/// records. The same repair also runs on a schedule. It takes no locks, and requests are served throughout.
+/// Without --wait, the command returns once the repair has started. With it, progress goes to standard error,
+/// and Ctrl-C stops waiting but not the repair.
 ///
-/// Exits 3 if some nodes did not answer, were lost on the way or could not compare everything. With --wait, --timeout limits
-/// the whole wait, and the exit status is 8 when it runs out.
+/// Exits 3 if some nodes were unreachable or did not complete the repair. With --wait, exits 8 if the total
+/// wait exceeds --timeout.
 #[derive(Debug, Args)]
 pub(super) struct RepairStart {
     #[command(flatten)]
     scope_args: ScopeArgs,
-    /// Only comparisons with this node.
+    /// Repair only against this node.
     #[arg(long, value_name = "NODE")]
     peer: Option<Name>,
     #[command(flatten)]
@@ -40,13 +41,13 @@ impl Verb for RepairStart {
     }
 }
 
-/// Read back all stored data, and repair any damage.
+/// Scrub stored data, and repair any corruption.
 ///
-/// Every member checks the checksums of its records and the leaves of its hash trees, and corrects wrong leaves. It never
-/// serves a damaged record: it logs it, and fetches it again from the other owners.
+/// Each member verifies its record checksums and Merkle tree leaves, and corrects wrong leaves. A corrupt
+/// record is never served: it is logged and fetched again from another replica.
 ///
-/// Exits 3 if some nodes did not answer or were lost on the way, and 10 if damaged records could not be fetched again. With
-/// --wait, --timeout limits the whole wait, and the exit status is 8 when it runs out.
+/// Exits 3 if some nodes were unreachable or did not finish, and 10 if corrupt records could not be repaired.
+/// With --wait, exits 8 if the total wait exceeds --timeout.
 #[derive(Debug, Args)]
 pub(super) struct RepairVerify {
     #[command(flatten)]

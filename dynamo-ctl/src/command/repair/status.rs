@@ -1,4 +1,4 @@
-//! `repair status`: how repairs stand, and what holds up the reaping of deleted keys.
+//! `repair status`: shows repair progress and what blocks tombstone collection.
 
 use dynamo_client::census;
 
@@ -10,12 +10,12 @@ use crate::text::aligned;
 /// How long a member may take before the others are shown without it.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Show repair tasks, scheduled comparisons, the reaping of deleted keys, and the quarantine.
+/// Show the state of anti-entropy repair, tombstone collection and quarantine.
 ///
-/// REPAIR and VERIFY show each node's last task of that kind; a restarted node forgets it, and compares everything anyway.
-/// COMPARED counts the peers with which a scheduled round has finished. REAPING counts deleted keys that wait to be purged.
-/// All members must take part in that, so that no key comes back, and any member that holds it up is named. Exits 3 if some
-/// members do not answer.
+/// REPAIR and VERIFY show each node's latest task of that kind. A restart clears them and triggers a full
+/// repair. COMPARED counts the peers with which a scheduled repair has completed. TOMBSTONES counts deleted
+/// keys waiting to be purged. Purging needs all members, so that no deleted key reappears; any member that
+/// blocks it is listed. Exits 3 if some members do not respond.
 #[derive(Debug, Args)]
 pub(super) struct RepairStatus {}
 
@@ -45,7 +45,7 @@ impl Verb for RepairStatus {
         app.output.document_then(&document, &more)?;
         match silent.first() {
             None => Ok(Exit::Ok),
-            Some((_, first)) => Err(partly(silent.len(), nodes.len(), "did not answer", first).into()),
+            Some((_, first)) => Err(partly(silent.len(), nodes.len(), "did not respond", first).into()),
         }
     }
 }
@@ -68,16 +68,14 @@ fn document(
     let mut lines = Vec::new();
     if let Some(interval_ms) = items.iter().map(|form| form.interval_ms).max() {
         let every = duration_for_people(interval_ms);
-        lines.push(format!("partitions are compared with their other owners every {every}"));
+        lines.push(format!("anti-entropy repair runs every {every}"));
     }
     lines.extend(held_up.iter().map(|line| format!("! {line}")));
     let quarantined: u64 = items.iter().map(|form| form.quarantined).sum();
     if quarantined > 0 {
-        lines.push(format!(
-            "! {quarantined} records are set aside: `dynamo-ctl repair quarantine list` names them"
-        ));
+        lines.push(format!("! quarantined records: {quarantined}; see `dynamo-ctl repair quarantine list`"));
     }
-    lines.extend(silent.iter().map(|(node, problem)| format!("! {node} cannot be asked: {}", problem.why())));
+    lines.extend(silent.iter().map(|(node, problem)| format!("! cannot query {node}: {}", problem.why())));
     let tasks: Vec<Vec<String>> = items.iter().flat_map(RepairForm::task_rows).collect();
     let rounds: Vec<Vec<String>> = items.iter().flat_map(RepairForm::round_rows).collect();
     let comparing: Vec<Vec<String>> = items.iter().flat_map(RepairForm::comparison_rows).collect();

@@ -1,4 +1,4 @@
-//! Watching tasks to their end, each on its own node.
+//! Waits for repair or verify tasks to finish on each node.
 
 use std::time::Instant;
 
@@ -34,8 +34,8 @@ pub(super) async fn wait(
     how: &WaitArgs,
     lines: &mut [TaskRow],
 ) -> Result<Result<(), Stop>, Stop> {
-    let come_back = "`dynamo-ctl repair status` tells how far it is";
-    app.if_interrupted = Some(format!("it goes on in the nodes; {come_back}"));
+    let come_back = "check progress with `dynamo-ctl repair status`";
+    app.if_interrupted = Some(format!("the task continues in the background; {come_back}"));
     let wait_max = (app.origin("timeout") == Origin::Flag).then(|| app.timeout());
     let look_max = if app.origin("timeout") == Origin::Environment { app.timeout() } else { LOOK_MAX };
     let mut display = Display::new(how.progress, &app.output);
@@ -184,11 +184,11 @@ impl Watch {
     fn not_finished(&self) -> Problem {
         let left: Vec<&Watched> = self.nodes.iter().filter(|watched| !watched.is_over()).collect();
         let who = count(left.len() as u64, "node");
-        let error = format!("the {} is not over on {who} yet", variant_name(&self.kind));
+        let error = format!("{} is still running on {who}", variant_name(&self.kind));
         let problem = Problem::new(Exit::NotFinished, "not-finished", error);
         let stalled = left.iter().find_map(|watched| {
             let reason = watched.task.as_ref()?.stalled.as_ref()?;
-            Some(format!("{} stalls: {reason}", watched.node.name))
+            Some(format!("{} is stalled: {reason}", watched.node.name))
         });
         match stalled {
             Some(stalled) => problem.because(stalled),
@@ -238,10 +238,7 @@ mod tests {
         let stalled = Task { stalled: Some("node-3 is down".into()), ..sample::repair().tasks[0].clone() };
         watch.nodes[0].note(TaskKind::Verify, &Scope::default(), &told(vec![stalled]));
         let problem = watch.not_finished();
-        assert_eq!(
-            (problem.exit.code(), problem.error.as_str()),
-            (8, "the verify is not over on 2 nodes yet")
-        );
+        assert_eq!((problem.exit.code(), problem.error.as_str()), (8, "verify is still running on 2 nodes"));
         assert_eq!(problem.cause.unwrap(), "node-1 stalls: node-3 is down");
         let report = watch.report();
         assert_eq!((report.total, report.done, report.permille, report.is_over), (16, 4, 250, false));

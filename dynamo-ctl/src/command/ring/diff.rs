@@ -7,16 +7,17 @@ use crate::command::ring::past::{self, Lists};
 use crate::members::name_of;
 use crate::prelude::*;
 
-/// Show which partitions have other replicas than in an earlier version of the ring.
+/// Show the partitions reassigned between two ring versions.
 ///
-/// Without a version: since before the last change. With one: since that version. With two: from the first to the second.
-/// While partitions move, the ring of now is the one that they move to. `ring history` lists the versions.
+/// With no version, shows the latest change. With one, compares that version with the current ring. With two,
+/// compares the first with the second. During a rebalance, the target ring counts as current. `ring history`
+/// lists the versions.
 #[derive(Debug, Args)]
 pub(super) struct RingDiff {
-    /// From this version.
+    /// The version to compare from.
     #[arg(value_name = "VERSION")]
     from: Option<u64>,
-    /// To this one [default: now].
+    /// The version to compare to [default: current].
     #[arg(value_name = "VERSION")]
     to: Option<u64>,
 }

@@ -1,11 +1,11 @@
-//! `ring history`: how the ring came to be what it is.
+//! `ring history`: lists past ring changes.
 
 use shared::wire::cluster::RingChange;
 
 use crate::form::change::{ChangeForm, in_words};
 use crate::prelude::*;
 
-/// List every change of the ring that is remembered, the newest first.
+/// List recent ring changes, newest first.
 #[derive(Debug, Args)]
 pub(super) struct RingHistory {}
 
@@ -60,7 +60,7 @@ impl Item for Version {
         Column::new("MOVED", |row| cell(row.replicas_moved)),
         Column::new("CHANGES", |row| match row.operation {
             Some(_) => cell(in_words(&row.changes)),
-            None => cell("the founding"),
+            None => cell("bootstrap"),
         }),
         Column::wide("OPERATION", |row| or_dash(row.operation.as_ref())),
     ];

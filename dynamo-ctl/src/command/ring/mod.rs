@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl ring`.
+//! The subcommands of `dynamo-ctl ring`.
 
 mod diff;
 mod history;

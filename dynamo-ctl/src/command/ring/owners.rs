@@ -1,4 +1,4 @@
-//! `ring owners`: where a key lies, and who stands in where an owner is absent.
+//! `ring owners`: shows a key's preference list.
 
 use shared::token::{PartitionId, Token};
 use shared::wire::cluster::{ClusterView, PartitionView, Phase, RingView};
@@ -71,10 +71,10 @@ impl RingOwners {
 
 fn in_words(partition: &PartitionView) -> &'static str {
     match (partition.phase, &partition.next) {
-        (Phase::Old, None) => "does not move",
-        (Phase::Old, Some(_)) => "waits for its turn to move",
-        (Phase::Joint, _) => "moves: new owners are being filled, old ones answer",
-        (Phase::Handover, _) => "moves: new owners answer, old copies are still there",
+        (Phase::Old, None) => "not moving",
+        (Phase::Old, Some(_)) => "queued to move",
+        (Phase::Joint, _) => "moving: streaming to the new owners, served by the old ones",
+        (Phase::Handover, _) => "moving: served by the new owners, old copies not yet deleted",
     }
 }
 

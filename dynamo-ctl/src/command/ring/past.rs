@@ -1,4 +1,4 @@
-//! The ring as it was: rebuilt from what it is and from what every change has kept of the lists before it.
+//! Reconstructs an earlier ring by undoing the changes in its history.
 
 use shared::wire::cluster::{ClusterView, RingView};
 
@@ -19,9 +19,9 @@ pub(super) fn present(ring: &RingView) -> Lists {
 /// The version in which the newest change of the ring began.
 pub(super) fn newest_change(view: &ClusterView) -> Result<u64, Problem> {
     let newest = view.history.iter().find(|change| change.operation.is_some());
-    newest.map(|change| change.ring_version).ok_or_else(|| {
-        Problem::new(Exit::NotFound, "no-such-ring", "the ring was never changed, as far as is remembered")
-    })
+    newest
+        .map(|change| change.ring_version)
+        .ok_or_else(|| Problem::new(Exit::NotFound, "no-such-ring", "the history contains no ring changes"))
 }
 
 /// The ring of a version: what was declared by every change up to it.
@@ -30,10 +30,10 @@ pub(super) fn at(view: &ClusterView, ring: &RingView, version: u64) -> Result<Li
         return Err(Problem::new(
             Exit::NotFound,
             "no-such-ring",
-            format!("no ring has the version {version}"),
+            format!("ring version {version} does not exist"),
         )
-        .because(format!("the ring has the version {} now", view.ring_version))
-        .try_this("`dynamo-ctl ring history` shows with which versions its changes began"));
+        .because(format!("the current ring version is {}", view.ring_version))
+        .try_this("run `dynamo-ctl ring history` to list the versions"));
     }
     let oldest = view.history.last().map_or(0, |oldest| oldest.ring_version);
     if view.history.len() >= CHANGES_REMEMBERED && version + 1 < oldest {
@@ -54,8 +54,12 @@ pub(super) fn at(view: &ClusterView, ring: &RingView, version: u64) -> Result<Li
 }
 
 fn forgotten(version: u64, change: u64) -> Problem {
-    Problem::new(Exit::NotFound, "no-such-ring", format!("the ring of version {version} is forgotten"))
-        .because(format!("what it was before version {change} is too long ago"))
+    Problem::new(
+        Exit::NotFound,
+        "no-such-ring",
+        format!("ring version {version} is no longer in the history"),
+    )
+    .because(format!("history before version {change} has been discarded"))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! `ring show`: who holds how much, and what is on the move.
+//! `ring show`: shows ownership and moving partitions.
 
 use shared::token::{PartitionId, Partitions};
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingView, Status};
@@ -10,13 +10,14 @@ use crate::output::Format;
 use crate::prelude::*;
 use crate::units::percent;
 
-/// Show how many replicas each node holds, receives and gives up.
+/// Show each node's share of the ring, and the replicas moving in and out.
 ///
-/// FIRST counts the partitions whose preference list the node leads. OWNED is the share of partitions of which it holds a
-/// replica, and IDEAL the amount that its weight gives it. While partitions move, a strip above the table shows the token
-/// space row by row.
+/// PRIMARY counts the partitions for which the node is first in the preference list. OWNED is the share of
+/// partitions that it replicates, and IDEAL its target replica count, based on its weight. During a
+/// rebalance, a map of the token space appears above the table.
 ///
-/// -o wide and machine output list partitions instead, each with its owners, which serve reads, and its next owners.
+/// -o wide and machine output list partitions instead, each with its current owners, which serve reads, and
+/// its next owners.
 #[derive(Debug, Args)]
 pub(super) struct RingShow {}
 
@@ -50,9 +51,9 @@ fn print(output: &mut Output, view: &ClusterView, ring: &RingView) -> Result<(),
         view.quorum,
         ring.partitions.len(),
         if moving == 0 {
-            "nothing moves".to_owned()
+            "no partitions moving".to_owned()
         } else {
-            format!("{} on the move", count(moving as u64, "partition"))
+            format!("{} moving", count(moving as u64, "partition"))
         }
     )];
     let head = RingHead { ring_version: ring.ring_version, partitions: ring.partitions.len(), moving, nodes };
@@ -132,7 +133,7 @@ impl Item for ShareRow {
         Column::new("ZONE", |row| cell(&row.zone)),
         Column::new("STATUS", |row| cell(variant_name(&row.status)).warning_if(row.status != Status::Active)),
         Column::new("WEIGHT", |row| cell(row.weight)),
-        Column::new("FIRST", |row| cell(row.replicas_first)),
+        Column::new("PRIMARY", |row: &Self| cell(row.replicas_first)).formerly("FIRST"),
         Column::new("REPLICAS", |row| cell(row.replicas)),
         Column::new("OWNED", |row| cell(percent(row.owned_permille))),
         Column::new("IDEAL", |row| cell(&row.ideal)),

@@ -1,4 +1,4 @@
-//! The token space unrolled, row by row: where partitions are on the move.
+//! Draws the token space, marking the partitions that are moving.
 
 use shared::wire::cluster::{PartitionView, Phase};
 
@@ -24,8 +24,8 @@ pub(super) fn strip(partitions: &[PartitionView]) -> Vec<String> {
         .chunks(ROW)
         .enumerate()
         .map(|(row, cells)| format!("{:>width$} {}", row * ROW * each, cells.iter().collect::<String>()));
-    let cell = if each == 1 { String::new() } else { format!("; a cell is {each} partitions") };
-    let legend = format!("w waits, j joint, h handed over, {SETTLED} does not move{cell}");
+    let cell = if each == 1 { String::new() } else { format!("; {each} partitions per cell") };
+    let legend = format!("w waiting, j joint (streaming), h handed off, {SETTLED} not moving{cell}");
     rows.chain(std::iter::once(legend)).collect()
 }
 
@@ -61,6 +61,6 @@ mod tests {
         let rows = strip(&partitions);
         assert_eq!(rows.len(), ROWS_MAX + 1);
         assert!(rows[ROWS_MAX - 1].ends_with("·j"), "{rows:?}");
-        assert!(rows[ROWS_MAX].ends_with("a cell is 128 partitions"));
+        assert!(rows[ROWS_MAX].ends_with("128 partitions per cell"));
     }
 }

@@ -1,4 +1,4 @@
-//! `status --from`: who sees whom, and whose ring is old. Each node tells what it observes itself.
+//! `status --from`: shows each node's own view of its peers, and its metadata version.
 
 use dynamo_client::{ClientError, census};
 use shared::wire::cluster::{ClusterView, NodeView};
@@ -131,30 +131,30 @@ fn print(
 
 fn matrix(nodes: &[NodeView], told: &[Observation], head: &OpinionsHead) -> Vec<String> {
     let heading = ["SEEN BY".to_owned()].into_iter();
-    let heading = heading.chain(nodes.iter().map(|node| node.name.to_string())).chain(["STATE".to_owned()]);
+    let heading =
+        heading.chain(nodes.iter().map(|node| node.name.to_string())).chain(["METADATA".to_owned()]);
     let mut rows: Vec<Vec<String>> = vec![heading.collect()];
     for Observation { node, answer } in told {
         let cells = nodes.iter().map(|other| matrix_cell(node.node, other.node, answer.as_ref().ok()));
         let ring = match answer.as_ref().map(|status| status.whoami.state_version) {
-            Err(_) => "no answer".to_owned(),
+            Err(_) => "no response".to_owned(),
             Ok(None) => "none".to_owned(),
-            Ok(Some(version)) if version < head.state_version => format!("{version} (old)"),
+            Ok(Some(version)) if version < head.state_version => format!("{version} (stale)"),
             Ok(Some(version)) => version.to_string(),
         };
         rows.push([node.name.to_string()].into_iter().chain(cells).chain([ring]).collect());
     }
     let mut lines = aligned(&rows);
     lines.extend(
-        head.silent.iter().map(|silent| format!("! {} does not answer: {}", silent.node, silent.error)),
+        head.silent.iter().map(|silent| format!("! {} is unreachable: {}", silent.node, silent.error)),
     );
     if !head.behind.is_empty() {
         let newest = head.state_version;
-        lines
-            .push(format!("! not at version {newest} of the declared state yet: {}", head.behind.join(", ")));
+        lines.push(format!("! not yet at metadata version {newest}: {}", head.behind.join(", ")));
     }
     let nodes = count(nodes.len() as u64, "node");
     if head.amiss == 0 {
-        lines.push(format!("{nodes}, and nobody sees anybody suspect or down"));
+        lines.push(format!("{nodes}, none reported suspect or down"));
     }
     lines
 }
@@ -184,7 +184,7 @@ impl Item for Opinion {
         }),
         Column::new("FOR", |row| cell(duration_for_people(row.since_ms))),
         Column::new("HINTS", |row| cell(row.hints)),
-        Column::new("STATE", |row| or_dash(row.state_version)),
+        Column::new("METADATA", |row: &Self| or_dash(row.state_version)).formerly("STATE"),
     ];
 
     fn name(&self) -> String {

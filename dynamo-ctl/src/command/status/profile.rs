@@ -1,4 +1,4 @@
-//! Addresses of the profile where no member is any more: once the others are gone, too, the tools do not find the cluster.
+//! Warns about profile addresses that no longer belong to a member.
 
 use std::net::SocketAddr;
 
@@ -50,8 +50,7 @@ pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
     (!gone.is_empty()).then(|| {
         let mended = Profile { addresses: addresses(&profile, &gone, members.members()), ..profile.clone() };
         format!(
-            "the profile {name} leads to {}, where no member is any more: once the others are down, nothing finds the \
-             cluster; `{program} {}` mends that",
+            "profile {name} has stale addresses ({}): the cluster cannot be found if the remaining ones are down; fix with `{program} {}`",
             few(&gone, 8),
             adding(&name, &mended)
         )

@@ -148,10 +148,10 @@ fn what_is_amiss_is_said_and_stands_in_the_line() {
     let json: serde_json::Value = serde_json::from_str(&printed(amiss, Format::Json)).unwrap();
     assert_eq!(json["health"], "degraded");
     let wanted = [
-        "n3 has not answered",
-        "6 partitions of 8 have an owner less",
-        "n4 has version 2 of the declared state, not 3 yet",
-        "n2 has 5 partitions not compared since it started, 1m1s ago",
+        "n3 has not responded",
+        "6 of 8 partitions are under-replicated (2 of 3 replicas up)",
+        "n4 has cluster metadata version 2; the latest is 3",
+        "n2 has 5 partitions not repaired since it started 1m1s ago",
     ];
     assert_eq!(json["findings"], serde_json::json!(wanted));
     assert_eq!(json["items"][2]["code"], "DN");
@@ -164,7 +164,7 @@ fn a_cluster_without_a_quorum_is_not_only_degraded() {
     let down = || Err(ClientError::NoNodeReachable { attempts: Attempts::default() });
     let result = result(answers(vec![Ok(status(1, 0)), Ok(status(2, 0)), down(), down()]));
     assert_eq!((result.head.health, result.head.exit().code()), ("unavailable", 11));
-    let first = ["n3 has not answered", "4 partitions of 8 have no quorum: reads fail there, writes go on"];
+    let first = ["n3 has not responded", "4 of 8 partitions have no quorum: reads fail, writes succeed"];
     assert_eq!(result.head.findings[..2], first);
 }
 
@@ -193,10 +193,10 @@ fn divided(unheard: &[(u64, u64)]) -> Answers<NodeStatus> {
 fn a_node_that_answers_here_and_not_to_the_other_members_is_down() {
     let alone = result(divided(&[(1, 2), (3, 2), (4, 2)]));
     assert_eq!((alone.head.health, alone.head.exit().code()), ("degraded", 10));
-    let why = "n2 answers here, and the others do not hear it";
+    let why = "n2 responds to this host, but is cut off from its peers";
     assert_eq!(
         alone.head.findings,
-        [why, "6 partitions of 8 have an owner less"],
+        [why, "6 of 8 partitions are under-replicated (2 of 3 replicas up)"],
         "what it says of the others is not believed"
     );
     let codes: Vec<&str> = alone.items.iter().map(|line| line.code.as_str()).collect();
@@ -223,7 +223,7 @@ fn while_the_ring_changes_targets_are_what_it_changes_to() {
 fn halves_that_do_not_hear_each_other_are_not_healthy() {
     let halves = result(divided(&[(1, 3), (1, 4), (2, 3), (2, 4)]));
     assert_eq!((halves.head.health, halves.head.findings.len()), ("degraded", 1));
-    assert!(halves.head.findings[0].starts_with("the cluster is split: 4 pairs"));
+    assert!(halves.head.findings[0].starts_with("network partition: 4 pairs"));
     assert_eq!(halves.items[0].code, "UN");
 }
 
@@ -233,7 +233,7 @@ fn a_node_that_is_to_replace_another_need_not_join() {
     let mut view = view();
     view.nodes.push(NodeView { node: NodeId(9), ..waiting() });
     let notices = |view: &ClusterView| result_of(divided(&[]), view, ring()).head.notices;
-    assert_eq!(notices(&view), ["node-4 waits to be admitted"]);
+    assert_eq!(notices(&view), ["node-4 is waiting to join"]);
     let change = Change::Replace { node: "node-3".parse().unwrap(), by: "node-4".parse().unwrap() };
     view.staged = vec![Staged { change, ..sample::view().staged[0].clone() }];
     assert_eq!(notices(&view), ["staged: replace node-3 by node-4"]);
@@ -250,11 +250,11 @@ fn what_waits_for_somebody_is_said_and_is_no_reason_to_call_the_cluster_degraded
     };
     let json: serde_json::Value = serde_json::from_str(&printed(waiting(), Format::Json)).unwrap();
     assert_eq!(json["health"], "healthy");
-    assert_eq!(json["notices"][1], "7 deleted keys cannot be reaped, the oldest for 1h0m");
-    assert!(json["notices"][0].as_str().unwrap().contains("2 records set aside"), "{json}");
+    assert_eq!(json["notices"][1], "7 tombstones cannot be purged; the oldest has waited 1h0m");
+    assert!(json["notices"][0].as_str().unwrap().contains("2 records in quarantine"), "{json}");
     let told = json["items"].as_array().unwrap().iter().find(|node| node["quarantined"] == 2).unwrap();
     assert_eq!(told["reaping"]["waiting"], 7);
-    assert!(printed(waiting(), Format::Table).contains("\n! 2 records set aside, "));
+    assert!(printed(waiting(), Format::Table).contains("\n! 2 records in quarantine, "));
 }
 
 /// Both nodes of a fixture answer, at first with the version before the newest; whether they catch up is said.
@@ -283,7 +283,7 @@ fn tell(fixture: &FakeCluster, catch_up: bool) {
 async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
     let fixture = FakeCluster::new();
     tell(&fixture, true);
-    assert!(!fixture.run("status").await.out.contains("the profile fixture leads"));
+    assert!(!fixture.run("status").await.out.contains("has stale addresses"));
     let old = fixture.with(|fake| {
         let old = fake.view.nodes[0].address;
         fake.view.nodes[0].node = NodeId(9);
@@ -291,10 +291,7 @@ async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
         old
     });
     let said = fixture.run("status -o json").await.json()["notices"].to_string();
-    assert!(
-        said.contains(&format!("the profile fixture leads to {old}, where no member is any more")),
-        "{said}"
-    );
+    assert!(said.contains(&format!("profile fixture has stale addresses ({old})")), "{said}");
     let other = fixture.with(|fake| fake.view.nodes[1].address);
     let home = fixture.path("");
     let home = home.display();
@@ -307,5 +304,5 @@ async fn a_profile_that_leads_to_former_members_is_said_with_what_mends_it() {
     assert!(said.contains(&command), "{said} has no {command}");
     let line = command.trim_matches('`').split_once(" profile ").unwrap().1.to_owned();
     assert_eq!(fixture.run(&format!("profile {line}")).await.code, 0);
-    assert!(!fixture.run("status").await.out.contains("the profile fixture leads"));
+    assert!(!fixture.run("status").await.out.contains("has stale addresses"));
 }

@@ -1,4 +1,4 @@
-//! Nodes that wait for a cluster, or cannot be reached.
+//! The status of nodes before the cluster is bootstrapped.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +51,7 @@ pub(super) fn waiting(answers: Answers<Whoami>) -> Document<NoCluster, WaitingRo
         };
         items.push(line);
     }
-    let lines = vec!["no cluster yet: these nodes wait with empty stores".to_owned()];
+    let lines = vec!["no cluster yet: these nodes are waiting with empty stores".to_owned()];
     Document { kind: "status", head: NoCluster { health: "waiting" }, lines, items }
 }
 

@@ -12,13 +12,13 @@ use crate::units::size;
 /// They apply to ring changes. `cluster set` sets the latency objective and the share of time for all background work.
 #[derive(Debug, Args)]
 pub(super) struct TransferLimit {
-    /// Bytes a second that each node may take in; `none`: no limit.
+    /// Maximum incoming rate per node; `none` for no limit.
     #[arg(long, value_name = "SIZE", value_parser = size_or_none)]
     bytes_per_second: Option<u64>,
-    /// Partitions that may be on the move at once, in the whole cluster; at least 1.
+    /// Maximum number of partitions moving at once, cluster-wide; at least 1.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), allow_negative_numbers = true)]
     partitions: Option<u32>,
-    /// Only say what the limits would be.
+    /// Only show what the limits would be.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -51,19 +51,23 @@ fn size_or_none(text: &str) -> Result<u64, String> {
     match text {
         "none" => Ok(0),
         // As it is shown.
-        _ => match size(text.trim_end_matches("/s"))? {
-            0 => Err("nothing at all would be a pause; `none` is no limit".to_owned()),
-            bytes => Ok(bytes),
-        },
+        _ => {
+            match size(text.trim_end_matches("/s"))? {
+                0 => Err("must be greater than zero; use `none` for no limit, or `transfer pause` to pause"
+                    .to_owned()),
+                bytes => Ok(bytes),
+            }
+        }
     }
 }
 
 /// Pause all transfers.
 ///
-/// Copied data stays, and only copied partitions are handed over. Requests are served as before. `transfer resume` continues.
+/// Data already copied is kept, and only fully copied partitions are handed off. Requests are not affected.
+/// Continue with `transfer resume`.
 #[derive(Debug, Args)]
 pub(super) struct TransferPause {
-    /// Only say what the limits would be.
+    /// Only show what the limits would be.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -82,7 +86,7 @@ impl Verb for TransferPause {
 /// Resume transfers after `transfer pause`.
 #[derive(Debug, Args)]
 pub(super) struct TransferResume {
-    /// Only say what the limits would be.
+    /// Only show what the limits would be.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -116,7 +120,7 @@ impl From<TransferLimits> for LimitsForm {
 /// The limits in one line.
 pub(crate) fn line(limits: TransferLimits) -> String {
     let bytes = match limits.bytes_per_second {
-        0 => "as fast as it goes".to_owned(),
+        0 => "no rate limit".to_owned(),
         bytes => format!("up to {}/s into each node", bytes_for_people(bytes)),
     };
     let at_once = count(limits.partitions_at_once.into(), "partition");
@@ -158,7 +162,7 @@ mod tests {
     #[test]
     fn limits_are_one_line() {
         let limits = TransferLimits { bytes_per_second: 0, partitions_at_once: 1, is_paused: false };
-        assert_eq!(line(limits), "as fast as it goes, 1 partition at once in the cluster");
+        assert_eq!(line(limits), "no rate limit, 1 partition at once in the cluster");
         let limits = TransferLimits { bytes_per_second: 20 << 20, partitions_at_once: 4, is_paused: true };
         assert_eq!(
             line(limits),

@@ -1,4 +1,4 @@
-//! `transfer list`: what moves at this moment.
+//! `transfer list`: lists running transfers.
 
 use std::collections::BTreeMap;
 
@@ -16,11 +16,12 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// List the running transfers, by pair of nodes.
 ///
-/// The first lines give the rate, time remaining and limit of each running ring change, rebuild, hinted handoff and repair.
+/// The first lines give the rate, time remaining and limit of each running ring change, rebuild, hinted
+/// handoff and repair.
 ///
-/// BYTES shows the amount copied, and the total that the other owners report. TIME is the share of time that the
-/// receiving node allows for background work. -o wide and machine output list each partition. Exits 3 if
-/// a member does not answer.
+/// BYTES shows the amount copied, and the total that the other owners report. TIME is the share of time that
+/// the receiving node allows for background work. -o wide and machine output list each partition. Exits 3 if
+/// a member does not respond.
 #[derive(Debug, Args)]
 pub(super) struct TransferList {}
 
@@ -54,7 +55,7 @@ impl Verb for TransferList {
             None => Ok(Exit::Ok),
             Some(first) => {
                 let who = count(silent.len() as u64, "member");
-                let error = format!("the transfers of {who} are missing");
+                let error = format!("{who} did not report transfers");
                 Err(Problem::new(Exit::Partly, "members-missing", error).because(first.clone()).into())
             }
         }
@@ -76,7 +77,7 @@ fn print(
     let mut lines = vec![line(view.limits)];
     lines.extend(background.iter().flat_map(Activity::lines));
     if items.is_empty() && background.is_empty() {
-        lines.push("nothing moves".to_owned());
+        lines.push("no active transfers".to_owned());
     }
     let head = TransfersHead { limits: view.limits.into(), background };
     let whole = Document { kind: "transfers", head, lines, items };
@@ -174,7 +175,7 @@ impl Item for TransferForm {
         Column::new("BYTES", |row| cell(of(row.bytes, row.bytes_expected))),
         Column::new("TIME", |row| cell(percent(row.background_percent))),
         Column::new("OPERATION", |row| cell(&row.operation)),
-        Column::new("WHY", |row| or_dash(row.reason.as_ref())),
+        Column::new("REASON", |row: &Self| or_dash(row.reason.as_ref())).formerly("WHY"),
     ];
 }
 
@@ -236,7 +237,7 @@ impl Item for PairRow {
             let stages = row.stages.iter().map(|(stage, count)| format!("{count} {stage}"));
             cell(stages.collect::<Vec<_>>().join(", ")).warning_if(row.reason.is_some())
         }),
-        Column::new("WHY", |row| or_dash(row.reason.as_ref())),
+        Column::new("REASON", |row: &Self| or_dash(row.reason.as_ref())).formerly("WHY"),
     ];
 
     fn name(&self) -> String {

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl transfer`.
+//! The subcommands of `dynamo-ctl transfer`.
 
 pub(crate) mod limits;
 mod list;
@@ -7,7 +7,7 @@ use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "transfer",
-    "Watch and throttle transfers of partitions",
+    "Monitor and throttle partition transfers",
     &[
         verb::<list::TransferList>("list"),
         verb::<limits::TransferLimit>("limit"),

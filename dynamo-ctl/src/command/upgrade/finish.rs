@@ -9,14 +9,14 @@ use crate::prelude::*;
 
 /// Finish an upgrade, and enable the new release's features.
 ///
-/// This cannot be undone. Older releases can then neither open a member's data nor join, so going back takes a new cluster
-/// and an import. Nothing changes unless every member answers and runs the new release. Confirm with the cluster's name, at
-/// the prompt or with --confirm.
+/// This cannot be undone. Older releases can then neither open a member's data nor join, so a downgrade
+/// requires a new cluster and an import. Nothing changes unless every member is reachable and runs the new
+/// release. Confirm with the cluster's name, at the prompt or with --confirm.
 #[derive(Debug, Args)]
 pub(super) struct UpgradeFinish {
     #[command(flatten)]
     confirm: Confirm,
-    /// Only say what would change.
+    /// Only show what would change.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -41,7 +41,7 @@ impl Verb for UpgradeFinish {
                 "the upgrade cannot be finished yet; nothing was changed",
             )
             .because(in_the_way)
-            .try_this("`dynamo-ctl upgrade show` tells who runs what")
+            .try_this("run `dynamo-ctl upgrade show` to see each member's release")
             .into());
         };
         let name = &members.view.name;
@@ -53,7 +53,7 @@ impl Verb for UpgradeFinish {
             after: before.max(after).number(),
         };
         if finished.changed && !self.dry_run {
-            app.output.note("older releases will neither open the data of a member nor join any more; this cannot be undone");
+            app.output.note("older releases will no longer be able to join or open a member's data; this cannot be undone");
             self.confirm.wait(&mut app.output, name).await?;
             let Done::Set { version } = members.change(app, &Admin::FinishUpgrade(after)).await? else {
                 return Err(strange().into());
@@ -62,11 +62,11 @@ impl Verb for UpgradeFinish {
             until_known(app, &members, version).await;
         }
         let line = match (finished.changed, self.dry_run) {
-            (false, _) => format!("{name} is at protocol {after} already: there is no upgrade to finish"),
+            (false, _) => format!("{name} is already at protocol {after}: there is no upgrade to finish"),
             (true, true) => format!(
-                "would raise the protocol of {name} from {before} to {after}; older releases could not come back then"
+                "would raise the protocol of {name} from {before} to {after}; this rules out a downgrade"
             ),
-            (true, false) => format!("the upgrade is over: {name} is at protocol {after}"),
+            (true, false) => format!("upgrade finished: {name} is at protocol {after}"),
         };
         let name = name.to_string();
         app.output.fact("upgrade-finished", finished, vec![line], &name)?;

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl upgrade`.
+//! The subcommands of `dynamo-ctl upgrade`.
 
 mod finish;
 mod running;

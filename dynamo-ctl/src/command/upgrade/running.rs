@@ -30,7 +30,7 @@ pub(super) fn spoken_by_all(running: &[Running]) -> Option<Protocol> {
 /// Who stands in the way of a protocol that others speak, each in one line.
 pub(super) fn behind(running: &[Running], newest: Protocol) -> Vec<String> {
     let line = |(node, program): &Running| match program {
-        Err(error) => Some(format!("{} does not answer: {error}", node.name)),
+        Err(error) => Some(format!("{} is unreachable: {error}", node.name)),
         Ok(Program { version, speaks }) if *speaks < newest => {
             Some(format!("{} still runs release {version}", node.name))
         }

@@ -1,13 +1,13 @@
-//! `upgrade show`: who runs which release, and what an upgrade waits for.
+//! `upgrade show`: shows each member's release and the next upgrade step.
 
 use crate::command::upgrade::running::{Running, behind, newest, releases};
 use crate::prelude::*;
 
-/// Show which release every member runs, and what an upgrade still waits for.
+/// Show each member's release and the next step of an upgrade.
 ///
-/// Members of different releases work together, and the cluster does only what all of them understand: its protocol says how much
-/// that is. It stays as it was until `dynamo-ctl upgrade finish` raises it; until then every member can go back to the older release.
-/// dynamo-upgrade(7) leads through an upgrade.
+/// Members of different releases can run together. The cluster's protocol version limits it to features that
+/// all of them support, and changes only with `dynamo-ctl upgrade finish`. Until then, any member can be
+/// downgraded. See dynamo-upgrade(7).
 #[derive(Debug, Args)]
 pub(super) struct UpgradeShow {}
 
@@ -24,12 +24,12 @@ impl Verb for UpgradeShow {
         let (protocol, newest) = (members.view.protocol, newest(&running));
         let waits_for = behind(&running, newest);
         let next = match (protocol < newest, waits_for.is_empty()) {
-            (false, true) => "nothing: every member runs the release that the cluster is at",
-            (true, true) => "`dynamo-ctl upgrade finish`, when nobody wants to go back",
-            (_, false) => "install the newest release on whoever still runs an older one",
+            (false, true) => "nothing: no upgrade is in progress",
+            (true, true) => "`dynamo-ctl upgrade finish`, once you no longer need to downgrade",
+            (_, false) => "install the newest release on the remaining members",
         };
         let mut lines = vec![format!(
-            "cluster {} is at protocol {protocol}; its members speak up to {newest}",
+            "cluster {} is at protocol {protocol}; its members support up to {newest}",
             members.view.name
         )];
         lines.extend(waits_for.iter().map(|line| format!("! {line}")));

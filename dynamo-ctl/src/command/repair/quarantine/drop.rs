@@ -17,7 +17,8 @@ const KEYS_AT_ONCE: usize = 256;
 
 /// Delete quarantined records permanently.
 ///
-/// Data that exists only in these records is lost. Exits 3 if some could not be deleted, or some members do not answer.
+/// Data that exists only in these records is lost. Exits 3 if some could not be deleted, or some members do
+/// not respond.
 #[derive(Debug, Args)]
 pub(super) struct QuarantineDrop {
     #[command(flatten)]
@@ -46,7 +47,7 @@ impl Verb for QuarantineDrop {
         let mut lines: Vec<OutcomeRow> =
             held.iter().map(|held| OutcomeRow::new(held, outcome, &map)).collect();
         if !self.dry_run {
-            let question = format!("forget {} for good?", count(held.len() as u64, "key"));
+            let question = format!("permanently delete {} from quarantine?", count(held.len() as u64, "key"));
             agreed(&mut app.output, self.yes, &question).await?;
             let everywhere = held.iter().map(|held| held.nodes.iter().chain(&held.damaged).collect());
             let failed = drop_all(app, &members, held.iter().zip(everywhere)).await?;

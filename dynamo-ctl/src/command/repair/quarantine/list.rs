@@ -6,9 +6,9 @@ use crate::prelude::*;
 
 /// List quarantined records.
 ///
-/// A node quarantines a damaged record. It also quarantines a record that only it holds after its store was away, as with an
-/// old backup, because the key may have been deleted meanwhile. Such records are not served until you `restore` or `drop`
-/// them. Exits 3 if some members do not answer.
+/// Nodes quarantine corrupt records. A node that returns with a stale store, such as an old backup, also
+/// quarantines records that no other replica has, because those keys may have been deleted since. Quarantined
+/// records are not served; `restore` or `drop` them. Exits 3 if some members do not respond.
 #[derive(Debug, Args)]
 pub(super) struct QuarantineList {
     /// Only this node's quarantine.
@@ -31,7 +31,7 @@ impl Verb for QuarantineList {
         let form = |(node, record): &(_, _)| QuarantinedForm::new(name_of(node), record, &map);
         let items: Vec<QuarantinedForm> = quarantine.records.iter().map(form).collect();
         if items.is_empty() && quarantine.silent.is_empty() {
-            app.output.note("nothing is set aside");
+            app.output.note("no quarantined records");
         }
         let silent = quarantine.silent.iter().map(|(node, _)| node.name.to_string()).collect();
         app.output.list("quarantine", QuarantineHead { silent }, items)?;

@@ -1,4 +1,4 @@
-//! The verbs of `dynamo-ctl repair quarantine`.
+//! The subcommands of `dynamo-ctl repair quarantine`.
 
 mod drop;
 mod list;

@@ -107,7 +107,7 @@ impl Quarantine {
         if self.silent.len() == self.asked {
             return Some(first.clone());
         }
-        Some(partly(self.silent.len(), self.asked, "did not tell what they have set aside", first))
+        Some(partly(self.silent.len(), self.asked, "did not report quarantined records", first))
     }
 
     /// The same key by key.

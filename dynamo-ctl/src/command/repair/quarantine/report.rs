@@ -94,7 +94,7 @@ fn problem(items: &[OutcomeRow], failed: usize) -> Option<Problem> {
         return Some(first.clone());
     }
     let keys = count(items.len() as u64, "key");
-    let error = format!("{failed} of {keys} are set aside still");
+    let error = format!("{failed} of {keys} still quarantined");
     let why = line.error.clone().unwrap_or_default();
     Some(Problem::new(Exit::Partly, "keys-failed", error).because(format!("`{}`: {why}", line.name)))
 }
@@ -106,15 +106,15 @@ impl Item for OutcomeRow {
         Column::new("KEY", |row| cell(&row.name)),
         Column::new("NODES", |row| cell(row.nodes.join(", "))),
         Column::new("OUTCOME", |row| match row.outcome {
-            Outcome::WouldRestore => cell("would put back"),
-            Outcome::WouldDrop => cell("would forget"),
-            Outcome::Restored => cell("put back").good(),
-            Outcome::Dropped => cell("forgotten").good(),
-            Outcome::Failed => cell("set aside still").bad(),
+            Outcome::WouldRestore => cell("would restore"),
+            Outcome::WouldDrop => cell("would drop"),
+            Outcome::Restored => cell("restored").good(),
+            Outcome::Dropped => cell("dropped").good(),
+            Outcome::Failed => cell("still quarantined").bad(),
         }),
         Column::new("VALUES", |row| cell(row.values_put)),
         Column::new("EXPIRED", |row| cell(row.values_expired)),
-        Column::new("WHY", |row| or_dash(row.error.as_ref())),
+        Column::new("REASON", |row: &Self| or_dash(row.error.as_ref())).formerly("WHY"),
     ];
 
     fn name(&self) -> String {

@@ -16,11 +16,12 @@ const KEYS_AT_ONCE: usize = 64;
 
 /// Restore quarantined records.
 ///
-/// Every value is put without a context, so it replaces nothing: if the key has another value, the two become siblings. A
-/// record leaves the quarantine only after that. A value with a time to live keeps the rest of it.
+/// Every value is written without a context, so it replaces nothing: if the key has another value, the two
+/// become siblings. A record leaves the quarantine only after that. Values keep their remaining TTL.
 ///
-/// A value is skipped if the key already has it, if it has expired, or if the key has a value in a last-writer-wins bucket.
-/// Damaged records cannot be restored. Exits 3 if some records could not be restored, or some members do not answer.
+/// A value is skipped if the key already has it, if it has expired, or if the key has a value in a
+/// last-writer-wins bucket. Corrupt records cannot be restored. Exits 3 if some records could not be
+/// restored, or some members do not respond.
 #[derive(Debug, Args)]
 pub(super) struct QuarantineRestore {
     #[command(flatten)]
@@ -71,7 +72,7 @@ async fn forget(
     let failed = drop_all(app, members, restored.into_iter()).await?;
     for (held, line) in held.iter().zip(lines) {
         if let Some(problem) = failed.get(&(held.bucket, held.key.clone())) {
-            let error = "it is there again, but was not forgotten where it was set aside";
+            let error = "the key was restored, but its quarantined copy could not be deleted";
             line.fail(Problem::new(problem.exit, problem.code, error).because(problem.why()));
         }
     }
@@ -104,7 +105,7 @@ impl Restore {
             return Ok(());
         }
         let Some(bucket) = self.map.buckets.get(&held.bucket) else {
-            let error = format!("there is no bucket {} any more", held.bucket);
+            let error = format!("bucket {} no longer exists", held.bucket);
             return Err(Problem::new(Exit::NotFound, "unknown-bucket", error));
         };
         let is_over = |held: &&HeldValue| held.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms());
@@ -136,12 +137,20 @@ impl Restore {
         lacking.retain(|held| !there.contains(&held.value));
         let is_lww = bucket.conflict_policy == ConflictPolicy::Lww;
         if is_lww && !lacking.is_empty() && !there.is_empty() {
-            return Err(Problem::new(Exit::Conflict, "would-replace", "it would replace what is there")
-                .because(format!("the bucket {} keeps only the newest value", bucket.name)));
+            return Err(Problem::new(
+                Exit::Conflict,
+                "would-replace",
+                "restoring would overwrite the current value",
+            )
+            .because(format!("the bucket {} keeps only the newest value", bucket.name)));
         }
         if is_lww && lacking.len() > 1 {
-            return Err(Problem::new(Exit::Conflict, "would-replace", "it has several values")
-                .because(format!("the bucket {} keeps only the newest value", bucket.name)));
+            return Err(Problem::new(
+                Exit::Conflict,
+                "would-replace",
+                "the quarantined record has several values",
+            )
+            .because(format!("the bucket {} keeps only the newest value", bucket.name)));
         }
         Ok(lacking)
     }
@@ -155,8 +164,8 @@ impl Restore {
 
 fn damaged(held: &Held) -> Problem {
     let who: Vec<&str> = held.damaged.iter().map(|node| node.name.as_str()).collect();
-    let error = format!("what {} has set aside is damaged, and cannot be read", who.join(", "));
+    let error = format!("the quarantined record on {} is corrupt and cannot be read", who.join(", "));
     Problem::new(Exit::Other, "damaged", error).try_this(
-        "the owners have filled the key anew where they had it; `repair quarantine drop` forgets the rest",
+        "the key was repaired from other replicas if they had it; delete this copy with `dynamo-ctl repair quarantine drop`",
     )
 }

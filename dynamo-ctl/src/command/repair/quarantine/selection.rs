@@ -15,13 +15,13 @@ pub(super) struct Selection {
     /// Every quarantined record.
     #[arg(long)]
     pub(super) all: bool,
-    /// Only of this bucket.
+    /// Only this bucket.
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
     /// Only this node's quarantine.
     #[arg(long, value_name = "NODE")]
     pub(super) node: Option<Name>,
-    /// How the key is written here: as it is, or in hexadecimal or base64.
+    /// Encoding of the KEY argument.
     #[arg(long, value_name = "ENCODING", default_value = "utf8")]
     key_encoding: KeyEncoding,
 }
@@ -39,7 +39,7 @@ impl Selection {
             None => None,
         };
         let key = self.key.as_ref().map(|key| self.key_encoding.key(key)).transpose();
-        let key = key.map_err(|wrong| Problem::usage("this is no key").because(wrong))?;
+        let key = key.map_err(|wrong| Problem::usage("invalid key").because(wrong))?;
         Ok(Wanted { bucket, key })
     }
 }
@@ -53,10 +53,10 @@ impl Wanted {
     /// That nobody has set such a record aside.
     pub(super) fn not_there(&self) -> Problem {
         let error = match &self.key {
-            Some(key) => format!("nobody has set `{}` aside", preview(key.as_bytes(), 80)),
-            None => "nothing is set aside".to_owned(),
+            Some(key) => format!("`{}` is not quarantined", preview(key.as_bytes(), 80)),
+            None => "no quarantined records".to_owned(),
         };
         Problem::new(Exit::NotFound, "not-quarantined", error)
-            .try_this("`dynamo-ctl repair quarantine list` shows what is")
+            .try_this("see `dynamo-ctl repair quarantine list`")
     }
 }
