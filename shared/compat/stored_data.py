@@ -9,11 +9,13 @@ import json
 import lzma
 import re
 import tempfile
+import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, empty_cluster, require_all, run
+from cluster import Cluster, Incompatible, empty_cluster, require_all, run
 
 Sibling = dict[str, Any]
 
@@ -31,10 +33,21 @@ def store(fixtures: Path, programs: Path) -> str:
         with cluster.running():
             cluster.ctl("status", "--until", '.health == "healthy" and all(.items[]; .hints == 0)')
             compare(fixtures, cluster, whole)
-            cluster.ctl("upgrade", "finish", "--confirm=" + cluster.ctl("status", "--jq", ".cluster").strip())
+            finish_upgrade(cluster)
         with cluster.running():
             cluster.ctl("status", "--until", '.health == "healthy"')
             return compare(fixtures, cluster, whole) + ", before and after `upgrade finish`"
+
+
+def finish_upgrade(cluster: Cluster) -> None:
+    """It is refused until gossip has spread each member's release."""
+    command = ["upgrade", "finish", "--confirm=" + cluster.ctl("status", "--jq", ".cluster").strip()]
+    for _ in range(30):
+        with suppress(Incompatible):
+            cluster.ctl(*command)
+            return
+        time.sleep(1)
+    cluster.ctl(*command)
 
 
 def backup(fixtures: Path, programs: Path) -> str:
