@@ -10,7 +10,7 @@ use crate::time::Instant;
 /// How often the share is adjusted.
 const WINDOW_MS: u64 = 250;
 
-const INCREASE_PERCENT: u8 = 10;
+const INCREASE_PERCENT: u8 = 5;
 
 /// The least share of work that does not restore redundancy.
 const MAINTENANCE_PERCENT: u8 = 5;

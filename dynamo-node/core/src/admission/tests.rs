@@ -24,7 +24,7 @@ impl Bench {
 
     /// Returns the records a second of each job, after the share has settled.
     fn rates(&mut self, latency_us: Option<u64>) -> Vec<usize> {
-        self.run(3_000, latency_us);
+        self.run(6_000, latency_us);
         self.run(1_000, latency_us)
     }
 

@@ -111,7 +111,7 @@ fn slow_requests_reduce_the_share_whatever_the_clocks_say_and_watchers_do_not() 
     let mut fixture = cluster(8);
     fixture.skews_ms.insert(1, 3_600_000);
     for (load, percent) in [(Load::SlowPolls, 100), (Load::Slow, 5), (Load::Fast, 100)] {
-        pass(&mut fixture, 4_000, load);
+        pass(&mut fixture, 7_000, load);
         assert_eq!(share(&mut fixture), percent);
     }
 }
