@@ -1,6 +1,6 @@
-//! Context: the opaque causal receipt that a get returns and the next put of that key hands back.
+//! The opaque causal context that a get returns and the next put of that key passes back.
 //!
-//! What is inside is the nodes' business (rule P4); a client keeps the bytes and passes them on.
+//! Only nodes interpret it (rule P4).
 
 use std::fmt;
 use std::str::FromStr;
@@ -17,14 +17,14 @@ pub const CONTEXT_BYTES_MAX: usize = 64 * 1024;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAContext {
     /// More bytes than any context has.
-    #[error("a context has at most {CONTEXT_BYTES_MAX} bytes, this one has {0}")]
+    #[error("the context is {0} bytes; the limit is {CONTEXT_BYTES_MAX}")]
     TooLong(usize),
     /// Not the one line of base64url that a context is as text.
-    #[error("a context as text is one line of base64url without padding: {0}")]
+    #[error("a context must be one line of base64url without padding: {0}")]
     NotBase64(String),
 }
 
-/// Dynamo §4.4: what a client saw, so that a put can say which values it replaces.
+/// The versions that a client has read, and that its next put replaces (Dynamo §4.4).
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "Bytes", into = "Bytes")]
 pub struct Context(Bytes);

@@ -1,15 +1,15 @@
-//! What a caller may be told went wrong: in words, with a stable code, with whether asking again helps, and with
-//! what is known of the outcome.
+//! The errors that a node returns. Each has a stable code, and says whether a retry can help and whether
+//! anything may have changed.
 
 use serde::{Deserialize, Serialize};
 
 use crate::quorum::NotAQuorum;
 
-/// Why a node did not do what it was asked to do. Crosses the wire; variants are only ever added at the end.
+/// An error returned by a node. Part of the wire format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Failure {
     /// The request itself cannot be understood.
-    #[error("the request is malformed: {reason}")]
+    #[error("malformed request: {reason}")]
     Malformed {
         /// What the decoder said.
         reason: String,
@@ -21,7 +21,7 @@ pub enum Failure {
         reason: String,
     },
     /// The node has no cluster state yet.
-    #[error("node {node} waits with an empty store: it belongs to no cluster yet")]
+    #[error("node {node} has an empty store and has not joined a cluster yet")]
     Waiting {
         /// The node's name.
         node: String,
@@ -30,7 +30,7 @@ pub enum Failure {
     #[error("no such bucket")]
     UnknownBucket,
     /// The value is longer than the cluster allows.
-    #[error("a value of {bytes} bytes; this cluster allows {max}")]
+    #[error("the value is {bytes} bytes; the limit is {max}")]
     ValueTooLong {
         /// How many bytes were given.
         bytes: u64,
@@ -38,7 +38,7 @@ pub enum Failure {
         max: u64,
     },
     /// r or w is zero or above N.
-    #[error("{name} is out of range: {name}={given}, and it lies between 1 and N={max}")]
+    #[error("{name} is out of range: {name}={given}, but it must be between 1 and N={max}")]
     BadQuorum {
         /// `r` or `w`.
         name: String,
@@ -48,7 +48,7 @@ pub enum Failure {
         max: u8,
     },
     /// The context was not sealed by this cluster, or was changed.
-    #[error("the context was not sealed by this cluster, or it was changed since")]
+    #[error("the context was modified, or was not issued by this cluster")]
     ContextForged,
     /// The context is of another key or bucket.
     #[error("the context belongs to another key or bucket")]
@@ -60,12 +60,12 @@ pub enum Failure {
         needed: u8,
         /// How many counted.
         reached: u8,
-        /// How many answered without being allowed to count: they were not compared with other owners since
-        /// they started, or they lost data (rule P7).
+        /// Responses that did not count, because the replica lost data or has not caught up since it started
+        /// (rule P7).
         uncompared: u8,
     },
     /// The deadline passed or replicas were lost in the middle: the write may or may not survive.
-    #[error("outcome unknown: {reached} of the {needed} wanted replicas confirmed before the request ended")]
+    #[error("outcome unknown: {reached} of {needed} required replicas acknowledged before the request ended")]
     OutcomeUnknown {
         /// W.
         needed: u8,
@@ -73,7 +73,7 @@ pub enum Failure {
         reached: u8,
     },
     /// The deadline passed and nothing was changed (a read).
-    #[error("the deadline passed: {reached} of the {needed} wanted replicas answered in time{}", uncounted(*.uncompared))]
+    #[error("timed out: {reached} of {needed} required replicas responded{}", uncounted(*.uncompared))]
     DeadlinePassed {
         /// R.
         needed: u8,
@@ -91,15 +91,15 @@ pub enum Failure {
         reason: String,
     },
     /// The disk is nearly full, or the hint store is: refused before anything was written (rule P8).
-    #[error("{node} takes no more writes: {reason}")]
+    #[error("{node} is rejecting writes: {reason}")]
     Full {
         /// The node's name.
         node: String,
         /// Which limit is reached.
         reason: String,
     },
-    /// More requests are under way than the node takes.
-    #[error("{node} is overloaded: it has too many requests under way")]
+    /// The node is overloaded.
+    #[error("{node} is overloaded: too many requests in flight")]
     Busy {
         /// The node's name.
         node: String,
@@ -110,7 +110,7 @@ pub enum Failure {
         /// The node's name.
         node: String,
     },
-    /// An administrator's change does not fit what is there.
+    /// An administrative change conflicts with the cluster metadata.
     #[error("{reason}")]
     Conflict {
         /// What is in the way.
@@ -123,14 +123,14 @@ pub enum Failure {
         reason: String,
     },
     /// A partition's keys cannot be listed now.
-    #[error("partition {partition} has no compared owner that can be reached")]
+    #[error("partition {partition} has no reachable replica that has caught up")]
     PartitionUnreachable {
         /// Which one.
         partition: u32,
     },
     /// A change of the cluster needs a majority of its voters, and too few have answered.
     #[error(
-        "no majority: {needed} of the {voters} voting members must agree, and there was no answer from {silent}; the outcome is unknown until a majority is back"
+        "no majority: {needed} of {voters} voting members must agree, but {silent} did not respond; the outcome is unknown until a majority is back"
     )]
     NoMajority {
         /// How many must agree.
@@ -147,14 +147,14 @@ pub enum Failure {
         reasons: Vec<String>,
     },
     /// The node was removed from its cluster.
-    #[error("{node} is no member of the cluster any more: it serves nothing")]
+    #[error("{node} has left the cluster and no longer serves requests")]
     Left {
         /// The node's name.
         node: String,
     },
-    /// The key has as many siblings as it may have, and this write would add one.
+    /// The write would exceed the key's sibling limit.
     #[error(
-        "the key has {siblings} siblings and may have {max}: a write that replaces none of them is refused; nothing was written"
+        "the key has {siblings} siblings (limit {max}), so a write must replace at least one; nothing was written"
     )]
     TooManySiblings {
         /// How many it has.
@@ -162,10 +162,9 @@ pub enum Failure {
         /// How many it may have.
         max: u32,
     },
-    /// The key's siblings have as many bytes together as a record may have, and this write would add some.
+    /// The write would exceed the total size limit of the key's siblings.
     #[error(
-        "the key's siblings have {bytes} bytes together and may have {max}: a write that replaces none of them is refused; \
-         nothing was written"
+        "the key's siblings total {bytes} bytes (limit {max}), so a write must replace at least one; nothing was written"
     )]
     SiblingsTooLarge {
         /// How many bytes they have.
@@ -173,8 +172,8 @@ pub enum Failure {
         /// How many they may have.
         max: u64,
     },
-    /// An administrator means a bucket that is not there.
-    #[error("there is no bucket {name}")]
+    /// An administrative request names a bucket that does not exist.
+    #[error("bucket {name} does not exist")]
     NoSuchBucket {
         /// How it was called.
         name: String,
@@ -184,27 +183,27 @@ pub enum Failure {
 /// Where nobody answered it is most often because it was known beforehand that too few could, and nobody was asked.
 fn answered(reached: u8, needed: u8, uncompared: u8) -> String {
     match (reached, uncompared) {
-        (0, 0) => format!("too few replicas are in reach for the {needed} that are wanted"),
-        _ => format!("{reached} of the {needed} wanted replicas answered{}", uncounted(uncompared)),
+        (0, 0) => format!("too few replicas are reachable ({needed} required)"),
+        _ => format!("{reached} of {needed} required replicas responded{}", uncounted(uncompared)),
     }
 }
 
 fn uncounted(uncompared: u8) -> String {
     match uncompared {
         0 => String::new(),
-        1 => "; one more answer does not count, as its replica was not compared since it started".to_owned(),
+        1 => "; 1 more is still catching up after a restart and does not count".to_owned(),
         n => {
-            format!("; {n} more answers do not count, as their replicas were not compared since they started")
+            format!("; {n} more are still catching up after a restart and do not count")
         }
     }
 }
 
-/// What is known of a request that failed.
+/// Whether a failed request changed anything.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
     /// Nothing was changed.
     Unchanged,
-    /// It may have been done, in part or in whole.
+    /// It may have been partly or fully applied.
     Unknown,
 }
 
@@ -276,7 +275,7 @@ mod tests {
     #[test]
     fn a_reply_says_when_only_uncompared_replicas_were_left() {
         let failure = Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 1 };
-        assert!(failure.to_string().contains("one more answer does not count"), "{failure}");
+        assert!(failure.to_string().contains("1 more is still catching up"), "{failure}");
     }
 
     #[test]

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 /// A text is not the identity it was taken for.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is not a {what}: {digits} hexadecimal digits are wanted")]
+#[error("`{text}` is not a valid {what}: expected {digits} hexadecimal digits")]
 pub struct NotAnId {
     /// What was read.
     pub text: String,
@@ -109,7 +109,9 @@ pub struct Name(String);
 
 /// A text cannot be a name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is not a name: 1 to 63 letters, digits, `.`, `_` or `-`, starting with a letter or digit")]
+#[error(
+    "`{0}` is not a valid name: use 1 to 63 letters, digits, `.`, `_` or `-`, starting with a letter or digit"
+)]
 pub struct NotAName(pub String);
 
 impl Name {

@@ -21,7 +21,7 @@ pub const VALUE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// A key that is too long, or empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a key has 1 to {KEY_BYTES_MAX} bytes, this one has {bytes}")]
+#[error("a key must be 1 to {KEY_BYTES_MAX} bytes long, not {bytes}")]
 pub struct KeyLength {
     /// How many bytes were given.
     pub bytes: usize,

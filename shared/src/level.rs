@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Durability {
-    /// Handed to the operating system; a power cut may take it back, a crash of the process may not.
+    /// Written to the operating system: survives a process crash, but not a power failure.
     Buffered,
     /// On the disk before it is acknowledged.
     #[default]
@@ -27,7 +27,7 @@ impl fmt::Display for Durability {
 
 /// A text names no durability.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no durability: `synced` or `buffered` is wanted")]
+#[error("invalid durability `{0}`: expected `synced` or `buffered`")]
 pub struct NotADurability(pub String);
 
 impl FromStr for Durability {

@@ -1,22 +1,21 @@
-//! The words every part of Dynamo speaks.
+//! Types and wire formats shared by all Dynamo crates.
 //!
-//! | room | noun |
+//! | Module | Contents |
 //! |---|---|
-//! | [`id`] | who: nodes, clusters, buckets, requests, starts of a node |
-//! | [`key`] | key and value, and how long they may be |
-//! | [`token`] | a point on the ring, and the partition it lies in |
-//! | [`quorum`] | N, R and W, valid by construction |
-//! | [`level`] | how durable a write has to be before it counts |
-//! | [`context`] | the opaque receipt that get returns and put takes |
-//! | [`sent_once`] | puts that a client can vouch for: they have no twin |
-//! | [`error`] | what a caller may be told went wrong, and whether asking again helps |
-//! | [`text`] | what people saved in files, whatever the editor made of it |
-//! | [`quantity`] | lengths of time and numbers of bytes, as people type them |
-//! | [`map`] | the cluster as a client needs it: members, replica lists, buckets |
-//! | [`wire`] | the conversations: frames, client, admin, status |
+//! | [`id`] | Names and ids of nodes, clusters, buckets and requests |
+//! | [`key`] | Keys, values and their size limits |
+//! | [`token`] | Consistent hashing: tokens and partitions |
+//! | [`quorum`] | Validated N, R and W |
+//! | [`level`] | Write durability |
+//! | [`context`] | The opaque causal context that get returns and put takes |
+//! | [`sent_once`] | Puts that a client never retried |
+//! | [`error`] | Errors returned by nodes |
+//! | [`text`] | Text file encodings |
+//! | [`quantity`] | Parsers for durations and sizes |
+//! | [`map`] | The client's view of members, preference lists and buckets |
+//! | [`wire`] | Framing and the client, admin and status protocols |
 //!
-//! Deliberately absent: input and output, clocks, randomness, async. What nodes say to each other is not here
-//! either; that is the protocol itself and lives in `dynamo-core`.
+//! This crate has no I/O, clocks, randomness or async code. The node-to-node protocol is in `dynamo-core`.
 
 pub mod context;
 pub mod error;

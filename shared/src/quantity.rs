@@ -7,16 +7,16 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotADuration {
     /// `M` is a month to some and a minute to others.
-    #[error("`{0}` may mean minutes or months: write `m` for minutes, or `months`")]
+    #[error("`{0}` is ambiguous: use `m` for minutes, or `months`")]
     Ambiguous(String),
     /// There is no unit.
-    #[error("`{0}` has no unit: write for example `{0}s`, `{0}m` or `{0}ms`")]
+    #[error("`{0}` has no unit: use `{0}s`, `{0}m` or `{0}ms`, for example")]
     NoUnit(String),
     /// Less than is counted there.
-    #[error("`{0}` is finer than a millisecond, or too long")]
+    #[error("`{0}` is too long, or not a whole number of milliseconds")]
     NotInMilliseconds(String),
     /// Something else.
-    #[error("`{0}` is no length of time: write for example 500ms, 10s, 5m, 1h30m or 7d")]
+    #[error("`{0}` is not a duration: expected a value such as 500ms, 10s, 5m, 1h30m or 7d")]
     Other(String),
 }
 
@@ -24,13 +24,13 @@ pub enum NotADuration {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotASize {
     /// With a small `b` it may be bits.
-    #[error("`{0}` may mean bits or bytes: write a unit such as kB, MB, KiB or MiB")]
+    #[error("`{0}` may mean bits or bytes: use a unit such as kB, MB, KiB or MiB")]
     Ambiguous(String),
     /// More than can be counted.
-    #[error("`{0}` is too much")]
+    #[error("`{0}` is too large")]
     TooMuch(String),
     /// Something else.
-    #[error("`{0}` is no number of bytes: write for example 1048576, 512KiB, 1.5GiB or 64MB")]
+    #[error("`{0}` is not a size: expected a value such as 1048576, 512KiB, 1.5GiB or 64MB")]
     Other(String),
 }
 
@@ -128,7 +128,7 @@ mod tests {
         }
         assert_eq!(
             duration("10").unwrap_err().to_string(),
-            "`10` has no unit: write for example `10s`, `10m` or `10ms`"
+            "`10` has no unit: use `10s`, `10m` or `10ms`, for example"
         );
         for text in ["", "soon", "-1s", "1 parsec", "1,5h", "1H"] {
             assert_eq!(duration(text), Err(NotADuration::Other(text.to_owned())), "{text}");

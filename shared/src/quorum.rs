@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// Three numbers that are no quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-#[error("{name}={given} is out of range: {name} lies between 1 and {max}")]
+#[error("{name}={given} is out of range: {name} must be between 1 and {max}")]
 pub struct NotAQuorum {
     /// Which of the three is wrong: `n`, `r` or `w`.
     #[serde(skip, default = "unnamed")]

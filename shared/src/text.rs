@@ -24,27 +24,25 @@ pub enum Encoding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotText {
     /// UTF-16 that does not begin with its mark.
-    #[error("it seems to be UTF-16 without a byte order mark: save it as UTF-8")]
+    #[error("the file looks like UTF-16 without a byte order mark: save it as UTF-8")]
     Unmarked,
     /// UTF-16 that is cut off, or has half a character in it.
-    #[error("line {line} is no valid UTF-16: the file is damaged, or cut off")]
+    #[error("line {line} is not valid UTF-16: the file is corrupt or truncated")]
     Damaged {
         /// Which line, from 1.
         line: usize,
     },
     /// UTF-32, which hardly anything writes.
-    #[error("it is UTF-32: save it as UTF-8")]
+    #[error("the file is UTF-32: save it as UTF-8")]
     Utf32,
     /// Another encoding.
-    #[error(
-        "line {line} is not UTF-8, but seems to be Windows-1252, ISO 8859-1 or another older encoding: save the file as UTF-8"
-    )]
+    #[error("line {line} is not UTF-8 (probably Windows-1252 or ISO 8859-1): save the file as UTF-8")]
     Other {
         /// Which line, from 1.
         line: usize,
     },
     /// No text at all.
-    #[error("it is no text: line {line} has a zero byte")]
+    #[error("not a text file: line {line} contains a NUL byte")]
     Binary {
         /// Which line, from 1.
         line: usize,

@@ -64,7 +64,7 @@ impl fmt::Debug for PartitionId {
 
 /// A number of partitions that a ring cannot have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a ring has a power of two of partitions, from {min} to {max}; {count} is {wrong}", min = Partitions::MIN, max = Partitions::MAX, wrong = wrong(*.count))]
+#[error("the partition count must be a power of two from {min} to {max}; {count} is {wrong}", min = Partitions::MIN, max = Partitions::MAX, wrong = wrong(*.count))]
 pub struct NotPartitions {
     /// How many were asked for.
     pub count: u32,
@@ -75,7 +75,7 @@ fn wrong(count: u32) -> &'static str {
     match count {
         ..Partitions::MIN => "too few",
         count if count > Partitions::MAX => "too many",
-        _ => "no power of two",
+        _ => "not a power of two",
     }
 }
 
@@ -154,7 +154,7 @@ mod tests {
         }
         let why = |count| NotPartitions { count }.to_string();
         assert!(why(4).ends_with("4 is too few") && why(131_072).ends_with("131072 is too many"));
-        assert!(why(1000).ends_with("1000 is no power of two"));
+        assert!(why(1000).ends_with("1000 is not a power of two"));
     }
 
     #[test]

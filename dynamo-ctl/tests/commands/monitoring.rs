@@ -33,7 +33,7 @@ fn each_finding_has_an_alert() {
     if std::env::var_os("UPDATE").is_some() {
         fs::write(&path, &rules).unwrap();
     }
-    assert_eq!(fs::read_to_string(path).unwrap(), rules, "UPDATE=1 writes it anew");
+    assert_eq!(fs::read_to_string(path).unwrap(), rules, "UPDATE=1 regenerates it");
     let lab = Lab::new();
     if lab.has("type promtool") {
         lab.bash(&format!("cd '{PACKAGING}/prometheus' && promtool check config prometheus.yml && promtool test rules tests.yml")).expect_code(0);

@@ -151,7 +151,7 @@ fn the_system_gets_them_below_its_own_prefix() {
     let script = Path::new(&prefix).join("share/zsh/site-functions/_dynamo-ctl");
     fs::write(&script, "# of somebody else\n").unwrap();
     let refused = lab.ctl(&["completion", "--install", "--system", "--prefix", &prefix]).expect_code(9);
-    assert!(refused.stderr.contains("not of this program"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("not installed by dynamo-ctl"), "{}", refused.stderr);
     for what in ["completion", "man"] {
         lab.ctl(&[what, "--uninstall", "--system", "--prefix", &prefix]).expect_code(0);
     }

@@ -1,7 +1,7 @@
-//! Acquaintances: members that a tool has met. They find the cluster again when nobody is left at the addresses of its profile.
+//! The peer cache, which lets a tool find the cluster when none of its profile's addresses responds.
 //!
-//! A small file for each cluster under the XDG cache folder, by the cluster's id. It may be removed at any time: without it a profile is
-//! what it says. Whoever answers at such an address has to show a certificate of the cluster, like anybody else.
+//! Each cluster has one file in the XDG cache directory, which can be deleted at any time. Cached peers are
+//! authenticated like any others.
 
 use std::fs;
 use std::io;
@@ -79,7 +79,7 @@ impl Acquaintances {
         self.known = members;
         let lines: Vec<String> = self.known.iter().map(SocketAddr::to_string).collect();
         if let Some(Err(error)) = self.path.as_deref().map(|path| write(path, &(lines.join("\n") + "\n"))) {
-            tracing::debug!(%error, "the members that were met are not remembered");
+            tracing::debug!(%error, "cannot save the peer cache");
         }
     }
 
@@ -94,7 +94,7 @@ impl Acquaintances {
         if let (Some(path), Ok(text)) = (&self.path, toml::to_string(&Sightings { members }))
             && let Err(error) = write(&path.with_extension("toml"), &text)
         {
-            tracing::debug!(%error, "the members that were seen are not remembered");
+            tracing::debug!(%error, "cannot save when members were last seen");
         }
     }
 }

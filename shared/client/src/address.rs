@@ -1,4 +1,4 @@
-//! Addresses as people write them, and the socket addresses behind them.
+//! Parses and resolves `host:port` addresses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -41,10 +41,10 @@ pub(crate) async fn resolve_within(
                 until = until.min(Instant::now() + FOR_OTHERS);
             }
             Ok((place, Err(error))) => {
-                tracing::warn!(%error, "an address was passed over");
+                tracing::warn!(%error, "skipping an address");
                 wrong.insert(place, error);
             }
-            Err(error) => tracing::debug!(%error, "a name was not looked up to its end"),
+            Err(error) => tracing::debug!(%error, "DNS lookup task failed"),
         }
     }
     let mut seen = BTreeSet::new();
@@ -53,7 +53,7 @@ pub(crate) async fn resolve_within(
     match (found.is_empty(), wrong.into_values().next(), texts.first()) {
         (false, ..) => Ok(found),
         (true, Some(error), _) => Err(error),
-        (true, None, Some(text)) => Err(bad(text, format!("no name server has answered within {limit:.1?}"))),
+        (true, None, Some(text)) => Err(bad(text, format!("DNS lookup timed out after {limit:.1?}"))),
         (true, None, None) => Err(ClientError::NoAddress),
     }
 }
@@ -73,7 +73,11 @@ async fn resolve_one(text: &str) -> Result<Vec<SocketAddr>, ClientError> {
     }
     let found = tokio::net::lookup_host(text).await.map_err(|error| bad(text, error.to_string()))?;
     let addresses: Vec<SocketAddr> = found.collect();
-    if addresses.is_empty() { Err(bad(text, "the name has no address".to_owned())) } else { Ok(addresses) }
+    if addresses.is_empty() {
+        Err(bad(text, "the host name has no address".to_owned()))
+    } else {
+        Ok(addresses)
+    }
 }
 
 fn bad(text: &str, reason: String) -> ClientError {

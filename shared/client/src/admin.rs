@@ -1,4 +1,4 @@
-//! Changing the cluster. Never retries: a change whose answer was lost has an unknown outcome, and says so.
+//! Cluster administration. Changes are never retried: a lost response is reported as an unknown outcome.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,19 +15,19 @@ use crate::error::{Attempt, ClientError, Trouble};
 use crate::profile::Profile;
 use crate::settings::Settings;
 
-/// Somebody who may change the cluster. Cheap to clone.
+/// A client for cluster administration. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Administrator {
     channel: Channel,
 }
 
 impl Administrator {
-    /// As the profile says, with the usual [`Settings`].
+    /// Uses a profile and the default [`Settings`].
     pub async fn connect(profile: &Profile) -> Result<Self, ClientError> {
         Ok(Self { channel: Channel::to_profile(Plane::Admin, profile).await? })
     }
 
-    /// With these addresses (`host:port`) to begin with. Nobody is dialled yet.
+    /// Uses these seed addresses (`host:port`). Connections are opened on demand.
     pub async fn connect_with(
         addresses: &[String],
         credentials: &Credentials,
@@ -36,25 +36,25 @@ impl Administrator {
         Ok(Self { channel: Channel::open(Plane::Admin, addresses, credentials, settings).await? })
     }
 
-    /// The same, waiting no longer than this for each answer.
+    /// Sets the timeout of each request.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.channel.timeout = timeout;
         self
     }
 
-    /// Says goodbye to the nodes, so that they need not find out; waits at most so long for that to be sent.
+    /// Closes all connections, with a time limit for notifying the nodes.
     pub async fn close(&self, limit: Duration) {
         self.channel.close(limit).await;
     }
 
-    /// The addresses to begin with.
+    /// The seed addresses.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.channel.seeds
     }
 
-    /// Creates the first declared state; returns its version. The node at the address must be among the members, and
-    /// all of them must be waiting with empty stores.
+    /// Bootstraps a cluster and returns its metadata version. The node at the address must be one of the
+    /// members, and all members must have empty stores.
     pub async fn init(&self, address: SocketAddr, init: Init) -> Result<u64, ClientError> {
         match self.ask(address, &Admin::Init(init)).await? {
             Done::Initialised { version } => Ok(version),
@@ -65,14 +65,14 @@ impl Administrator {
         }
     }
 
-    /// Asks the node at an address for a change; what came of it is of the change's own kind.
+    /// Sends a change to the node at an address.
     pub async fn ask(&self, address: SocketAddr, change: &Admin) -> Result<Done, ClientError> {
         let asked = self.channel.ask(address, change, self.channel.timeout).await;
         asked.map_err(|wrong| wrong.into_error(true))
     }
 
-    /// Asks these nodes for a change, one after the other, until one of them took the question up. The next is asked only
-    /// where the one before cannot have changed anything: it was not reached, or it has no cluster, is busy or stops.
+    /// Sends a change to the first of these nodes that accepts it. The next is tried only if the previous one
+    /// cannot have changed anything: it was unreachable, uninitialised, overloaded or stopping.
     pub async fn ask_first_of(&self, addresses: &[SocketAddr], change: &Admin) -> Result<Done, ClientError> {
         self.first_of(addresses, change).await
     }
@@ -105,7 +105,7 @@ fn is_for_another(wrong: &Wrong) -> bool {
 }
 
 fn strange() -> Trouble {
-    Trouble::Strange("the answer is to another question".to_owned())
+    Trouble::Strange("the response does not match the request".to_owned())
 }
 
 #[cfg(test)]

@@ -16,12 +16,12 @@ use shared::wire::client::{Got, Put, Written};
 use shared::wire::rpc::{Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Origin, Stamping, Verb};
 use tokio::time::Instant;
 
-use crate::call::{Brought, Call};
 use crate::client::{Client, outcome_unknown, request_id};
 use crate::clock::now_ms;
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
-use crate::route;
+use crate::request::call::{Call, Completed};
+use crate::request::route;
 
 /// A request ends with the value that reaches so many bytes.
 const VALUE_BYTES_MAX: usize = 1 << 20;
@@ -116,7 +116,7 @@ impl Client {
     ///
     /// The batch is not atomic, and two writes of one key are concurrent. All are in flight at once, so pass a few hundred at a time.
     pub async fn write_batch(&self, writes: Vec<BatchWrite>) -> Vec<Result<Written, ClientError>> {
-        let default = self.messenger().settings.timeout;
+        let default = self.dispatcher().settings.timeout;
         let timeout = writes.iter().map(|write| write.options.timeout.unwrap_or(default)).min();
         let (mut puts, mut items) = (Vec::new(), Vec::new());
         for BatchWrite { bucket, key, value, options, origin, needs_first_owner } in writes {
@@ -195,7 +195,7 @@ impl<'a> Batch<'a> {
         let deadline = self.deadline - (self.deadline - Instant::now()) / 2;
         let call = Call::new(RequestId(0), self.sent_ms, Verb::Batch(group.items));
         let (outcomes, maybe_done) = match self.client.run(call, nodes, deadline).await {
-            Ok(Brought { answer: Answer::Batch(outcomes), maybe_done_elsewhere, .. })
+            Ok(Completed { answer: Answer::Batch(outcomes), maybe_done_elsewhere, .. })
                 if outcomes.len() == group.positions.len() =>
             {
                 (outcomes, maybe_done_elsewhere)

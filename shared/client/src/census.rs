@@ -1,6 +1,6 @@
-//! Asking everybody at the same time, each with a patience of its own: whoever is known to be down holds up nobody.
+//! Queries all members in parallel, each with its own timeout, so that nodes known to be down cause no delay.
 //!
-//! Deliberately absent: any memory of who was down; that is what nodes observe of each other, and they are asked.
+//! Liveness comes from the nodes' failure detectors and is not cached here.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -67,7 +67,7 @@ impl Observer {
         read: impl Fn(Seen) -> Option<T>,
     ) -> Answers<T> {
         let strange = |address| {
-            let reason = "the answer is to another question".to_owned();
+            let reason = "the response does not match the request".to_owned();
             ClientError::Strange { address, reason }
         };
         let answers = self.ask_each(asked, look).await.into_iter();
@@ -92,7 +92,7 @@ impl Observer {
             tokio::select! {
                 Some(answered) = asking.join_next() => match answered {
                     Ok((place, answer)) => { answers.insert(place, answer); }
-                    Err(error) => tracing::debug!(%error, "a question was not asked to its end"),
+                    Err(error) => tracing::debug!(%error, "request task failed"),
                 },
                 _ = again.tick() => {
                     let Some(view) = self.view_of_one(asked, &answers).await else { continue };

@@ -1,4 +1,4 @@
-//! Asking one named node one question, on the planes where it matters which node answers.
+//! Sends one status or administration request to a specific node.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -11,9 +11,9 @@ use shared::wire::Plane;
 use shared::wire::protocol::{decode_from, encode_for};
 
 use crate::address::resolve_within;
-use crate::call::{deadline_after, surely_not_done, too_old, verdict};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::profile::Profile;
+use crate::request::call::{deadline_after, is_known_unapplied, too_old, verdict};
 use crate::settings::Settings;
 
 /// Links on one plane.
@@ -119,7 +119,7 @@ impl Channel {
         let protocol = connection.protocol();
         let question = encode_for(protocol, question).map_err(|error| wrong(too_old(error), false, true))?;
         let answer = connection.ask(question, deadline).await.map_err(|error| {
-            let maybe_done = !surely_not_done(&error);
+            let maybe_done = !is_known_unapplied(&error);
             wrong(Trouble::Link(error), maybe_done, true)
         })?;
         let answer: Result<A, Failure> = decode_from(protocol, "answer", &answer)

@@ -1,4 +1,5 @@
-//! The client: knows the ring, goes to an owner directly, and keeps its map new.
+//! [`Client`] reads and writes keys. It routes each request to a replica and keeps its copy of the ring
+//! current.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -17,13 +18,13 @@ use shared::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
 use tokio::time::Instant;
 
 use crate::address::resolve_within;
-use crate::call::{Brought, Call, Messenger, deadline_after, failed};
 use crate::clock::{now_ms, now_us};
 use crate::error::{Attempts, ClientError};
 use crate::near::near;
 use crate::options::{DeleteOptions, GetOptions, PutOptions};
 use crate::profile::Profile;
-use crate::route::{self, Candidate};
+use crate::request::call::{Call, Completed, Dispatcher, deadline_after, failed};
+use crate::request::route::{self, Candidate};
 use crate::settings::Settings;
 
 /// How soon the next address is dialled as well before anything is known of the cluster.
@@ -33,7 +34,7 @@ const FIRST_DIAL_MAX: Duration = Duration::from_millis(40);
 /// keep its thread from reading answers.
 const IMPATIENT_WAIT: Duration = Duration::from_millis(2);
 
-/// A client of one cluster. Cheap to clone; all clones share links and map.
+/// A client for one cluster. Clones are cheap and share connections and the cluster map.
 #[derive(Debug, Clone)]
 pub struct Client {
     inner: Arc<Inner>,
@@ -41,23 +42,23 @@ pub struct Client {
 
 #[derive(Debug)]
 struct Inner {
-    messenger: Messenger,
+    dispatcher: Dispatcher,
     /// Where the first map came from; asked again when no member of the map is there any more.
     seeds: Vec<SocketAddr>,
     map: RwLock<Arc<ClusterMap>>,
-    /// The newest version of the declared state that any reply spoke of.
+    /// The newest cluster metadata version seen in any response.
     newest_version: AtomicU64,
     refreshing: tokio::sync::Mutex<()>,
 }
 
 impl Client {
-    /// Connects as the profile says, with the usual [`Settings`].
+    /// Connects using a profile and the default [`Settings`].
     pub async fn connect(profile: &Profile) -> Result<Self, ClientError> {
         let credentials = profile.credentials(Plane::Client)?;
         Self::connect_with(&profile.addresses, &credentials, Settings::default()).await
     }
 
-    /// Connects to the cluster that one of the addresses (`host:port`) belongs to, and fetches its map.
+    /// Connects through any of the seed addresses (`host:port`) and fetches the cluster map.
     pub async fn connect_with(
         addresses: &[String],
         credentials: &Credentials,
@@ -67,38 +68,38 @@ impl Client {
         let endpoint = Endpoint::dialer(credentials, settings.link.clone()).map_err(ClientError::Endpoint)?;
         // Whoever is gone is found out with the first question, and nobody knows yet who that is.
         let hasty = Settings { dial_max: FIRST_DIAL_MAX.min(settings.dial_max), ..settings.clone() };
-        let mut messenger = Messenger::new(Pool::new(endpoint), hasty);
+        let mut dispatcher = Dispatcher::new(Pool::new(endpoint), hasty);
         let deadline = deadline_after(settings.timeout);
         let candidates = seeds.iter().copied().map(Candidate::unnamed).collect();
-        let map = fetch_map(&messenger, 0, Options::default(), candidates, deadline).await?;
-        messenger.settings = settings;
+        let map = fetch_map(&dispatcher, 0, Options::default(), candidates, deadline).await?;
+        dispatcher.settings = settings;
         let map = map.ok_or_else(|| ClientError::Strange {
             address: seeds.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
-            reason: "it has no map for a client that has none".to_owned(),
+            reason: "the node did not return the cluster map".to_owned(),
         })?;
         let newest_version = AtomicU64::new(map.version);
         let map = RwLock::new(map);
         let refreshing = tokio::sync::Mutex::default();
-        Ok(Self { inner: Arc::new(Inner { messenger, seeds, map, newest_version, refreshing }) })
+        Ok(Self { inner: Arc::new(Inner { dispatcher, seeds, map, newest_version, refreshing }) })
     }
 
-    /// The newest map that this client has.
+    /// The cached cluster map.
     pub fn map(&self) -> Arc<ClusterMap> {
         Arc::clone(&self.inner.map.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Says goodbye to the nodes, so that they need not find out; waits at most so long for that to be sent.
+    /// Closes all connections, waiting at most `limit` to notify the nodes.
     pub async fn close(&self, limit: Duration) {
-        self.inner.messenger.pool.endpoint().shutdown("done", limit).await;
+        self.inner.dispatcher.pool.endpoint().shutdown("done", limit).await;
     }
 
-    /// Asks for a newer map and returns the newest.
+    /// Refreshes and returns the cluster map.
     pub async fn refresh(&self) -> Result<Arc<ClusterMap>, ClientError> {
         self.inner.refresh(None, Options::default()).await?;
         Ok(self.map())
     }
 
-    /// Reads every sibling of a key. An absent key has none, and a context all the same.
+    /// Reads all siblings of a key. A missing key has no siblings, but still has a context.
     pub async fn get(&self, bucket: &Name, key: &Key, options: &GetOptions) -> Result<Got, ClientError> {
         let deadline = self.deadline(options.timeout);
         let (map, get) = self.get_of(bucket, key, options).await?;
@@ -112,7 +113,7 @@ impl Client {
         deadline: Instant,
     ) -> Result<Got, ClientError> {
         match self.ask(map, Token::of(get.bucket, &get.key), call(Verb::Get(get))?, deadline).await? {
-            Brought { answer: Answer::Got(got), .. } => Ok(got),
+            Completed { answer: Answer::Got(got), .. } => Ok(got),
             other => Err(strange(&other)),
         }
     }
@@ -129,7 +130,9 @@ impl Client {
         Ok((map, Get { bucket, key: key.clone(), r: options.r, strict: options.strict }))
     }
 
-    /// Writes a value.
+    /// Writes a value, replacing the versions that [`PutOptions::context`] covers.
+    ///
+    /// After an error, [`ClientError::outcome`] says whether the write may have been applied.
     pub async fn put(
         &self,
         bucket: &Name,
@@ -155,7 +158,7 @@ impl Client {
         self.write(bucket, key, value, Some(origin), options).await
     }
 
-    /// Writes a tombstone over what the context saw.
+    /// Writes a tombstone that replaces the versions that [`DeleteOptions::context`] covers.
     pub async fn delete(
         &self,
         bucket: &Name,
@@ -184,7 +187,8 @@ impl Client {
     }
 
     pub(crate) fn stamping(&self, origin: Option<Origin>) -> Stamping {
-        origin.map_or_else(|| Stamping::At(self.inner.messenger.clock.correct(now_us())), Stamping::Backdated)
+        origin
+            .map_or_else(|| Stamping::At(self.inner.dispatcher.clock.correct(now_us())), Stamping::Backdated)
     }
 
     /// Runs a put, with its second round if it needs one.
@@ -195,13 +199,13 @@ impl Client {
         mut call: Call,
         deadline: Instant,
     ) -> Result<Written, ClientError> {
-        let mut brought = self.ask(map, token, call.clone(), deadline).await?;
-        if let Answer::Outranked(rank) = brought.answer {
+        let mut completed = self.ask(map, token, call.clone(), deadline).await?;
+        if let Answer::Outranked(rank) = completed.answer {
             (call.options.stamping, call.writes_at) = (Stamping::Above(rank), None);
-            brought = self.ask(map, token, call, deadline).await.map_err(outcome_unknown)?;
+            completed = self.ask(map, token, call, deadline).await.map_err(outcome_unknown)?;
         }
-        match brought {
-            Brought { answer: Answer::Written(written), .. } => Ok(written),
+        match completed {
+            Completed { answer: Answer::Written(written), .. } => Ok(written),
             other => Err(strange(&other)),
         }
     }
@@ -257,16 +261,17 @@ impl Client {
         token: Token,
         call: Call,
         deadline: Instant,
-    ) -> Result<Brought, ClientError> {
-        let (messenger, partition) = (&self.inner.messenger, map.partitions.of(token));
-        let rounds_max = messenger.settings.rounds_max;
+    ) -> Result<Completed, ClientError> {
+        let (dispatcher, partition) = (&self.inner.dispatcher, map.partitions.of(token));
+        let rounds_max = dispatcher.settings.rounds_max;
         // Half of the time is left for the request itself.
         let half = (deadline - Instant::now()) / 2;
         let patience = if rounds_max > 1 { half } else { half.min(IMPATIENT_WAIT) };
-        let _slot = messenger.throttle.slot(patience).await.map_err(|node| failed(Failure::Busy { node }))?;
+        let _slot =
+            dispatcher.throttle.slot(patience).await.map_err(|node| failed(Failure::Busy { node }))?;
         let mut candidates = route::owners_and_others(map, partition);
         let owners = candidates.get_mut(..map.owners(partition).len()).unwrap_or_default();
-        if let Some(latencies) = messenger.latencies(&call.verb) {
+        if let Some(latencies) = dispatcher.latencies(&call.verb) {
             latencies.sort(owners, Instant::now());
         }
         self.run(Call { rounds_max, ..call }, candidates, deadline).await
@@ -279,7 +284,7 @@ impl Client {
         token: Token,
         verb: &Verb,
         deadline: Instant,
-    ) -> Result<Brought, ClientError> {
+    ) -> Result<Completed, ClientError> {
         let call = call(verb.clone())?;
         let mut last = None;
         for candidate in route::owners_and_others(map, map.partitions.of(token)) {
@@ -297,16 +302,16 @@ impl Client {
         nodes: Vec<Candidate>,
         verb: Verb,
         deadline: Instant,
-    ) -> Result<Brought, ClientError> {
+    ) -> Result<Completed, ClientError> {
         self.run(call(verb)?, nodes, deadline).await
     }
 
-    pub(crate) fn messenger(&self) -> &Messenger {
-        &self.inner.messenger
+    pub(crate) fn dispatcher(&self) -> &Dispatcher {
+        &self.inner.dispatcher
     }
 
     pub(crate) fn deadline(&self, timeout: Option<Duration>) -> Instant {
-        deadline_after(timeout.unwrap_or(self.inner.messenger.settings.timeout))
+        deadline_after(timeout.unwrap_or(self.inner.dispatcher.settings.timeout))
     }
 
     pub(crate) async fn run(
@@ -314,21 +319,21 @@ impl Client {
         call: Call,
         candidates: Vec<Candidate>,
         deadline: Instant,
-    ) -> Result<Brought, ClientError> {
+    ) -> Result<Completed, ClientError> {
         let call = Call { map_version: self.inner.version(), ..call };
-        let brought = self.inner.messenger.run(&call, candidates, deadline).await?;
-        self.follow(&brought);
-        Ok(brought)
+        let completed = self.inner.dispatcher.run(&call, candidates, deadline).await?;
+        self.follow(&completed);
+        Ok(completed)
     }
 
-    /// A reply that speaks of a newer state than the map has it fetched, behind the caller's back.
-    fn follow(&self, brought: &Brought) {
-        let before = self.inner.newest_version.fetch_max(brought.state_version, Relaxed);
-        if brought.state_version > before {
-            let (inner, from) = (Arc::clone(&self.inner), brought.from.clone());
+    /// Refreshes the map in the background if a response shows that it is outdated.
+    fn follow(&self, completed: &Completed) {
+        let before = self.inner.newest_version.fetch_max(completed.state_version, Relaxed);
+        if completed.state_version > before {
+            let (inner, from) = (Arc::clone(&self.inner), completed.from.clone());
             tokio::spawn(async move {
                 if let Err(error) = inner.refresh(Some(from), Options::default()).await {
-                    tracing::debug!(%error, "the newer map cannot be had yet");
+                    tracing::debug!(%error, "cannot refresh the cluster map");
                     // The next reply tries again.
                     inner.newest_version.store(inner.version(), Relaxed);
                 }
@@ -353,8 +358,8 @@ impl Inner {
                 candidates.push(seed);
             }
         }
-        let deadline = deadline_after(self.messenger.settings.timeout);
-        if let Some(newer) = fetch_map(&self.messenger, map.version, options, candidates, deadline).await? {
+        let deadline = deadline_after(self.dispatcher.settings.timeout);
+        if let Some(newer) = fetch_map(&self.dispatcher, map.version, options, candidates, deadline).await? {
             let mut map = self.map.write().unwrap_or_else(PoisonError::into_inner);
             if newer.version > map.version {
                 self.newest_version.fetch_max(newer.version, Relaxed);
@@ -366,15 +371,17 @@ impl Inner {
 }
 
 async fn fetch_map(
-    messenger: &Messenger,
+    dispatcher: &Dispatcher,
     known_version: u64,
     options: Options,
     candidates: Vec<Candidate>,
     deadline: Instant,
 ) -> Result<Option<Arc<ClusterMap>>, ClientError> {
-    match messenger.run(&Call { options, ..call(Verb::Map { known_version })? }, candidates, deadline).await?
+    match dispatcher
+        .run(&Call { options, ..call(Verb::Map { known_version })? }, candidates, deadline)
+        .await?
     {
-        Brought { answer: Answer::Map(map), .. } => Ok(map),
+        Completed { answer: Answer::Map(map), .. } => Ok(map),
         other => Err(strange(&other)),
     }
 }
@@ -418,7 +425,7 @@ fn in_ms(duration: Duration) -> u64 {
 }
 
 /// An answer that is to another question.
-pub(crate) fn strange(brought: &Brought) -> ClientError {
-    let reason = "the answer is to another question".to_owned();
-    ClientError::Strange { address: brought.from.address, reason }
+pub(crate) fn strange(completed: &Completed) -> ClientError {
+    let reason = "the response does not match the request".to_owned();
+    ClientError::Strange { address: completed.from.address, reason }
 }

@@ -1,9 +1,8 @@
-//! The conflict indexes of several nodes as one: every key with siblings once, in the order of the ring, with who knows of it.
+//! Merges the nodes' conflict indexes: each key with siblings once, in token order, with the nodes that
+//! report it.
 //!
-//! Each node tells only of what it holds itself, and may be behind or ahead of the others; what they say differently is
-//! handed on, not reconciled. A node that fails in the middle is missing from there on, and is named in the end.
-//!
-//! Deliberately absent: any judgement of whether enough nodes were asked; that takes the map.
+//! Each node reports only its own replicas, and disagreements are passed on unchanged. Nodes that fail
+//! partway are listed at the end. The caller decides whether enough nodes responded.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -21,7 +20,7 @@ use crate::error::ClientError;
 use crate::look::Observer;
 
 /// The name of [`NodeConflicts`] in release 0.1.
-#[deprecated(note = "it is called `NodeConflicts`")]
+#[deprecated(note = "renamed to `NodeConflicts`")]
 pub type Told = NodeConflicts;
 
 /// A key that has siblings, as the nodes know it.
@@ -111,9 +110,10 @@ async fn ask_one(
     loop {
         let page = match observer.ask(address, Look::Conflicts(asked.clone())).await {
             Ok(Seen::Conflicts(page)) => Ok(*page),
-            Ok(_) => {
-                Err(ClientError::Strange { address, reason: "the answer is to another question".to_owned() })
-            }
+            Ok(_) => Err(ClientError::Strange {
+                address,
+                reason: "the response does not match the request".to_owned(),
+            }),
             Err(error) => Err(error),
         };
         // A node that does not get any further would be asked for ever.

@@ -1,6 +1,7 @@
-//! What can go wrong, with a stable code, what is known of the outcome, the cause, and what to try.
+//! Client errors.
 //!
-//! `Display` says what; [`ClientError::cause`] why; [`ClientError::hint`] what to do about it.
+//! `Display` says what happened, [`ClientError::cause`] why, and [`ClientError::hint`] what to try.
+//! [`ClientError::outcome`] says whether a failed write may have been applied.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -14,81 +15,81 @@ use crate::address::is_written_well;
 use crate::near::near;
 use crate::profile::ProfileError;
 
-/// How many attempts a cause tells of: the first and the last are what matters.
+/// The most attempts that an error message lists.
 const ATTEMPTS_TOLD_MAX: usize = 6;
 
-/// Why a request was not done, or why that is not known.
+/// Why a request failed, or why its outcome is unknown.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// The profile cannot be used.
     #[error(transparent)]
     Profile(#[from] ProfileError),
-    /// There is nobody to ask.
-    #[error("no address to begin with was given")]
+    /// No seed address was given.
+    #[error("no seed address was given")]
     NoAddress,
-    /// A text is no address, or its name is not known.
+    /// An address is malformed or cannot be resolved.
     #[error("`{address}` cannot be resolved")]
     BadAddress {
-        /// The text.
+        /// The address as given.
         address: String,
-        /// What the resolver said.
+        /// The resolver's error.
         reason: String,
     },
-    /// This machine gives no port to dial from, or the credentials cannot be used.
-    #[error("cannot open a port to dial from")]
+    /// The local UDP socket cannot be opened, or the credentials cannot be used.
+    #[error("cannot open a local UDP socket")]
     Endpoint(LinkError),
-    /// Nothing was asked, because nobody could be reached.
-    #[error("no node can be reached")]
+    /// No node is reachable. The request was not sent.
+    #[error("no node is reachable")]
     NoNodeReachable {
-        /// What was tried.
+        /// The failed attempts.
         attempts: Attempts,
     },
-    /// Nodes are there, but do not trust this certificate, or are not trusted.
+    /// The nodes rejected the client's certificate, or the client rejected theirs.
     #[error("not authorised")]
     NotAuthorised {
-        /// What was tried.
+        /// The failed attempts.
         attempts: Attempts,
     },
     /// No bucket has that name.
-    #[error("there is no bucket `{name}`")]
+    #[error("bucket `{name}` does not exist")]
     UnknownBucket {
-        /// What was asked for.
+        /// The requested name.
         name: Name,
-        /// The names that look like it.
+        /// Similar bucket names.
         near: Vec<Name>,
-        /// What there is.
+        /// All bucket names.
         known: Vec<Name>,
     },
-    /// A node answered, and this is what it said. Nothing was changed.
+    /// A node returned an error.
     #[error("{failure}")]
     Failed {
-        /// Its answer.
+        /// The node's error.
         failure: Failure,
-        /// What was tried.
+        /// The failed attempts.
         attempts: Attempts,
     },
-    /// Nodes were reached, but none of them answered in time. Nothing was to be changed.
-    #[error("no node answered in time")]
+    /// The request timed out. Nothing was changed.
+    #[error("no node responded in time")]
     NoAnswer {
-        /// What was tried.
+        /// The failed attempts.
         attempts: Attempts,
     },
-    /// The write may have been done: somebody was asked and did not say.
-    #[error("outcome unknown: the write may or may not have been done")]
+    /// A write was sent but not acknowledged. It may have been applied.
+    #[error("outcome unknown: the write may or may not have been applied")]
     OutcomeUnknown {
-        /// What was tried.
+        /// The failed attempts.
         attempts: Attempts,
     },
-    /// A node answered something that is no answer to what was asked.
-    #[error("{address} answered what was not asked")]
+    /// A node's response does not match the request.
+    #[error("unexpected response from {address}")]
     Strange {
-        /// Who.
+        /// The node's address.
         address: SocketAddr,
         /// What is wrong with it.
         reason: String,
     },
-    /// The machine has no randomness to name a request with.
-    #[error("no random number can be had: {0}")]
+    /// The system's random number generator failed, so no request id could be created.
+    #[error("cannot generate random numbers: {0}")]
     NoRandomness(getrandom::Error),
 }
 
@@ -122,7 +123,7 @@ impl ClientError {
         }
     }
 
-    /// What a node answered last, if one did.
+    /// The last error that a node returned, if any.
     pub fn failure(&self) -> Option<&Failure> {
         match self {
             Self::Failed { failure, .. } => Some(failure),
@@ -130,7 +131,7 @@ impl ClientError {
         }
     }
 
-    /// The node that answered so, where nothing else is to be told of what was tried.
+    /// The node that returned the error, if every attempt ended the same way on that node.
     pub fn answered_by(&self) -> Option<&str> {
         let Self::Failed { failure, attempts: Attempts(attempts) } = self else { return None };
         let (first, others) = attempts.split_first()?;
@@ -138,7 +139,7 @@ impl ClientError {
         (is_it && others.iter().all(|other| other == first)).then_some(first.node.as_str())
     }
 
-    /// Whether whoever was asked showed a certificate that has expired, or is not valid yet.
+    /// Whether a node presented a certificate that has expired or is not valid yet.
     pub fn is_their_certificate_out_of_date(&self) -> bool {
         let Self::NotAuthorised { attempts } = self else { return false };
         attempts.0.iter().any(|attempt| {
@@ -177,29 +178,31 @@ impl ClientError {
             Self::Profile(ProfileError::NoneCurrent { names, .. } | ProfileError::Unknown { names, .. })
                 if names.is_empty() =>
             {
-                "`dynamo-node dev` starts a cluster to try things out, with a profile; `dynamo-ctl profile add` makes one for a cluster that is there"
+                "run `dynamo-node dev` to start a local cluster with a profile, or `dynamo-ctl profile add` for an existing cluster"
             }
             Self::Profile(ProfileError::NoneCurrent { .. } | ProfileError::Unknown { .. }) => {
-                "`dynamo-ctl profile list` shows what there is"
+                "run `dynamo-ctl profile list` to see the profiles"
             }
             Self::Profile(ProfileError::NoCertificate { .. }) => {
-                "have one issued with `dynamo-ctl cert issue`, and name it in the profile"
+                "issue one with `dynamo-ctl cert issue` and add it to the profile"
             }
             Self::Profile(_) | Self::Endpoint(_) | Self::NoRandomness(_) => return None,
-            Self::NoAddress => "name one in the profile's `addresses`",
+            Self::NoAddress => "add one to the profile's `addresses`",
             Self::BadAddress { address, .. } if is_written_well(address) => {
-                "is the name right, and does a name server answer? the addresses of members serve as well: host:port, with numbers"
+                "check the host name and DNS, or use a node's IP address and port"
             }
-            Self::BadAddress { .. } => "addresses are written host:port, IPv6 in brackets: [::1]:7400",
+            Self::BadAddress { .. } => "use host:port, with IPv6 in brackets: [::1]:7400",
             Self::NoNodeReachable { .. } => {
-                "is a node running there? `dynamo-ctl profile show` tells which addresses are tried"
+                "check that the nodes are running; `dynamo-ctl profile show` lists the addresses tried"
             }
             Self::NotAuthorised { .. } => {
-                "`dynamo-ctl cert inspect` tells a certificate's cluster, role and last day"
+                "check the certificate's cluster, role and expiry with `dynamo-ctl cert inspect`"
             }
-            Self::NoAnswer { .. } => "`dynamo-ctl status` tells which nodes are down; --timeout waits longer",
+            Self::NoAnswer { .. } => {
+                "run `dynamo-ctl status` to see which nodes are down, or raise --timeout"
+            }
             Self::OutcomeUnknown { .. } => "read the key before writing it again",
-            Self::Strange { .. } => "do the tool and the nodes have the same version?",
+            Self::Strange { .. } => "check that the client and the nodes run compatible versions",
         };
         Some(hint.to_owned())
     }
@@ -208,20 +211,22 @@ impl ClientError {
 fn hint_for(failure: &Failure) -> Option<&'static str> {
     Some(match failure {
         Failure::NotAuthorised { .. } => {
-            "`dynamo-ctl cert inspect` tells a certificate's cluster, role and last day"
+            "check the certificate's cluster, role and expiry with `dynamo-ctl cert inspect`"
         }
         Failure::Waiting { .. } => "create the cluster with `dynamo-ctl cluster init`",
         Failure::ContextForged | Failure::ContextForeign => "get the key again, and put with that context",
         Failure::QuorumNotMet { .. } | Failure::DeadlinePassed { .. } => {
-            "`dynamo-ctl status` tells which nodes are down"
+            "run `dynamo-ctl status` to see which nodes are down"
         }
         Failure::OutcomeUnknown { .. } => "read the key before writing it again",
-        Failure::Full { .. } => "delete keys, or a bucket; free disk space on that node, or add a node",
+        Failure::Full { .. } => "free disk space on that node, delete keys or a bucket, or add a node",
         Failure::Busy { .. } | Failure::Stopping { .. } => "try again in a moment",
         Failure::TooManySiblings { .. } | Failure::SiblingsTooLarge { .. } => {
-            "replace what is there: `put --update`, or `dynamo-ctl conflict resolve`"
+            "replace the siblings with `put --update` or `dynamo-ctl conflict resolve`"
         }
-        Failure::PartitionUnreachable { .. } => "`dynamo-ctl status` tells what is not compared yet",
+        Failure::PartitionUnreachable { .. } => {
+            "run `dynamo-ctl status` to see which nodes are down or catching up"
+        }
         _ => return None,
     })
 }
@@ -229,7 +234,7 @@ fn hint_for(failure: &Failure) -> Option<&'static str> {
 fn buckets(near: &[Name], known: &[Name]) -> String {
     let listed = |names: &[Name]| names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
     if near.is_empty() {
-        format!("there is {}", listed(known.get(..10).unwrap_or(known)))
+        format!("available buckets: {}", listed(known.get(..10).unwrap_or(known)))
     } else {
         format!("did you mean {}?", listed(near))
     }
@@ -238,13 +243,13 @@ fn buckets(near: &[Name], known: &[Name]) -> String {
 /// What went wrong at one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trouble {
-    /// Between here and there.
+    /// The connection failed.
     Link(LinkError),
-    /// It answered that it did not.
+    /// The node returned an error.
     Failure(Failure),
-    /// It has not answered for so long; it may still do so.
+    /// The node has not responded for this long, but still may.
     Silent(Duration),
-    /// What it answered cannot be read.
+    /// The response is invalid.
     Strange(String),
 }
 
@@ -253,13 +258,13 @@ impl fmt::Display for Trouble {
         match self {
             Self::Link(error) => error.fmt(f),
             Self::Failure(failure) => failure.fmt(f),
-            Self::Silent(since) => write!(f, "no answer for {since:.1?}"),
-            Self::Strange(reason) => write!(f, "its answer cannot be read: {reason}"),
+            Self::Silent(since) => write!(f, "no response for {since:.1?}"),
+            Self::Strange(reason) => write!(f, "invalid response: {reason}"),
         }
     }
 }
 
-/// One node that was asked in vain.
+/// A failed attempt on one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Attempt {
     /// Its name, or its address where the name is not known.
@@ -268,12 +273,12 @@ pub struct Attempt {
     pub trouble: Trouble,
 }
 
-/// Everyone who was asked in vain, in the order of their troubles.
+/// The failed attempts of a request, in order of failure.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Attempts(pub Vec<Attempt>);
 
 impl fmt::Display for Attempts {
-    /// In one line; what one node said several times is told once.
+    /// One line, without duplicates.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut told: Vec<String> = Vec::new();
         for Attempt { node, trouble } in &self.0 {
@@ -286,7 +291,7 @@ impl fmt::Display for Attempts {
         }
         let more = told.len().saturating_sub(ATTEMPTS_TOLD_MAX);
         f.write_str(&told.get(more..).unwrap_or_default().join("; "))?;
-        if more > 0 { write!(f, " (and {more} more before)") } else { Ok(()) }
+        if more > 0 { write!(f, " (and {more} earlier)") } else { Ok(()) }
     }
 }
 
@@ -307,7 +312,7 @@ mod tests {
             attempt("n2", silent.clone()),
             attempt("n1", Trouble::Failure(failure)),
         ]);
-        let told = "n1: quorum not met: 1 of the 2 wanted replicas answered; n2: no answer for 1.0s";
+        let told = "n1: quorum not met: 1 of 2 required replicas responded; n2: no response for 1.0s";
         assert_eq!(attempts.to_string(), told);
     }
 
@@ -316,7 +321,7 @@ mod tests {
         let silent = Trouble::Silent(Duration::from_secs(1));
         let attempts = Attempts((1..=8).map(|n| attempt(&format!("n{n}"), silent.clone())).collect());
         let told = attempts.to_string();
-        assert!(told.starts_with("n3: ") && told.ends_with("(and 2 more before)"), "{told}");
+        assert!(told.starts_with("n3: ") && told.ends_with("(and 2 earlier)"), "{told}");
     }
 
     #[test]
@@ -337,6 +342,6 @@ mod tests {
             known: vec![name("default"), name("sessions")],
         };
         assert_eq!(unknown(vec![name("sessions")]).hint().unwrap(), "did you mean sessions?");
-        assert_eq!(unknown(vec![]).hint().unwrap(), "there is default, sessions");
+        assert_eq!(unknown(vec![]).hint().unwrap(), "available buckets: default, sessions");
     }
 }

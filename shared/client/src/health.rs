@@ -1,7 +1,7 @@
-//! Health: which partitions have a quorum, as far as one can tell from who answers. Pure: facts in, partitions out.
+//! Computes which partitions have a quorum, given which nodes are up.
 //!
-//! A read needs R of the owners whom readers ask: a fallback's "not found" never counts. A write needs W, and where fallbacks
-//! may stand in, they count. While a partition moves, a write needs W of both lists.
+//! A read needs R replicas; a fallback's "not found" never counts. A write needs W, including fallbacks under
+//! a sloppy quorum. While a partition moves, a write needs W in both the old and the new preference list.
 
 use shared::id::NodeId;
 use shared::token::PartitionId;

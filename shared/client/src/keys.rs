@@ -17,10 +17,10 @@ use shared::wire::scan::{Scan, ScanPage};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use crate::call::failed;
 use crate::client::Client;
 use crate::error::ClientError;
 use crate::options::KeysOptions;
+use crate::request::call::failed;
 pub(crate) use page::ScanMemory;
 pub use records::{Record, RecordCursor};
 
@@ -42,7 +42,7 @@ pub struct PartitionMissing {
 
 type Page = Result<Vec<Key>, PartitionMissing>;
 
-/// Keys in the order of the ring, each once, as long as nobody writes meanwhile. Dropping it stops the asking.
+/// A stream of keys in ring order, each once unless there are concurrent writes. Dropping it stops the scan.
 #[derive(Debug)]
 pub struct KeyStream {
     pages: mpsc::Receiver<Page>,
@@ -52,7 +52,7 @@ pub struct KeyStream {
 }
 
 impl KeyStream {
-    /// The next key, if one has come already.
+    /// The next key, if one is buffered.
     pub fn next_if_there(&mut self) -> Option<Result<Key, PartitionMissing>> {
         loop {
             if let Some(key) = self.page.pop_front() {
@@ -65,7 +65,7 @@ impl KeyStream {
         }
     }
 
-    /// The next key, or the next partition that could not be listed; `None`: that was all.
+    /// The next key, or a partition that could not be listed. `None` ends the stream.
     pub async fn next(&mut self) -> Option<Result<Key, PartitionMissing>> {
         loop {
             if let Some(key) = self.page.pop_front() {
@@ -160,7 +160,7 @@ impl Client {
             None => Ok(scan),
             Some(partition) if partition.0 < count => Ok(scan.within(map.partitions, partition)),
             Some(partition) => {
-                let reason = format!("there is no partition {partition}; the ring has {count}");
+                let reason = format!("partition {partition} does not exist; the ring has {count}");
                 Err(failed(Failure::Malformed { reason }))
             }
         }

@@ -1,5 +1,12 @@
-//! The Rust client of Dynamo: it knows the ring and goes to an owner directly (Dynamo §6.4), asks the next node when
-//! one fails, always under the request's own name, and tells *failed* (nothing was changed) from *unknown*.
+//! The async Rust client for Dynamo, built on Tokio.
+//!
+//! [`Client`] is token-aware: it sends each request directly to a replica of the key (Dynamo §6.4) and fails
+//! over to other nodes. It does not cache values.
+//!
+//! # Reading and writing
+//!
+//! A get returns all concurrent versions of a key (its *siblings*) and a [`Context`]. A put with that context
+//! replaces those versions. [`Client::update`] does both, with a merge function.
 //!
 //! ```no_run
 //! use dynamo_client::{Client, GetOptions, Key, Profiles, PutOptions, UpdateOptions, Value};
@@ -9,12 +16,12 @@
 //! let client = Client::connect(&profile).await?;
 //! let (bucket, key) = ("default".parse()?, Key::new("cart:42")?);
 //!
-//! // Read, and write what replaces everything that was read.
+//! // Read the key, then replace the versions that were read.
 //! let got = client.get(&bucket, &key, &GetOptions::default()).await?;
 //! let seen = PutOptions { context: Some(got.context), ..PutOptions::default() };
 //! client.put(&bucket, &key, Value::from("milk"), &seen).await?;
 //!
-//! // The same in one, merging what others wrote at the same time: the cart is the union of its siblings.
+//! // Read, merge and write in one call: the cart is the union of its siblings.
 //! let merged = client
 //!     .update(&bucket, &key, &UpdateOptions::default(), |siblings| {
 //!         let mut items: Vec<Vec<u8>> = siblings
@@ -33,40 +40,28 @@
 //! # }
 //! ```
 //!
-//! | room | noun |
+//! # Errors and retries
+//!
+//! Retries reuse the request id, so that nodes can deduplicate writes, and stop at the timeout. When a write
+//! fails, check [`ClientError::outcome`]: [`Outcome::Unchanged`] means that nothing was written, and
+//! [`Outcome::Unknown`] that the write may have been applied. In that case, read the key before writing again.
+//!
+//! # Modules
+//!
+//! | Task | Modules |
 //! |---|---|
-//! | [`profile`] | which cluster, as whom, out of a file |
-//! | [`client`] | get, put, delete |
-//! | [`keys`] | listing keys, all partitions in parallel |
-//! | [`update`] | read, merge, write |
-//! | [`trace`] | the same with an account of what it did |
-//! | [`look`] | what nodes say of themselves |
-//! | [`census`] | asking everybody, without waiting for those who are down |
-//! | [`health`] | which partitions have a quorum |
-//! | [`findings`] | what is amiss in a cluster, and the command that mends it |
-//! | [`conflicts`] | the conflict indexes of several nodes as one |
-//! | [`admin`] | changing the cluster |
-//! | [`options`] | what a request may say beyond key and value |
-//! | [`batch`] | many reads or writes in few requests |
-//! | [`settings`] | how patient a client is |
-//! | [`error`] | what went wrong, with code, outcome, cause and hint |
-//! | [`acquaintances`] | members that a tool has met, beside those of the profile |
-//! | [`near`] | names that look like the one that was typed |
-//! | [`address`] | addresses as people write them |
-//! | [`shell`] | words in commands that are shown to be pasted |
-//!
-//! Behind them: `call` (one request on its way to somebody who does it), `route` (whom to ask), `memory` (who failed
-//! lately), `latency` (who is fast), `throttle` (how many at once),
-//! `channel` (one question to one node).
-//!
-//! Deliberately absent: any retry after the deadline, any change of a request between two attempts, and any cache of
-//! values.
+//! | Connect | [`profile`], [`settings`], [`address`], [`acquaintances`] (peer cache) |
+//! | Read and write | [`client`], [`options`], [`update`], [`batch`], [`error`] |
+//! | List keys and conflicts | [`keys`], [`conflicts`] |
+//! | Query status | [`look`] (one node), [`census`] (all nodes) |
+//! | Diagnose | [`health`], [`findings`], [`trace`] |
+//! | Change the cluster | [`admin`] |
+//! | Build command-line tools | [`near`] (name suggestions), [`shell`] (quoting) |
 
 pub mod acquaintances;
 pub mod address;
 pub mod admin;
 pub mod batch;
-mod call;
 pub mod census;
 mod channel;
 pub mod client;
@@ -78,20 +73,17 @@ pub mod findings;
 mod fixture;
 pub mod health;
 pub mod keys;
-mod latency;
 pub mod look;
-mod memory;
 pub mod near;
 pub mod options;
 pub mod profile;
-mod route;
+mod request;
 #[cfg(test)]
 mod sample;
 pub mod settings;
 pub mod shell;
 #[cfg(test)]
 mod tests;
-mod throttle;
 pub mod trace;
 pub mod update;
 

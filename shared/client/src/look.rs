@@ -1,5 +1,5 @@
-//! Looking: what nodes say of themselves, and of the cluster. Changes nothing. What a node says of itself is asked once: an
-//! onlooker wants to know who is silent. What any member can say of the cluster is asked of the next when one is silent.
+//! Read-only status queries. A query about one node is sent once. A query about the cluster fails over to the
+//! next member.
 
 use std::cmp::Reverse;
 use std::net::SocketAddr;
@@ -33,7 +33,7 @@ const GRACE: Duration = Duration::from_millis(250);
 const NEXT_AFTER: Duration = Duration::from_secs(1);
 
 /// The name of [`Observer`] in release 0.1.
-#[deprecated(note = "it is called `Observer`")]
+#[deprecated(note = "renamed to `Observer`")]
 pub type Looker = Observer;
 
 /// Asks nodes about themselves and the cluster; read-only. Cheap to clone.
@@ -49,12 +49,12 @@ type Read<T> = fn((SocketAddr, Result<Seen, Wrong>)) -> Result<T, Wrong>;
 pub type Answers<T> = Vec<(SocketAddr, Result<T, ClientError>)>;
 
 impl Observer {
-    /// As the profile says, with the usual [`Settings`].
+    /// Uses a profile and the default [`Settings`].
     pub async fn connect(profile: &Profile) -> Result<Self, ClientError> {
         Ok(Self { channel: Channel::to_profile(Plane::Look, profile).await? })
     }
 
-    /// With these addresses (`host:port`) to begin with. Nobody is dialled yet.
+    /// Uses these seed addresses (`host:port`). Connections are opened on demand.
     pub async fn connect_with(
         addresses: &[String],
         credentials: &Credentials,
@@ -63,29 +63,29 @@ impl Observer {
         Ok(Self { channel: Channel::open(Plane::Look, addresses, credentials, settings).await? })
     }
 
-    /// The same, waiting no longer than this for each answer.
+    /// Sets the timeout of each request.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.channel.timeout = timeout;
         self
     }
 
-    /// The addresses to begin with.
+    /// The seed addresses.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.channel.seeds
     }
 
-    /// Says goodbye to the nodes, so that they need not find out; waits at most so long for that to be sent.
+    /// Closes all connections, with a time limit for notifying the nodes.
     pub async fn close(&self, limit: Duration) {
         self.channel.close(limit).await;
     }
 
-    /// Who a node is; it answers even while it waits for a cluster.
+    /// A node's identity. Works before the node has joined a cluster.
     pub async fn whoami(&self, address: SocketAddr) -> Result<Whoami, ClientError> {
         whoami(self.look(address, Look::Whoami).await).map_err(|wrong| wrong.into_error(false))
     }
 
-    /// A node's declared state.
+    /// A node's copy of the cluster metadata.
     pub async fn map(&self, address: SocketAddr) -> Result<ClusterMap, ClientError> {
         map(self.look(address, Look::Map).await).map_err(|wrong| wrong.into_error(false))
     }
@@ -95,22 +95,22 @@ impl Observer {
         status(self.look(address, Look::Status).await).map_err(|wrong| wrong.into_error(false))
     }
 
-    /// What a node measured, second by second: a page of it, which says how to go on.
+    /// A page of a node's per-second metrics, with a cursor for the next.
     pub async fn telemetry(&self, address: SocketAddr, since: Since) -> Result<Page, ClientError> {
         telemetry(self.look(address, Look::Telemetry(since)).await).map_err(|wrong| wrong.into_error(false))
     }
 
-    /// Until when the certificate is valid that a node shows, in seconds since 1970; it is dialled for that if need be.
+    /// The expiry of a node's certificate, in Unix seconds. Connects if necessary.
     pub async fn certificate_until(&self, address: SocketAddr) -> Option<u64> {
         self.identity(address).await.map(|identity| identity.not_after)
     }
 
-    /// Whom the certificate speaks for that a node shows, and until when; it is dialled for that if need be.
+    /// The identity in a node's certificate. Connects if necessary.
     pub async fn identity(&self, address: SocketAddr) -> Option<Identity> {
         self.channel.identity(address).await
     }
 
-    /// What a node answers to any question.
+    /// Sends a status request to one node.
     pub async fn ask(&self, address: SocketAddr, look: Look) -> Result<Seen, ClientError> {
         self.look(address, look).await.1.map_err(|wrong| wrong.into_error(false))
     }
@@ -121,30 +121,30 @@ impl Observer {
         answer.map_err(|wrong| wrong.into_error(false))
     }
 
-    /// What all of these answer to the same question, asked at the same time.
+    /// Sends a status request to these nodes in parallel.
     pub async fn ask_all(&self, addresses: &[SocketAddr], look: &Look) -> Answers<Seen> {
         separate(self.look_at_all(addresses, look, |(_, seen)| seen).await)
     }
 
-    /// Who all of these are, asked at the same time.
+    /// The identities of these nodes, queried in parallel.
     pub async fn whoami_of_all(&self, addresses: &[SocketAddr]) -> Answers<Whoami> {
         separate(self.look_at_all(addresses, &Look::Whoami, whoami).await)
     }
 
-    /// The status of all of these, asked at the same time.
+    /// The status of these nodes, queried in parallel.
     pub async fn status_of_all(&self, addresses: &[SocketAddr]) -> Answers<NodeStatus> {
         separate(self.look_at_all(addresses, &Look::Status, status).await)
     }
 
-    /// The declared state of all of these, asked at the same time.
+    /// The cluster metadata of these nodes, queried in parallel.
     pub async fn map_of_all(&self, addresses: &[SocketAddr]) -> Answers<ClusterMap> {
         separate(self.look_at_all(addresses, &Look::Map, map).await)
     }
 
-    /// The declared state that the first of the addresses to begin with answers, asked at the same time.
+    /// The cluster metadata from the first seed to return it. Seeds are queried in parallel.
     ///
-    /// Fails if none of them has one: with [`shared::error::Failure::Waiting`] if one that can be reached has no
-    /// cluster yet.
+    /// If none has any, fails with [`shared::error::Failure::Waiting`] if a reachable seed has not joined a
+    /// cluster.
     pub async fn find_map(&self) -> Result<ClusterMap, ClientError> {
         let mut asked = JoinSet::new();
         for address in self.channel.seeds.clone() {
@@ -156,17 +156,17 @@ impl Observer {
             match answer {
                 Ok(Ok(map)) => return Ok(map),
                 Ok(Err(wrong)) => in_vain.push(wrong),
-                Err(error) => tracing::debug!(%error, "a question was not asked to its end"),
+                Err(error) => tracing::debug!(%error, "request task failed"),
             }
         }
         Err(Wrong::all_into_error(in_vain))
     }
 
-    /// The newest view of the cluster that these nodes have, asked at the same time, and who of them answered, whoever
-    /// knows the newest state first. Nobody waits for those who are much slower than the first, or whom it sees down.
+    /// The newest cluster metadata among these nodes, and the nodes that responded, most up to date first.
+    /// Does not wait for nodes that are much slower than the first, or that it reports down.
     ///
-    /// Fails if none of them has one: with [`shared::error::Failure::Waiting`] if one that can be reached has no
-    /// cluster yet.
+    /// If none has any, fails with [`shared::error::Failure::Waiting`] if a reachable node has not joined a
+    /// cluster.
     pub async fn newest_cluster(
         &self,
         addresses: &[SocketAddr],
@@ -201,7 +201,7 @@ impl Observer {
                         until.get_or_insert_with(|| Instant::now() + GRACE);
                     }
                 }
-                Some(Err(error)) => tracing::debug!(%error, "a question was not asked to its end"),
+                Some(Err(error)) => tracing::debug!(%error, "request task failed"),
             }
         }
         // Only a member that has heard of a waiting node can admit it.
@@ -212,18 +212,18 @@ impl Observer {
         newest.map(|view| (view, answered)).ok_or_else(|| Wrong::all_into_error(in_vain))
     }
 
-    /// The declared state, of the first of these nodes that answers.
+    /// The cluster metadata, from the first of these nodes that responds.
     pub async fn map_of_any(&self, addresses: &[SocketAddr]) -> Result<ClusterMap, ClientError> {
         self.first_of(addresses, &Look::Map, map).await
     }
 
-    /// The ring partition by partition, of the first of these nodes that answers.
+    /// The ring, from the first of these nodes that responds.
     pub async fn ring_of_any(&self, addresses: &[SocketAddr]) -> Result<RingView, ClientError> {
         self.first_of(addresses, &Look::Ring, ring).await
     }
 
-    /// What a plan of these changes on top of what is staged would do, of the first of these nodes that answers. What a
-    /// node refuses to plan, another would too, and is not asked.
+    /// Previews a plan of the staged changes plus these, on the first node that responds. A rejection is
+    /// final.
     pub async fn plan_of_any(
         &self,
         addresses: &[SocketAddr],
@@ -232,7 +232,7 @@ impl Observer {
         self.first_of(addresses, &Look::Plan { changes }, plan).await
     }
 
-    /// Ways to balance what is there, of the first of these nodes that answers. At most `moves_max` replicas may move.
+    /// Rebalancing proposals that move at most `moves_max` replicas, from the first node that responds.
     pub async fn proposals_of_any(
         &self,
         addresses: &[SocketAddr],
@@ -242,17 +242,17 @@ impl Observer {
         self.first_of(addresses, &Look::Propose { objective, moves_max }, proposals).await
     }
 
-    /// The partitions that each of these nodes takes in or gives up, asked at the same time.
+    /// The partition transfers of these nodes, queried in parallel.
     pub async fn transfers_of_all(&self, addresses: &[SocketAddr]) -> Answers<Vec<Transfer>> {
         separate(self.look_at_all(addresses, &Look::Transfers, transfers).await)
     }
 
-    /// How the repairs of each of these nodes stand, asked at the same time.
+    /// The repair status of these nodes, queried in parallel.
     pub async fn repair_of_all(&self, addresses: &[SocketAddr]) -> Answers<RepairStatus> {
         separate(self.look_at_all(addresses, &Look::Repair, repair).await)
     }
 
-    /// A page of what a node has set aside: at most so many records after this one.
+    /// A page of a node's quarantined records.
     pub async fn quarantine(
         &self,
         address: SocketAddr,
@@ -283,7 +283,7 @@ impl Observer {
                 Ok(Some(Ok(Ok(answer)))) => return Ok(answer),
                 Ok(Some(Ok(Err(wrong)))) if is_final(&wrong) => return Err(wrong.into_error(false)),
                 Ok(Some(Ok(Err(wrong)))) => in_vain.push(wrong),
-                Ok(Some(Err(error))) => tracing::debug!(%error, "a question was not asked to its end"),
+                Ok(Some(Err(error))) => tracing::debug!(%error, "request task failed"),
                 Ok(None) | Err(_) => {}
             }
         }
@@ -413,7 +413,7 @@ fn is_final(wrong: &Wrong) -> bool {
 }
 
 fn not_asked(address: SocketAddr) -> Wrong {
-    let trouble = Trouble::Strange("the answer is to another question".to_owned());
+    let trouble = Trouble::Strange("the response does not match the request".to_owned());
     Wrong::strange(Attempt { node: address.to_string(), trouble })
 }
 

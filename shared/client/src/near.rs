@@ -1,4 +1,4 @@
-//! Names that look like the one that was typed.
+//! "Did you mean" suggestions.
 
 use shared::id::Name;
 
@@ -18,7 +18,7 @@ fn nearest<T: Ord>(typed: &str, known: impl IntoIterator<Item = T>, text: impl F
     let wrong_max = (typed.chars().count() / 3).max(1);
     let mut found: Vec<(usize, T)> = known
         .into_iter()
-        .map(|known| (distance(typed, text(&known)), known))
+        .map(|known| (strsim::levenshtein(typed, text(&known)), known))
         .filter(|(wrong, _)| *wrong <= wrong_max)
         .collect();
     found.sort();
@@ -34,39 +34,9 @@ pub fn free_name(taken: &Name, known: &[&Name]) -> Name {
     free.find(|name| !known.contains(&name)).expect("there are more names than nodes")
 }
 
-/// How many letters must be added, taken away or changed to make one out of the other (Levenshtein).
-fn distance(from: &str, to: &str) -> usize {
-    let to: Vec<char> = to.chars().collect();
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (above_left, letter) in from.chars().enumerate() {
-        let mut diagonal = above_left;
-        let mut left = above_left + 1;
-        for (cell, other) in row.iter_mut().zip(std::iter::once(None).chain(to.iter().map(Some))) {
-            let above = *cell;
-            if let Some(other) = other {
-                *cell = (diagonal + usize::from(letter != *other)).min(above + 1).min(left + 1);
-            } else {
-                *cell = left;
-            }
-            (diagonal, left) = (above, *cell);
-        }
-    }
-    row.last().copied().unwrap_or(0)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn distance_counts_letters() {
-        for (from, to, wrong) in
-            [("", "", 0), ("abc", "", 3), ("", "ab", 2), ("kitten", "sitting", 3), ("a", "a", 0)]
-        {
-            assert_eq!(distance(from, to), wrong, "{from} {to}");
-            assert_eq!(distance(to, from), wrong, "{to} {from}");
-        }
-    }
 
     #[test]
     fn a_free_name_is_like_the_one_that_is_taken() {

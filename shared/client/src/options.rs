@@ -1,4 +1,4 @@
-//! What a request may say beyond its key and value. Everything left out is the bucket's, then the cluster's.
+//! Per-request options. Unset options default to the bucket's settings, then the cluster's.
 
 use std::time::Duration;
 
@@ -7,57 +7,57 @@ use shared::context::Context;
 use shared::key::Key;
 use shared::level::Durability;
 
-/// How to read.
+/// Options for [`Client::get`](crate::Client::get).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GetOptions {
-    /// Answers to wait for.
+    /// The read quorum.
     pub r: Option<u8>,
-    /// Whether only owners count, never fallbacks.
+    /// Whether to use a strict quorum, in which fallback nodes do not count.
     pub strict: Option<bool>,
-    /// How long it may take in all.
+    /// The total timeout, including retries.
     pub timeout: Option<Duration>,
 }
 
-/// How to write a value.
+/// Options for [`Client::put`](crate::Client::put).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PutOptions {
-    /// What was seen, out of a get or an earlier put. Without it, what is there becomes a sibling.
+    /// The context of an earlier get or put. Without it, existing values remain as siblings.
     pub context: Option<Context>,
-    /// Replicas to wait for.
+    /// The write quorum.
     pub w: Option<u8>,
-    /// Whether only owners count, never fallbacks.
+    /// Whether to use a strict quorum, in which fallback nodes do not count.
     pub strict: Option<bool>,
-    /// What counts as written.
+    /// The durability that a replica must reach before it acknowledges.
     pub durability: Option<Durability>,
-    /// After how long the value hides.
+    /// The time after which the value expires.
     pub time_to_live: Option<Duration>,
-    /// How long it may take in all.
+    /// The total timeout, including retries.
     pub timeout: Option<Duration>,
 }
 
-/// How to delete.
+/// Options for [`Client::delete`](crate::Client::delete).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DeleteOptions {
-    /// What was seen, out of a get. Without it nothing that is there goes: the tombstone becomes a sibling.
+    /// The context of an earlier get. Without it, existing values remain as siblings of the tombstone.
     pub context: Option<Context>,
-    /// Replicas to wait for.
+    /// The write quorum.
     pub w: Option<u8>,
-    /// Whether only owners count, never fallbacks.
+    /// Whether to use a strict quorum, in which fallback nodes do not count.
     pub strict: Option<bool>,
-    /// What counts as written.
+    /// The durability that a replica must reach before it acknowledges.
     pub durability: Option<Durability>,
-    /// How long it may take in all.
+    /// The total timeout, including retries.
     pub timeout: Option<Duration>,
 }
 
-/// How to read, merge and write.
+/// Options for [`Client::update`](crate::Client::update).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UpdateOptions {
-    /// How to read.
+    /// Options for [`Client::get`](crate::Client::get).
     pub get: GetOptions,
-    /// How to write; its context is the one that was read.
+    /// Options for each write. The context is taken from the read.
     pub put: PutOptions,
-    /// How often it is tried while others write the same key. 1: once.
+    /// The maximum number of read-merge-write rounds when other clients write concurrently.
     pub rounds_max: u32,
 }
 
@@ -70,10 +70,10 @@ impl Default for UpdateOptions {
 /// Which keys to list.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KeysOptions {
-    /// Only keys that begin so.
+    /// Only keys with this prefix.
     pub prefix: Bytes,
     /// Only keys that come after this one on the ring.
     pub after: Option<Key>,
-    /// How long one page of one partition may take. (All pages together take as long as there are keys.)
+    /// The timeout for each page. The listing as a whole has none.
     pub timeout: Option<Duration>,
 }

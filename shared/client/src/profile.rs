@@ -1,4 +1,4 @@
-//! Profiles: which cluster, as whom. One TOML file, shared by every tool of one person.
+//! Connection profiles: the addresses and credentials of each cluster, in one TOML file that all tools share.
 //!
 //! ```toml
 //! current = "dev"
@@ -13,9 +13,8 @@
 //! hints-age = "10m"
 //! ```
 //!
-//! Thresholds are those of `doctor` ([`crate::findings::thresholds`]), for all clusters of the file. Paths are relative to the
-//! file's own folder. Secrets are never in the file, only where they lie. What the addresses are good for is not checked
-//! here: a profile of a cluster that is down is a good profile.
+//! The [thresholds](crate::findings::thresholds) apply to every profile. Paths are relative to the file's
+//! directory. The file holds no secrets, and loading it does not contact the cluster.
 
 mod edit;
 
@@ -42,8 +41,8 @@ pub const PROFILE_VARIABLE: &str = "DYNAMO_PROFILE";
 /// The profiles cannot be read, written or used.
 #[derive(Debug, thiserror::Error)]
 pub enum ProfileError {
-    /// There is no home folder to look in.
-    #[error("no home folder was found; name a file with --config or {CONFIG_VARIABLE}")]
+    /// The home directory is unknown.
+    #[error("cannot find the home directory; specify a file with --config or {CONFIG_VARIABLE}")]
     NoHome,
     /// The file cannot be read or written.
     #[error("cannot {verb} {}: {source}", .path.display())]
@@ -55,7 +54,7 @@ pub enum ProfileError {
         /// What the operating system said.
         source: io::Error,
     },
-    /// The file is not what it should be.
+    /// The file is invalid.
     #[error("{}, {place}: {reason}", .path.display())]
     Malformed {
         /// Which file.
@@ -65,38 +64,38 @@ pub enum ProfileError {
         /// What is wrong there.
         reason: String,
     },
-    /// A name that is none, in the environment.
+    /// The profile name in the environment is invalid.
     #[error("{PROFILE_VARIABLE}: {0}")]
     BadName(#[from] shared::id::NotAName),
-    /// Nobody said which profile.
+    /// No profile is selected.
     #[error("{}", nobody_said(.path, *.is_there))]
     NoneCurrent {
         /// Which file.
         path: PathBuf,
         /// Whether there is such a file.
         is_there: bool,
-        /// What there is.
+        /// The available profiles.
         names: Vec<Name>,
     },
     /// No profile has that name.
-    #[error("there is no profile `{name}` in {}{}", .path.display(), known(.names))]
+    #[error("profile `{name}` not found in {}{}", .path.display(), known(.names))]
     Unknown {
         /// What was asked for.
         name: Name,
         /// Which file.
         path: PathBuf,
-        /// What there is.
+        /// The available profiles.
         names: Vec<Name>,
     },
     /// The profile has no certificate that may do this.
-    #[error("the profile has no certificate for {wanted}: it names none for {}", spelled(.roles))]
+    #[error("the profile has no certificate for {wanted}: the role must be {}", spelled(.roles))]
     NoCertificate {
         /// What is to be done.
         wanted: &'static str,
         /// Whose certificate would do.
         roles: &'static [Role],
     },
-    /// The files that the profile names are no usable credentials.
+    /// The profile's credentials cannot be used.
     #[error(transparent)]
     Credentials(#[from] CredentialsError),
 }
@@ -104,22 +103,22 @@ pub enum ProfileError {
 fn nobody_said(path: &Path, is_there: bool) -> String {
     let path = path.display();
     if is_there {
-        format!("no profile is current in {path}")
+        format!("no current profile is set in {path}")
     } else {
-        format!("no profile is current: there is no file {path}")
+        format!("no current profile: {path} does not exist")
     }
 }
 
 fn known(names: &[Name]) -> String {
     let names: Vec<&str> = names.iter().map(Name::as_str).collect();
-    if names.is_empty() { String::new() } else { format!("; there is {}", names.join(", ")) }
+    if names.is_empty() { String::new() } else { format!("; available profiles: {}", names.join(", ")) }
 }
 
 fn spelled(roles: &[Role]) -> String {
     roles.iter().map(|role| role.as_str()).collect::<Vec<_>>().join(" or ")
 }
 
-/// Where a certificate and its key lie.
+/// The paths of a certificate and its key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Pair {
@@ -129,13 +128,13 @@ pub struct Pair {
     pub key: PathBuf,
 }
 
-/// How to reach one cluster, and as whom.
+/// The addresses and credentials for one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {
-    /// Nodes to begin with, as `host:port`; the others are learnt from them.
+    /// Seed nodes, as `host:port`. The other nodes are discovered from them.
     pub addresses: Vec<String>,
-    /// The certificate of the cluster's authority, PEM.
+    /// The cluster's CA certificate, PEM.
     pub ca: PathBuf,
     /// Whether tools change this cluster only when the profile is named on the command line.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -143,20 +142,20 @@ pub struct Profile {
     /// An administrator's certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<Pair>,
-    /// An onlooker's certificate.
+    /// An operator's certificate, for monitoring.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operator: Option<Pair>,
-    /// A data user's certificate.
+    /// A client certificate, for reading and writing data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<Pair>,
 }
 
 impl Profile {
-    /// The certificate to show on a plane: the least powerful one that may use it.
+    /// The least privileged certificate that may use a plane.
     pub fn pair_for(&self, plane: Plane) -> Result<&Pair, ProfileError> {
         let (wanted, roles): (_, &'static [Role]) = match plane {
             Plane::Client => ("reading and writing data", &[Role::Client, Role::Admin]),
-            Plane::Look => ("looking", &[Role::Operator, Role::Admin, Role::Client]),
+            Plane::Look => ("reading cluster status", &[Role::Operator, Role::Admin, Role::Client]),
             Plane::Admin => ("changing the cluster", &[Role::Admin]),
             Plane::Peer => ("replicating", &[Role::Node]),
         };
@@ -206,7 +205,7 @@ struct Contents {
     profile: BTreeMap<Name, Profile>,
 }
 
-/// Every profile of one file. Two are the same if they say the same.
+/// The profiles in one file. Equality ignores formatting.
 #[derive(Debug, Clone)]
 pub struct Profiles {
     path: PathBuf,
@@ -225,8 +224,7 @@ impl PartialEq for Profiles {
 impl Eq for Profiles {}
 
 impl Profiles {
-    /// The file that stands where nobody says otherwise: `DYNAMO_CONFIG`, or `dynamo/config.toml` in the XDG
-    /// configuration folder.
+    /// `DYNAMO_CONFIG`, or `dynamo/config.toml` in the XDG configuration directory.
     pub fn default_path() -> Result<PathBuf, ProfileError> {
         if let Some(path) = std::env::var_os(CONFIG_VARIABLE).filter(|path| !path.is_empty()) {
             return Ok(path.into());
@@ -256,10 +254,10 @@ impl Profiles {
         }
     }
 
-    /// Writes the file whole or not at all (mode 0600); missing folders are made with mode 0700. Whatever was not changed
-    /// stays as it was written.
+    /// Writes the file atomically with mode 0600, creating directories with mode 0700. Unchanged parts keep
+    /// their formatting.
     ///
-    /// What others wrote since it was loaded is replaced, so load and save close together.
+    /// This overwrites changes made since the file was loaded, so load and save close together.
     pub fn save(&self) -> Result<(), ProfileError> {
         let failed = |source| ProfileError::File { verb: "write", path: self.path.clone(), source };
         let text = edit::changed(&self.text, &self.read, &self.contents)
@@ -279,7 +277,7 @@ impl Profiles {
         self.contents.current.as_ref()
     }
 
-    /// Thresholds that the file wants otherwise.
+    /// The file's threshold overrides.
     pub fn thresholds(&self) -> &Adjustments {
         &self.contents.thresholds
     }
@@ -514,7 +512,7 @@ mod tests {
         let client_only = Profile { admin: None, operator: None, client: Some(pair("client")), ..profile() };
         assert_eq!(pair_for(&client_only, Plane::Look), Some(pair("client")));
         let error = client_only.pair_for(Plane::Admin).unwrap_err().to_string();
-        assert_eq!(error, "the profile has no certificate for changing the cluster: it names none for admin");
+        assert_eq!(error, "the profile has no certificate for changing the cluster: the role must be admin");
     }
 
     #[test]
@@ -523,15 +521,15 @@ mod tests {
         let unknown = refused("current = \"dev\"\n[profile.dev]\naddresses = []\nca = \"x\"\ncolour = 1\n");
         assert!(unknown.starts_with("config.toml, line 5, column 1: unknown field `colour`"), "{unknown}");
         assert!(refused("current = \n").starts_with("config.toml, line 1, column "), "no value");
-        assert!(refused("[profile.\"a b\"]\naddresses=[]\nca=\"x\"\n").contains("`a b` is not a name"));
+        assert!(refused("[profile.\"a b\"]\naddresses=[]\nca=\"x\"\n").contains("`a b` is not a valid name"));
         assert!(refused("[profile.dev]\naddresses = []\n").contains("missing field `ca`"));
         let threshold = refused("[thresholds]\nlate = \"1s\"\nhint-age = \"1s\"\n");
         assert!(
-            threshold.starts_with("config.toml, line 3, column 1: there is no threshold `hint-age`"),
+            threshold.starts_with("config.toml, line 3, column 1: unknown threshold `hint-age`"),
             "{threshold}"
         );
         let value = refused("[thresholds]\nlate = 5\n");
-        assert!(value.starts_with("config.toml, line 2, column 8: `5` is no value for late"), "{value}");
+        assert!(value.starts_with("config.toml, line 2, column 8: invalid value `5` for late"), "{value}");
     }
 
     #[test]
@@ -539,7 +537,7 @@ mod tests {
         let mut profiles = Profiles::parse("config.toml".into(), "").unwrap();
         profiles.set(name("dev"), profile());
         let error = profiles.get(&name("prod")).unwrap_err().to_string();
-        assert_eq!(error, "there is no profile `prod` in config.toml; there is dev");
+        assert_eq!(error, "profile `prod` not found in config.toml; available profiles: dev");
         assert!(profiles.set_current(name("prod")).is_err());
         assert_eq!(profiles.current(), Some(&name("dev")), "the first profile is the current one");
     }

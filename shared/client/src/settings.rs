@@ -1,34 +1,34 @@
-//! How patient a client is, with the reasons.
+//! Client timeouts and retry settings.
 
 use std::time::Duration;
 
-/// Limits of a client's requests, and of the links below them.
+/// Timeouts, retries and connection limits.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// How long a request may take in all, unless its options say otherwise.
+    /// The default total timeout of a request.
     pub timeout: Duration,
-    /// After so long without an answer (or a third of what is left, if that is less) the next node is asked as well.
-    /// The first is still listened to.
+    /// How long to wait for a response before also trying the next node; at most a third of the remaining
+    /// time. The first attempt stays open.
     pub attempt_max: Duration,
-    /// A node to which no connection stands after so long has the next one asked as well; it is dialled on.
+    /// How long to wait for a connection before also trying the next node.
     pub dial_max: Duration,
-    /// A node that was asked and from which not even a packet came for so long has the next one asked as well. A node
-    /// that serves many is heard all the time, unless it was killed or frozen, or the way to it is cut.
+    /// How long to wait for any packet from a node before also trying the next. This detects a crashed or
+    /// partitioned node sooner than `attempt_max`.
     pub quiet_max: Duration,
-    /// How often the whole list of nodes for a key is gone through before the last failure stands. 1: once.
+    /// The maximum number of passes over a key's candidate nodes.
     ///
-    /// Where the cluster is overloaded, a request waits for its turn and is tried until its time is over. With 1 it fails soon.
+    /// Under overload, a request queues and retries until its timeout. Set this to 1 to fail fast.
     pub rounds_max: u32,
-    /// The first pause between two rounds; doubled with each.
+    /// The initial back-off between passes. It doubles each time.
     pub pause_min: Duration,
-    /// A node that could not be reached is asked after the others for so long; doubled with each failure. Gets and puts
-    /// return to it once it has answered a probe, too.
+    /// How long an unreachable node is tried last. It doubles with each failure. Gets and puts also wait
+    /// until the node responds to a probe.
     pub avoid_min: Duration,
     /// The longest that a node is avoided.
     pub avoid_max: Duration,
-    /// A node that is about to be stopped, and says so, is asked after the others for so long; then it is asked again.
+    /// How long a draining node is tried last.
     pub spare_for: Duration,
-    /// The links themselves.
+    /// Transport settings.
     pub link: dynamo_transport::Settings,
 }
 
@@ -53,9 +53,9 @@ impl Default for Settings {
     }
 }
 
-/// How long one node may take, counted from when it is its turn, before the next is asked as well.
+/// How long one attempt may take before the next node is also tried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Patience {
+pub(crate) struct AttemptTimeouts {
     /// Until a connection stands.
     pub(crate) to_dial: Duration,
     /// Between two packets of any kind, once the request was sent.
@@ -66,9 +66,9 @@ pub(crate) struct Patience {
 
 impl Settings {
     /// How long one node may take before the next is asked as well, with so much time left.
-    pub(crate) fn patience(&self, left: Duration) -> Patience {
+    pub(crate) fn timeouts(&self, left: Duration) -> AttemptTimeouts {
         let to_answer = self.attempt_max.min(left / 3);
-        Patience {
+        AttemptTimeouts {
             to_dial: self.dial_max.min(to_answer),
             in_silence: self.quiet_max.min(to_answer),
             to_answer,
@@ -89,12 +89,12 @@ mod tests {
     fn an_attempt_gets_a_third_of_what_is_left_and_no_more_than_its_bound() {
         let settings = Settings::default();
         let ms = Duration::from_millis;
-        let patience = |left| {
-            let Patience { to_dial, in_silence, to_answer } = settings.patience(left);
+        let timeouts = |left| {
+            let AttemptTimeouts { to_dial, in_silence, to_answer } = settings.timeouts(left);
             (to_dial, in_silence, to_answer)
         };
-        assert_eq!(patience(ms(10_000)), (ms(250), ms(250), ms(1000)));
-        assert_eq!(patience(ms(300)), (ms(100), ms(100), ms(100)));
+        assert_eq!(timeouts(ms(10_000)), (ms(250), ms(250), ms(1000)));
+        assert_eq!(timeouts(ms(300)), (ms(100), ms(100), ms(100)));
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! Words as a POSIX shell takes them, for commands that are shown to be pasted: what somebody has called a file or a key must neither
-//! break them nor run as a command of its own.
+//! POSIX shell quoting for suggested commands, so that a file name or key cannot break them or inject a
+//! command.
 
 /// A word as a shell takes it for one.
 pub fn quoted(word: &str) -> String {

@@ -174,7 +174,7 @@ async fn every_owner_is_asked_in_every_round_before_a_quorum_is_given_up() {
     assert_eq!((error.code(), error.outcome()), ("quorum-not-met", Outcome::Unchanged));
     let owners = fixture.owners(&key("cart"));
     assert_eq!(nodes(&fixture.heard()), [owners.clone(), owners].concat());
-    assert!(error.cause().unwrap().contains("n1: quorum not met: 1 of the 2"), "{error:?}");
+    assert!(error.cause().unwrap().contains("n1: quorum not met: 1 of 2"), "{error:?}");
 }
 
 #[tokio::test]
@@ -349,7 +349,10 @@ async fn a_bucket_made_since_is_found_and_one_that_is_not_there_is_named_beside_
     let client = fixture.client().await;
     let sessions = "sessions".parse().unwrap();
     let error = client.get(&sessions, &key("a"), &GetOptions::default()).await.unwrap_err();
-    assert_eq!((error.code(), error.hint().unwrap().as_str()), ("unknown-bucket", "there is default"));
+    assert_eq!(
+        (error.code(), error.hint().unwrap().as_str()),
+        ("unknown-bucket", "available buckets: default")
+    );
 
     {
         let mut map = fixture.shared.map.lock().unwrap();
@@ -367,7 +370,7 @@ async fn what_cannot_be_is_refused_before_anybody_is_asked() {
     let client = fixture.client().await;
     let four = GetOptions { r: Some(4), ..GetOptions::default() };
     let error = client.get(&default_bucket(), &key("a"), &four).await.unwrap_err();
-    assert_eq!(error.to_string(), "r is out of range: r=4, and it lies between 1 and N=3");
+    assert_eq!(error.to_string(), "r is out of range: r=4, but it must be between 1 and N=3");
     let long = Value::from(vec![0; 1025]);
     let error = client.put(&default_bucket(), &key("a"), long, &PutOptions::default()).await.unwrap_err();
     assert_eq!(error.code(), "value-too-long");
@@ -528,7 +531,7 @@ async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_e
     assert_eq!(admin.ask(address, &Admin::Pause { pause: true }).await.unwrap(), Done::Set { version: 2 });
     let error = admin.ask(address, &Admin::FinishUpgrade(Protocol::NEWEST)).await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("refused", Outcome::Unchanged));
-    assert!(error.to_string().contains("the release there is too old for this"), "{error}");
+    assert!(error.to_string().contains("the peer's release is too old"), "{error}");
 }
 
 #[tokio::test]

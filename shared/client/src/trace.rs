@@ -1,5 +1,5 @@
-//! Reading or writing one key with an account of what that did. Told by one node: the next is asked only where the one
-//! before did nothing, so that two accounts are never mixed up.
+//! Traced reads and writes. A trace comes from one coordinator: the next is tried only if the previous one
+//! did nothing.
 
 use shared::id::Name;
 use shared::key::{Key, Value};
@@ -8,13 +8,13 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::trace::{Trace, Traced};
 use tokio::time::Instant;
 
-use crate::call::Brought;
 use crate::client::{Client, strange};
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
+use crate::request::call::Completed;
 
 impl Client {
-    /// Reads a key, and tells how that went. A read that failed is told like any other: see [`Trace::result`].
+    /// Reads a key and returns a trace. A failed read also has one: see [`Trace::result`].
     pub async fn trace_get(
         &self,
         bucket: &Name,
@@ -27,7 +27,7 @@ impl Client {
         self.trace(&map, token, Traced::Get(get), deadline).await
     }
 
-    /// Writes a value, and tells how that went. A write that failed is told like any other: see [`Trace::result`].
+    /// Writes a value and returns a trace. A failed write also has one: see [`Trace::result`].
     pub async fn trace_put(
         &self,
         bucket: &Name,
@@ -49,7 +49,7 @@ impl Client {
         deadline: Instant,
     ) -> Result<Trace, ClientError> {
         match self.ask_in_turn(map, token, &Verb::Trace(traced), deadline).await? {
-            Brought { answer: Answer::Traced(trace), .. } => Ok(*trace),
+            Completed { answer: Answer::Traced(trace), .. } => Ok(*trace),
             other => Err(strange(&other)),
         }
     }

@@ -9,15 +9,15 @@ use crate::error::ClientError;
 use crate::options::{PutOptions, UpdateOptions};
 
 impl Client {
-    /// Reads a key, has its siblings merged, and writes what came of it in place of all of them.
+    /// Reads a key, merges its siblings and replaces them with the result.
     ///
-    /// `merge` is given every sibling (none: the key is absent; a sibling without a value: somebody deleted it) and
-    /// returns the value that replaces them, or `None` to leave them as they are. When somebody else wrote meanwhile,
-    /// so that the key has siblings again, it is all done again, up to [`UpdateOptions::rounds_max`] times; `merge` may
-    /// therefore be called several times, and meets its own earlier result as one of the siblings.
+    /// `merge` receives all siblings: none for a missing key, and one without a value for a tombstone. It
+    /// returns the new value, or `None` to leave the key unchanged. If a concurrent write creates another
+    /// sibling, the cycle repeats, up to [`UpdateOptions::rounds_max`] rounds. `merge` then sees its own
+    /// earlier result among the siblings, so it should be idempotent.
     ///
-    /// Returns what the last write did, `None` if `merge` left the key as it was. If there are still siblings after
-    /// the last round, [`Written::siblings`] tells; the value is then one of them, and nothing is lost.
+    /// Returns the result of the last write, or `None` if nothing was written. If [`Written::siblings`] is
+    /// still above 1, the merged value is one of the siblings and nothing is lost.
     pub async fn update(
         &self,
         bucket: &Name,

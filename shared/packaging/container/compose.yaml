@@ -1,4 +1,4 @@
-# Three nodes on one machine, to try things out. All containers can read the authority's key.
+# Three nodes on one machine, to try things out. All containers can read the CA key.
 #
 #   docker compose up --detach
 #   docker compose run --rm tools dynamo-ctl put greeting hello

@@ -13,5 +13,5 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No findings arrive, so no other alert can fire.
-          runbook: Run `dynamo-ctl metrics` where it serves Prometheus, and read its error.
+          summary: The findings exporter is down or stale, so no other alert can fire.
+          runbook: Run `dynamo-ctl metrics` on the exporter's host and check for errors.

@@ -14,7 +14,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: { cluster: shop, node: a, severity: warning }
-            exp_annotations: { summary: A member answers neither here nor to the others., runbook: dynamo-ctl explain down }
+            exp_annotations: { summary: A node is not responding to this host or to its peers., runbook: dynamo-ctl explain down }
     promql_expr_test:
       - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 4m, exp_samples: [{ value: 1 }] }
       - { expr: ALERTS, eval_time: 8m, exp_samples: [] }

@@ -137,13 +137,13 @@ impl fmt::Display for Break {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotALine { sequence } => {
-                write!(f, "what stands in place of line {sequence} is no line of an audit")
+                write!(f, "line {sequence} is not a valid audit entry")
             }
             Self::Gap { sequence, expected } => {
-                write!(f, "line {sequence} stands where line {expected} should")
+                write!(f, "expected line {expected}, found line {sequence}")
             }
             Self::OtherLineBefore { sequence } => {
-                write!(f, "line {sequence} was changed after it was written, or the line after it was")
+                write!(f, "line {sequence} or the next line was modified after it was written")
             }
         }
     }

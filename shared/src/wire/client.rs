@@ -151,16 +151,16 @@ pub enum Answer {
     Listed(#[serde(with = "MessageSince::<2>")] Listed),
 }
 
-/// What a get found.
+/// The result of a get.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Got {
-    /// What replaces all the siblings when a put hands it back. There is one for an absent key too.
+    /// Pass this to a put to replace all these siblings. A missing key also has a context.
     pub context: Context,
-    /// Every causally unrelated version, the oldest first; empty: not found. Expired ones are left out.
+    /// All unexpired concurrent versions, oldest first. Empty if the key was not found.
     pub siblings: Vec<Sibling>,
-    /// The record's vector clock, for people: actor, the node it belongs to where that is known, and counter.
+    /// The record's vector clock, for display.
     pub clock: Vec<ClockEntry>,
-    /// How many replicas' answers were counted.
+    /// The number of replicas that counted towards the quorum.
     pub replicas: u8,
 }
 
@@ -169,11 +169,11 @@ pub struct Got {
 pub struct Sibling {
     /// The bytes, or `None` for a tombstone: this writer deleted the key.
     pub value: Option<Value>,
-    /// The one write that made it.
+    /// The vector clock entry that identifies this write.
     pub dot: ClockEntry,
     /// When, by the clock of the node that coordinated it, in milliseconds since 1970.
     pub wall_ms: u64,
-    /// When it will hide, in milliseconds since 1970.
+    /// When it expires, in milliseconds since 1970.
     pub expires_ms: Option<u64>,
     /// The policy that it was written under.
     pub policy: ConflictPolicy,
@@ -184,7 +184,7 @@ pub struct Sibling {
 /// An entry of a vector clock, or a dot: `(node-a, 3)`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClockEntry {
-    /// Who minted: 64 random bits of one start of one node.
+    /// A random id of the node incarnation that coordinated the write.
     pub actor: u64,
     /// The node that the actor belongs to, where it is known.
     pub node: Option<NodeId>,
@@ -194,21 +194,21 @@ pub struct ClockEntry {
     pub wall_ms: u64,
 }
 
-/// What a put did.
+/// The result of a put or delete.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Written {
-    /// What replaces this value, and nothing else, when a put hands it back; `None` where the key has other siblings as
-    /// well: a context of them would let the writer replace what it never read.
+    /// Pass this to a put to replace this value. `None` if the key has other siblings, which must be read
+    /// before they can be replaced.
     pub context: Option<Context>,
     /// How many siblings the key has now, this one included.
     pub siblings: u32,
-    /// How many it may have.
+    /// The sibling limit.
     pub siblings_max: u32,
-    /// How many replicas confirmed before the answer was sent.
+    /// The number of replicas that acknowledged before the response was sent.
     pub replicas: u8,
     /// How many of them were fallbacks holding a hint.
     pub fallbacks: u8,
-    /// What every one of them reached.
+    /// The durability that all of them reached.
     pub durability: Durability,
 }
 

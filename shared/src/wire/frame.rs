@@ -67,7 +67,7 @@ pub struct Frame {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotAFrame {
     /// The length exceeds the limit.
-    #[error("a frame of {bytes} bytes; the limit here is {max}")]
+    #[error("frame of {bytes} bytes exceeds the limit of {max}")]
     TooLong {
         /// What the frame claims.
         bytes: usize,
@@ -75,10 +75,10 @@ pub enum NotAFrame {
         max: usize,
     },
     /// The length leaves no room for kind and correlation.
-    #[error("a frame of {0} bytes, too short for its own header")]
+    #[error("frame of {0} bytes is shorter than its header")]
     TooShort(usize),
     /// The kind is none.
-    #[error("unknown kind of frame: {0}")]
+    #[error("unknown frame kind: {0}")]
     UnknownKind(u8),
 }
 

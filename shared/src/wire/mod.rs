@@ -79,7 +79,7 @@ pub enum NotAMessage {
         reason: String,
     },
     /// A whole message, and bytes after it.
-    #[error("malformed {what}: {bytes} bytes after its end")]
+    #[error("malformed {what}: {bytes} trailing bytes")]
     Trailing {
         /// Which message was expected.
         what: &'static str,

@@ -117,7 +117,7 @@ impl std::fmt::Display for Protocol {
 /// A message that the protocol in use has no words for: the other end, or the cluster, is older than what is asked of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the release there is too old for this: it speaks protocol {spoken}, and this takes protocol {needs}"
+    "the peer's release is too old: it supports protocol {spoken}, and this request needs protocol {needs}"
 )]
 pub struct TooOld {
     /// The protocol that it takes.
@@ -320,7 +320,7 @@ impl Required {
     /// For `#[serde(with = "...")]`.
     pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Protocol, D::Error> {
         let value: Protocol = DemandSince::<2>::deserialize(from)?;
-        let newer = || D::Error::custom(format_args!("what takes protocol {value}"));
+        let newer = || D::Error::custom(format_args!("a value that needs protocol {value}"));
         is_spoken(value.0).then_some(value).ok_or_else(newer)
     }
 }

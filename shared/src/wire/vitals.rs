@@ -92,8 +92,8 @@ impl Loss {
     /// The words that follow the node's name.
     pub fn words(self) -> &'static str {
         match self {
-            Self::Empty => "came back with an empty store",
-            Self::OldCopy => "came back with an old copy of its data",
+            Self::Empty => "restarted with an empty store",
+            Self::OldCopy => "restarted with an old copy of its data",
             Self::Incomplete => "found its store incomplete",
         }
     }

@@ -1,7 +1,6 @@
-//! How a link can fail: each way a type of its own, each saying what happened and to whom.
+//! Connection errors.
 //!
-//! Deliberately not here: whether asking again is safe. An ask that failed after it was sent may have been carried
-//! out; only the layer that names its requests can say more.
+//! They do not say whether a retry is safe: a request that failed after it was sent may have been executed.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -24,7 +23,7 @@ pub enum LinkError {
         reason: String,
     },
     /// Nobody answers there, or not in time.
-    #[error("{addr} cannot be reached: {reason}")]
+    #[error("{addr} is unreachable: {reason}")]
     Unreachable {
         /// The address that was dialled.
         addr: SocketAddr,
@@ -32,7 +31,7 @@ pub enum LinkError {
         reason: String,
     },
     /// One end did not accept the other's certificate, or found no common protocol.
-    #[error("no trust between here and {addr}: {by} because {cause}{}", in_brackets(.detail))]
+    #[error("TLS handshake with {addr} failed: {by} because {cause}{}", in_brackets(.detail))]
     NotAuthorised {
         /// The address that was dialled.
         addr: SocketAddr,
@@ -44,7 +43,7 @@ pub enum LinkError {
         detail: String,
     },
     /// The other end knows who is calling and refuses, in its own words.
-    #[error("{addr} refused: {reason}")]
+    #[error("{addr} refused the connection: {reason}")]
     Refused {
         /// The address that was dialled.
         addr: SocketAddr,
@@ -52,7 +51,7 @@ pub enum LinkError {
         reason: String,
     },
     /// Somebody else than a node of this cluster answered.
-    #[error("{addr} is not what was dialled: {reason}")]
+    #[error("unexpected peer at {addr}: {reason}")]
     WrongPeer {
         /// The address that was dialled.
         addr: SocketAddr,
@@ -68,7 +67,7 @@ pub enum LinkError {
         reason: String,
     },
     /// The other end (or this one) received bytes that are no frame; the connection is over.
-    #[error("the connection to {addr} was closed because of malformed bytes: {reason}")]
+    #[error("the connection to {addr} was closed after a malformed message: {reason}")]
     Malformed {
         /// The other end.
         addr: SocketAddr,
@@ -76,7 +75,7 @@ pub enum LinkError {
         reason: String,
     },
     /// The other end did not carry out this one ask and says why; the connection lives on.
-    #[error("{addr} did not take the request: {reason}")]
+    #[error("{addr} rejected the request: {reason}")]
     Declined {
         /// The other end.
         addr: SocketAddr,
@@ -84,13 +83,13 @@ pub enum LinkError {
         reason: String,
     },
     /// No answer in time. The ask may or may not have been carried out.
-    #[error("no answer from {addr} within the deadline")]
+    #[error("request to {addr} timed out")]
     Deadline {
         /// The other end.
         addr: SocketAddr,
     },
     /// The queue towards the other end is full; nothing was queued.
-    #[error("the queue to {addr} is full")]
+    #[error("the send queue for {addr} is full")]
     Full {
         /// The other end.
         addr: SocketAddr,
@@ -104,7 +103,7 @@ pub enum LinkError {
         bytes_max: usize,
     },
     /// New credentials are not for who this endpoint is.
-    #[error("the new certificate does not fit this endpoint: {reason}")]
+    #[error("the new certificate does not match this endpoint: {reason}")]
     NotForThisEndpoint {
         /// What differs.
         reason: String,
@@ -123,8 +122,8 @@ pub enum By {
 impl fmt::Display for By {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Us => "this end refused the other's certificate",
-            Self::Them => "the other end refused ours",
+            Self::Us => "the peer's certificate was rejected",
+            Self::Them => "the peer rejected our certificate",
         })
     }
 }
@@ -170,17 +169,13 @@ impl fmt::Display for Distrust {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoCertificate => f.write_str("no certificate was presented"),
-            Self::OtherAuthority => {
-                f.write_str("the certificate is signed by an authority that is not this cluster's")
-            }
-            Self::OutOfDate => {
-                f.write_str("the certificate has expired or is not valid yet, or its authority has ended")
-            }
-            Self::Revoked => f.write_str("the certificate was revoked"),
-            Self::Unusable => f.write_str("the certificate cannot be used here"),
-            Self::WrongKey => f.write_str("the key does not belong to the certificate"),
-            Self::NoCommonProtocol => f.write_str("there is no version of the protocol that both speak"),
-            Self::Other(alert) => write!(f, "the TLS handshake failed with alert {alert}"),
+            Self::OtherAuthority => f.write_str("it is not signed by the cluster's CA"),
+            Self::OutOfDate => f.write_str("it has expired or is not valid yet, or its CA has expired"),
+            Self::Revoked => f.write_str("it was revoked"),
+            Self::Unusable => f.write_str("it is invalid or unsupported"),
+            Self::WrongKey => f.write_str("it does not match the private key"),
+            Self::NoCommonProtocol => f.write_str("the two ends have no protocol version in common"),
+            Self::Other(alert) => write!(f, "TLS alert {alert} was raised"),
         }
     }
 }

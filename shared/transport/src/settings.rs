@@ -1,4 +1,4 @@
-//! Every limit and interval of a link, with its default and the reason for it.
+//! Connection limits and timeouts, with their defaults.
 
 use std::fmt;
 use std::sync::Arc;
@@ -107,7 +107,7 @@ impl Default for Settings {
     }
 }
 
-/// Unread bytes one stream may have under way. Less than `SEND_WINDOW_BYTES`, so that a full bulk stream leaves room
+/// Unread bytes one stream may have under way. Less than `SEND_WINDOW_BYTES`, so that a full bulk stream leaves capacity
 /// for the quick one.
 pub(crate) const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 

@@ -1,6 +1,6 @@
 //! `doctor`: lists problems, the worst first, each with its evidence and the command that fixes it.
 
-mod mend;
+mod fix;
 mod report;
 mod thresholds;
 
@@ -11,20 +11,21 @@ use crate::poll::Poller;
 use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey};
 
-/// Find problems, and name the commands that fix each.
+/// Diagnose problems and suggest commands to fix them.
 ///
-/// This asks every member. The worst cause comes first, with its symptoms under it: critical (requests fail, or data has too few
-/// copies), warning (trouble is coming), note (worth knowing, or over). `status`, `health` and dynamo-top show the same findings
-/// in the same order. Each has a stable code for `explain CODE`. A prompt with a host name marks a command for that machine.
+/// Checks every node and lists root causes by severity, each with its symptoms: critical (requests fail, or
+/// data has too few replicas), warning (needs attention soon) and note (informational or resolved). `status`,
+/// `health` and dynamo-top show the same findings in the same order. Each has a stable code for `explain
+/// CODE`. If a command's prompt has a host name, run it on that host.
 ///
-/// --mend takes one cause after the other: it says what it will do and what that risks, asks, and waits until the finding is
-/// gone. Commands for a node's machine are only shown.
+/// --fix handles one cause at a time: it shows the commands and their risk, asks for confirmation, and waits
+/// for the finding to clear. Commands for a node's host are shown but never run.
 ///
-/// The exit status counts only the findings shown. It is 0 for none or only notes, 10 for anything worse, and 11 if requests
-/// fail because partitions lack the quorum of the cluster or of a bucket.
+/// The exit status reflects only the findings shown: 0 for none or only notes, 10 for anything worse, and 11
+/// if requests fail because partitions lack the quorum of the cluster or of a bucket.
 ///
-/// A finding appears when a value crosses its threshold; --thresholds lists them. Set them on the command line, or in the
-/// table `[thresholds]` of the file of profiles, with lines such as `hints-age = "10m"`.
+/// --thresholds lists the thresholds that trigger findings. Override them with --threshold, or in the
+/// `[thresholds]` table of the profiles file, for example `hints-age = "10m"`.
 #[derive(Debug, Args)]
 pub(super) struct Doctor {
     /// Only findings of at least this severity.
@@ -33,10 +34,10 @@ pub(super) struct Doctor {
     /// Only findings about these nodes.
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     node: Vec<Name>,
-    /// Only these findings, by their codes.
+    /// Only findings with these codes.
     #[arg(long, value_name = "CODE,...", value_delimiter = ',')]
     only: Vec<Code>,
-    /// All but these findings.
+    /// Exclude findings with these codes.
     #[arg(long, value_name = "CODE,...", value_delimiter = ',', conflicts_with = "only")]
     except: Vec<Code>,
     /// Set a threshold, such as hints-age=10m. May be given more than once.
@@ -46,15 +47,15 @@ pub(super) struct Doctor {
     #[arg(long)]
     thresholds: bool,
     #[command(flatten)]
-    mending: mend::Mending,
+    fixing: fix::FixOptions,
 }
 
-/// The least severe that is told.
+/// The lowest severity to report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum MinSeverity {
-    /// Only failing requests, and data with too few copies.
+    /// Only failing requests, and data with too few replicas.
     Critical,
-    /// Warnings too.
+    /// Critical findings and warnings.
     Warning,
     /// All findings.
     Note,
@@ -76,7 +77,7 @@ impl Verb for Doctor {
         "dynamo-ctl doctor",
         "dynamo-ctl doctor --severity warning --node node-3",
         "dynamo-ctl doctor --except no-overlap,hot-key --threshold hints-age=30m",
-        "dynamo-ctl doctor --mend --yes --only paused,hints",
+        "dynamo-ctl doctor --fix --yes --only paused,hints",
         "dynamo-ctl doctor --thresholds -o wide",
         "dynamo-ctl doctor --jq '.items[] | select(.code == \"disk\") | .what'",
         "dynamo-ctl doctor --until '.critical == 0' --timeout 10m",
@@ -91,17 +92,17 @@ impl Verb for Doctor {
         let thresholds = wanted.thresholds();
         let (mut survey, mut told) = self.examine(app, &thresholds).await?;
         let mut tried = Vec::new();
-        while let Some(finding) = mend::next(&told, &tried).filter(|_| self.mending.mend).cloned() {
-            if self.mending.carry_out(app, &finding).await? {
-                let poller = Poller::new(Duration::from_millis(500), Some(self.mending.wait));
+        while let Some(finding) = fix::next(&told, &tried).filter(|_| self.fixing.is_enabled()).cloned() {
+            if self.fixing.apply(app, &finding).await? {
+                let poller = Poller::new(Duration::from_millis(500), Some(self.fixing.wait));
                 let is_gone = loop {
                     (survey, told) = self.examine(app, &thresholds).await?;
-                    let is_gone = !told.iter().any(|other| mend::is_same(&finding, other));
+                    let is_gone = !told.iter().any(|other| fix::is_same(&finding, other));
                     if is_gone || !poller.again().await {
                         break is_gone;
                     }
                 };
-                app.output.note(if is_gone { "it is mended" } else { "it is still there" });
+                app.output.note(if is_gone { "fixed" } else { "not fixed: the finding has not cleared" });
             }
             tried.push(finding);
         }
@@ -148,8 +149,8 @@ fn exit(findings: &[Finding]) -> Exit {
     if findings.iter().any(|finding| finding.code == Code::NoQuorum) {
         return Exit::Unavailable;
     }
-    let is_amiss = |finding: &Finding| finding.severity != Severity::Note;
-    if findings.iter().any(is_amiss) { Exit::Degraded } else { Exit::Ok }
+    let is_problem = |finding: &Finding| finding.severity != Severity::Note;
+    if findings.iter().any(is_problem) { Exit::Degraded } else { Exit::Ok }
 }
 
 #[cfg(test)]
@@ -207,7 +208,7 @@ mod tests {
     fn what_is_mistyped_is_refused_with_what_was_meant() {
         for (line, meant) in [
             (["--threshold", "hint-age=1s"], "did you mean hints-age?"),
-            (["--threshold", "hints-age=soon"], "a length of time is wanted"),
+            (["--threshold", "hints-age=soon"], "expected a duration"),
             (["--threshold", "hints-age"], "is not NAME=VALUE"),
             (["--only", "hot-kye"], "did you mean hot-key?"),
         ] {

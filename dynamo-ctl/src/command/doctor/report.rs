@@ -1,4 +1,4 @@
-//! What `doctor` tells of findings: a paragraph each for people, all of it for programs.
+//! The output of `doctor`: a paragraph per finding, or a structured document.
 
 use std::collections::BTreeMap;
 
@@ -66,7 +66,7 @@ impl FindingRow {
     }
 }
 
-/// All of it. `left_out`: whether there may be more that was not asked for.
+/// Builds the report. `left_out` is the number of findings that were filtered out.
 pub(super) fn document(
     findings: &[Finding],
     ctl: &str,
@@ -85,15 +85,14 @@ pub(super) fn document(
         silent: silent.to_vec(),
     };
     let items: Vec<FindingRow> = findings.iter().map(|finding| FindingRow::new(finding, ctl)).collect();
-    let asked = count(members as u64, "member");
-    let others = if left_out == 0 { String::new() } else { format!("; {left_out} left out") };
+    let asked = count(members as u64, "node");
+    let others = if left_out == 0 { String::new() } else { format!(", {left_out} filtered out") };
     let lines = vec![if findings.iter().all(Finding::is_past) {
-        let nothing =
-            if left_out == 0 { "nothing is amiss" } else { "nothing of what was asked for is amiss" };
-        format!("{nothing}: {asked} asked{others}")
+        let nothing = if left_out == 0 { "no problems found" } else { "no matching problems" };
+        format!("{nothing} ({asked} checked{others})")
     } else {
         format!(
-            "{} critical, {}, {}; {asked} asked, {} silent{others}",
+            "{} critical, {}, {} ({asked} checked, {} unreachable{others})",
             head.critical,
             count(head.warnings as u64, "warning"),
             count(head.notes as u64, "note"),
@@ -141,7 +140,7 @@ fn paragraph(rows: &[FindingRow]) -> Vec<String> {
     }
     let first = format!(
         "{:<8}  {}  [{}]",
-        if is_past { "over" } else { word(cause.severity) },
+        if is_past { "resolved" } else { word(cause.severity) },
         cause.what,
         cause.code
     );

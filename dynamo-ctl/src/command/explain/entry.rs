@@ -55,7 +55,7 @@ impl Explained {
             format!("what   {}", self.what),
             format!("state  {}", self.state),
         ];
-        lines.extend(self.look.map(|look| format!("look   {look}")));
+        lines.extend(self.look.map(|look| format!("check  {look}")));
         lines.push(format!("try    {}", self.what_to_try));
         lines
     }

@@ -1,11 +1,11 @@
-//! What `doctor` finds, by its codes, which are explained where they are found.
+//! Explains the finding codes of `doctor`. The text comes from the client library.
 
 use dynamo_client::findings::Code;
 
 use super::entry::Entry;
 
 /// Finding something changes nothing.
-const LOOKED: &str = "Nothing was changed by looking.";
+const LOOKED: &str = "The check changed nothing.";
 
 /// In the order in which they are looked for.
 pub(super) fn entries() -> impl Iterator<Item = Entry> {

@@ -10,13 +10,13 @@ mod tool;
 use crate::command::explain::entry::{Entry, Explained};
 use crate::prelude::*;
 
-/// Say what an error code or an exit code means, and what to try.
+/// Explain an error code, finding code or exit status.
 ///
-/// An error code is a word, as in the `code` of an error that is written as JSON; an exit code is a number, as in the shell's
-/// `$?`; what `doctor` finds has a code too. Those of dynamo-node are written with the program's name. Without a code, all of them are listed.
+/// CODE is the `code` field of a JSON error, a finding code from `doctor`, or a numeric exit status. For an
+/// exit status of dynamo-node, add the program name, as in dynamo-node-3. Without CODE, lists all codes.
 #[derive(Debug, Args)]
 pub(super) struct Explain {
-    /// The code.
+    /// The code to explain.
     #[arg(value_name = "CODE")]
     code: Option<String>,
 }
@@ -56,10 +56,10 @@ pub(crate) fn all() -> impl Iterator<Item = Entry> {
 
 fn unknown(code: &str) -> Problem {
     let known: Vec<Name> = all().filter_map(|entry| entry.code.parse().ok()).collect();
-    let unknown = Problem::new(Exit::NotFound, "unknown-code", format!("there is no code `{code}`"));
+    let unknown = Problem::new(Exit::NotFound, "unknown-code", format!("unknown code `{code}`"));
     match dynamo_client::near::near(code, &known).first() {
         Some(near) => unknown.try_this(format!("did you mean {near}?")),
-        None => unknown.try_this("`dynamo-ctl explain` lists them"),
+        None => unknown.try_this("`dynamo-ctl explain` lists all codes"),
     }
 }
 
@@ -118,7 +118,7 @@ mod tests {
         assert!(met.len() > 60, "{met:?}");
         let explained: BTreeSet<String> = all().map(|entry| entry.code.to_owned()).collect();
         let missing: Vec<&String> = met.difference(&explained).collect();
-        assert!(missing.is_empty(), "nobody explains {missing:?}; src/command/explain has room for them");
+        assert!(missing.is_empty(), "no explanation for {missing:?}: add them in src/command/explain");
     }
 
     #[test]

@@ -15,26 +15,27 @@ use crate::survey::{PATIENCE, Survey, outline};
 
 /// Count the partitions that have a quorum for reads and writes.
 ///
-/// This shows the findings of `doctor` first. A member counts as down when the others do not hear it. A read needs R of a partition's owners. A write
-/// needs W, and fallbacks count unless the bucket is strict.
+/// Shows the findings of `doctor` first. A node counts as down when its peers cannot reach it. A read needs R
+/// of a partition's replicas. A write needs W, including fallback nodes (sloppy quorum) unless the bucket is
+/// strict.
 ///
-/// Exits 0 if every partition has all its owners, 10 if some are missing or take no writes but every partition is served, 11 if reads or
-/// writes fail in any.
+/// Exits 0 if every partition is fully replicated, 10 if some replicas are down or reject writes but every
+/// partition is available, and 11 if reads or writes fail in any partition.
 ///
-/// --if-lost assumes that these nodes are gone too, and shows which partitions would still be served and which would have no
-/// copy left.
+/// --if-lost simulates losing more nodes, and shows which partitions would stay available and which would
+/// have no replica left.
 #[derive(Debug, Args)]
 pub(super) struct Health {
-    /// Answers that a read waits for [default: the bucket's, else the cluster's].
+    /// Read quorum [default: the bucket's, else the cluster's].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
     r: Option<u8>,
-    /// Replicas that a write waits for [default: the bucket's, else the cluster's].
+    /// Write quorum [default: the bucket's, else the cluster's].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
     w: Option<u8>,
     /// Use this bucket's settings [default: the cluster's].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
-    /// As if these nodes were lost too.
+    /// Simulate the loss of these nodes.
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     if_lost: Vec<Name>,
 }
@@ -111,7 +112,7 @@ impl Health {
 }
 
 /// Why a node is down that answers all the same.
-pub(super) const CUT_OFF: &str = "it answers here, and the other members do not hear it";
+pub(super) const CUT_OFF: &str = "it responds to this host, but is cut off from its peers";
 
 /// The members as the judge has them, and those that are supposed to be lost as down.
 fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {

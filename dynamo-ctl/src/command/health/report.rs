@@ -1,4 +1,4 @@
-//! Health as it is printed: the whole, and partitions that stand alike together.
+//! The output of `health`: a summary, and partitions grouped by state.
 
 use std::collections::BTreeMap;
 
@@ -116,7 +116,10 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
         nodes.iter().filter(|node| node.presence == Presence::Down && !node.is_lost).map(|node| Down {
             node: node.view.name.to_string(),
             zone: node.view.zone.to_string(),
-            error: node.error.clone().unwrap_or_else(|| "it waits with an empty store".to_owned()),
+            error: node
+                .error
+                .clone()
+                .unwrap_or_else(|| "it has an empty store and no cluster metadata".to_owned()),
         });
     let names_of = |is: &dyn Fn(&super::NodeFacts) -> bool| {
         nodes.iter().filter(|node| is(node)).map(|node| node.view.name.to_string()).collect()
@@ -238,7 +241,7 @@ fn lines(head: &HealthHead) -> Vec<String> {
         some => format!(" and {some} more with fallbacks"),
     };
     lines.push(format!(
-        "reads: {} partitions   writes: {}{fallbacks}   all owners there: {}",
+        "reads: {} partitions   writes: {}{fallbacks}   fully replicated: {}",
         of(head.readable),
         of(head.writable),
         of(head.whole)
@@ -246,9 +249,9 @@ fn lines(head: &HealthHead) -> Vec<String> {
     if head.without_copy > 0 {
         let partitions = count(head.without_copy as u64, "partition");
         lines.push(if head.if_lost.is_empty() {
-            format!("! no owner of {partitions} answers")
+            format!("! no live replica for {partitions}")
         } else {
-            format!("! no copy of {partitions} would be left among those who answer")
+            format!("! {partitions} would have no live replica")
         });
     }
     if head.zones.len() > 1 {
@@ -275,12 +278,12 @@ impl Item for Group {
     const KIND: &str = "partitions";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("PARTITIONS", |row| cell(row.partitions)),
-        Column::new("LIVE OWNERS", |row| cell(row.live_owners)),
+        Column::new("LIVE REPLICAS", |row: &Self| cell(row.live_owners)).formerly("LIVE OWNERS"),
         Column::new("READS", |row| Self::served_by(row.reads)),
         Column::new("WRITES", |row| Self::served_by(row.writes)),
         Column::new("MISSING", |row| {
-            let refilling = row.refilling.iter().map(|node| format!("{node} (refilled)"));
-            let refusing = row.refusing_writes.iter().map(|node| format!("{node} (takes no writes)"));
+            let refilling = row.refilling.iter().map(|node| format!("{node} (rebuilding)"));
+            let refusing = row.refusing_writes.iter().map(|node| format!("{node} (rejecting writes)"));
             let missing: Vec<String> = row.missing.iter().cloned().chain(refilling).chain(refusing).collect();
             cell(missing.join(", ")).dash_if(missing.is_empty())
         }),

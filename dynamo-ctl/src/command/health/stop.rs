@@ -49,7 +49,7 @@ pub(in crate::command) fn if_stopped(survey: &Survey, node: &NodeView) -> Option
                 partitions(ring, &members, presence, lacks, demand)
             });
             let (requests, failing) = failures(node.node, &before, &after)?;
-            let scope = bucket.map(|name| format!(" of the bucket {name}")).unwrap_or_default();
+            let scope = bucket.map(|name| format!(" of bucket {name}")).unwrap_or_default();
             Some(format!(
                 "{requests} would fail in {failing} of {} partitions{scope} (N={} R={} W={})",
                 ring.len(),
@@ -63,7 +63,7 @@ pub(in crate::command) fn if_stopped(survey: &Survey, node: &NodeView) -> Option
         let state = match other.presence {
             _ if other.is_lost => "is draining",
             Presence::Down => "is down",
-            Presence::Full => "refuses writes",
+            Presence::Full => "is rejecting writes",
             Presence::Up if other.uncompared > 0 || !other.lacking.is_empty() => "is catching up",
             Presence::Up => return None,
         };

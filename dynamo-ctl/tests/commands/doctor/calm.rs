@@ -61,10 +61,7 @@ fn nothing(fixture: &Fixture) {
     ];
     fixture.patient(&line).expect_code(0);
     let told = fixture.expect(0, "doctor --except late,slow-replica,objective");
-    assert!(
-        told.text().starts_with("nothing ") && told.text().contains("is amiss: 3 members asked"),
-        "{told:?}"
-    );
+    assert!(told.text().starts_with("no ") && told.text().contains(" (3 nodes checked"), "{told:?}");
 }
 
 fn overlap(fixture: &mut Fixture) {
@@ -94,7 +91,8 @@ fn siblings(fixture: &mut Fixture) {
     );
     let listed = fixture.expect(0, &limit.command);
     assert!(listed.text().contains("shared"), "{listed:?}");
-    fixture.expect(10, "doctor --only sibling-limit --mend --yes");
+    fixture.expect(10, "doctor --only sibling-limit --fix --yes");
+    // `--mend` is the released name of `--fix`.
     fixture.expect(0, "doctor --only sibling-limit --mend --confirm sibling-limit");
     assert!(
         fs::read_to_string(fixture.lab.path().join("siblings.json")).unwrap().contains("\"one\""),
@@ -120,7 +118,7 @@ fn load(fixture: &mut Fixture) {
     let uneven =
         "bench --prefix cold: --keys 250 --no-fill --distribution zipf --count 1200 --warm-up 0s --reads 100";
     let range = fixture.find_by(Code::HotRange, None, &rates, |fixture| _ = fixture.expect(0, uneven));
-    assert!(range.shows("operations a second") && range.shows("its first owners: "), "{range:?}");
+    assert!(range.shows("ops/s") && range.shows("replicas of its first partition: "), "{range:?}");
     fixture.expect(0, &range.command);
     fixture.find_by(Code::Objective, None, &["objective=0"], |fixture| _ = fixture.expect(0, hot));
     fixture.gone(Code::HotKey, None, &[NOW, "hot-rate=1/s"]);
@@ -130,7 +128,7 @@ fn load(fixture: &mut Fixture) {
 /// Nothing here fills a disk; but whoever wants all of it free is told how much is.
 fn disk(fixture: &mut Fixture) {
     let found = fixture.find(Code::Disk, Some("node-1"), &["disk-free=100%"]);
-    assert!(found.shows("taken by the store") && found.what.contains("only"), "{found:?}");
+    assert!(found.shows("used by the store") && found.what.contains("only"), "{found:?}");
     fixture.expect(0, &found.command);
     fixture.gone(Code::Disk, None, &[]);
 }
@@ -146,7 +144,7 @@ fn frozen(fixture: &mut Fixture) {
     };
     let late = ["late=100ms"];
     let found = fixture.find_by(Code::Late, Some("node-3"), &late, pulse);
-    assert!(found.shows("ms late") || found.what.contains("stood still"), "{found:?}");
+    assert!(found.shows("scheduling delay") || found.what.contains("stalled from"), "{found:?}");
     fixture.expect(0, &found.command);
     fixture.gone(Code::Late, Some("node-3"), &[NOW]);
     fixture.await_healthy();
@@ -180,10 +178,7 @@ fn certificates(fixture: &mut Fixture) {
     fixture.expect(0, &format!("cert renew {}/operator.pem --dir authority --days 2", authority.display()));
     let own = fixture.find(Code::CertificateEnds, None, &[]);
     assert_eq!(own.severity, "critical");
-    assert!(
-        own.what.starts_with("the certificate of the operator of the profile dev expires in 1d"),
-        "{own:?}"
-    );
+    assert!(own.what.starts_with("the certificate of the operator in profile dev expires in 1d"), "{own:?}");
     fixture.expect(0, &own.command);
     fixture.gone(Code::CertificateEnds, None, &[]);
 }
@@ -253,13 +248,15 @@ fn refused(fixture: &mut Fixture) {
     }
     let found = fixture.find(Code::Unreachable, Some("node-3"), &[]);
     assert!(
-        found.severity == "warning" && found.shows("up for node-") && found.shows("refused ours"),
+        found.severity == "warning"
+            && found.shows("reported up by node-")
+            && found.shows("rejected our certificate"),
         "{found:?}"
     );
     fixture.expect(10, &found.command);
     let replaced = fixture.find(Code::AuthorityChange, None, &[]);
     assert!(
-        replaced.what.contains("issued the certificate of node-1, node-2, the admin of the profile dev"),
+        replaced.what.contains("issued the certificate of node-1, node-2, the admin in profile dev"),
         "{replaced:?}"
     );
     assert_eq!(
@@ -267,10 +264,7 @@ fn refused(fixture: &mut Fixture) {
         format!("cert renew {}/node.pem --dir successor", fixture.cluster.node(1).display())
     );
     let ends = fixture.find(Code::AuthorityEnds, None, &[]);
-    assert_eq!(
-        (ends.severity.as_str(), ends.what.as_str()),
-        ("warning", "the cluster's authority ends in 29d23h")
-    );
+    assert_eq!((ends.severity.as_str(), ends.what.as_str()), ("warning", "the cluster CA expires in 29d23h"));
     fs::copy(successor.join("ca.pem"), fixture.cluster.node(3).join("ca.pem")).unwrap();
     fixture.cluster.reload(3);
     fixture.gone(Code::Unreachable, Some("node-3"), &[]);

@@ -39,7 +39,7 @@ fn findings_while_the_ring_changes_and_a_member_is_shut_out() {
     shut_out(&mut fixture);
     empty(&mut fixture);
     let refill = fixture.find(Code::Refill, Some("node-4"), &[]);
-    assert!(refill.what.contains("came back with an empty store"), "{refill:?}");
+    assert!(refill.what.contains("restarted with an empty store"), "{refill:?}");
     fixture.end(PROVOKES);
 }
 
@@ -57,10 +57,10 @@ fn waits(fixture: &mut Fixture) {
 /// An old owner dies before a new one was compared with it.
 fn stalls(fixture: &mut Fixture) {
     let paused = fixture.find(Code::Paused, None, &[]);
-    assert!(paused.severity == "warning" && paused.shows("handed over"), "{paused:?}");
+    assert!(paused.severity == "warning" && paused.shows("handed off"), "{paused:?}");
     fixture.expect(0, "transfer limit --bytes-per-second 1KiB");
-    assert!(fixture.expect(10, "doctor --only paused --mend").stderr.contains("--yes would agree"));
-    assert!(fixture.expect(0, "doctor --only paused --mend --yes").stderr.contains("it is mended"));
+    assert!(fixture.expect(10, "doctor --only paused --fix").stderr.contains("pass --yes to approve"));
+    assert!(fixture.expect(0, "doctor --only paused --fix --yes").stderr.contains("fixed\n"));
     fixture.find(Code::Operation, None, &[]);
     let is_filling = [
         "transfer",
@@ -76,7 +76,7 @@ fn stalls(fixture: &mut Fixture) {
     fixture.find_as("critical", Code::Down, Some("node-3"), &[]);
     fixture.expect(0, "transfer limit --bytes-per-second none");
     let transfer = fixture.find(Code::StalledTransfer, None, &[]);
-    assert!(transfer.shows("2 of the 3 old owners that are needed answer"), "{transfer:?}");
+    assert!(transfer.shows("2 of the 3 required source replicas are reachable"), "{transfer:?}");
     let listed = fixture.run(&transfer.command);
     assert!(listed.text().contains("node-4"), "{listed:?}");
     let stalled = fixture.find(Code::Stalled, None, &[]);
@@ -113,7 +113,7 @@ fn shut_out(fixture: &mut Fixture) {
     fixture.expect(0, "bucket set later --create --timeout 5s");
     fixture.cluster.thaw(4);
     let old = fixture.find(Code::OldState, Some("node-4"), &[]);
-    assert!(old.severity == "warning" && old.what.contains("of the declared state"), "{old:?}");
+    assert!(old.severity == "warning" && old.what.contains("cluster metadata version"), "{old:?}");
     let cut_off = fixture.find(Code::CutOff, Some("node-4"), &[]);
     assert!(
         cut_off.severity == "critical" && cut_off.shows(&format!("{serial} was revoked on ")),
@@ -125,7 +125,7 @@ fn shut_out(fixture: &mut Fixture) {
     );
     fixture.gone(Code::CutOff, Some("node-1"), &[]);
     let overdue = fixture.find(Code::ComparisonOverdue, None, &[]);
-    assert!(overdue.what.contains("node-4") && overdue.shows("it should be every 1s"), "{overdue:?}");
+    assert!(overdue.what.contains("node-4") && overdue.shows("the repair interval is 1s"), "{overdue:?}");
     let compared = fixture.run(&format!("{} --progress none --timeout {LONG}", overdue.command));
     assert!(compared.code == 3 || compared.stderr.contains("node-4"), "{compared:?}");
 }
@@ -136,7 +136,7 @@ fn empty(fixture: &mut Fixture) {
     fs::remove_dir_all(fixture.cluster.node(4).join("data")).unwrap();
     fixture.cluster.restart(4);
     let found = fixture.find(Code::EmptyMember, Some("node-4"), &[]);
-    assert!(found.severity == "critical" && found.shows("no declared state"), "{found:?}");
+    assert!(found.severity == "critical" && found.shows("no cluster metadata"), "{found:?}");
     fixture.run(&found.command);
     let (node, authority) = (fixture.cluster.node(4), fixture.authority());
     fixture.expect(0, &format!("cert renew {}/node-4.pem --dir {}", node.display(), authority.display()));

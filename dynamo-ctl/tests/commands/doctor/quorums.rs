@@ -58,7 +58,7 @@ fn one_is_down(fixture: &mut Fixture) {
     fixture.expect(10, &short.command);
     let lost = fixture.find(Code::NoQuorum, None, &[]);
     assert!(
-        lost.severity == "critical" && lost.what.contains("for the bucket whole (N=3 R=3 W=3, strict)"),
+        lost.severity == "critical" && lost.what.contains("for bucket whole (N=3 R=3 W=3, strict)"),
         "{lost:?}"
     );
     let told = fixture.json(11, "doctor");
@@ -81,7 +81,7 @@ fn one_is_down(fixture: &mut Fixture) {
     fixture.expect(10, "doctor --node node-3");
 
     let cut = fixture.find_by(Code::TruncatedClocks, None, &[], |fixture| _ = fixture.run(WRITE_AGAIN));
-    assert!(cut.severity == "warning" && cut.what.contains("cut"), "{cut:?}");
+    assert!(cut.severity == "warning" && cut.what.contains("truncated"), "{cut:?}");
     fixture.expect(0, &cut.command);
     let hints = fixture.find(Code::Hints, Some("node-3"), &["hints-age=1s"]);
     assert!(
@@ -98,7 +98,7 @@ fn one_is_down(fixture: &mut Fixture) {
 fn one_is_alone(fixture: &mut Fixture) {
     fixture.cluster.kill9(2);
     let lost = fixture.find(Code::NoQuorum, None, &[]);
-    assert!(lost.what.starts_with("16 partitions of 16 have no quorum: "), "{lost:?}");
+    assert!(lost.what.starts_with("16 of 16 partitions have no quorum: "), "{lost:?}");
     assert!(lost.shows("node-2") && lost.shows("node-3") && lost.command == "health", "{lost:?}");
     fixture.expect(11, &lost.command);
     fixture.cluster.kill9(1);
@@ -123,7 +123,7 @@ fn no_room(fixture: &mut Fixture) {
     fixture.cluster.kill9(3);
     fixture.cluster.restart(3);
     let found = fixture.find(Code::Refuses, Some("node-3"), &[]);
-    assert!(found.severity == "critical" && found.what.contains("are free"), "{found:?}");
+    assert!(found.severity == "critical" && found.what.contains(" free, "), "{found:?}");
     fixture.run(&found.command);
     fs::write(&file, roomy).unwrap();
     fixture.cluster.kill9(3);
@@ -138,14 +138,15 @@ fn crashes(fixture: &mut Fixture) {
         fixture.cluster.restart(2);
     }
     let found = fixture.find_as("warning", Code::Restarts, Some("node-2"), &[]);
-    assert!(found.what.ends_with("without being told to"), "{found:?}");
+    assert!(found.what.starts_with("node-2 has crashed"), "{found:?}");
 }
 
 fn all_are_down(fixture: &mut Fixture) {
     fixture.await_healthy();
     (1..=3).for_each(|n| fixture.cluster.kill9(n));
     let told = fixture.expect(12, "doctor").stderr;
-    for words in ["start them in any order", "node-2 at 127.0.0.1:", "last seen at", "node-3/node.toml"] {
+    for words in ["start the nodes in any order", "node-2 at 127.0.0.1:", "last seen at", "node-3/node.toml"]
+    {
         assert!(told.contains(words), "{told}");
     }
 }

@@ -44,7 +44,7 @@ fn held_up(fixture: &mut Fixture, copied: &Path) {
     replace(&fixture.cluster.node(1).join("data"), copied);
     fixture.expect(0, "delete deleted");
     let found = fixture.find_as("warning", Code::Reaping, Some("node-1"), &["reaping-age=1s"]);
-    assert!(found.what.contains("cannot be reaped") && found.shows("node-1 does not answer"), "{found:?}");
+    assert!(found.what.contains("cannot be purged") && found.shows("node-1 is unreachable"), "{found:?}");
     fixture.run(&found.command);
     fixture.cluster.restart(1);
     fixture.gone(Code::Reaping, None, &["reaping-age=0"]);
@@ -58,7 +58,7 @@ fn brought_back(fixture: &mut Fixture, copied: &Path) {
     replace(copied, &fixture.cluster.node(1).join("data"));
     fixture.cluster.restart(1);
     let found = fixture.find(Code::Quarantine, None, &[]);
-    assert!(found.severity == "warning" && found.shows(" at node-1"), "{found:?}");
+    assert!(found.severity == "warning" && found.shows(" on node-1"), "{found:?}");
     fixture.await_healthy();
     let list = format!("{} -o name", found.command);
     let is_listed = || fixture.run(&list).text().lines().any(|key| key == "deleted");
@@ -81,7 +81,7 @@ fn damaged(fixture: &mut Fixture) {
     let verify = format!("repair verify --node node-2 --wait --progress none --timeout {LONG}");
     fixture.expect(0, &verify);
     let found = fixture.find(Code::DamagedRecords, Some("node-2"), &[]);
-    assert!(found.what.contains("damaged record") && verify.starts_with(&found.command), "{found:?}");
+    assert!(found.what.contains("corrupt record") && verify.starts_with(&found.command), "{found:?}");
     let whole = fixture.json(0, &verify);
     assert_eq!(whole["items"][0]["told"]["damaged"], 0, "{whole}");
     fixture.cluster.kill9(2);
@@ -115,7 +115,7 @@ fn unreadable(fixture: &mut Fixture) {
     }
     fixture.expect(0, "repair verify --node node-3");
     let found = fixture.find(Code::StalledRepair, Some("node-3"), &[]);
-    assert!(found.shows("cannot be read to its end"), "{found:?}");
+    assert!(found.shows("cannot read all of partition"), "{found:?}");
     fixture.expect(0, &found.command);
     fixture.cluster.kill9(3);
     fixture.cluster.restart(3);

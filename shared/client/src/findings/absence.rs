@@ -1,4 +1,5 @@
-//! Members that do not answer. Nothing is blamed before the others have had the time to miss them.
+//! Findings about nodes that do not respond. A node is called down only after its peers have had time to
+//! notice.
 
 use std::cmp::Reverse;
 
@@ -24,7 +25,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
         let mut finding = silence(facts, node).of(&node.name);
         finding.evidence.insert(0, why.clone());
         let gain = |partitions: &u64| {
-            format!("its return alone gives {} a quorum again", count(*partitions, "partition"))
+            format!("bringing this node back restores quorum for {}", count(*partitions, "partition"))
         };
         finding.evidence.extend(regained.get(&node.node).map(gain));
         findings.push(finding);
@@ -49,9 +50,9 @@ pub fn last_seen(facts: &Facts) -> Vec<LastSeen> {
 
 /// No member answers.
 pub fn nobody(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Finding {
-    let what = "no node answers: all are down, or this machine is cut off";
+    let what = "no node responds: all are down, or unreachable from this host";
     let mut finding = Finding::new(Severity::Critical, Code::AllDown, what, "profile show")
-        .advise("start them in any order; what was acknowledged is on their disks");
+        .advise("start the nodes in any order; acknowledged writes are on their disks");
     for LastSeen { name, address, at_ms, host, start } in members {
         let seen = at_ms.map_or_else(String::new, |at_ms| {
             format!(", last seen at {}", viewpoint.clock_time(at_ms, now_ms))
@@ -80,31 +81,31 @@ fn silence(facts: &Facts, node: &NodeFacts) -> Finding {
         expired.map_or(otherwise, |certificate| certificates::renewal(facts, certificate))
     };
     if known.is_heard_by_others {
-        let what = format!("{name} does not answer here, though others see it");
+        let what = format!("{name} is unreachable from this host, but its peers see it");
         return Finding::new(
             Severity::Warning,
             Code::Unreachable,
             what,
             command("status --from all".to_owned()),
         )
-        .shown_by(format!("up for {}", few(&up)))
-        .advise("look at the way from here to it: its address, and what lies between");
+        .shown_by(format!("reported up by {}", few(&up)))
+        .advise("check its address, and routes and firewalls from this host");
     }
     let since = known.heard_ms.map_or_else(String::new, |heard_ms| {
         format!(" for {}, since {}", time(facts.now_ms.saturating_sub(heard_ms)), facts.clock_time(heard_ms))
     });
     let last_words = known.machine.as_ref().and_then(|machine| machine.last_words.as_ref());
     let what = match last_words {
-        Some(LastWords::Stopped) => format!("{name} is down{since}: it was stopped on purpose"),
+        Some(LastWords::Stopped) => format!("{name} is down{since}: it was shut down cleanly"),
         Some(LastWords::Failed(_)) => format!("{name} is down{since}: its store failed"),
-        None if down.is_empty() || expired.is_some() => format!("{name} has not answered{since}"),
+        None if down.is_empty() || expired.is_some() => format!("{name} has not responded{since}"),
         None => format!("{name} is down{since}"),
     };
     let severity = if down.is_empty() { Severity::Warning } else { Severity::Critical };
     let mut finding =
         Finding::new(severity, Code::Down, what, command(format!("node show {name}"))).since(known.heard_ms);
     if !down.is_empty() {
-        finding = finding.shown_by(format!("down for {}", few(&down)));
+        finding = finding.shown_by(format!("reported down by {}", few(&down)));
     }
     let hints: u64 = facts
         .told()
@@ -113,24 +114,24 @@ fn silence(facts: &Facts, node: &NodeFacts) -> Finding {
         .map(|peer| peer.hints)
         .sum();
     if hints > 0 {
-        finding = finding.shown_by(format!("the others keep {} for it", count(hints, "hint")));
+        finding = finding.shown_by(format!("other nodes hold {} for it", count(hints, "hint")));
     }
     if let Some(LastWords::Failed(reason)) = last_words {
-        finding = finding.shown_by(format!("its last words: {reason}"));
+        finding = finding.shown_by(format!("last error: {reason}"));
     }
     if let Some(machine) = known.machine.as_ref().filter(|machine| machine.is_disk_full) {
-        finding =
-            finding.shown_by(format!("the disk of {} was full when it was last heard", machine.data_dir));
+        finding = finding
+            .shown_by(format!("the disk of {} was full when the node was last seen", machine.data_dir));
     }
     if expired.is_some() || !up.is_empty() {
         return finding;
     }
     let advice = match last_words {
         Some(_) => {
-            "start it again; if it refuses, its log says why; if its disk is lost: node replace, or node remove"
+            "restart it, and check its log if that fails; if its disk is lost, use `node replace` or `node remove`"
         }
         None => {
-            "its process may hang or be gone, or its machine be cut off: start it again; if its disk is lost: node replace"
+            "it may have crashed, hung or lost its network: restart it; if its disk is lost, use `node replace`"
         }
     };
     finding.advise(advice).at_machine(facts, node, remedy::revive)

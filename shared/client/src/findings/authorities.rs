@@ -1,4 +1,4 @@
-//! The authority that signs everybody's certificate: when it ends, and how far its replacement is.
+//! Findings about CA expiry and CA rotation.
 
 use super::facts::{AuthorityFacts, CertificateFacts, Facts};
 use super::{Code, Finding, Severity, date, few, time};
@@ -30,19 +30,12 @@ fn ending(facts: &Facts, authority: &AuthorityFacts) -> Option<Finding> {
         thresholds if is_within(thresholds.certificate_ends_ms) => Severity::Warning,
         _ => return None,
     };
-    let when = if left_ms == 0 { "has ended".to_owned() } else { format!("ends in {}", time(left_ms)) };
+    let when = if left_ms == 0 { "has expired".to_owned() } else { format!("expires in {}", time(left_ms)) };
     let file = quoted(&authority.file.to_string_lossy());
     let command = format!("cert init --successor-of {file} --dir successor");
-    let finding = Finding::new(
-        severity,
-        Code::AuthorityEnds,
-        format!("the cluster's authority {when}"),
-        command,
-    )
-    .shown_by(format!("valid until {}; no certificate is valid for longer", date(authority.until_ms)))
-    .advise(
-        "make the next one, and have every certificate issued anew: dynamo-authority(7) leads through it",
-    );
+    let finding = Finding::new(severity, Code::AuthorityEnds, format!("the cluster CA {when}"), command)
+        .shown_by(format!("valid until {}; all its certificates expire with it", date(authority.until_ms)))
+        .advise("create a new CA and reissue every certificate: see dynamo-authority(7)");
     Some(finding)
 }
 
@@ -60,26 +53,23 @@ fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Finding {
         members.filter(|node| is_unseen(&node.name)).map(|node| node.name.to_string()).collect();
     let mut finding = if let Some(first) = behind.first() {
         let whose: Vec<&String> = behind.iter().map(|certificate| &certificate.whose).collect();
-        let what =
-            format!("the authority is being replaced: the old one issued the certificate of {}", few(&whose));
+        let what = format!("CA rotation in progress: the old CA issued the certificate of {}", few(&whose));
         let command = super::certificates::renewal_by(facts, first, "successor");
         Finding::new(Severity::Note, Code::AuthorityChange, what, command)
-            .advise("have the new authority issue all of them anew, and bring them to where they are used")
+            .advise("reissue these certificates with the new CA and install them")
     } else if unseen.is_empty() {
-        let what = "the authority is replaced: the new one issued every certificate that is seen from here";
+        let what = "CA rotation is nearly complete: all known certificates are from the new CA";
         Finding::new(Severity::Note, Code::AuthorityChange, what, "cert retire --dir successor").advise(
-            "when people and programs elsewhere have new certificates too, take the old one out, and bring ca.pem to every node and profile",
+            "once all other clients have new certificates, retire the old CA and copy ca.pem to every node and profile",
         )
     } else {
-        let what =
-            format!("the authority is being replaced, and the certificate of {} is not known", few(&unseen));
-        Finding::new(Severity::Note, Code::AuthorityChange, what, "status --from all").advise(
-            "bring the missing nodes back, and see to it that they get a certificate of the new authority",
-        )
+        let what = format!("CA rotation in progress: the certificate of {} is unknown", few(&unseen));
+        Finding::new(Severity::Note, Code::AuthorityChange, what, "status --from all")
+            .advise("bring the missing nodes back and give them certificates from the new CA")
     };
     let of_all = facts.certificates.len();
     finding =
-        finding.shown_by(format!("{} of {of_all} certificates are of the new one", of_all - behind.len()));
+        finding.shown_by(format!("{} of {of_all} certificates are from the new CA", of_all - behind.len()));
     before.iter().fold(finding, |finding, authority| {
         finding.shown_by(format!("{} is valid until {}", authority.name, date(authority.until_ms)))
     })
@@ -118,7 +108,7 @@ mod tests {
             let found = only(&facts, "authority-ends");
             assert_eq!(
                 (found.severity, found.what),
-                (severity, format!("the cluster's authority ends in {days}d0h"))
+                (severity, format!("the cluster CA expires in {days}d0h"))
             );
             assert_eq!(found.command, "cert init --successor-of ca.pem --dir successor");
         }
@@ -134,13 +124,13 @@ mod tests {
             (1..=4).map(|node| certificate(node, if node == 1 { "new" } else { "old" })).collect();
         let found = only(&facts, "authority-change");
         assert!(
-            found.what.ends_with("the old one issued the certificate of node-2, node-3, node-4"),
+            found.what.ends_with("the old CA issued the certificate of node-2, node-3, node-4"),
             "{found:?}"
         );
         assert_eq!(found.command, "cert renew node-2/node-2.pem --dir successor");
-        assert_eq!(found.evidence[0], "1 of 4 certificates are of the new one");
+        assert_eq!(found.evidence[0], "1 of 4 certificates are from the new CA");
         facts.certificates = (1..=3).map(|node| certificate(node, "new")).collect();
-        assert!(only(&facts, "authority-change").what.ends_with("the certificate of node-4 is not known"));
+        assert!(only(&facts, "authority-change").what.ends_with("the certificate of node-4 is unknown"));
         facts.certificates.push(certificate(4, "new"));
         assert_eq!(only(&facts, "authority-change").command, "cert retire --dir successor");
         facts.authorities.truncate(1);

@@ -1,4 +1,4 @@
-//! Certificates that run out.
+//! Findings about certificate expiry.
 
 use super::facts::{CertificateFacts, Facts, NodeFacts};
 use super::{Code, Finding, Risk, Severity, Step, date, remedy, time};
@@ -16,7 +16,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
             None => (Severity::Critical, "has expired, or is not valid yet".to_owned()),
             Some(0) => (
                 Severity::Critical,
-                format!("has expired, at {}", facts.clock_time(certificate.until_ms.unwrap_or(0))),
+                format!("expired at {}", facts.clock_time(certificate.until_ms.unwrap_or(0))),
             ),
             Some(left) if left < thresholds.certificate_urgent_ms => {
                 (Severity::Critical, format!("expires in {}", time(left)))
@@ -27,13 +27,13 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
             Some(_) => continue,
         };
         let advice = if certificate.node.is_some() {
-            "renew it where the authority is; it gets a new key: copy both to the node in place of the old ones, and send SIGHUP"
+            "renew it on the CA host, install the new certificate and key on the node, and send SIGHUP"
         } else {
-            "renew it where the authority is; it gets a new key: both take the place of the old ones"
+            "renew it on the CA host, and install both the new certificate and the new key"
         };
         let what = format!("the certificate of {} {when}", certificate.whose);
         let shown = certificate.until_ms.map_or_else(
-            || "it is not accepted here".to_owned(),
+            || "this host rejects it".to_owned(),
             |until_ms| format!("valid until {}", date(until_ms)),
         );
         let finding = Finding::new(severity, Code::CertificateEnds, what, renewal(facts, certificate))
@@ -135,7 +135,7 @@ mod tests {
         facts.certificates = vec![until(2)];
         assert_eq!(only(&facts, "certificate-ends").severity, Severity::Critical);
         facts.certificates = vec![CertificateFacts { until_ms: Some(5), ..until(0) }];
-        assert!(only(&facts, "certificate-ends").what.ends_with("has expired, at 1970-01-01 00:00:00"));
+        assert!(only(&facts, "certificate-ends").what.ends_with("expired at 1970-01-01 00:00:00"));
         facts.certificates = vec![CertificateFacts { until_ms: None, ..until(0) }];
         let refused = only(&facts, "certificate-ends");
         assert_eq!(refused.severity, Severity::Critical);

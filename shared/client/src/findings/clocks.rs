@@ -1,4 +1,5 @@
-//! Whose clock is wrong. Clocks are compared with the middle of all of them, so that the fault of whoever looks does not count.
+//! Findings about clock skew. Clocks are compared with the cluster median, so the observer's own clock does
+//! not matter.
 
 use shared::id::Name;
 use shared::wire::telemetry::Sample;
@@ -71,7 +72,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
         Finding::new(Severity::Warning, Code::Clock, clock.what(), "doctor --only clock")
             .of(node)
             .shown_by(format!(
-                "it is {ahead_ms} ms ahead of the clock here; the middle of all is {middle_ms} ms"
+                "its offset from this host is {ahead_ms} ms; the cluster median is {middle_ms} ms"
             ))
             .advise(ADVICE)
     }));

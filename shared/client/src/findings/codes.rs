@@ -1,5 +1,4 @@
-//! Codes: every finding there is, by its stable name, with what it means, where to look, and what mends it. A finding without
-//! a code of this list cannot be made.
+//! The stable code of every finding, with its meaning, diagnosis and fix.
 
 use std::fmt;
 use std::str::FromStr;
@@ -44,190 +43,189 @@ macro_rules! codes {
 
 codes! {
     NoQuorum "no-quorum":
-        "Partitions have fewer live owners than R or W, of the cluster or of a bucket: requests for their keys fail.",
-        "`dynamo-ctl health` names the partitions and the missing owners; `health --bucket` judges by a bucket's own numbers.",
-        "Bring the missing nodes back; `dynamo-ctl node replace` for one that is lost for good.";
+        "Some partitions have fewer live replicas than the R or W of the cluster or a bucket, so requests for their keys fail.",
+        "`dynamo-ctl health` lists the partitions and missing replicas; `health --bucket` uses a bucket's own R and W.",
+        "Bring the missing nodes back. Use `dynamo-ctl node replace` for a node that is permanently lost.";
     ShortQuorum "short-quorum":
-        "Partitions have an owner less than they should: they are served, and may not lose many more.",
-        "`dynamo-ctl health` names the missing owners; `health --if-lost` tells what would survive.",
-        "Bring the missing nodes back; `dynamo-ctl node replace` for one that is lost for good.";
+        "Some partitions are under-replicated. They are still available, but tolerate fewer failures.",
+        "`dynamo-ctl health` lists the missing replicas; `health --if-lost` simulates further failures.",
+        "Bring the missing nodes back. Use `dynamo-ctl node replace` for a node that is permanently lost.";
     NoOverlap "no-overlap":
-        "R+W is not more than N: a read may miss the newest write though nothing is down.",
-        "`dynamo-ctl bucket list` and `cluster show` have the numbers.",
-        "If that is not meant, raise R or W with `dynamo-ctl bucket set` or `cluster set`.";
+        "R+W does not exceed N, so a read may miss the latest write even when all nodes are up.",
+        "`dynamo-ctl bucket list` and `cluster show` show N, R and W.",
+        "If this is unintended, raise R or W with `dynamo-ctl bucket set` or `cluster set`.";
     Down "down":
-        "A member answers neither here nor to the others.",
-        "`dynamo-ctl node show NODE` tells what is known of it; its log and its machine tell why.",
-        "Start it again; if its disk is lost, `dynamo-ctl node replace` or `node remove`.";
+        "A node is not responding to this host or to its peers.",
+        "Run `dynamo-ctl node show NODE`, then check the node's log and host.",
+        "Restart it. If its disk is lost, use `dynamo-ctl node replace` or `node remove`.";
     AllDown "all-down":
-        "No member answers here: all are down, or this machine is cut off from them.",
-        "`dynamo-ctl profile show` has the addresses that are tried.",
-        "Start the nodes in any order. What was acknowledged is on their disks.";
+        "No node responds: all are down, or unreachable from this host.",
+        "`dynamo-ctl profile show` lists the addresses tried.",
+        "Start the nodes in any order. Acknowledged writes are on their disks.";
     Restarts "restarts":
-        "A node was restarted lately, or ends again and again without being told to.",
-        "Its log, and the kernel's if it ran out of memory; `dynamo-ctl audit list --node NODE` has its starts.",
-        "One restart needs nothing. Otherwise mend what the log names.";
+        "A node restarted recently, or is crashing repeatedly.",
+        "Check its log, and the kernel log for OOM kills. `dynamo-ctl audit list --node NODE` lists its starts.",
+        "A single restart needs no action. Otherwise fix the error in the log.";
     Refill "refill":
-        "A node came back with an empty, older or damaged store, and gets its data from the other owners.",
-        "`dynamo-ctl repair status` shows the comparisons; the audits of the others keep when it happened.",
-        "It mends itself. Keep the other owners running until then.";
+        "A node restarted with an empty, outdated or corrupt store, and is rebuilding from the other replicas.",
+        "`dynamo-ctl repair status` shows progress. The other nodes' audit logs record when it began.",
+        "The rebuild is automatic. Keep the other replicas running until it completes.";
     Unreachable "unreachable":
-        "A member does not answer here, though others see it.",
-        "`dynamo-ctl status --from all` shows who sees whom.",
-        "Mend the way from here to it: its address, what lies between, and whom it believes.";
+        "A node is unreachable from this host, but its peers see it.",
+        "`dynamo-ctl status --from all` shows each node's view of its peers.",
+        "Check its address, routes and firewalls from this host, and which CAs it trusts.";
     CutOff "cut-off":
-        "A member answers here, and others that answer do not hear it: they do without it.",
-        "`dynamo-ctl status --from all` shows who sees whom; the node's log tells what became of its links.",
-        "Mend the way between the nodes: their addresses, what lies between, and their certificates.";
+        "Network partition: a node responds to this host, but some of its peers cannot reach it.",
+        "`dynamo-ctl status --from all` shows each node's view of its peers. Check the node's log for connection errors.",
+        "Check addresses, routes, firewalls and certificates between the nodes.";
     Twin "twin":
-        "Two machines run as one member, mostly because one was copied from the other with its certificate: the others hear them by turns.",
-        "`dynamo-ctl status -o wide` has the address of the member; the evidence has both.",
-        "Stop the copy. To make a node of its own of it, give it a new certificate and an empty data directory.";
+        "Two hosts run with the same node identity, usually because one was cloned with its certificate.",
+        "`dynamo-ctl status -o wide` shows the member's address; the finding lists both.",
+        "Stop the clone. To add it as a new node, give it a new certificate and an empty data directory.";
     EmptyMember "empty-member":
-        "A node is a member, and waits with an empty store.",
-        "Is its data directory another one, or lost? Does it reach the others, who would refill it?",
-        "Give it its own data directory back, or let it reach the others; else replace it by a new node.";
+        "A member is running with an empty store and no cluster metadata.",
+        "Check whether its data directory is wrong or lost, and whether it can reach its peers to rebuild.",
+        "Restore its data directory or its connectivity, or replace the node.";
     OldState "old-state":
-        "A node has an older version of the declared state than others.",
-        "`dynamo-ctl status --from all` shows whether it hears the others.",
-        "It catches up by itself in seconds as soon as it hears them.";
+        "A node has outdated cluster metadata.",
+        "`dynamo-ctl status --from all` shows whether it can reach its peers.",
+        "It catches up within seconds once it can reach them.";
     Refuses "refuses":
-        "A node's store takes no more writes, mostly because its disk is full.",
-        "`dynamo-ctl node show NODE` tells how much is free, and the evidence how much is wanted.",
-        "Make room on the disk; the node takes writes again by itself.";
+        "A node is rejecting writes, usually because its disk is full.",
+        "`dynamo-ctl node show NODE` shows the free space; the finding shows how much is required.",
+        "Free disk space. The node resumes writes automatically.";
     Uncompared "uncompared":
-        "A node has not compared all partitions with the others since it started: its \"not found\" does not count there.",
-        "`dynamo-ctl repair status` tells whom it has been compared with, and when.",
-        "`dynamo-ctl repair start --node NODE`; where owners are down it waits for them.";
+        "A node has not finished anti-entropy repair since it started. Its \"not found\" responses for unrepaired partitions do not count towards R.",
+        "`dynamo-ctl repair status` shows its last repair with each peer.",
+        "Run `dynamo-ctl repair start --node NODE`. The repair waits for replicas that are down.";
     Late "late":
-        "A node gets too little of a processor to keep time, or stood still for a while.",
-        "What else runs on its machine? Was it frozen, or moved?",
-        "Give it a processor, or less to do: `dynamo-ctl node weight`.";
+        "A node is CPU-starved, or its process stalled.",
+        "Check for other load on its host, and for VM pauses or migrations.",
+        "Give it more CPU, or reduce its load with `dynamo-ctl node weight`.";
     Clock "clock":
-        "The clock of a node differs from those of the others.",
-        "The clock of its machine, and whether anything keeps it.",
-        "Set it right and keep it so by NTP: expiry and last-writer-wins go by it.";
+        "A node's clock is skewed relative to the other nodes.",
+        "Check the clock and time synchronization on its host.",
+        "Synchronize the clock with NTP: expiry and last-writer-wins depend on it.";
     OwnClock "own-clock":
-        "The clock of this machine differs from those of all members.",
-        "The clock of this machine, and whether anything keeps it.",
-        "Set it right and keep it so by NTP.";
+        "This host's clock is skewed relative to all nodes.",
+        "Check the clock and time synchronization on this host.",
+        "Synchronize the clock with NTP.";
     Drained "drained":
-        "A node was told to leave its work to others, and does so until it is told otherwise or started again.",
-        "`dynamo-ctl node show NODE` tells what it still does.",
-        "Stop it, if that is what it was for; else `dynamo-ctl node drain NODE --undo`.";
+        "A node is drained: it leaves its work to other nodes until the drain is undone or it restarts.",
+        "`dynamo-ctl node show NODE` shows its remaining work.",
+        "Stop the node, or return it to service with `dynamo-ctl node drain NODE --undo`.";
     NotAdmitted "not-admitted":
-        "A node waits with an empty store to become a member.",
-        "`dynamo-ctl node list --all` shows who waits.",
-        "`dynamo-ctl node join NODE`, then `dynamo-ctl plan show` and `plan commit`.";
+        "A new node is waiting to join the cluster.",
+        "`dynamo-ctl node list --all` lists pending nodes.",
+        "Run `dynamo-ctl node join NODE`, then `dynamo-ctl plan show` and `plan commit`.";
     Stranger "stranger":
-        "A node waits under the name of a member, or of one that left, and is another one by its certificate: mostly a machine that was set up anew.",
+        "A pending node has the name of a current or former member but a different node id, usually after a host was reinstalled.",
         "`dynamo-ctl node list --all` shows both, with their ids.",
-        "`dynamo-ctl cert issue --node-id` makes it the member that it is called; under another name it can join, and `node replace` that member.";
+        "Give it the member's identity with `dynamo-ctl cert issue --node-id`, or give it a new name and use `node replace`.";
     Staged "staged":
-        "Changes of the ring are staged, and not committed.",
-        "`dynamo-ctl plan show` tells what they would do.",
-        "`dynamo-ctl plan commit` carries them out, `plan clear` drops them.";
+        "Ring changes are staged but not committed.",
+        "`dynamo-ctl plan show` previews them.",
+        "Apply them with `dynamo-ctl plan commit`, or discard them with `plan clear`.";
     Operation "operation":
-        "A change of the ring is under way.",
-        "`dynamo-ctl op wait ID` follows it.",
-        "It needs nothing.";
+        "A ring change is in progress.",
+        "`dynamo-ctl op wait ID` follows its progress.",
+        "No action is needed.";
     Paused "paused":
-        "Transfers are paused, and an operation waits for them.",
-        "`dynamo-ctl op show ID` tells how far it is.",
-        "`dynamo-ctl transfer resume`.";
+        "Transfers are paused, which blocks a ring change.",
+        "`dynamo-ctl op show ID` shows its progress.",
+        "Run `dynamo-ctl transfer resume`.";
     Stalled "stalled":
-        "An operation does not move on.",
-        "`dynamo-ctl op show ID` tells why.",
-        "Bring back whoever it waits for; `dynamo-ctl op cancel` takes it back.";
+        "A ring change is stalled.",
+        "`dynamo-ctl op show ID` shows the reason.",
+        "Bring back the nodes it is waiting for, or cancel it with `dynamo-ctl op cancel`.";
     StalledTransfer "stalled-transfer":
-        "A partition that is taken in does not get on.",
-        "`dynamo-ctl transfer list` tells which, and why.",
-        "Bring back the old owners that it needs; it goes on by itself.";
+        "A partition transfer is stalled.",
+        "`dynamo-ctl transfer list` shows the partition and the reason.",
+        "Bring back the source replicas. The transfer resumes automatically.";
     StalledRepair "stalled-repair":
-        "A repair or a verification of a node does not get on.",
-        "`dynamo-ctl repair status` tells why.",
-        "It goes on by itself when the other owner is back; what cannot be read is mended as the evidence says.";
+        "A repair or verification is stalled.",
+        "`dynamo-ctl repair status` shows the reason.",
+        "It resumes when the other replica is back. For unreadable data, follow the advice in the finding.";
     Hints "hints":
-        "Hints that one node keeps for another are old: what they hold has a copy less than it should.",
-        "`dynamo-ctl hint list` tells who keeps them, for whom, and since when.",
-        "Bring the other node back; if it is up, its log says why it does not take them.";
+        "A node holds old hints for another node. These writes are under-replicated until hinted handoff completes.",
+        "`dynamo-ctl hint list` shows their holders, targets and age.",
+        "Bring the target node back. If it is up, check its log for why it rejects them.";
     ManySiblings "many-siblings":
-        "Very many keys have siblings.",
+        "Many keys have siblings.",
         "`dynamo-ctl conflict stats` counts them by bucket, cause and age.",
-        "Have clients write with the context that they read; `dynamo-ctl conflict resolve` makes one value of many.";
+        "Make clients write with the context they read. Merge existing siblings with `dynamo-ctl conflict resolve`.";
     SiblingLimit "sibling-limit":
-        "A key has nearly as many siblings as it may. At the limit, writes that replace none of them are refused.",
+        "A key is at or near the sibling limit. At the limit, writes that replace no sibling are rejected.",
         "`dynamo-ctl conflict list` finds the keys.",
-        "`dynamo-ctl conflict resolve` makes one value of each; have clients write with the context that they read.";
+        "Merge the siblings with `dynamo-ctl conflict resolve`, and make clients write with the context they read.";
     TruncatedClocks "truncated-clocks":
-        "Clocks had grown too long and were cut, which may make siblings of what is none.",
+        "Vector clocks grew too long and were truncated, which can create false siblings.",
         "`dynamo-ctl conflict stats` counts the siblings.",
-        "They are resolved like all others; a ring that changes less cuts less.";
+        "Resolve the siblings as usual. Fewer ring changes mean less truncation.";
     DamagedRecords "damaged-records":
-        "A node has met records on its disk that are damaged.",
-        "The disk, and what the machine's log says of it.",
-        "`dynamo-ctl repair verify --node NODE --wait` fills them anew; they are counted until the node is started again.";
+        "A node found corrupt records on its disk.",
+        "Check the disk and the kernel log.",
+        "`dynamo-ctl repair verify --node NODE --wait` restores them from other replicas. The count resets when the node restarts.";
     ComparisonOverdue "comparison-overdue":
-        "Two nodes that are up have not compared their replicas for much longer than they should.",
-        "`dynamo-ctl repair status` tells when they did; `status --from all` whether they hear each other.",
-        "`dynamo-ctl repair start --node NODE --wait` compares now, and tells what stands in the way.";
+        "Anti-entropy repair between two live nodes is overdue.",
+        "`dynamo-ctl repair status` shows the last repair; `status --from all` shows whether they can reach each other.",
+        "`dynamo-ctl repair start --node NODE --wait` repairs now and reports any blocker.";
     Quarantine "quarantine":
-        "Nodes have set records aside that only they had.",
+        "Nodes have quarantined records that no other replica had.",
         "`dynamo-ctl repair quarantine list` shows them.",
-        "`dynamo-ctl repair quarantine restore` what is wanted, and `drop` the rest.";
+        "Use `dynamo-ctl repair quarantine restore` for the records you need, and `drop` for the rest.";
     Reaping "reaping":
-        "Deleted keys cannot be forgotten, because a member that may have them is missing.",
-        "`dynamo-ctl repair status` tells who holds it up.",
-        "Bring that member back; if it is lost for good, `dynamo-ctl node remove` or `node replace`.";
+        "Tombstones cannot be purged, because a node that may hold the deleted keys is missing.",
+        "`dynamo-ctl repair status` shows which node blocks tombstone collection.",
+        "Bring that node back. If it is permanently lost, use `dynamo-ctl node remove` or `node replace`.";
     Disk "disk":
-        "A disk is nearly full or will be soon, or old journals pile up on it.",
-        "`dynamo-ctl node list -o wide` has what is taken and what is free.",
-        "If the store grows: make room, add a node, or move weight away, `dynamo-ctl plan propose --objective bytes`. If other files do: \
-         find out whose they are. If journals pile up: restart the node.";
+        "A disk is nearly full, is filling up, or is accumulating old journals.",
+        "`dynamo-ctl node list -o wide` shows used and free space.",
+        "If the store is growing, free space, add a node or rebalance with `dynamo-ctl plan propose --objective bytes`. If other files are growing, find what writes them. If journals accumulate, restart the node.";
     Skew "skew":
-        "A node holds much more than the share that its weight gives it.",
-        "`dynamo-ctl ring show` has who holds what; one very large key may be all.",
-        "`dynamo-ctl plan propose --objective bytes` shows ways to even it out.";
+        "A node stores much more data than its weight implies.",
+        "`dynamo-ctl ring show` shows the distribution. One very large key can be the cause.",
+        "`dynamo-ctl plan propose --objective bytes` suggests how to rebalance.";
     HotRange "hot-range":
-        "A small part of the ring is asked for much more often than the others.",
-        "`dynamo-top` draws the load of the ring; is a single key to blame?",
-        "If no single key is, `dynamo-ctl plan propose --objective load`.";
+        "One token range receives far more requests than the others.",
+        "`dynamo-top` shows the load across the ring. Check for a hot key.",
+        "If there is no hot key, run `dynamo-ctl plan propose --objective load`.";
     HotKey "hot-key":
-        "One key has a large part of all operations.",
-        "The evidence names it; `dynamo-ctl ring owners KEY` tells whose work it is.",
-        "No ring spreads one key: spread it in the application, or ask for it less often.";
+        "One key receives a large share of all requests.",
+        "The finding names the key; `dynamo-ctl ring owners KEY` lists its replicas.",
+        "Rebalancing cannot fix a hot key: shard or cache it in the application.";
     SlowReplica "slow-replica":
-        "A node answers much slower than the others, or its disk takes long to sync.",
-        "`dynamo-ctl latency --by replica`; its disk and its processor.",
-        "Mend its machine, or give it less to do: `dynamo-ctl node weight`.";
+        "A node responds much more slowly than the others, or its disk syncs are slow.",
+        "Run `dynamo-ctl latency --by replica`, and check the node's disk and CPU.",
+        "Fix the host, or reduce its load with `dynamo-ctl node weight`.";
     Failures "failures":
-        "Nodes keep turning requests away. A client then asks another node, so its request may still succeed.",
-        "`dynamo-ctl latency` counts them; the errors of the applications name the reason.",
-        "Mend the finding that it stands under. Alone, it is mostly overload, or a client that asks for what is not allowed.";
+        "Nodes keep rejecting requests. Clients retry on other nodes, so the requests may still succeed.",
+        "`dynamo-ctl latency` counts the failures; application errors give the reason.",
+        "Fix the finding it is listed under. Otherwise the usual causes are overload and invalid requests.";
     Objective "objective":
-        "More than one request in a hundred takes longer than the objective.",
-        "`dynamo-ctl latency --by replica` tells whose answers are late.",
-        "Mend the slow machine, or add a node.";
+        "The p99 latency exceeds the objective.",
+        "`dynamo-ctl latency --by replica` shows which replica is slow.",
+        "Fix the slow host, or add a node.";
     Notice "notice":
         "Something failed in `dynamo-top` itself, such as writing its recording.",
-        "The finding has the file and the reason.",
-        "Mend that and start it again; the cluster is not affected.";
+        "The finding gives the file and the reason.",
+        "Fix the cause and restart `dynamo-top`. The cluster is not affected.";
     CertificateEnds "certificate-ends":
-        "A certificate has expired or will soon.",
-        "`dynamo-ctl cert inspect FILE` tells whose it is and until when.",
-        "Renew it where the authority is, with `dynamo-ctl cert renew`; certificate and key belong together, and a node takes both over at SIGHUP.";
+        "A certificate has expired or expires soon.",
+        "`dynamo-ctl cert inspect FILE` shows its subject and expiry.",
+        "Run `dynamo-ctl cert renew` on the CA host and install both the certificate and the key. A node reloads them on SIGHUP.";
     AuthorityEnds "authority-ends":
-        "The authority that signs every certificate of the cluster ends soon, and all of them with it.",
-        "`dynamo-ctl cert inspect ca.pem` tells until when it is valid.",
-        "Replace it while the cluster runs: `dynamo-authority`(7) leads through it, from `dynamo-ctl cert init --successor-of` on.";
+        "The cluster CA expires soon, and all its certificates expire with it.",
+        "`dynamo-ctl cert inspect ca.pem` shows its expiry.",
+        "Rotate the CA online, starting with `dynamo-ctl cert init --successor-of`: see `dynamo-authority`(7).";
     AuthorityChange "authority-change":
-        "The profile believes more than one authority: one is taking the place of another.",
-        "The evidence counts the certificates of the new one, and the finding names those of the old one.",
-        "Have the new one issue them anew, then take the old one out with `dynamo-ctl cert retire`: see `dynamo-authority`(7).";
+        "A CA rotation is in progress: the profile trusts more than one CA.",
+        "The finding counts the certificates from the new CA and lists those from the old one.",
+        "Reissue them with the new CA, then remove the old CA with `dynamo-ctl cert retire`: see `dynamo-authority`(7).";
     Upgrade "upgrade":
-        "Members run different releases, or nobody has said yet that their upgrade is over.",
-        "`dynamo-ctl upgrade show` tells who runs what.",
-        "Install the newest release on every member, then `dynamo-ctl upgrade finish`: see `dynamo-upgrade`(7).";
+        "Nodes run different releases, or an upgrade has not been finished.",
+        "`dynamo-ctl upgrade show` lists each node's release.",
+        "Install the newest release on every node, then run `dynamo-ctl upgrade finish`: see `dynamo-upgrade`(7).";
 }
 
 impl fmt::Display for Code {
@@ -238,7 +236,7 @@ impl fmt::Display for Code {
 
 /// There is no finding of that name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("nothing that is found is called `{name}`{}", .near.as_ref().map_or_else(String::new, |near| format!("; did you mean {near}?")))]
+#[error("unknown finding code `{name}`{}", .near.as_ref().map_or_else(String::new, |near| format!("; did you mean {near}?")))]
 pub struct NotACode {
     name: String,
     near: Option<String>,
@@ -276,6 +274,6 @@ mod tests {
             }
         }
         let unknown = "hot-kye".parse::<Code>().unwrap_err().to_string();
-        assert_eq!(unknown, "nothing that is found is called `hot-kye`; did you mean hot-key?");
+        assert_eq!(unknown, "unknown finding code `hot-kye`; did you mean hot-key?");
     }
 }

@@ -1,5 +1,5 @@
-//! What became of data: hints that age, siblings, damage, records that were set aside, comparisons that are overdue, and what
-//! cannot be reaped.
+//! Findings about data: old hints, siblings, corruption, quarantine, overdue repair and blocked tombstone
+//! collection.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use super::facts::{Facts, NodeFacts, SelfReport};
 use super::{Code, Finding, Risk, Severity, Step, count, few, time, typed};
 
 pub(super) const COMPARING: Risk =
-    Risk::Reversible("it reads the disks of the owners, and makes way for requests");
+    Risk::Reversible("extra disk reads on the replicas; client requests take priority");
 
 /// A key is told of when it has half as many siblings as it may, and at least so many.
 const CROWDED_LEAST: u32 = 8;
@@ -46,7 +46,7 @@ fn hints(facts: &Facts, findings: &mut Vec<Finding>) {
             let all = kept.entry(peer.node).or_default();
             all.hints += peer.hints;
             all.age_ms = all.age_ms.max(age_ms.unwrap_or(0));
-            all.by.push(format!("{} at {}", peer.hints, holder.name));
+            all.by.push(format!("{} on {}", peer.hints, holder.name));
         }
     }
     let is_old = |(owner, kept): &(NodeId, Kept)| {
@@ -58,14 +58,11 @@ fn hints(facts: &Facts, findings: &mut Vec<Finding>) {
             && facts.seen_by(owner, Liveness::Down).is_empty();
         let what = format!("{} for {name} are {} old", count(hints, "hint"), time(age_ms));
         let (command, advice) = if is_up {
-            (
-                format!("hint send --owner {name}"),
-                "it is up, and does not take them: look at what it says in its log",
-            )
+            (format!("hint send --owner {name}"), "the node is up but is not accepting hints: check its log")
         } else {
             (
                 format!("hint list --owner {name}"),
-                "they go by themselves when it is back; if it never comes back: node replace or node remove",
+                "hinted handoff resumes when the node is back; if it is permanently lost, use `node replace` or `node remove`",
             )
         };
         let finding = Finding::new(Severity::Warning, Code::Hints, what, command)
@@ -74,7 +71,7 @@ fn hints(facts: &Facts, findings: &mut Vec<Finding>) {
             .shown_by(by.join(", "))
             .advise(advice);
         findings.push(if is_up {
-            finding.mends(Risk::Reversible("none: a hint is kept until its owner has it"))
+            finding.mends(Risk::Reversible("none: a hint is kept until it is delivered"))
         } else {
             finding
         });
@@ -99,25 +96,25 @@ fn crowded(facts: &Facts, findings: &mut Vec<Finding>) {
     let Some((conflict, bucket, limit)) = fullest else { return };
     let (key, siblings) = (String::from_utf8_lossy(conflict.key.as_bytes()), conflict.note.siblings);
     let (severity, effect) = if siblings >= limit {
-        (Severity::Critical, ": writes without a context are refused")
+        (Severity::Critical, ": writes without a context are rejected")
     } else {
         (Severity::Warning, "")
     };
-    let what = format!("`{key}` in {bucket} has {siblings} siblings of {limit} at most{effect}");
+    let what = format!("`{key}` in {bucket} has {siblings} siblings (limit {limit}){effect}");
     let mut finding = Finding::new(severity, Code::SiblingLimit, what, format!("conflict list --all-buckets --siblings-min {siblings}"))
         .since(Some(conflict.note.since_ms))
         .shown_by(match conflict.note.cause {
             Cause::NoContext => "a client writes it without a context",
-            _ => "clients write it at the same time, and nobody merges",
+            _ => "clients write it concurrently without merging",
         })
-        .advise("have clients write with the context that they read; this saves all values and keeps the newest, --with would merge them");
+        .advise("make clients write with the context they read; these commands save all siblings and keep the newest (use --with to merge instead)");
     if let Some(key) = typed(conflict.key.as_bytes()) {
         finding.steps = vec![
             Step::Ctl(format!("get {key} --bucket {bucket} --all -o json >> siblings.json")),
             Step::Ctl(format!("conflict resolve {key} --bucket {bucket} --newest")),
         ];
         finding.risk = Some(Risk::Irreversible(
-            "all values of the key but the newest leave the store; siblings.json keeps those of now",
+            "deletes all but the newest sibling, after saving the current ones to siblings.json",
         ));
     }
     findings.push(finding);
@@ -129,7 +126,7 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
         told().max_by_key(|told| told.store.conflicts).map(|told| (told.store.conflicts, told.store.records));
     let holders = facts.told().filter(|(_, told)| told.store.conflicts > 0);
     let by: Vec<String> =
-        holders.map(|(node, told)| format!("{} at {}", told.store.conflicts, node.name)).collect();
+        holders.map(|(node, told)| format!("{} on {}", told.store.conflicts, node.name)).collect();
     // A node with very many conflicts finds the key late, and an older release never.
     let is_unnamed = !findings.iter().any(|finding| finding.code == Code::SiblingLimit);
     let refusing =
@@ -148,11 +145,11 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
             Finding::new(
                 Severity::Warning,
                 Code::ManySiblings,
-                format!("{} of {} at one node have siblings", conflicts, count(records, "key")),
+                format!("{} of {} on one node have siblings", conflicts, count(records, "key")),
                 "conflict stats",
             )
             .shown_by(few(&by))
-            .advise("whoever writes should read first and hand back the context; conflict resolve makes one value of many"),
+            .advise("make clients write with the context they read; merge existing siblings with `conflict resolve`"),
         );
     }
     if refused > 0 {
@@ -160,11 +157,11 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
             Finding::new(
                 Severity::Critical,
                 Code::SiblingLimit,
-                format!("{} refused: their keys have as many siblings as they may", count(refused, "write")),
+                format!("{} rejected at the sibling limit", count(refused, "write")),
                 format!("conflict list --all-buckets --siblings-min {least}"),
             )
             .shown_by(format!("in the last {for_long}"))
-            .advise("resolve these keys, and have clients write with the context that they read"),
+            .advise("resolve these keys, and make clients write with the context they read"),
         );
     }
     if cut > 0 {
@@ -173,13 +170,13 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
                 Severity::Warning,
                 Code::TruncatedClocks,
                 format!(
-                    "clocks had grown too long and were cut {}: siblings may come of it that are none",
+                    "vector clocks were truncated {}, which can create false siblings",
                     count(cut, "time")
                 ),
                 "conflict stats",
             )
             .shown_by(format!("in the last {for_long}"))
-            .advise("keys that very many nodes have coordinated; a ring that changes less cuts less"),
+            .advise("this affects keys that many different nodes have coordinated; fewer ring changes mean less truncation"),
         );
     }
 }
@@ -189,7 +186,7 @@ fn damage(node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
         return;
     }
     let name = &node.name;
-    let what = format!("{name} has met {} since it started", count(told.damaged_records, "damaged record"));
+    let what = format!("{name} has found {} since it started", count(told.damaged_records, "corrupt record"));
     findings.push(
         Finding::new(
             Severity::Warning,
@@ -200,8 +197,7 @@ fn damage(node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
         .of(name)
         .shown_by(format!("it started {} ago", time(told.uptime_ms)))
         .advise(
-            "it reads everything back and fills what is damaged from the other owners; look at the disk; they are counted until \
-             it is started again",
+            "check the disk; verification reads all records and restores corrupt ones from other replicas; the count resets on restart",
         ),
     );
 }
@@ -221,8 +217,11 @@ fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mu
         return;
     }
     let name = &node.name;
-    let what =
-        format!("{name} has not been compared with {} for more than {}", few(&overdue), time(overdue_ms));
+    let what = format!(
+        "{name} has had no anti-entropy repair with {} for more than {}",
+        few(&overdue),
+        time(overdue_ms)
+    );
     findings.push(
         Finding::new(
             Severity::Warning,
@@ -231,7 +230,7 @@ fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mu
             format!("repair start --node {name} --wait"),
         )
         .of(name)
-        .shown_by(format!("it should be every {}", time(repair.interval_ms)))
+        .shown_by(format!("the repair interval is {}", time(repair.interval_ms)))
         .mends(COMPARING),
     );
 }
@@ -265,16 +264,16 @@ fn quarantine(facts: &Facts, findings: &mut Vec<Finding>) {
     }
     let all: u64 = holders.iter().map(|(_, records)| records).sum();
     let by: Vec<String> =
-        holders.iter().map(|(node, records)| format!("{records} at {}", node.name)).collect();
+        holders.iter().map(|(node, records)| format!("{records} on {}", node.name)).collect();
     findings.push(
         Finding::new(
             Severity::Warning,
             Code::Quarantine,
-            format!("{} set aside, for somebody to look at", count(all, "record")),
+            format!("{} in quarantine, awaiting review", count(all, "record")),
             "repair quarantine list",
         )
         .shown_by(by.join(", "))
-        .advise("put back what is wanted, and drop the rest"),
+        .advise("restore the records you need and drop the rest"),
     );
 }
 
@@ -291,8 +290,11 @@ fn reaping(facts: &Facts, findings: &mut Vec<Finding>) {
         let who = node.map(|node| facts.name_of(node));
         let command =
             who.as_ref().map_or_else(|| "repair status".to_owned(), |who| format!("node show {who}"));
-        let what =
-            format!("{} cannot be reaped, the oldest for {}", count(rows, "deleted key"), time(waiting_ms));
+        let what = format!(
+            "{} cannot be purged; the oldest has waited {}",
+            count(rows, "tombstone"),
+            time(waiting_ms)
+        );
         let severity =
             if waiting_ms > facts.thresholds.reaping_age_ms { Severity::Warning } else { Severity::Note };
         let mut finding = Finding::new(severity, Code::Reaping, what, command).shown_by(reason);
@@ -342,7 +344,7 @@ mod tests {
         facts.thresholds.conflicts_share_permille = 100;
         assert!(none(&facts, "many-siblings"), "99 of 1000");
         told(&mut facts, 2).store.conflicts = 400;
-        assert_eq!(only(&facts, "many-siblings").what, "400 of 1000 keys at one node have siblings");
+        assert_eq!(only(&facts, "many-siblings").what, "400 of 1000 keys on one node have siblings");
         told(&mut facts, 3).recent.sum.counters.sibling_refusals = 7;
         told(&mut facts, 3).recent.sum.counters.truncated_entries = 1;
         facts.buckets[0].siblings_max = Some(8);
@@ -361,8 +363,8 @@ mod tests {
         told(&mut facts, 4).store.quarantined = 5;
         assert_eq!(gist(&facts, "damaged-records").2, "repair verify --node node-2 --wait");
         let aside = only(&facts, "quarantine");
-        assert_eq!(aside.what, "7 records set aside, for somebody to look at");
-        assert_eq!(aside.evidence, ["2 at node-1, 5 at node-4"]);
+        assert_eq!(aside.what, "7 records in quarantine, awaiting review");
+        assert_eq!(aside.evidence, ["2 on node-1, 5 on node-4"]);
     }
 
     #[test]
@@ -373,7 +375,7 @@ mod tests {
         assert_eq!(gist(&facts, "reaping").0, Severity::Note);
         told(&mut facts, 1).reaping.waiting_ms = 7_200_000;
         let reaping = only(&facts, "reaping");
-        assert_eq!(reaping.what, "7 deleted keys cannot be reaped, the oldest for 2h0m");
+        assert_eq!(reaping.what, "7 tombstones cannot be purged; the oldest has waited 2h0m");
         assert_eq!((reaping.node.as_deref(), reaping.command.as_str()), (Some("node-3"), "node show node-3"));
     }
 
@@ -391,7 +393,10 @@ mod tests {
         let repair = RepairStatus { interval_ms: 600_000, rounds, ..RepairStatus::default() };
         told(&mut facts, 2).repair = Some(repair);
         let overdue = only(&facts, "comparison-overdue");
-        assert_eq!(overdue.what, "node-2 has not been compared with node-3, node-4 for more than 30m0s");
+        assert_eq!(
+            overdue.what,
+            "node-2 has had no anti-entropy repair with node-3, node-4 for more than 30m0s"
+        );
 
         facts.operation_ended_ms = Some(facts.now_ms - 10_000);
         assert!(none(&facts, "comparison-overdue"), "they may share since then only what they share");

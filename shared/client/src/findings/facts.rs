@@ -1,4 +1,4 @@
-//! Facts: what is known of a cluster at one moment, by whichever way it was learned.
+//! A snapshot of what is known about a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -98,7 +98,7 @@ pub struct Background {
 }
 
 /// The name of [`SelfReport`] in release 0.1.
-#[deprecated(note = "it is called `SelfReport`")]
+#[deprecated(note = "renamed to `SelfReport`")]
 pub type Told = SelfReport;
 
 /// What a node says of itself.

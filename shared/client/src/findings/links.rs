@@ -1,4 +1,4 @@
-//! Members that answer here and do not hear each other. One cut is one finding.
+//! Findings about network partitions between nodes that respond to the observer, one per broken link.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +14,7 @@ const PAIRS_MAX: usize = 3;
 /// A direction that worked so much longer than the other is not the one that was cut: it ended with the connection.
 const LATER_MS: u64 = 1_500;
 
-const ADVICE: &str =
-    "look at the firewalls and routes between them: they speak UDP, from and to their own ports";
+const ADVICE: &str = "check firewalls and routes between the nodes (UDP, from and to their listen ports)";
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     let (alone, others): (Vec<&NodeFacts>, Vec<_>) =
@@ -43,7 +42,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     if cuts.len() <= PAIRS_MAX {
         return findings.extend(cuts);
     }
-    let what = format!("the cluster is split: {} pairs of members do not hear each other", cuts.len());
+    let what = format!("network partition: {} pairs of nodes cannot reach each other", cuts.len());
     let split = Finding::new(Severity::Critical, Code::CutOff, what, "status --from all").advise(ADVICE);
     findings.push(
         cuts.into_iter()
@@ -63,11 +62,13 @@ fn cut(facts: &Facts, deaf: &NodeFacts, unheard: &NodeFacts, is_mutual: bool) ->
     let what = match (since_ms, heard_ms(unheard, deaf)) {
         (Some(since_ms), Some(back_ms)) if back_ms > since_ms + LATER_MS => {
             format!(
-                "{to} does not hear {from}{since}; the other direction worked until their connection ended"
+                "{to} has received nothing from {from}{since}; the other direction worked until their connection closed"
             )
         }
-        (_, None) if !is_mutual => format!("{to} does not hear {from}{since}; the other direction works"),
-        _ => format!("{to} and {from} do not hear each other{since}"),
+        (_, None) if !is_mutual => {
+            format!("{to} has received nothing from {from}{since}; the other direction works")
+        }
+        _ => format!("{to} and {from} cannot reach each other{since}"),
     };
     let finding = Finding::new(Severity::Warning, Code::CutOff, what, "status --from all")
         .of(from)
@@ -78,9 +79,11 @@ fn cut(facts: &Facts, deaf: &NodeFacts, unheard: &NodeFacts, is_mutual: bool) ->
     };
     let route =
         format!("ip route get {} ipproto udp sport {} dport {}", target.ip(), source.port(), target.port());
-    finding
-        .shown_by(format!("nothing from {source} arrives at {target}"))
-        .at_machine(facts, unheard, |_| Some(route))
+    finding.shown_by(format!("no packets from {source} arrive at {target}")).at_machine(
+        facts,
+        unheard,
+        |_| Some(route),
+    )
 }
 
 fn shut_out(facts: &Facts, node: &NodeFacts) -> Finding {
@@ -89,22 +92,25 @@ fn shut_out(facts: &Facts, node: &NodeFacts) -> Finding {
     let finding = if let Some((certificate, revoked)) =
         facts.certificate_of(name).zip(facts.revocation_of(name))
     {
-        let what = format!("{name} is shut out by the others: its certificate was revoked");
+        let what = format!("{name} is rejected by its peers: its certificate was revoked");
         // No steps: somebody revoked it for a reason.
         Finding::new(Severity::Critical, Code::CutOff, what, certificates::renewal(facts, certificate))
             .since(Some(revoked.at_ms))
             .shown_by(format!("{} was revoked on {} by {}", revoked.serial, date(revoked.at_ms), revoked.by))
-            .advise("if it is to stay a member: renew its certificate, copy it and its key to the node, and send SIGHUP")
+            .advise(
+                "to keep the node, renew its certificate, install the certificate and key, and send SIGHUP",
+            )
     } else {
         let since_ms = facts.nodes.iter().filter_map(|witness| heard_ms(witness, node)).max();
-        let what = format!("{name} answers here, and the others do not hear it{}", facts.since(since_ms));
-        Finding::new(Severity::Critical, Code::CutOff, what, "status --from all")
-            .since(since_ms)
-            .advise("look at the way between them: addresses, what lies between, and whether its certificate is believed")
+        let what =
+            format!("{name} responds to this host, but is cut off from its peers{}", facts.since(since_ms));
+        Finding::new(Severity::Critical, Code::CutOff, what, "status --from all").since(since_ms).advise(
+            "check addresses, firewalls and routes between the nodes, and that its certificate is trusted",
+        )
     };
     if down.is_empty() {
         finding.of(name)
     } else {
-        finding.of(name).shown_by(format!("down for {}", few(&down)))
+        finding.of(name).shown_by(format!("reported down by {}", few(&down)))
     }
 }

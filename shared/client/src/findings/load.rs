@@ -1,4 +1,4 @@
-//! Who holds or does too much, who is slow, and whose disk fills.
+//! Findings about data skew, hot spots, latency and disk space.
 
 use std::collections::BTreeMap;
 
@@ -31,11 +31,11 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
 fn journals(node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
     let (name, store) = (&node.name, &told.store);
     (store.compaction.journals > JOURNALS_MAX).then(|| {
-        let what = format!("{} journals have piled up on the disk of {name}", store.compaction.journals);
+        let what = format!("{} journals have accumulated on {name}", store.compaction.journals);
         Finding::new(Severity::Warning, Code::Disk, what, "node list -o wide")
             .of(name)
             .shown_by(format!(
-                "the store takes {} for {} of records",
+                "the store uses {} for {} of records",
                 size(store.disk_used_bytes),
                 size(store.stored_bytes)
             ))
@@ -60,10 +60,10 @@ fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<
     let name = &node.name;
     let (severity, what) = match runway_ms {
         Some(left) if left < thresholds.disk_urgent_ms => {
-            (Severity::Critical, format!("the disk of {name} is full in {}", time(left)))
+            (Severity::Critical, format!("the disk of {name} will be full in {}", time(left)))
         }
         Some(left) if left < thresholds.disk_runway_ms => {
-            (Severity::Warning, format!("the disk of {name} is full in {}", time(left)))
+            (Severity::Warning, format!("the disk of {name} will be full in {}", time(left)))
         }
         _ if is_little => (Severity::Warning, format!("the disk of {name} has only {} free", size(free))),
         _ => return None,
@@ -73,22 +73,23 @@ fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<
     let (command, advice) = if is_own {
         (
             "plan propose --objective bytes",
-            "make room, add a node (node join), or move weight away from it (node weight)",
+            "free disk space, add a node (`node join`), or lower this node's weight (`node weight`)",
         )
     } else {
         (
             "node list -o wide",
-            "files that are not the store's fill it: look at what else writes there, and give that, or the store, a disk of its own",
+            "files outside the store are filling the disk: find what writes them, or give the store its own disk",
         )
     };
     let mut finding = Finding::new(severity, Code::Disk, what, command)
         .of(name)
-        .shown_by(format!("{} free, {} taken by the store", size(free), size(used)))
+        .shown_by(format!("{} free, {} used by the store", size(free), size(used)))
         .advise(advice);
     if let Some(trend) = trend {
         let own = trend.own_bytes.clamp(0, trend.lost_bytes).unsigned_abs();
         let (lost, over) = (size(trend.lost_bytes.unsigned_abs()), time(trend.over_ms));
-        finding = finding.shown_by(format!("{lost} more in {over}, {} of it by the store", size(own)));
+        finding =
+            finding.shown_by(format!("usage grew by {lost} in {over}, {} of it by the store", size(own)));
     }
     Some(finding)
 }
@@ -123,9 +124,9 @@ fn skew(facts: &Facts, findings: &mut Vec<Finding>) {
     findings.push(
         Finding::new(Severity::Warning, Code::Skew, what, "plan propose --objective bytes")
             .of(name)
-            .shown_by(format!("{} of {} in all", size(told.store.stored_bytes), size(all)))
+            .shown_by(format!("{} of {} in total", size(told.store.stored_bytes), size(all)))
             .shown_by(format!(
-                "{} replicas, {} by its weight",
+                "{} replicas; its weight implies {}",
                 node.replicas,
                 node.ideal_millireplicas / 1000
             )),
@@ -167,13 +168,12 @@ fn hot_range(facts: &Facts, findings: &mut Vec<Finding>) {
         });
     let owners: Vec<String> =
         owners.unwrap_or_default().into_iter().map(|owner| facts.name_of(owner)).collect();
-    let what =
-        format!("a {RANGES}th of the ring is asked for {} times as often as the others", most / middle);
+    let what = format!("1/{RANGES} of the ring receives {} times the median load", most / middle);
     findings.push(
         Finding::new(Severity::Warning, Code::HotRange, what, "plan propose --objective load")
-            .shown_by(format!("range {range}: {} operations a second", most / seconds))
-            .shown_by(format!("its first owners: {}", few(&owners)))
-            .advise("one key in it may be all: see hot-key; else give its owners fewer partitions"),
+            .shown_by(format!("range {range}: {} ops/s", most / seconds))
+            .shown_by(format!("replicas of its first partition: {}", few(&owners)))
+            .advise("check for a hot key; otherwise move partitions off these nodes"),
     );
 }
 
@@ -212,14 +212,14 @@ fn hot_key(facts: &Facts, findings: &mut Vec<Finding>) {
     let Some(bucket) = facts.bucket(hot.bucket).map(|bucket| &bucket.name) else { return };
     let key = String::from_utf8_lossy(&hot.key);
     let percent = (rate * 100).checked_div(per_kilosecond).unwrap_or(100).min(100);
-    let what = format!("`{key}` in {bucket} has {percent}% of all operations, {} a second", rate / 1000);
+    let what = format!("`{key}` in {bucket} receives {percent}% of all operations ({}/s)", rate / 1000);
     let whole = typed(&hot.key).filter(|_| hot.key.len() == hot.key_bytes as usize);
     let command =
         whole.map_or_else(|| "ring show".to_owned(), |key| format!("ring owners {key} --bucket {bucket}"));
     findings.push(
         Finding::new(Severity::Warning, Code::HotKey, what, command)
             .shown_by(format!("`{key}` in bucket {bucket}, in the last {PRESENT_SECONDS}s"))
-            .advise("no ring spreads one key: spread it in the application, or read it less often"),
+            .advise("rebalancing cannot fix a hot key: shard or cache it"),
     );
 }
 
@@ -236,7 +236,7 @@ fn service(facts: &Facts, findings: &mut Vec<Finding>) {
         .map(|(node, _)| &node.name)
         .collect();
     if !names.is_empty() {
-        let what = format!("requests are turned away by {}; clients then try other nodes", few(&names));
+        let what = format!("requests are being rejected by {}; clients retry on other nodes", few(&names));
         let finding = Finding::new(Severity::Warning, Code::Failures, what, "latency");
         findings.push(finding.shown_by(format!("in each of the last {PRESENT_SECONDS} seconds")));
     }
@@ -251,7 +251,8 @@ fn service(facts: &Facts, findings: &mut Vec<Finding>) {
         if u64::from(p99_us) > objective_ms.saturating_mul(1000) {
             let what = format!("{kind} p99 {}, objective {objective_ms}ms", ms(p99_us));
             let finding = Finding::new(Severity::Warning, Code::Objective, what, "latency");
-            findings.push(finding.shown_by(format!("of {} in the last {PRESENT_SECONDS}s", all.count())));
+            findings
+                .push(finding.shown_by(format!("{} requests in the last {PRESENT_SECONDS}s", all.count())));
         }
     }
 }
@@ -263,7 +264,7 @@ fn slow_disk(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Findi
     let what = format!("the disk of {name} is slow{}: a sync takes {}", facts.since(since_ms), ms(own_us));
     let finding = Finding::new(Severity::Warning, Code::SlowReplica, what, "latency --by replica")
         .shown_by(format!("the fastest member takes {}", ms(facts.told().filter_map(|(_, told)| sync_us(told)).min()?)))
-        .advise("clients do not feel it while the other owners are up and fast; look at the device, and at what else writes to it");
+        .advise("clients are unaffected while the other replicas are healthy; check the device and what else writes to it");
     let look =
         |machine: &Machine| Some(format!("findmnt -T {}; cat /proc/pressure/io", quoted(&machine.data_dir)));
     Some(finding.of(name).since(since_ms).at_machine(facts, node, look))
@@ -311,12 +312,12 @@ fn slow(facts: &Facts, findings: &mut Vec<Finding>) {
             Finding::new(
                 Severity::Warning,
                 Code::SlowReplica,
-                format!("{name} answers {what} slower than the others"),
+                format!("{name} serves {what} more slowly than its peers"),
                 "latency --by replica",
             )
             .of(&name)
-            .shown_by(format!("half of them within {}, the others within {}", ms(us), ms(middle)))
-            .advise("look at its disk and processor; node weight gives it less to do"),
+            .shown_by(format!("median {}, compared with {} on its peers", ms(us), ms(middle)))
+            .advise("check its disk and CPU, or reduce its load with `node weight`"),
         );
     }
 }
@@ -340,7 +341,7 @@ mod tests {
         told(&mut facts, 2).store.compaction.journals = 3;
         assert!(none(&facts, "disk"));
         told(&mut facts, 2).store.compaction.journals = 9;
-        assert_eq!(only(&facts, "disk").what, "9 journals have piled up on the disk of node-2");
+        assert_eq!(only(&facts, "disk").what, "9 journals have accumulated on node-2");
     }
 
     #[test]
@@ -353,7 +354,7 @@ mod tests {
         let urgent = only(&facts, "disk");
         assert_eq!(
             (urgent.severity, urgent.what.as_str()),
-            (Severity::Critical, "the disk of node-2 is full in 9h0m")
+            (Severity::Critical, "the disk of node-2 will be full in 9h0m")
         );
         assert_eq!(urgent.command, "plan propose --objective bytes");
         told(&mut facts, 2).recent.disk = grown(1 << 28);
@@ -428,7 +429,7 @@ mod tests {
         told(&mut facts, 1).recent.sum.ranges[5].gets = 2000;
         let hot = only(&facts, "hot-range");
         assert!(hot.what.contains("20 times"), "{hot:?}");
-        assert_eq!(hot.evidence[0], "range 5: 200 operations a second");
+        assert_eq!(hot.evidence[0], "range 5: 200 ops/s");
         told(&mut facts, 1).recent.sum.hottest = vec![HotKey {
             bucket: BucketId(1),
             token: Token(5 << 120),
@@ -439,7 +440,7 @@ mod tests {
             bytes_per_second: 0,
         }];
         let key = only(&facts, "hot-key");
-        assert_eq!(key.what, "`cart:42` in default has 62% of all operations, 200 a second");
+        assert_eq!(key.what, "`cart:42` in default receives 62% of all operations (200/s)");
         assert!(key.evidence[0].contains("`cart:42`"), "{key:?}");
     }
 
@@ -460,7 +461,7 @@ mod tests {
         assert_eq!(command, "latency --by replica");
         assert_eq!(
             only(&facts, "slow-replica").evidence,
-            ["half of them within 40.0ms, the others within 2.0ms"]
+            ["median 40.0ms, compared with 2.0ms on its peers"]
         );
     }
 }

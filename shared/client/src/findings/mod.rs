@@ -1,25 +1,22 @@
-//! The one judge behind `status`, `health`, `doctor` and `dynamo-top`. Answers go into [`Evidence`], which makes [`Facts`] of them;
-//! [`findings`] is a pure function of those.
+//! Cluster diagnostics, shared by `status`, `health`, `doctor` and `dynamo-top`. [`Evidence`] turns node
+//! responses into [`Facts`], and [`findings`] is a pure function of those.
 //!
-//! | module | purpose |
+//! | Module | Purpose |
 //! |---|---|
-//! | [`evidence`], [`viewpoint`] | who answered what and when; what the observer's machine knows |
-//! | [`facts`] | what is known of a cluster |
-//! | `causes`, `remedy` | which finding explains which; the commands that mend them |
-//! | [`absence`], `links` | who does not answer; who does not hear whom |
-//! | `nodes` | who is behind, empty or full |
-//! | `past` | what is over |
-//! | [`clocks`] | whose clock is wrong |
-//! | `quorums` | partitions without enough owners, settings that promise less than they seem to |
-//! | `data` | hints, siblings, damage, what was set aside, what was not compared, what cannot be reaped |
-//! | `load` | who holds or does too much, who is slow, whose disk fills |
-//! | `work` | operations and transfers that do not move on |
-//! | `certificates` | what runs out |
-//! | [`authorities`] | when who signs them ends, and how far the next one is |
-//! | `releases` | upgrades that stand half finished |
-//! | [`codes`] | every finding there is, with what it means |
-//! | [`thresholds`] | from where on something is worth saying |
-//! | [`units`] | how thresholds are typed and shown |
+//! | [`evidence`], [`viewpoint`], [`facts`] | Inputs: node responses and the observer's local state |
+//! | `causes`, `remedy` | Grouping by root cause; commands that fix a finding |
+//! | [`absence`], `links` | Down nodes; network partitions |
+//! | `nodes` | Outdated, empty, full and pending nodes |
+//! | `past` | Resolved findings |
+//! | [`clocks`], `clock_skew` | Clock skew |
+//! | `quorums` | Unavailable and under-replicated partitions |
+//! | `data` | Hints, siblings, corruption, quarantine, repair and tombstones |
+//! | `load` | Data skew, hot spots, latency and disk space |
+//! | `work`, [`background`] | Ring changes, transfers and other background work |
+//! | `certificates`, [`authorities`] | Certificate expiry; CA expiry and rotation |
+//! | `releases` | Unfinished upgrades |
+//! | [`codes`] | Finding codes and their explanations |
+//! | [`thresholds`], [`units`] | Configurable thresholds |
 
 pub mod absence;
 pub mod authorities;

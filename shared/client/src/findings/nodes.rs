@@ -1,4 +1,4 @@
-//! Who is behind, empty or full; and who waits to be let in.
+//! Findings about outdated, empty, full and pending nodes.
 
 use shared::id::Name;
 use shared::wire::cluster::Status;
@@ -43,11 +43,11 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
             Finding::new(
                 Severity::Note,
                 Code::NotAdmitted,
-                format!("{name} waits to be admitted"),
+                format!("{name} is waiting to join"),
                 format!("node join {name}"),
             )
             .of(name)
-            .shown_by("it has made itself known, and is no member"),
+            .shown_by("it has contacted the cluster but is not a member"),
         );
     }
 }
@@ -66,12 +66,14 @@ fn twin(facts: &Facts, node: &NodeFacts) -> Option<Finding> {
         Finding::new(
             Severity::Critical,
             Code::Twin,
-            format!("two machines run as {name}, at {one} and at {other}"),
+            format!("two hosts are running as {name}, at {one} and {other}"),
             format!("node show {name}"),
         )
         .of(name)
-        .shown_by(format!("heard by turns by {}", few(&witnesses)))
-        .advise("stop the copy; with a new certificate and an empty data directory it can join as a node of its own"),
+        .shown_by(format!("seen at both addresses by {}", few(&witnesses)))
+        .advise(
+            "stop the clone; it can join as a new node with a new certificate and an empty data directory",
+        ),
     )
 }
 
@@ -81,12 +83,12 @@ fn stranger(facts: &Facts, member: &NodeFacts) -> Finding {
     Finding::new(
         Severity::Warning,
         Code::Stranger,
-        format!("a node with a new certificate waits under the name of the member {name}"),
+        format!("a pending node has the name of member {name} but a different node id"),
         format!("cert issue --dir {} --role node --name {name} --node-id {id} --out {name}", facts.viewpoint.authority_word()),
     )
     .of(name)
-    .shown_by(format!("the member {name} is the node {id}, and nobody else can join under its name"))
-    .advise("this certificate makes the new machine that member: with it and an empty store it is refilled by the others")
+    .shown_by(format!("the name {name} is reserved for node id {id}"))
+    .advise("this certificate gives the new host that member's identity; start it with an empty store and it rebuilds from its peers")
 }
 
 /// A machine was set up anew under the name of a member that left.
@@ -97,15 +99,15 @@ fn namesake(facts: &Facts, name: &Name) -> Finding {
     Finding::new(
         Severity::Note,
         Code::Stranger,
-        format!("{name} waits under the name of a former member"),
+        format!("pending node {name} has the name of a former member"),
         format!(
             "cert issue --dir {} --role node --name {free} --out {free}",
             facts.viewpoint.authority_word()
         ),
     )
     .of(name)
-    .shown_by("neither the name nor the id of a member that left is used again")
-    .advise("with this certificate it can join")
+    .shown_by("names and ids of former members cannot be reused")
+    .advise("it can join with this new certificate")
 }
 
 /// It never comes back under its name, and nobody has to do anything about that.
@@ -118,43 +120,41 @@ fn given_up(facts: &Facts, node: &NodeFacts) -> Finding {
     Finding::new(
         Severity::Note,
         Code::Down,
-        format!("{name} was given up, and others take its place"),
+        format!("{name} is marked as lost, and other nodes are taking over its replicas"),
         command,
     )
     .of(name)
-    .shown_by(format!("it still stands in the lists of {}", count(node.replicas.into(), "partition")))
+    .shown_by(format!("it is still in the preference lists of {}", count(node.replicas.into(), "partition")))
 }
 
 fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
     let name = &node.name;
     match told.state_version {
         None if told.uptime_ms < FOUND_MS => {
-            let what = format!("{name} {}, and looks for the others", Loss::Empty.words());
+            let what = format!("{name} {} and is contacting its peers", Loss::Empty.words());
             findings.push(
                 Finding::new(Severity::Warning, Code::Refill, what, "repair status")
                     .of(name)
-                    .shown_by("they refill it by themselves"),
+                    .shown_by("it will rebuild automatically"),
             );
         }
         None => findings.push(
             Finding::new(
                 Severity::Critical,
                 Code::EmptyMember,
-                format!("{name} is a member, and waits with an empty store"),
+                format!("{name} is a member but has an empty store"),
                 format!("node show {name}"),
             )
             .of(name)
-            .advise(
-                "its data directory is another, or lost: give it the right one, or replace it by a new node",
-            )
-            .shown_by("it has no declared state, and nothing in its store"),
+            .advise("its data directory is wrong or lost: restore it, or replace the node")
+            .shown_by("it has no cluster metadata and no data"),
         ),
         Some(version) if version < facts.state_version => findings.push(
             Finding::new(
                 Severity::Warning,
                 Code::OldState,
                 format!(
-                    "{name} has version {version} of the declared state, not {} yet",
+                    "{name} has cluster metadata version {version}; the latest is {}",
                     facts.state_version
                 ),
                 "status --from all",
@@ -166,12 +166,12 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
     }
     if let Some(drain) = &told.drain {
         let what = format!(
-            "{name} {}, for {} now",
+            "{name} {} (for {})",
             if drain.is_drained() { "is drained" } else { "is draining" },
             time(drain.since_ms)
         );
         let left = format!(
-            "it still coordinates {}, and keeps {} for members that answer",
+            "it is still coordinating {} and holds {} for live nodes",
             count(drain.coordinating, "request"),
             count(drain.hints, "hint")
         );
@@ -185,14 +185,14 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
     let uncompared = told.partitions_owned.saturating_sub(told.partitions_compared);
     if uncompared as usize > told.lacking.len() {
         let what = format!(
-            "{name} has {} not compared since it started, {} ago",
+            "{name} has {} not repaired since it started {} ago",
             count(uncompared.into(), "partition"),
             time(told.uptime_ms)
         );
         let finding =
             Finding::new(Severity::Note, Code::Uncompared, what, format!("repair start --node {name}"))
                 .of(name)
-                .shown_by("its \"not found\" does not count there");
+                .shown_by("its \"not found\" responses for them do not count towards R");
         let is_overdue = told.uptime_ms > facts.thresholds.compared_within_ms;
         findings.push(if is_overdue {
             Finding { severity: Severity::Warning, ..finding }.mends(COMPARING)
@@ -205,7 +205,7 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
 fn refusal(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
     let (name, why) = (&node.name, told.store.refuses_writes.as_ref()?);
     let since_ms = told.began_ms(EpisodeKind::RefusedWrites);
-    let what = format!("{name} takes no more writes{}", facts.since(since_ms));
+    let what = format!("{name} is rejecting writes{}", facts.since(since_ms));
     let finding = |what| {
         Finding::new(Severity::Critical, Code::Refuses, what, format!("node show {name}"))
             .of(name)
@@ -215,16 +215,14 @@ fn refusal(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding
     let Some(machine) = node.background.machine.as_ref().filter(|machine| free < machine.disk_free_bytes_min)
     else {
         return Some(
-            finding(what).shown_by(why).advise("it takes writes again by itself when there is room"),
+            finding(what).shown_by(why).advise("it resumes writes automatically once there is free space"),
         );
     };
     let largest = format!("du -axh \"$(stat -c %m {})\" | sort -h | tail", quoted(&machine.data_dir));
     let finding =
-        finding(format!("{what}: {} are free, it wants {}", size(free), size(machine.disk_free_bytes_min)))
-            .shown_by(format!("the store in {} takes {}", machine.data_dir, size(told.store.disk_used_bytes)))
-            .advise(
-                "make room on its disk, but remove no file of the store; it takes writes again by itself",
-            );
+        finding(format!("{what}: {} free, {} required", size(free), size(machine.disk_free_bytes_min)))
+            .shown_by(format!("the store in {} uses {}", machine.data_dir, size(told.store.disk_used_bytes)))
+            .advise("free disk space, but do not delete store files; writes resume automatically");
     Some(finding.at_machine(facts, node, |_| Some(largest)))
 }
 
@@ -234,10 +232,10 @@ fn refill(node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
     let owned = u64::from(told.partitions_owned).max(lacking);
     let percent = ((owned - lacking) * 100).checked_div(owned).filter(|_| lacking > 0)?;
     let what =
-        format!("{name} {}, and is being refilled: {percent}%", loss.map_or("lacks data", Loss::words));
+        format!("{name} {} and is rebuilding: {percent}%", loss.map_or("is missing data", Loss::words));
     let finding = Finding::new(Severity::Warning, Code::Refill, what, "repair status")
-        .shown_by(format!("its answers do not count yet in {}", count(lacking, "partition")))
-        .advise("keep the other owners running; `status` shows the rate and time remaining");
+        .shown_by(format!("its responses do not count yet for {}", count(lacking, "partition")))
+        .advise("keep the other replicas running; `status` shows the rate and time remaining");
     Some(finding.of(name).since(loss.and_then(|loss| told.began_ms(EpisodeKind::Refill(loss)))))
 }
 
@@ -252,11 +250,11 @@ fn late(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
         Finding::new(
             Severity::Warning,
             Code::Late,
-            format!("{name} gets too little of a processor"),
+            format!("{name} is CPU-starved"),
             format!("latency --node {name}"),
         )
         .of(name)
-        .shown_by(format!("it noticed the end of a second {late_ms} ms late"))
+        .shown_by(format!("scheduling delay: {late_ms} ms"))
         .at_machine(facts, node, |_| Some("top -b -n 1 | head -n 15".to_owned()))
     })
 }
@@ -265,7 +263,7 @@ fn late(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
 fn hears(facts: &Facts, told: &SelfReport) -> String {
     let up = told.peers.iter().filter(|peer| peer.liveness == Liveness::Up);
     let names: Vec<String> = up.map(|peer| facts.name_of(peer.node)).collect();
-    if names.is_empty() { "it hears nobody".to_owned() } else { format!("it hears {}", few(&names)) }
+    if names.is_empty() { "it sees no peers".to_owned() } else { format!("it sees {}", few(&names)) }
 }
 
 #[cfg(test)]
@@ -284,7 +282,7 @@ mod tests {
         facts.nodes[2].told = Err("no answer within 2 s".into());
         assert_eq!(
             only(&facts, "down").what,
-            "node-3 has not answered",
+            "node-3 has not responded",
             "the others may not have noticed yet"
         );
         facts.nodes[2].background.is_heard_by_others = true;
@@ -306,7 +304,7 @@ mod tests {
             (Severity::Critical, "node-3 is down for 1m1s, since 11:58:59")
         );
         assert_eq!(down.command, "node show node-3");
-        assert_eq!(down.evidence, ["no answer within 2 s", "down for node-1, node-2, node-4"]);
+        assert_eq!(down.evidence, ["no answer within 2 s", "reported down by node-1, node-2, node-4"]);
     }
 
     #[test]
@@ -321,15 +319,15 @@ mod tests {
         let some = only(&facts, "cut-off");
         assert_eq!(
             (some.severity, &*some.what),
-            (Severity::Warning, "node-1 does not hear node-3; the other direction works")
+            (Severity::Warning, "node-1 has received nothing from node-3; the other direction works")
         );
         for number in [2, 4] {
             gives_up(&mut facts, number);
         }
         let all = only(&facts, "cut-off");
-        assert_eq!(all.what, "node-3 answers here, and the others do not hear it");
+        assert_eq!(all.what, "node-3 responds to this host, but is cut off from its peers");
         assert_eq!((all.severity, all.node.as_deref()), (Severity::Critical, Some("node-3")));
-        assert_eq!(all.evidence, ["down for node-1, node-2, node-4"]);
+        assert_eq!(all.evidence, ["reported down by node-1, node-2, node-4"]);
         facts.nodes[2].told = Err("no answer".into());
         assert!(none(&facts, "cut-off"), "then it is down");
     }
@@ -343,8 +341,8 @@ mod tests {
             peers.filter(|peer| peer.node.0 == 3).for_each(|peer| peer.machines = Some(machines));
         }
         let twin = only(&facts, "twin");
-        assert_eq!(twin.what, "two machines run as node-3, at 10.0.0.3:7400 and at 10.0.0.9:7400");
-        assert_eq!(twin.evidence, ["heard by turns by node-1, node-4"]);
+        assert_eq!(twin.what, "two hosts are running as node-3, at 10.0.0.3:7400 and 10.0.0.9:7400");
+        assert_eq!(twin.evidence, ["seen at both addresses by node-1, node-4"]);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What is over. It is told with its time for as long as the threshold `recent` says.
+//! Resolved findings, which stay visible for the `recent` threshold.
 
 use shared::wire::vitals::{Episode, EpisodeKind};
 
@@ -30,28 +30,28 @@ fn over(facts: &Facts, node: &NodeFacts, episode: &Episode) -> Option<Finding> {
     let (name, until_ms) = (&node.name, episode.until_ms?);
     let (from, until) = (facts.clock_time(episode.from_ms), facts.clock_time(until_ms));
     let (code, what) = match episode.kind {
-        EpisodeKind::Standstill => (Code::Late, format!("{name} stood still from {from} to {until}")),
+        EpisodeKind::Standstill => (Code::Late, format!("{name} stalled from {from} to {until}")),
         EpisodeKind::Refill(loss) => {
-            (Code::Refill, format!("{name} {} at {from}, and was refilled at {until}", loss.words()))
+            (Code::Refill, format!("{name} {} at {from} and was rebuilt by {until}", loss.words()))
         }
         EpisodeKind::RefusedWrites => {
-            (Code::Refuses, format!("{name} refused writes from {from} to {until}"))
+            (Code::Refuses, format!("{name} rejected writes from {from} to {until}"))
         }
         EpisodeKind::SlowDisk => {
             (Code::SlowReplica, format!("the disk of {name} was slow from {from} to {until}"))
         }
         EpisodeKind::Restart { node: other, .. } if other != node.node => return None,
         EpisodeKind::Restart { was_stopped: true, .. } => {
-            (Code::Restarts, format!("{name} was stopped at {from}, and was back at {until}"))
+            (Code::Restarts, format!("{name} was stopped at {from} and was back at {until}"))
         }
         EpisodeKind::Restart { .. } => {
-            (Code::Restarts, format!("{name} fell silent at {from}, and was restarted at {until}"))
+            (Code::Restarts, format!("{name} stopped responding at {from} and was restarted at {until}"))
         }
     };
     let finding = Finding::new(Severity::Note, code, what, format!("node show {name}"))
         .of(name)
         .since(Some(episode.from_ms))
-        .shown_by(format!("it lasted {}, and is over", time(until_ms.saturating_sub(episode.from_ms))));
+        .shown_by(format!("resolved after {}", time(until_ms.saturating_sub(episode.from_ms))));
     Some(Finding { until_ms: Some(until_ms), ..finding })
 }
 
@@ -70,9 +70,9 @@ fn restarts(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Findin
         return over(facts, node, seen.last()?);
     }
     let (name, since_ms) = (&node.name, Some(seen.first()?.from_ms));
-    let what = format!("{name} has ended {crashes} times{} without being told to", facts.since(since_ms));
+    let what = format!("{name} has crashed {crashes} times{}", facts.since(since_ms));
     let finding = Finding::new(Severity::Warning, Code::Restarts, what, format!("audit list --node {name}"))
-        .shown_by(format!("it has run for {} now", time(told.uptime_ms)))
-        .advise("its log says why, or the kernel's if it ran out of memory");
+        .shown_by(format!("uptime: {}", time(told.uptime_ms)))
+        .advise("check its log, and the kernel log for OOM kills");
     Some(finding.of(name).since(since_ms))
 }

@@ -1,4 +1,4 @@
-//! Partitions without enough owners, and settings that promise less than they seem to.
+//! Findings about unavailable and under-replicated partitions, and quorums that do not overlap.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -77,19 +77,19 @@ fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Finding {
             lost.iter().filter(|partition| is(partition)).map(|partition| partition.partition).collect();
         format!("{what}: {}", if these.is_empty() { "none".to_owned() } else { few_numbers(&these) })
     };
-    let many = format!("{} of {}", count(lost.len() as u64, "partition"), asked.partitions.len());
+    let many = format!("{} of {} partitions", lost.len(), asked.partitions.len());
     let fails = |service: fn(&PartitionHealth) -> Service| {
         lost.iter().any(|partition| service(partition) == Service::Refused)
     };
     let effect = match (fails(|partition| partition.reads), fails(|partition| partition.writes)) {
-        (true, false) => "reads fail there, writes go on",
-        (false, true) => "writes fail there, reads go on",
-        _ => "reads and writes fail there",
+        (true, false) => "reads fail, writes succeed",
+        (false, true) => "writes fail, reads succeed",
+        _ => "reads and writes fail",
     };
     let (what, command) = match asked.whose {
         None => (format!("{many} have no quorum: {effect}"), "health".to_owned()),
         Some(Bucket { name, .. }) => (
-            format!("{many} have no quorum for the bucket {name} ({}): {effect}", asked.numbers(facts)),
+            format!("{many} have no quorum for bucket {name} ({}): {effect}", asked.numbers(facts)),
             format!("health --bucket {name}"),
         ),
     };
@@ -106,15 +106,12 @@ fn remedy(lost: &[&PartitionHealth]) -> &'static str {
     let is_full =
         lost.iter().any(|partition| partition.writes == Service::Refused && !partition.full.is_empty());
     match (is_full, is_missing) {
-        (true, false) => {
-            "make room on the disks of those that take no writes: they take them again by themselves"
-        }
+        (true, false) => "free disk space on the nodes that reject writes; they resume automatically",
         (true, true) => {
-            "make room on the disks of those that take no writes, and bring the missing nodes back; those that are lost for good: \
-             node replace"
+            "free disk space on the nodes that reject writes, and bring the missing nodes back; use `node replace` for permanently lost nodes"
         }
         (false, _) => {
-            "bring the missing nodes back; until then `get --r 1` reads what there is; those that are lost for good: node replace"
+            "bring the missing nodes back; until then `get --r 1` reads from any live replica; use `node replace` for permanently lost nodes"
         }
     }
 }
@@ -125,21 +122,22 @@ fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut V
     if short.is_empty() {
         return;
     }
-    let what =
-        format!("{} of {} have an owner less", count(short.len() as u64, "partition"), all.partitions.len());
+    let fewest = short.iter().map(|partition| partition.live()).min().unwrap_or(0);
+    let bound = if short.iter().all(|partition| partition.live() == fewest) { "" } else { "as few as " };
+    // All replicas can be up while some reject writes.
+    let n = usize::from(facts.quorum.n());
+    let up = if fewest < n { format!(" ({bound}{fewest} of {n} replicas up)") } else { String::new() };
+    let what = format!("{} of {} partitions are under-replicated{up}", short.len(), all.partitions.len());
     let would_lose =
-        |edge: u64| format!("{} would lose their quorum with one node more", count(edge, "partition"));
+        |edge: u64| format!("{} would lose quorum if another replica failed", count(edge, "partition"));
     let mut finding = Finding::new(Severity::Warning, Code::ShortQuorum, what, "health")
         .shown_by(would_lose(all.on_the_edge()));
     for (asked, edge) in
         buckets.iter().map(|asked| (asked, asked.on_the_edge())).filter(|(_, edge)| *edge > 0)
     {
         let name = asked.whose.map_or("", |bucket| bucket.name.as_str());
-        finding = finding.shown_by(format!(
-            "for the bucket {name} ({}): {}",
-            asked.numbers(facts),
-            would_lose(edge)
-        ));
+        finding =
+            finding.shown_by(format!("for bucket {name} ({}): {}", asked.numbers(facts), would_lose(edge)));
     }
     findings.push(finding.shown_by(format!("missing: {}", missing(facts, &short))));
 }
@@ -151,11 +149,11 @@ fn missing(facts: &Facts, partitions: &[&PartitionHealth]) -> String {
     };
     let missing = of(|partition| &partition.missing).into_iter().map(|node| facts.name_of(node));
     let lacking = of(|partition| &partition.lacking).into_iter();
-    let lacking = lacking.map(|node| format!("{} (being refilled)", facts.name_of(node)));
+    let lacking = lacking.map(|node| format!("{} (rebuilding)", facts.name_of(node)));
     let full = of(|partition| &partition.full).into_iter();
-    let full = full.map(|node| format!("{} (takes no writes)", facts.name_of(node)));
+    let full = full.map(|node| format!("{} (rejecting writes)", facts.name_of(node)));
     let names: Vec<String> = missing.chain(lacking).chain(full).collect();
-    if names.is_empty() { "none of the present owners".to_owned() } else { few(&names) }
+    if names.is_empty() { "none of the current replicas".to_owned() } else { few(&names) }
 }
 
 fn few_numbers(partitions: &[PartitionId]) -> String {
@@ -168,7 +166,7 @@ fn overlap(facts: &Facts, findings: &mut Vec<Finding>) {
         let what = format!("{whose} has {quorum}: reads may miss the newest write");
         let sum = u32::from(quorum.r()) + u32::from(quorum.w());
         Finding::new(Severity::Note, Code::NoOverlap, what, command)
-            .shown_by(format!("R+W is {sum}, not more than N, which is {}", quorum.n()))
+            .shown_by(format!("R+W={sum} does not exceed N={}", quorum.n()))
     };
     if !facts.quorum.overlaps() {
         let w = facts.quorum.n() + 1 - facts.quorum.r();
@@ -178,7 +176,7 @@ fn overlap(facts: &Facts, findings: &mut Vec<Finding>) {
         let Ok(quorum) = facts.quorum.with(bucket.r, bucket.w) else { continue };
         if !quorum.overlaps() {
             let w = quorum.n() + 1 - quorum.r();
-            let whose = format!("the bucket {}", bucket.name);
+            let whose = format!("bucket {}", bucket.name);
             findings.push(of(whose, quorum, format!("bucket set {} --w {w}", bucket.name)));
         }
     }
@@ -197,7 +195,7 @@ mod tests {
         dies(&mut facts, 3);
         assert_eq!(gist(&facts, "short-quorum"), (Severity::Warning, None, "health".into()));
         let short = only(&facts, "short-quorum");
-        assert_eq!(short.what, "6 partitions of 8 have an owner less");
+        assert_eq!(short.what, "6 of 8 partitions are under-replicated (2 of 3 replicas up)");
         assert!(short.evidence.contains(&"missing: node-3".to_owned()), "{short:?}");
         assert!(none(&facts, "no-quorum"));
         dies(&mut facts, 4);
@@ -211,7 +209,7 @@ mod tests {
         let mut facts = facts();
         told(&mut facts, 3).lacking = (0..8).map(PartitionId).collect();
         let short = only(&facts, "short-quorum");
-        assert_eq!(short.evidence[1], "missing: node-3 (being refilled)");
+        assert_eq!(short.evidence[1], "missing: node-3 (rebuilding)");
         dies(&mut facts, 4);
         let lost = only(&facts, "no-quorum");
         assert_eq!(lost.evidence[1], "writes fail in: none", "{lost:?}");
@@ -231,11 +229,11 @@ mod tests {
             told(&mut facts, number).store.refuses_writes = Some("the disk is full".into());
         }
         let lost = only(&facts, "no-quorum");
-        assert!(lost.advice.starts_with("make room") && !lost.advice.contains("replace"), "{lost:?}");
-        assert!(lost.evidence[2].starts_with("missing: node-1 (takes no writes), node-2 "), "{lost:?}");
+        assert!(lost.advice.starts_with("free disk space") && !lost.advice.contains("replace"), "{lost:?}");
+        assert!(lost.evidence[2].starts_with("missing: node-1 (rejecting writes), node-2 "), "{lost:?}");
         dies(&mut facts, 4);
         let both = only(&facts, "no-quorum").advice;
-        assert!(both.starts_with("make room") && both.ends_with("node replace"), "{both}");
+        assert!(both.starts_with("free disk space") && both.contains("node replace"), "{both}");
     }
 
     #[test]
@@ -249,7 +247,7 @@ mod tests {
         let lost = only(&facts, "no-quorum");
         assert_eq!(
             lost.what,
-            "6 partitions of 8 have no quorum for the bucket whole (N=3 R=3 W=1, strict): reads fail there, writes go on"
+            "6 of 8 partitions have no quorum for bucket whole (N=3 R=3 W=1, strict): reads fail, writes succeed"
         );
         assert_eq!(lost.command, "health --bucket whole");
         assert_eq!(lost.evidence[1], "writes fail in: none");
@@ -259,8 +257,8 @@ mod tests {
         assert_eq!(
             short.evidence,
             [
-                "6 partitions would lose their quorum with one node more",
-                "for the bucket whole (N=3 R=2 W=2, strict): 6 partitions would lose their quorum with one node more",
+                "6 partitions would lose quorum if another replica failed",
+                "for bucket whole (N=3 R=2 W=2, strict): 6 partitions would lose quorum if another replica failed",
                 "missing: node-3"
             ]
         );
@@ -280,6 +278,6 @@ mod tests {
         facts.quorum = Quorum::new(3, 1, 1).unwrap();
         let finding = only(&facts, "no-overlap");
         assert_eq!(finding.command, "cluster set --w 3");
-        assert_eq!(finding.evidence, ["R+W is 2, not more than N, which is 3"]);
+        assert_eq!(finding.evidence, ["R+W=2 does not exceed N=3"]);
     }
 }

@@ -1,4 +1,4 @@
-//! Releases that differ, and upgrades that nobody has finished.
+//! Findings about mixed releases and unfinished upgrades.
 
 use shared::wire::cluster::Program;
 
@@ -13,20 +13,17 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     let old: Vec<String> = programs.iter().filter(behind).map(|(name, _)| name.to_string()).collect();
     let runs = programs.iter().map(|(name, program)| format!("{name} runs release {}", program.version));
     if !old.is_empty() {
-        let what = format!("an upgrade stands half finished: {} an older release", runs_or_run(&old));
+        let what = format!("upgrade in progress: {} an older release", runs_or_run(&old));
         let mut finding = Finding::new(Severity::Note, Code::Upgrade, what, "upgrade show")
-            .advise("install the newest release on every member; until then the cluster does only what all of them understand");
+            .advise("install the newest release on every node; until then the cluster uses only features that all nodes support");
         finding.evidence.extend(runs);
         findings.push(finding);
     } else if facts.protocol < newest && programs.len() == facts.nodes.len() {
-        let what = "every member runs the new release, and nobody has said that the upgrade is over";
+        let what = "every node runs the new release, but the upgrade has not been finished";
         findings.push(
             Finding::new(Severity::Note, Code::Upgrade, what, "upgrade finish")
-                .shown_by(format!(
-                    "the cluster is at protocol {}, its members speak {newest}",
-                    facts.protocol
-                ))
-                .advise("finish it when nobody wants to go back to the older release"),
+                .shown_by(format!("the cluster uses protocol {}; its nodes support {newest}", facts.protocol))
+                .advise("finish the upgrade once you no longer need to roll back"),
         );
     }
 }
@@ -48,7 +45,7 @@ mod tests {
         facts.protocol = Protocol::FIRST;
         facts.nodes[2].told.as_mut().unwrap().program = Some(Program::first());
         let found = only(&facts, "upgrade");
-        assert_eq!(found.what, "an upgrade stands half finished: node-3 runs an older release");
+        assert_eq!(found.what, "upgrade in progress: node-3 runs an older release");
         assert_eq!((found.evidence.len(), found.command.as_str()), (4, "upgrade show"));
     }
 

@@ -1,4 +1,4 @@
-//! The commands that mend a finding, and whether a tool may run them.
+//! The commands that fix a finding, and whether a tool may run them.
 
 use shared::wire::vitals::Machine;
 

@@ -1,5 +1,4 @@
-//! Thresholds: from where on something is worth saying. Every knob with its unit, its default, and why; a number somebody wants
-//! otherwise is an [`Adjustment`].
+//! The thresholds that trigger findings, with their units and defaults. An [`Adjustment`] overrides one.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,19 +13,19 @@ use crate::near::near_text;
 /// One of the thresholds.
 #[derive(Debug)]
 pub struct Knob {
-    /// What it is called.
+    /// The name used on the command line and in the profiles file.
     pub name: &'static str,
-    /// What it is counted in.
+    /// The unit.
     pub unit: Unit,
-    /// What stands where nobody says otherwise, in the unit's base.
+    /// The default, in the base unit.
     pub default: u64,
-    /// What it is for, and why the default is what it is.
+    /// A description.
     pub about: &'static str,
 }
 
 macro_rules! thresholds {
     ($($field:ident $name:literal $unit:ident $default:expr, $about:literal;)+) => {
-        /// From where on something is worth saying.
+        /// The values at which findings are reported.
         #[derive(Debug, Clone, PartialEq, Eq)]
         pub struct Thresholds {
             $(#[doc = $about] pub $field: u64,)+
@@ -38,7 +37,7 @@ macro_rules! thresholds {
             }
         }
 
-        /// Every threshold there is.
+        /// All thresholds.
         pub const KNOBS: &[Knob] =
             &[$(Knob { name: $name, unit: Unit::$unit, default: $default, about: $about },)+];
 
@@ -62,59 +61,59 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 
 thresholds! {
     recent_ms "recent" Time 5 * MINUTE_MS,
-        "For how long what is over is still told; nodes remember it for an hour.";
+        "How long resolved findings stay visible. Nodes keep them for an hour.";
     compared_within_ms "compared-within" Time 5 * MINUTE_MS,
-        "uncompared: so long after its start a node should have compared all its partitions; a start takes seconds.";
+        "uncompared: time after startup by which all partitions should be repaired. It normally takes seconds.";
     clock_difference_ms "clock-difference" Time 5 * SECOND_MS,
-        "clock: the skew between nodes; a fiftieth of it if any bucket is last-writer-wins.";
+        "clock: maximum skew between nodes. Divided by 50 if any bucket is last-writer-wins.";
     late_ms "late" Time 500,
-        "late: a node that notices so late that a second is over was kept from its processor; usual are a few milliseconds.";
+        "late: scheduling delay above which a node counts as CPU-starved. A few milliseconds is normal.";
     hints_age_ms "hints-age" Time 5 * MINUTE_MS,
-        "hints: those for a node that is up go within seconds; a restart takes a minute or two.";
+        "hints: maximum hint age. Handoff to a live node takes seconds, and a restart a minute or two.";
     conflicts_least "conflicts-least" Count 100,
-        "many-siblings: fewer keys with siblings than this are never many.";
+        "many-siblings: minimum number of keys with siblings.";
     conflicts_share_permille "conflicts-share" Share 10,
-        "many-siblings: one key in a hundred is more than chance and short splits bring about.";
+        "many-siblings: minimum share of keys with siblings. Occasional races and brief partitions stay below 1%.";
     comparison_intervals_permille "comparison-intervals" Times 3_000,
-        "comparison-overdue: after so many times the interval that the node is set to; one may be missed.";
+        "comparison-overdue: time without anti-entropy repair, as a multiple of the node's repair interval.";
     reaping_age_ms "reaping-age" Time HOUR_MS,
-        "reaping: deleted keys that wait for longer; they cost room only.";
+        "reaping: how long tombstone collection may be blocked before a warning. Tombstones only cost disk space.";
     disk_runway_ms "disk-runway" Time 7 * DAY_MS,
-        "disk: full sooner than this is said; a week is enough to buy one.";
+        "disk: projected time until full that triggers a warning.";
     disk_urgent_ms "disk-urgent" Time 12 * HOUR_MS,
-        "disk: full sooner than this is critical.";
+        "disk: projected time until full that is critical.";
     disk_free_permille "disk-free" Share 50,
-        "disk: less of it free than this is said, whatever the rate; compactions want room.";
+        "disk: minimum free space, regardless of growth. Compaction needs headroom.";
     disk_trend_ms "disk-trend" Time 10 * MINUTE_MS,
-        "disk: from less of the past than this nothing is said of the rate.";
+        "disk: minimum history needed to project growth.";
     skew_permille "skew" Times 1_300,
-        "skew: so many times its share; placement alone keeps within a few hundredths.";
+        "skew: a node's data as a multiple of its fair share. Placement alone varies by a few percent.";
     skew_least_bytes "skew-least" Bytes 64 << 20,
-        "skew: less than this in the whole cluster says nothing.";
+        "skew: minimum amount of data in the cluster.";
     hot_range_permille "hot-range" Times 8_000,
-        "hot-range: asked for so many times as often as the middle of the busy ranges.";
+        "hot-range: a range's load as a multiple of the median of active ranges.";
     hot_ranges_least "hot-ranges-least" Count 16,
-        "hot-range: one busy range of fewer says nothing, everybody asks for a few keys only.";
+        "hot-range: minimum number of active ranges.";
     hot_rate "hot-rate" Rate 50,
-        "hot-range, hot-key: fewer operations than this are never hot.";
+        "hot-range, hot-key: minimum operation rate.";
     hot_key_permille "hot-key" Share 200,
-        "hot-key: one key with so much of all operations.";
+        "hot-key: one key's share of all operations.";
     slow_permille "slow" Times 4_000,
-        "slow-replica: its median against the middle of the others'.";
+        "slow-replica: a node's median latency as a multiple of its peers' median.";
     slow_least_ms "slow-least" Time 5,
-        "slow-replica: faster than this is never slow.";
+        "slow-replica: minimum median latency.";
     slow_answers_least "slow-answers-least" Count 50,
-        "slow-replica: from fewer answers than this nothing can be said.";
+        "slow-replica: minimum number of responses sampled.";
     objective_ms "objective" Time SECOND_MS,
-        "objective: the 99th percentile of reads or writes; set it to what your applications need.";
+        "objective: p99 latency target for reads and writes. Set it to what your applications need.";
     certificate_ends_ms "certificate-ends" Time 30 * DAY_MS,
-        "certificate-ends: so long before its end a certificate is said to run out.";
+        "certificate-ends: time before expiry that triggers a warning.";
     certificate_urgent_ms "certificate-urgent" Time 3 * DAY_MS,
-        "certificate-ends: so long before its end it is critical; a weekend is shorter.";
+        "certificate-ends: time before expiry that is critical. The default covers a weekend.";
 }
 
 impl Knob {
-    /// The one of that name; else which one may have been meant.
+    /// Looks up a threshold by name. The error suggests a similar name.
     pub fn named(name: &str) -> Result<&'static Self, NotAThreshold> {
         KNOBS.iter().find(|knob| knob.name == name).ok_or_else(|| {
             let near = near_text(name, KNOBS.iter().map(|knob| knob.name.to_owned()));
@@ -129,25 +128,25 @@ impl Knob {
     }
 }
 
-/// What was typed is no threshold.
+/// An invalid threshold override.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAThreshold {
     /// There is none of that name.
-    #[error("there is no threshold `{name}`{}", meant(.near.as_deref()))]
+    #[error("unknown threshold `{name}`{}", meant(.near.as_deref()))]
     Unknown {
         /// What was typed.
         name: String,
         /// The one that looks most like it.
         near: Option<String>,
     },
-    /// It has no such value.
-    #[error("`{text}` is no value for {name}: {reason}")]
+    /// The value is invalid.
+    #[error("invalid value `{text}` for {name}: {reason}")]
     Value {
         /// Which threshold.
         name: &'static str,
         /// What was typed.
         text: String,
-        /// What is wanted.
+        /// The expected form.
         reason: String,
     },
     /// It is not NAME=VALUE.
@@ -159,7 +158,7 @@ fn meant(near: Option<&str>) -> String {
     near.map_or_else(String::new, |near| format!("; did you mean {near}?"))
 }
 
-/// A threshold that somebody wants otherwise.
+/// An override of one threshold.
 #[derive(Debug, Clone, Copy)]
 pub struct Adjustment {
     /// Which.
@@ -178,17 +177,17 @@ impl FromStr for Adjustment {
     }
 }
 
-/// All that somebody wants otherwise, by name: a table of a file.
+/// Threshold overrides by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Adjustments(BTreeMap<&'static str, u64>);
 
 impl Adjustments {
-    /// Whether nothing is wanted otherwise.
+    /// Whether there are no overrides.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// What is wanted otherwise, by name.
+    /// The overrides, in name order.
     pub fn iter(&self) -> impl Iterator<Item = Adjustment> + '_ {
         let known = |(name, value): (&&'static str, &u64)| {
             Some(Adjustment { knob: Knob::named(name).ok()?, value: *value })
@@ -196,7 +195,7 @@ impl Adjustments {
         self.0.iter().filter_map(known)
     }
 
-    /// Has one more.
+    /// Adds or replaces an override.
     pub fn insert(&mut self, adjustment: Adjustment) {
         self.0.insert(adjustment.knob.name, adjustment.value);
     }
@@ -211,7 +210,7 @@ impl FromIterator<Adjustment> for Adjustments {
 }
 
 impl Thresholds {
-    /// The same with these instead.
+    /// Applies the overrides.
     #[must_use]
     pub fn with(mut self, adjustments: &Adjustments) -> Self {
         for Adjustment { knob, value } in adjustments.iter() {
@@ -327,11 +326,11 @@ mod tests {
         assert_eq!(adjusted("skew-least = 1MiB"), Ok(1 << 20));
         assert_eq!(
             adjusted("hint-age=1s").unwrap_err(),
-            "there is no threshold `hint-age`; did you mean hints-age?"
+            "unknown threshold `hint-age`; did you mean hints-age?"
         );
         assert_eq!(
             adjusted("hints-age=10").unwrap_err(),
-            "`10` is no value for hints-age: a length of time is wanted, such as 500ms, 30s, 10m, 12h or 7d"
+            "invalid value `10` for hints-age: expected a duration such as 500ms, 30s, 10m, 12h or 7d"
         );
         assert_eq!(
             adjusted("hints-age").unwrap_err(),
@@ -354,13 +353,10 @@ mod tests {
         let (span, unknown) = read("hot-rate = 5\nhot-rats = 5\n").unwrap_err();
         assert_eq!(
             (span.unwrap().start, unknown.as_str()),
-            (13, "there is no threshold `hot-rats`; did you mean hot-rate?")
+            (13, "unknown threshold `hot-rats`; did you mean hot-rate?")
         );
         let (span, wrong) = read("late = true\n").unwrap_err();
         assert_eq!(span.unwrap().start, 7);
-        assert!(
-            wrong.contains("a length of time is wanted, such as") && wrong.ends_with("for late"),
-            "{wrong}"
-        );
+        assert!(wrong.contains("expected a duration such as") && wrong.ends_with("for late"), "{wrong}");
     }
 }

@@ -1,4 +1,4 @@
-//! Units: how the numbers of thresholds are typed, and how they are shown. Both ways are exact: what is shown can be typed.
+//! Parses and formats threshold values. Formatted values parse back exactly.
 
 use shared::quantity::{self, NotADuration, NotASize};
 
@@ -28,12 +28,12 @@ impl Unit {
     /// What is wanted, in words.
     pub fn wanted(self) -> &'static str {
         match self {
-            Self::Time => "a length of time is wanted, such as 500ms, 30s, 10m, 12h or 7d",
-            Self::Bytes => "a size is wanted, such as 512B, 64MiB or 1GiB",
-            Self::Share => "a percentage is wanted, such as 5% or 0.5%",
-            Self::Times => "a factor is wanted, such as 4x or 1.3x",
-            Self::Count => "a whole number is wanted",
-            Self::Rate => "a number a second is wanted, such as 50/s",
+            Self::Time => "expected a duration such as 500ms, 30s, 10m, 12h or 7d",
+            Self::Bytes => "expected a size such as 512B, 64MiB or 1GiB",
+            Self::Share => "expected a percentage such as 5% or 0.5%",
+            Self::Times => "expected a factor such as 4x or 1.3x",
+            Self::Count => "expected a whole number",
+            Self::Rate => "expected a rate such as 50/s",
         }
     }
 
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn what_may_mean_two_things_is_refused_with_both() {
-        assert!(Unit::Time.parse("5M").unwrap_err().contains("minutes or months"));
+        assert!(Unit::Time.parse("5M").unwrap_err().contains("is ambiguous"));
         assert!(Unit::Bytes.parse("64mb").unwrap_err().contains("bits or bytes"));
     }
 

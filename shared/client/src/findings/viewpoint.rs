@@ -1,4 +1,4 @@
-//! What only the observer's own machine knows: its name, its time zone, and the certificates that lie on it.
+//! The observer's local state: host name, time zone and certificate files.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -43,7 +43,7 @@ impl Viewpoint {
         let own = |(role, pair): (&str, &Option<Pair>)| {
             let file = pair.as_ref()?.cert.clone();
             let CertificateSummary { issuer, until_ms, .. } = summary(&identity(&file)?);
-            let whose = format!("the {role} of the profile {name}");
+            let whose = format!("the {role} in profile {name}");
             Some(CertificateFacts {
                 whose,
                 node: None,
@@ -74,9 +74,7 @@ impl Viewpoint {
 
     /// The authority's folder as a word of a command, or a placeholder that looks like one.
     pub fn authority_word(&self) -> String {
-        self.authority_dir
-            .as_ref()
-            .map_or_else(|| "AUTHORITY_FOLDER".to_owned(), |dir| quoted(&dir.to_string_lossy()))
+        self.authority_dir.as_ref().map_or_else(|| "CA_DIR".to_owned(), |dir| quoted(&dir.to_string_lossy()))
     }
 
     /// A moment as the observer's clock shows it; with its date if that is long before `now_ms`.

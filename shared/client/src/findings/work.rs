@@ -1,4 +1,4 @@
-//! Operations and transfers that do not move on, and repairs that do not.
+//! Findings about ring changes, transfers and repairs.
 
 use shared::wire::operation::{Operation, OperationState, TransferStage};
 use shared::wire::repair::TaskKind;
@@ -18,7 +18,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
         let what = format!("staged: {}", few(&facts.staged));
         findings.push(
             Finding::new(Severity::Note, Code::Staged, what, "plan show")
-                .shown_by("nothing moves before `plan commit`"),
+                .shown_by("no data moves until `plan commit`"),
         );
     }
     repairs(facts, findings);
@@ -29,18 +29,18 @@ fn operation(facts: &Facts, findings: &mut Vec<Finding>) {
         return;
     };
     if facts.is_paused {
-        let what = format!("transfers are paused, and operation {} waits for them", operation.id);
+        let what = format!("transfers are paused, blocking operation {}", operation.id);
         findings.push(
             Finding::new(Severity::Warning, Code::Paused, what, "transfer resume")
                 .shown_by(done(operation))
-                .mends(Risk::Reversible("data moves again, until `transfer pause`")),
+                .mends(Risk::Reversible("data starts moving again; undo with `transfer pause`")),
         );
     } else if let Some(why) = operation.stalled.as_ref().filter(|_| !is_moving(facts)) {
         findings.push(
             Finding::new(
                 Severity::Warning,
                 Code::Stalled,
-                format!("operation {} does not move on", operation.id),
+                format!("operation {} is stalled", operation.id),
                 format!("op show {}", operation.id),
             )
             .shown_by(why)
@@ -50,7 +50,7 @@ fn operation(facts: &Facts, findings: &mut Vec<Finding>) {
     } else {
         let (id, permille) = (operation.id, operation.done_permille().unwrap_or(0));
         let state =
-            if operation.state == OperationState::Cancelling { "is being taken back" } else { "is running" };
+            if operation.state == OperationState::Cancelling { "is being cancelled" } else { "is running" };
         let what = format!(
             "operation {id} {state}: {}, {}.{}%",
             few(&operation.changes),
@@ -76,7 +76,7 @@ fn is_moving(facts: &Facts) -> bool {
 
 /// How far it is.
 fn done(operation: &Operation) -> String {
-    format!("{} of {} handed over", operation.handed_over + operation.settled, operation.partitions)
+    format!("{} of {} partitions handed off", operation.handed_over + operation.settled, operation.partitions)
 }
 
 fn transfers(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -90,7 +90,7 @@ fn transfers(facts: &Facts, findings: &mut Vec<Finding>) {
     let Some((_, _, reason)) = stalled.first() else { return };
     let places: Vec<String> = stalled
         .iter()
-        .map(|(node, transfer, _)| format!("partition {} at {}", transfer.partition.0, node.name))
+        .map(|(node, transfer, _)| format!("partition {} on {}", transfer.partition.0, node.name))
         .collect();
     findings.push(
         Finding::new(
@@ -117,7 +117,7 @@ fn repairs(facts: &Facts, findings: &mut Vec<Finding>) {
                 Finding::new(
                     Severity::Warning,
                     Code::StalledRepair,
-                    format!("the {what} of {} does not get on", node.name),
+                    format!("the {what} on {} is stalled", node.name),
                     "repair status",
                 )
                 .of(&node.name)
@@ -146,7 +146,7 @@ mod tests {
         facts.operation = Some(Operation { stalled: Some("node-3 is down".into()), ..operation() });
         let stalled = only(&facts, "stalled");
         assert_eq!(stalled.command, "op show 0000000000000001");
-        assert_eq!(stalled.evidence, ["node-3 is down", "2 of 8 handed over"]);
+        assert_eq!(stalled.evidence, ["node-3 is down", "2 of 8 partitions handed off"]);
         facts.is_paused = true;
         assert_eq!(gist(&facts, "paused").2, "transfer resume");
         assert!(none(&facts, "stalled"), "that it is paused says why");
@@ -184,7 +184,7 @@ mod tests {
         };
         told(&mut facts, 3).repair = Some(RepairStatus { tasks: vec![task], ..RepairStatus::default() });
         let transfer = only(&facts, "stalled-transfer");
-        assert_eq!(transfer.evidence, ["partition 3 at node-2", "node-1 does not answer"]);
+        assert_eq!(transfer.evidence, ["partition 3 on node-2", "node-1 does not answer"]);
         let repair = only(&facts, "stalled-repair");
         assert_eq!((repair.node.as_deref(), repair.command.as_str()), (Some("node-3"), "repair status"));
     }

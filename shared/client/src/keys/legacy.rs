@@ -14,10 +14,10 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::page::is_transient;
-use crate::call::{Brought, failed};
 use crate::client::{Client, strange};
 use crate::error::ClientError;
-use crate::route::{self, Candidate};
+use crate::request::call::{Completed, failed};
+use crate::request::route::{self, Candidate};
 
 /// After a partition with at most so many keys, so many more partitions are listed in parallel.
 const SMALL_PARTITION_KEYS: usize = 1_024;
@@ -101,7 +101,7 @@ impl Client {
         loop {
             let verb = Verb::Keys(Keys { bucket, partition, after, limit: KEYS_PAGE_MAX });
             let page = match self.ask_any(vec![owner.clone()], verb, deadline).await? {
-                Brought { answer: Answer::Keys(page), .. } => page,
+                Completed { answer: Answer::Keys(page), .. } => page,
                 other => return Err(strange(&other)),
             };
             match page.next.as_ref().map(|key| Token::of(bucket, key)) {

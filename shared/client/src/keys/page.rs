@@ -9,10 +9,10 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{Scan, ScanPage};
 use tokio::time::{Instant, sleep};
 
-use crate::call::{Brought, failed};
 use crate::client::{Client, strange};
 use crate::error::{ClientError, Trouble};
-use crate::route::{self, Candidate};
+use crate::request::call::{Completed, failed};
+use crate::request::route::{self, Candidate};
 
 /// How long what one page has learned about the cluster applies to later ones.
 const REMEMBERED_FOR: Duration = Duration::from_secs(10);
@@ -67,7 +67,7 @@ impl Client {
         timeout: Option<Duration>,
         request: impl Fn(Instant) -> F,
     ) -> Result<T, ClientError> {
-        let (messenger, deadline) = (self.messenger(), self.deadline(timeout));
+        let (dispatcher, deadline) = (self.dispatcher(), self.deadline(timeout));
         let retries_end = deadline - (deadline - Instant::now()) / 2;
         let mut attempt = 1;
         loop {
@@ -76,12 +76,12 @@ impl Client {
                 ended => return ended,
             };
             attempt += 1;
-            let pause = messenger.settings.pause_before(attempt).min(PAUSE_MAX);
-            if messenger.settings.rounds_max <= 1
-                || messenger.scans.outage.holds()
+            let pause = dispatcher.settings.pause_before(attempt).min(PAUSE_MAX);
+            if dispatcher.settings.rounds_max <= 1
+                || dispatcher.scans.outage.holds()
                 || Instant::now() + pause >= retries_end
             {
-                messenger.scans.outage.note();
+                dispatcher.scans.outage.note();
                 return Err(error);
             }
             sleep(pause).await;
@@ -94,13 +94,13 @@ impl Client {
         deadline: Instant,
         timeout: Option<Duration>,
     ) -> Result<ScanPage, ClientError> {
-        let legacy = &self.messenger().scans.legacy;
+        let legacy = &self.dispatcher().scans.legacy;
         if legacy.holds() {
             return self.legacy_page(scan, deadline).await;
         }
         match self.ask_any(self.coordinators(scan.first)?, Verb::Scan(scan.clone()), deadline).await {
             // A page that makes no progress would be requested for ever.
-            Ok(Brought { answer: Answer::Scanned(page), .. })
+            Ok(Completed { answer: Answer::Scanned(page), .. })
                 if page.next.is_none_or(|next| next > scan.first) =>
             {
                 Ok(page)
@@ -120,8 +120,8 @@ impl Client {
         let partition = map.partitions.of(first);
         let mut nodes = self.worth_asking(route::owners_and_others(&map, partition), partition)?;
         // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
-        let is_healthy = |node: &Candidate| !self.messenger().memory.doubts(node.address);
-        if self.messenger().scans.outage.holds() && nodes.iter().any(is_healthy) {
+        let is_healthy = |node: &Candidate| !self.dispatcher().detector.suspects(node.address);
+        if self.dispatcher().scans.outage.holds() && nodes.iter().any(is_healthy) {
             nodes.retain(is_healthy);
         }
         Ok(nodes)
@@ -133,9 +133,9 @@ impl Client {
         mut nodes: Vec<Candidate>,
         partition: PartitionId,
     ) -> Result<Vec<Candidate>, ClientError> {
-        let (messenger, now) = (self.messenger(), Instant::now());
-        if messenger.scans.outage.holds() {
-            nodes.retain(|node| !messenger.memory.is_given_up(node.address, now));
+        let (dispatcher, now) = (self.dispatcher(), Instant::now());
+        if dispatcher.scans.outage.holds() {
+            nodes.retain(|node| !dispatcher.detector.is_given_up(node.address, now));
         }
         if nodes.is_empty() {
             Err(failed(Failure::PartitionUnreachable { partition: partition.0 }))

@@ -13,10 +13,10 @@ use shared::wire::scan::{Digest, RecordPage, RecordScan, Scan, ScannedRecord};
 use tokio::time::Instant;
 
 use super::page::met_old_node;
-use crate::call::Brought;
 use crate::client::{Client, strange};
 use crate::error::ClientError;
 use crate::options::GetOptions;
+use crate::request::call::Completed;
 
 /// Concurrent listings or gets, where nodes cannot scan records.
 const FALLBACK_REQUESTS_MAX: usize = 32;
@@ -91,11 +91,11 @@ impl RecordCursor {
     /// `None`: a node is too old.
     async fn try_fetch(&self, deadline: Instant) -> Result<Option<RecordPage>, ClientError> {
         let Self { client, scan, .. } = self;
-        if client.messenger().scans.has_only_old_nodes() {
+        if client.dispatcher().scans.has_only_old_nodes() {
             return Ok(None);
         }
         match client.ask_any(client.coordinators(scan.first)?, Verb::Records(scan.clone()), deadline).await {
-            Ok(Brought { answer: Answer::Records(page), .. })
+            Ok(Completed { answer: Answer::Records(page), .. })
                 if page.next.is_none_or(|next| next > scan.first) =>
             {
                 Ok(Some(page))
@@ -156,12 +156,12 @@ impl Client {
         timeout: Option<Duration>,
     ) -> Result<Vec<Digest>, ClientError> {
         let (mut digests, deadline) = (Vec::new(), self.deadline(timeout));
-        while !self.messenger().scans.has_only_old_nodes() {
+        while !self.dispatcher().scans.has_only_old_nodes() {
             let page = match self
                 .ask_any(self.coordinators(scan.first)?, Verb::Digests(scan.clone()), deadline)
                 .await
             {
-                Ok(Brought { answer: Answer::Digests(page), .. }) => page,
+                Ok(Completed { answer: Answer::Digests(page), .. }) => page,
                 Ok(other) => return Err(strange(&other)),
                 Err(error) if met_old_node(&error) => break,
                 Err(error) => return Err(error),

@@ -1,5 +1,4 @@
-//! The file of profiles belongs to a person: what a command was not asked to change stays as it was written, comments, order
-//! and line ends included.
+//! Edits the profiles file, preserving comments, order and line endings.
 
 use std::fs;
 use std::path::Path;

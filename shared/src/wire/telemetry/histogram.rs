@@ -18,7 +18,7 @@ pub struct Histogram {
 
 /// Pairs that are no histogram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("bucket {place} of a histogram is empty, or lies where another does")]
+#[error("histogram bucket {place} is empty or duplicated")]
 pub struct NotAHistogram {
     /// Which pair, from zero.
     pub place: usize,

@@ -157,10 +157,7 @@ async fn a_certificate_of_another_authority_is_refused_by_either_end() {
         "{refused}"
     );
     let words = refused.to_string();
-    assert!(
-        words.contains("the certificate is signed by an authority that is not this cluster's"),
-        "{words}"
-    );
+    assert!(words.contains("it is not signed by the cluster's CA"), "{words}");
     // The one that hung up by itself is counted among the others.
     let seen = || (node.counters().refused_other_authority, node.counters().refused_other);
     eventually(seen, (1, 1)).await;
@@ -186,7 +183,7 @@ async fn an_expired_certificate_is_refused() {
         "{error}"
     );
     let words = error.to_string();
-    assert!(words.contains("the certificate has expired or is not valid yet"), "{words}");
+    assert!(words.contains("it has expired or is not valid yet"), "{words}");
     assert!(words.contains("certificate expired"), "{words}");
 }
 
@@ -227,7 +224,7 @@ async fn what_an_authority_issued_is_refused_by_either_end_once_it_has_ended() {
         let refused = dialled(node, caller).await.unwrap_err();
         let LinkError::NotAuthorised { by, cause, .. } = &refused else { panic!("{refused}") };
         assert_eq!((*by, *cause), (refuses, Distrust::OutOfDate));
-        assert!(refused.to_string().contains("or its authority has ended"), "{refused}");
+        assert!(refused.to_string().contains("or its CA has expired"), "{refused}");
     }
 }
 
@@ -238,10 +235,10 @@ async fn good_certificates_that_say_the_wrong_thing_are_refused_in_words() {
     let here = "dynamo://00000000000000000000000000000001";
     let (admin, twice) = (format!("{here}/admin/a"), format!("{here}/client/a"));
     for (uris, words) in [
-        (vec![], "carries no role"),
-        (vec!["https://example.org/"], "names no cluster, role and name"),
-        (vec![admin.as_str(), twice.as_str()], "carries 2 URIs"),
-        (vec!["dynamo://00000000000000000000000000000002/admin/a"], "this is the cluster 0000"),
+        (vec![], "has no role"),
+        (vec!["https://example.org/"], "does not specify a cluster, role and name"),
+        (vec![admin.as_str(), twice.as_str()], "has 2 URIs"),
+        (vec!["dynamo://00000000000000000000000000000002/admin/a"], "this is cluster 0000"),
     ] {
         let issued = forged(&authority, &uris);
         let alpn = Plane::Look.alpn(Protocol::FIRST);
@@ -264,8 +261,8 @@ async fn a_dialer_makes_sure_that_it_reached_a_node_of_its_cluster() {
     let authority = authority(1);
     let caller = tool(&authority, Role::Client);
     for (uri, words) in [
-        ("dynamo://00000000000000000000000000000001/admin/a", "admin's and not a node's"),
-        ("dynamo://00000000000000000000000000000002/node/0000000000000001/n", "it belongs to the cluster"),
+        ("dynamo://00000000000000000000000000000001/admin/a", "has the role admin, not node"),
+        ("dynamo://00000000000000000000000000000002/node/0000000000000001/n", "it belongs to cluster"),
     ] {
         let impostor = fixture::bare_server(&forged(&authority, &[uri]));
         let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
@@ -298,17 +295,14 @@ async fn callers_beyond_the_limits_are_refused_in_words() {
     let (first, other) = (tool(&authority, Role::Client), tool(&authority, Role::Client));
     let held = first.dial(node.local_addr(), Plane::Client).await.unwrap();
     let error = first.dial(node.local_addr(), Plane::Look).await.unwrap_err();
-    assert!(
-        error.to_string().ends_with("cannot be reached: there are too many connections already"),
-        "{error}"
-    );
+    assert!(error.to_string().ends_with("is unreachable: too many connections"), "{error}");
     other.dial(node.local_addr(), Plane::Client).await.unwrap();
     fixture::assert_answers(&held).await;
     eventually(|| node.counters().refused_too_many, 1).await;
 
     let full = node_with(&authority, Settings { handshakes_max: 0, ..Settings::default() });
     let error = first.dial(full.local_addr(), Plane::Client).await.unwrap_err();
-    assert!(error.to_string().ends_with("cannot be reached: it takes no more connections now"), "{error}");
+    assert!(error.to_string().ends_with("is unreachable: it is not accepting connections"), "{error}");
 }
 
 #[tokio::test]

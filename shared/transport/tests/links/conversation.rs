@@ -172,8 +172,8 @@ async fn a_refused_and_a_forgotten_ask_are_told_so_in_words() {
         (first, asking.ask(Bytes::new(), soon()).await.unwrap_err())
     };
     let ((first, second), ()) = tokio::join!(asks, refusing);
-    assert_eq!(first.to_string(), format!("{} did not take the request: not today", node.local_addr()));
-    assert!(second.to_string().ends_with("the request was dropped without an answer"), "{second}");
+    assert_eq!(first.to_string(), format!("{} rejected the request: not today", node.local_addr()));
+    assert!(second.to_string().ends_with("the request was dropped without a response"), "{second}");
 }
 
 #[tokio::test]
@@ -212,7 +212,7 @@ async fn asks_under_way_fail_with_the_reason_when_the_other_end_closes() {
     };
     let (answer, ()) = tokio::join!(asking.ask(Bytes::new(), soon()), closing);
     let words = answer.unwrap_err().to_string();
-    assert!(words.ends_with("the other end closed it: maintenance"), "{words}");
+    assert!(words.ends_with("closed by the peer: maintenance"), "{words}");
     assert_eq!(asking.closed().await, asking.try_tell(Bytes::new()).unwrap_err());
     assert!(!asking.is_open());
     assert!(asking.next_incoming().await.is_none());
@@ -226,5 +226,5 @@ async fn a_connection_that_nobody_holds_is_closed() {
     asking.try_tell(Bytes::from_static(b"never taken")).unwrap();
     drop(asking);
     let words = answering.closed().await.to_string();
-    assert!(words.ends_with("it is no longer needed"), "{words}");
+    assert!(words.ends_with("no longer needed"), "{words}");
 }

@@ -93,7 +93,7 @@ fn a_missing_or_malformed_file_is_named() {
         let path = files.key.with_file_name(which);
         fs::write(&path, "-----BEGIN NONSENSE-----\n").unwrap();
         let words = files.words();
-        assert!(words.contains(which) && words.contains("in PEM"), "{words}");
+        assert!(words.contains(which) && words.contains("contains no PEM"), "{words}");
         fs::remove_file(&path).unwrap();
         let words = files.words();
         assert!(words.starts_with(&format!("cannot read {}", path.display())), "{words}");
@@ -112,11 +112,11 @@ fn nothing_of_a_key_is_said_whatever_is_wrong_with_its_file() {
         assert!(!words.contains(&secret[..8]) && !words.contains(bytes.trim_matches(['[', ']'])), "{words}");
         words
     };
-    assert!(said(&whole.replacen("-----\n", "\n", 1)).contains("copy the file anew"));
-    assert!(said(&whole.replace(secret, &format!("{secret}*"))).contains("copy the file anew"));
-    assert!(said(&whole.replace("-----END", "")).contains("copy the file anew"));
-    assert!(said(&whole.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY")).contains("takes it off"));
-    assert!(said(secret).contains("there is none in it"));
+    assert!(said(&whole.replacen("-----\n", "\n", 1)).contains("copy the file again"));
+    assert!(said(&whole.replace(secret, &format!("{secret}*"))).contains("copy the file again"));
+    assert!(said(&whole.replace("-----END", "")).contains("copy the file again"));
+    assert!(said(&whole.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY")).contains("decrypt it"));
+    assert!(said(secret).contains("no matching section found"));
 }
 
 /// How a text is saved.
@@ -160,7 +160,7 @@ fn every_authority_in_a_file_is_believed() {
     assert_eq!((glued(&old, &new), glued(&new, &old)), (2, 2));
     let cut_off = old.certificate_pem().replace("-----END CERTIFICATE-----", "") + new.certificate_pem();
     fs::write(&files.authority, cut_off).unwrap();
-    assert!(files.words().contains("copy the file anew"), "{}", files.words());
+    assert!(files.words().contains("copy the file again"), "{}", files.words());
 }
 
 /// What was issued by one that has ended is believed no more, however long it says that it is valid.
@@ -184,7 +184,7 @@ fn an_authority_that_has_ended_is_left_out_and_named_if_it_is_the_only_one() {
     let files = Files::new(&new, long());
     fs::write(&files.authority, Authority::create(ClusterId(7), ended).unwrap().certificate_pem()).unwrap();
     let words = files.words();
-    assert!(words.contains("ca.crt ended on 1970-01-01 23:59:59 UTC"), "{words}");
+    assert!(words.contains("ca.crt expired on 1970-01-01 23:59:59 UTC"), "{words}");
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn what_an_authority_issues_ends_with_it_at_the_latest() {
     assert_eq!(issued.identity.not_after, authority.window().not_after);
     let later = Window { not_before: longer.not_after, not_after: longer.not_after + DAY_S };
     let refused = authority.issue(&subject(Role::Node), later).unwrap_err();
-    assert!(refused.to_string().contains("the authority ended on "), "{refused}");
+    assert!(refused.to_string().contains("the CA expired on "), "{refused}");
 }
 
 #[test]
@@ -247,7 +247,7 @@ fn a_certificate_out_of_its_window_is_refused_with_the_date() {
     assert!(words.ends_with("expired on 1970-01-01 23:59:59 UTC"), "{words}");
     let to_come = Window { not_before: now() + DAY_S, not_after: now() + 2 * DAY_S };
     let words = Files::new(&authority(7), to_come).words();
-    assert!(words.ends_with("is the clock right?"), "{words}");
+    assert!(words.ends_with("check the system clock"), "{words}");
 }
 
 #[test]
@@ -262,7 +262,7 @@ fn a_certificate_that_speaks_for_nobody_is_refused() {
     let authority = authority(7);
     let files = Files::new(&authority, long());
     fs::write(&files.certificate, forged(&authority, &[]).certificate_pem).unwrap();
-    assert!(files.words().contains("carries no role"));
+    assert!(files.words().contains("has no role"));
 }
 
 #[test]

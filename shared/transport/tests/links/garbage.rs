@@ -59,21 +59,21 @@ async fn reason_for(bytes: &[u8]) -> (String, dynamo_transport::Counters) {
 #[tokio::test]
 async fn a_frame_of_an_impossible_length_ends_the_connection() {
     let (reason, counters) = reason_for(&[0xff; 100]).await;
-    assert!(reason.starts_with("a frame of 4294967295 bytes"), "{reason}");
+    assert!(reason.starts_with("frame of 4294967295 bytes"), "{reason}");
     assert_eq!(counters.malformed_frames, 1);
 }
 
 #[tokio::test]
 async fn a_long_frame_on_the_quick_stream_ends_the_connection() {
     let (reason, counters) = reason_for(&[0, 2, 0, 0]).await;
-    assert!(reason.starts_with("a frame of 131072 bytes"), "{reason}");
+    assert!(reason.starts_with("frame of 131072 bytes"), "{reason}");
     assert_eq!(counters.malformed_frames, 1);
 }
 
 #[tokio::test]
 async fn a_frame_of_an_unknown_kind_ends_the_connection() {
     let (reason, counters) = reason_for(&[0, 0, 0, 9, 77, 0, 0, 0, 0, 0, 0, 0, 1]).await;
-    assert_eq!(reason, "unknown kind of frame: 77");
+    assert_eq!(reason, "unknown frame kind: 77");
     assert_eq!(counters.malformed_frames, 1);
 }
 

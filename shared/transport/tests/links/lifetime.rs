@@ -107,7 +107,7 @@ async fn a_connection_has_a_greatest_age_and_the_pool_dials_a_new_one() {
     let pool = Pool::new(Endpoint::dialer(&credentials(&authority, Role::Client), settings).unwrap());
     let first = pool.connection(node.local_addr(), Plane::Client, soon()).await.unwrap();
     let words = first.closed().await.to_string();
-    assert!(words.ends_with("it has reached its greatest age"), "{words}");
+    assert!(words.ends_with("maximum connection age reached"), "{words}");
     assert!(first.is_ageing());
     pool.connection(node.local_addr(), Plane::Client, soon()).await.unwrap();
     assert!(node.counters().accepted >= 2);
@@ -158,7 +158,7 @@ async fn the_pool_dials_again_after_the_other_end_has_restarted() {
     first.shutdown("restart", Duration::from_secs(5)).await;
     drop(first);
     let words = before.closed().await.to_string();
-    assert!(words.ends_with("the other end closed it: restart"), "{words}");
+    assert!(words.ends_with("closed by the peer: restart"), "{words}");
     let second = bind_again(&authority, addr).await;
     echo(&second);
     assert_eq!(
@@ -208,7 +208,7 @@ fn a_node_that_was_killed_takes_back_the_connections_of_its_earlier_life() {
         }
     });
     let lost = users.block_on(connection.ask(Bytes::from_static(b"are you there?"), soon())).unwrap_err();
-    assert!(lost.to_string().ends_with("the other end has restarted"), "{lost}");
+    assert!(lost.to_string().ends_with("the peer restarted"), "{lost}");
 }
 
 /// A pool that soon gives up on a dial, and then pauses.
@@ -264,7 +264,7 @@ async fn a_forgotten_address_is_hung_up_on() {
     drop(pooled.unwrap());
     pool.forget(node.local_addr());
     let words = accepted.unwrap().connection.closed().await.to_string();
-    assert!(words.ends_with("it is no longer needed"), "{words}");
+    assert!(words.ends_with("no longer needed"), "{words}");
 }
 
 #[tokio::test]

@@ -1,5 +1,5 @@
-//! Collects what nodes answered and when, and makes [`Facts`] of it. Pure: `dynamo-ctl` feeds it one round of answers, and
-//! `dynamo-top` a stream or a recording.
+//! Builds [`Facts`] from timestamped node responses, without I/O. `dynamo-ctl` supplies one round of
+//! responses, and `dynamo-top` a stream or a recording.
 
 mod source;
 mod weigh;
@@ -189,8 +189,10 @@ impl Evidence {
                     &reports,
                 )
             };
-            let why =
-                source.silence.as_ref().map_or("another node answers at its address", |silence| &silence.why);
+            let why = source
+                .silence
+                .as_ref()
+                .map_or("a different node responds at its address", |silence| &silence.why);
             NodeFacts {
                 node: member.node,
                 name: member.name.clone(),

@@ -1,4 +1,4 @@
-//! The answers of one address, each with the moment at which it arrived.
+//! The responses from one address, with their arrival times.
 
 use std::collections::VecDeque;
 

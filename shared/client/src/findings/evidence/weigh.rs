@@ -1,4 +1,4 @@
-//! Lays answers of different ages side by side. An answer that is older than what it is compared with judges nothing.
+//! Reconciles responses of different ages. A response is no evidence against a newer one.
 
 use std::collections::BTreeMap;
 

@@ -1,0 +1,586 @@
+//! Runs one request, with failover, until it succeeds, fails permanently or times out.
+//!
+//! A slow attempt stays open while the next node is tried. This is safe for writes because all attempts carry
+//! the same request id, which nodes deduplicate (rule P3). No attempt starts after the deadline or is given a
+//! later one.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, VecDeque};
+use std::future::poll_fn;
+use std::net::SocketAddr;
+use std::pin::{Pin, pin};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use dynamo_transport::{Connection, LinkError, Pool};
+use foldhash::HashMap;
+use shared::error::{Failure, Outcome};
+use shared::id::RequestId;
+use shared::sent_once::SentOnce;
+use shared::token::Token;
+use shared::wire::Plane;
+use shared::wire::protocol::{TooOld, decode_from, encode_for};
+use shared::wire::rpc::{Answer, Options, Request, Response, Verb};
+use shared::wire::trace::Traced;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until, timeout_at};
+
+use crate::clock::{StampClock, now_ms};
+use crate::error::{Attempt, Attempts, ClientError, Trouble};
+use crate::keys::ScanMemory;
+use crate::request::failure_detector::FailureDetector;
+use crate::request::latency::Latencies;
+use crate::request::route::Candidate;
+use crate::request::throttle::Throttle;
+use crate::settings::{AttemptTimeouts, Settings};
+
+/// Subtracted from the node's timeout, so that its error arrives before the client's deadline.
+const WAY_BACK_MAX: Duration = Duration::from_millis(100);
+
+/// The longest pause that an overloaded node is granted.
+const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// State shared by all calls: the connection pool and per-node health.
+#[derive(Debug)]
+pub(crate) struct Dispatcher {
+    pub(crate) pool: Pool,
+    pub(crate) detector: Arc<FailureDetector>,
+    pub(crate) settings: Settings,
+    pub(crate) throttle: Throttle,
+    pub(crate) scans: ScanMemory,
+    pub(crate) clock: StampClock,
+    sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
+    gets: Latencies,
+    puts: Latencies,
+}
+
+/// A request with its id and retry policy.
+#[derive(Debug, Clone)]
+pub(crate) struct Call {
+    pub(crate) id: RequestId,
+    pub(crate) sent_ms: u64,
+    pub(crate) verb: Verb,
+    pub(crate) options: Options,
+    /// Where its key lies, if it is a put that nobody makes again when this call is over.
+    pub(crate) writes_at: Option<Token>,
+    /// How often the candidates are gone through.
+    pub(crate) rounds_max: u32,
+    /// The version of the client's map, which knows the request's bucket.
+    pub(crate) map_version: u64,
+}
+
+impl Call {
+    /// A call for one round, with default options.
+    pub(crate) fn new(id: RequestId, sent_ms: u64, verb: Verb) -> Self {
+        Self {
+            id,
+            sent_ms,
+            verb,
+            options: Options::default(),
+            writes_at: None,
+            rounds_max: 1,
+            map_version: 0,
+        }
+    }
+}
+
+/// A successful response and the node that sent it.
+#[derive(Debug)]
+pub(crate) struct Completed {
+    pub(crate) answer: Answer,
+    pub(crate) state_version: u64,
+    pub(crate) from: Candidate,
+    /// Whether another attempt may have taken effect too.
+    pub(crate) maybe_done_elsewhere: bool,
+}
+
+impl Dispatcher {
+    /// One that knows nothing of any node yet.
+    pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
+        let (gets, puts) = (Latencies::default(), Latencies::default());
+        let (detector, throttle, scans, clock, sent_once) = Default::default();
+        Self { pool, detector, settings, throttle, scans, clock, sent_once, gets, puts }
+    }
+
+    fn with_sent_once<R>(&self, node: SocketAddr, act: impl FnOnce(&mut SentOnce) -> R) -> R {
+        act(self.sent_once.lock().unwrap_or_else(PoisonError::into_inner).entry(node).or_default())
+    }
+
+    /// How fast nodes answer requests of this kind, if that is kept.
+    pub(crate) fn latencies(&self, verb: &Verb) -> Option<&Latencies> {
+        match verb {
+            Verb::Get(_) => Some(&self.gets),
+            Verb::Put(_) => Some(&self.puts),
+            _ => None,
+        }
+    }
+
+    /// Runs a call.
+    pub(crate) async fn run(
+        &self,
+        call: &Call,
+        candidates: Vec<Candidate>,
+        deadline: Instant,
+    ) -> Result<Completed, ClientError> {
+        let mut state = CallState::new(self, call, self.in_order(&call.verb, candidates), deadline);
+        // Not by way of the timer, which would add up to a millisecond.
+        if state.wants_another() {
+            state.ask_another();
+        }
+        // Reads only: a hedged write would be minted twice.
+        let is_read = matches!(call.verb, Verb::Get(_));
+        let now = Instant::now();
+        let late_after = is_read.then(|| self.gets.late_after(&state.candidates)).flatten();
+        let mut hedge_at = late_after.map(|late_after| now + late_after).filter(|at| *at < deadline);
+        let mut timer = pin!(sleep_until(deadline));
+        loop {
+            let late_at = hedge_at.unwrap_or(deadline);
+            let next_at = Some(state.next_at).filter(|at| *at < late_at && state.wants_another());
+            timer.as_mut().reset(next_at.unwrap_or(late_at));
+            let step = tokio::select! {
+                biased;
+                (in_flight, went) = poll_fn(|cx| state.poll_attempts(cx)) => state.ended(in_flight, went),
+                () = &mut timer => {
+                    if next_at.is_some() {
+                        state.ask_another();
+                    } else if hedge_at.take().is_some() {
+                        state.hedge();
+                    } else {
+                        state.note_silence(Instant::now());
+                        return Err(state.give_up());
+                    }
+                    None
+                }
+            };
+            match step {
+                Some(end) => return end,
+                None if state.is_over() => return Err(state.give_up()),
+                None => {}
+            }
+        }
+    }
+
+    /// Records a response. A draining node is tried last from now on.
+    fn heard(&self, address: SocketAddr, is_draining: bool) {
+        self.detector.answered(address);
+        if is_draining {
+            self.detector.spare(address, Instant::now() + self.settings.spare_for);
+        }
+    }
+
+    /// The same candidates, those that failed lately last.
+    fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
+        let (now, detector) = (Instant::now(), &self.detector);
+        let avoids_suspects = matches!(verb, Verb::Get(_) | Verb::Put(_) | Verb::Batch(_));
+        // Who is only overloaded answers at once, so it comes before who may not answer at all. And one late read is enough for a
+        // suspicion, so who has been suspected longest comes last.
+        candidates.sort_by_cached_key(|node| {
+            let suspected_since = detector.suspected_since(node.address).filter(|_| avoids_suspects);
+            (suspected_since.map(Reverse), detector.avoids(node.address, now))
+        });
+        for node in candidates.iter().filter(|node| avoids_suspects && detector.suspects(node.address)) {
+            self.probe(node.address, now);
+        }
+        candidates
+    }
+
+    /// Probes a suspected node in the background, if a probe is due.
+    fn probe(&self, node: SocketAddr, now: Instant) {
+        let deadline = deadline_after(self.settings.attempt_max);
+        if !self.detector.take_probe(node, now, deadline) {
+            return;
+        }
+        let verb = Verb::Map { known_version: u64::MAX };
+        let request = Request::new(RequestId(0), 0, 0, verb);
+        let probe = dial_and_attempt(self.pool.clone(), node, request, deadline, Arc::default());
+        let detector = Arc::clone(&self.detector);
+        tokio::spawn(async move {
+            if let Ok(Ok(_)) = timeout_at(deadline, probe).await {
+                detector.answered_probe(node);
+            }
+        });
+    }
+}
+
+/// A call while it runs.
+struct CallState<'a> {
+    dispatcher: &'a Dispatcher,
+    call: &'a Call,
+    candidates: Vec<Candidate>,
+    deadline: Instant,
+    /// Who is still to be asked in this round.
+    ahead: VecDeque<Candidate>,
+    /// Nobody is asked before this.
+    next_at: Instant,
+    /// Counted from 1.
+    round: u32,
+    /// Whether anybody answered or was at least asked in this round.
+    reached: bool,
+    /// Nodes whose connection attempt failed. A retry would only wait for the same handshake.
+    unreachable: BTreeSet<SocketAddr>,
+    /// Who was asked last.
+    latest: Option<SocketAddr>,
+    open_attempts: Vec<InFlight>,
+    failed_attempts: Vec<Attempt>,
+    /// Whether any attempt may have been applied.
+    maybe_done: bool,
+    /// The pause that a node asked for in this round, because it is overloaded.
+    overloaded: Option<Duration>,
+}
+
+/// An attempt that has not ended.
+struct InFlight {
+    candidate: Candidate,
+    response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>>,
+    since: Instant,
+    /// How long it may take before the next is asked as well.
+    timeouts: AttemptTimeouts,
+    /// On what the request has left this machine, once it has.
+    sent: Arc<OnceLock<Sent>>,
+    /// How many packets had come when that was last seen to change, and when that was.
+    heard: Option<(u64, Instant)>,
+}
+
+/// A request that has left this machine.
+#[derive(Debug)]
+struct Sent {
+    connection: Connection,
+    at: Instant,
+    /// How many packets had come from the node by then.
+    heard: u64,
+}
+
+impl InFlight {
+    /// When to try the next node. Each packet received postpones it.
+    fn failover_at(&mut self, now: Instant) -> Instant {
+        let AttemptTimeouts { to_dial, in_silence, to_answer } = self.timeouts;
+        let Some(sent) = self.sent.get() else { return self.since + to_dial };
+        let packets = sent.connection.packets_heard();
+        let (before, at) = self.heard.unwrap_or((sent.heard, sent.at));
+        let at = if packets == before { at } else { now };
+        self.heard = Some((packets, at));
+        (at + in_silence).min(self.since + to_answer)
+    }
+
+    fn is_sent(&self) -> bool {
+        self.sent.get().is_some()
+    }
+}
+
+type Ended = Result<Response, Trouble>;
+
+impl<'a> CallState<'a> {
+    fn new(
+        dispatcher: &'a Dispatcher,
+        call: &'a Call,
+        candidates: Vec<Candidate>,
+        deadline: Instant,
+    ) -> Self {
+        Self {
+            dispatcher,
+            call,
+            ahead: candidates.iter().cloned().collect(),
+            candidates,
+            deadline,
+            next_at: Instant::now(),
+            round: 1,
+            reached: false,
+            unreachable: BTreeSet::new(),
+            latest: None,
+            open_attempts: Vec::new(),
+            failed_attempts: Vec::new(),
+            maybe_done: false,
+            overloaded: None,
+        }
+    }
+
+    /// Whether there is anybody to ask, in this round or in another one.
+    fn wants_another(&self) -> bool {
+        !self.ahead.is_empty() || self.has_next_round() && self.to_ask_again().next().is_some()
+    }
+
+    /// Whether another round can help: some node was reachable. Under overload, retries continue until the
+    /// deadline.
+    fn has_next_round(&self) -> bool {
+        let counted = if self.overloaded.is_some() { 1 } else { self.round };
+        self.reached && counted < self.call.rounds_max
+    }
+
+    /// The candidates that are reachable and have no attempt in flight.
+    fn to_ask_again(&self) -> impl Iterator<Item = &Candidate> {
+        self.candidates.iter().filter(|candidate| {
+            let is_open = || {
+                self.open_attempts.iter().any(|in_flight| in_flight.candidate.address == candidate.address)
+            };
+            !self.unreachable.contains(&candidate.address) && !is_open()
+        })
+    }
+
+    /// Tries the next candidate once the latest attempt is overdue. After the last candidate, starts another
+    /// round once every attempt is overdue. Overdue attempts stay open.
+    fn ask_another(&mut self) {
+        let now = Instant::now();
+        let (latest, between_rounds) = (self.latest, self.ahead.is_empty());
+        let awaited = self
+            .open_attempts
+            .iter_mut()
+            .filter(|in_flight| between_rounds || Some(in_flight.candidate.address) == latest);
+        let failover_at = awaited.map(|in_flight| in_flight.failover_at(now)).max();
+        if let Some(ends) = failover_at.filter(|ends| *ends > now) {
+            self.next_at = ends;
+            return;
+        }
+        self.note_silence(now);
+        let Some(candidate) = self.ahead.pop_front() else { return self.next_round(now) };
+        let timeouts = self.dispatcher.settings.timeouts(self.deadline.saturating_duration_since(now));
+        self.next_at = now + timeouts.to_dial.min(timeouts.in_silence);
+        let sent = Arc::<OnceLock<Sent>>::default();
+        let (pool, address) = (&self.dispatcher.pool, candidate.address);
+        let request = self.request_for(address);
+        let response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>> = match pool
+            .standing(address, Plane::Client)
+        {
+            Some(connection) => Box::pin(attempt(connection, request, self.deadline, Arc::clone(&sent))),
+            None => {
+                Box::pin(dial_and_attempt(pool.clone(), address, request, self.deadline, Arc::clone(&sent)))
+            }
+        };
+        self.latest = Some(address);
+        self.open_attempts.push(InFlight { candidate, response, since: now, timeouts, sent, heard: None });
+    }
+
+    /// How long the node has for it is known only when it leaves.
+    fn request_for(&self, node: SocketAddr) -> Request {
+        let Call { id, sent_ms, ref verb, options, writes_at, .. } = *self.call;
+        let sent_once = writes_at.map(|token| self.dispatcher.with_sent_once(node, |puts| puts.take(token)));
+        let mut request = Request::new(id, sent_ms, 0, verb.clone());
+        (request.sent_once, request.options) = (sent_once.unwrap_or_default(), options);
+        request
+    }
+
+    /// Drives the attempts, and takes out one that has ended.
+    fn poll_attempts(&mut self, cx: &mut Context<'_>) -> Poll<(InFlight, Ended)> {
+        for (at, in_flight) in self.open_attempts.iter_mut().enumerate() {
+            if let Poll::Ready(went) = in_flight.response.as_mut().poll(cx) {
+                return Poll::Ready((self.open_attempts.remove(at), went));
+            }
+        }
+        Poll::Pending
+    }
+
+    /// The first node is late with a read: try the next one now.
+    fn hedge(&mut self) {
+        let is_first = self.failed_attempts.is_empty() && self.open_attempts.len() == 1;
+        if is_first && !self.ahead.is_empty() && self.dispatcher.gets.take_hedge() {
+            let none = AttemptTimeouts {
+                to_dial: Duration::ZERO,
+                in_silence: Duration::ZERO,
+                to_answer: Duration::ZERO,
+            };
+            self.open_attempts.iter_mut().for_each(|in_flight| in_flight.timeouts = none);
+            self.ask_another();
+        }
+    }
+
+    /// A node is overloaded. Another may not be; if a second one is, this client sends too much.
+    fn back_off(&mut self, candidate: &Candidate, pause: Duration) {
+        let (now, pause) = (Instant::now(), pause.min(OVERLOAD_PAUSE_MAX));
+        self.dispatcher.detector.spare(candidate.address, now + pause);
+        // The pause is shorter than the wait for a node that is away.
+        self.ahead.retain(|next| !self.dispatcher.detector.suspects(next.address));
+        if self.overloaded.replace(pause).is_some() || self.ahead.is_empty() {
+            self.dispatcher.throttle.shrink(&candidate.name, pause, now);
+        }
+    }
+
+    /// After the last candidate the first again, after a pause.
+    fn next_round(&mut self, now: Instant) {
+        self.ahead = self.to_ask_again().cloned().collect();
+        self.round += 1;
+        self.reached = false;
+        let pause = self.dispatcher.settings.pause_before(self.round);
+        // Spread by the request's random id, so that those who were refused together do not come back together.
+        let per_mille = u32::try_from(self.call.id.0 % 1_000).unwrap_or_default();
+        let spread = pause.min(OVERLOAD_PAUSE_MAX) * per_mille / 1_000;
+        self.next_at = now + self.overloaded.take().map_or(pause, |asked| asked + spread);
+    }
+
+    /// Reports overdue attempts to the failure detector.
+    fn note_silence(&mut self, now: Instant) {
+        let dispatcher = self.dispatcher;
+        for in_flight in &mut self.open_attempts {
+            let address = in_flight.candidate.address;
+            if in_flight.failover_at(now) <= now && !dispatcher.detector.avoids(address, now) {
+                dispatcher.detector.failed(address, now, &dispatcher.settings);
+            }
+        }
+    }
+
+    /// Handles an attempt that ended: `Some` if the call ends with it.
+    fn ended(&mut self, in_flight: InFlight, went: Ended) -> Option<Result<Completed, ClientError>> {
+        let sent = in_flight.is_sent();
+        let candidate = in_flight.candidate;
+        self.reached |= sent;
+        match went {
+            Ok(Response { state_version, is_draining, result: Ok(answer), wall_ms, .. }) => {
+                if let Some(wall_ms) = wall_ms {
+                    self.dispatcher.clock.observe(now_ms(), wall_ms);
+                }
+                if let Some(latencies) = self.dispatcher.latencies(&self.call.verb) {
+                    let now = Instant::now();
+                    latencies.add(candidate.address, now - in_flight.since, now);
+                }
+                self.dispatcher.heard(candidate.address, is_draining);
+                let was_alone = self.failed_attempts.is_empty() && self.open_attempts.is_empty();
+                if let Some(token) =
+                    self.call.writes_at.filter(|_| was_alone && matches!(answer, Answer::Written(_)))
+                {
+                    self.dispatcher.with_sent_once(candidate.address, |puts| puts.add(token, self.call.id));
+                }
+                let maybe_done_elsewhere =
+                    self.maybe_done || self.open_attempts.iter().any(InFlight::is_sent);
+                return Some(Ok(Completed { answer, state_version, from: candidate, maybe_done_elsewhere }));
+            }
+            Ok(Response { result: Err(mut failure), state_version, is_draining, retry_after_ms, .. }) => {
+                // A node with older metadata may not have heard of the bucket yet.
+                if failure == Failure::UnknownBucket && state_version < self.call.map_version {
+                    failure = Failure::QuorumNotMet { needed: 1, reached: 0, uncompared: 0 };
+                }
+                self.dispatcher.heard(candidate.address, is_draining);
+                if let Some(ms) = retry_after_ms {
+                    self.back_off(&candidate, Duration::from_millis(ms));
+                }
+                self.maybe_done |= failure.outcome() == Outcome::Unknown;
+                let is_final = !failure.is_worth_retrying();
+                self.failed_attempts
+                    .push(Attempt { node: candidate.name, trouble: Trouble::Failure(failure) });
+                if is_final {
+                    return Some(Err(self.give_up()));
+                }
+            }
+            // The node is too old for this verb, which says nothing about its health.
+            Err(trouble @ Trouble::Failure(_))
+                if matches!(
+                    self.call.verb,
+                    Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Batch(_)
+                ) =>
+            {
+                self.failed_attempts.push(Attempt { node: candidate.name, trouble });
+            }
+            Err(trouble) => {
+                self.dispatcher.detector.failed(candidate.address, Instant::now(), &self.dispatcher.settings);
+                self.maybe_done |=
+                    sent && !matches!(&trouble, Trouble::Link(error) if is_known_unapplied(error));
+                if !sent {
+                    self.unreachable.insert(candidate.address);
+                }
+                self.failed_attempts.push(Attempt { node: candidate.name, trouble });
+            }
+        }
+        self.next_at = Instant::now();
+        None
+    }
+
+    fn is_over(&self) -> bool {
+        self.open_attempts.is_empty() && !self.wants_another()
+    }
+
+    /// The error of a call in which no attempt succeeded.
+    fn give_up(&mut self) -> ClientError {
+        if matches!(self.call.verb, Verb::Keys(_) | Verb::Scan(_) | Verb::Records(_)) {
+            let silent = self.open_attempts.iter().map(|in_flight| &in_flight.candidate.address);
+            silent.chain(&self.unreachable).for_each(|&address| self.dispatcher.detector.give_up(address));
+        }
+        let mut maybe_done = self.maybe_done;
+        let mut reached = false;
+        for in_flight in std::mem::take(&mut self.open_attempts) {
+            let sent = in_flight.is_sent();
+            maybe_done |= sent;
+            reached |= sent;
+            let trouble = Trouble::Silent(in_flight.since.elapsed());
+            self.failed_attempts.push(Attempt { node: in_flight.candidate.name, trouble });
+        }
+        let attempts = Attempts(std::mem::take(&mut self.failed_attempts));
+        if maybe_done && matches!(self.call.verb, Verb::Put(_) | Verb::Batch(_) | Verb::Trace(Traced::Put(_)))
+        {
+            return ClientError::OutcomeUnknown { attempts };
+        }
+        verdict(attempts, reached || maybe_done)
+    }
+}
+
+/// The most informative error of a call that changed nothing.
+pub(crate) fn verdict(attempts: Attempts, reached: bool) -> ClientError {
+    let failure = attempts.0.iter().rev().find_map(|attempt| match &attempt.trouble {
+        Trouble::Failure(failure) => Some(failure.clone()),
+        _ => None,
+    });
+    let distrusted = attempts.0.iter().any(|attempt| {
+        use LinkError::{NotAuthorised, Refused, WrongPeer};
+        matches!(&attempt.trouble, Trouble::Link(NotAuthorised { .. } | Refused { .. } | WrongPeer { .. }))
+    });
+    match failure {
+        Some(failure) => ClientError::Failed { failure, attempts },
+        None if reached => ClientError::NoAnswer { attempts },
+        None if distrusted => ClientError::NotAuthorised { attempts },
+        None => ClientError::NoNodeReachable { attempts },
+    }
+}
+
+/// Whether the error proves that the request was not executed.
+pub(crate) fn is_known_unapplied(error: &LinkError) -> bool {
+    !matches!(error, LinkError::Closed { .. } | LinkError::Malformed { .. } | LinkError::Deadline { .. })
+}
+
+/// In a task of its own, so that the request leaves even if its caller is busy with something else by then.
+async fn dial_and_attempt(
+    pool: Pool,
+    address: SocketAddr,
+    request: Request,
+    deadline: Instant,
+    sent: Arc<OnceLock<Sent>>,
+) -> Ended {
+    // The task ends when the set is dropped.
+    let mut task = JoinSet::new();
+    task.spawn(async move {
+        let connection = pool.connection(address, Plane::Client, deadline).await.map_err(Trouble::Link)?;
+        attempt(connection, request, deadline, sent).await
+    });
+    let ended = task.join_next().await.expect("one was spawned");
+    ended.unwrap_or_else(|error| Err(Trouble::Strange(error.to_string())))
+}
+
+/// Asks one node, and waits until it answers or the link is lost.
+async fn attempt(
+    connection: Connection,
+    mut request: Request,
+    deadline: Instant,
+    sent: Arc<OnceLock<Sent>>,
+) -> Ended {
+    let left = deadline.saturating_duration_since(Instant::now());
+    let given = left.saturating_sub(WAY_BACK_MAX.min(left / 10));
+    request.timeout_ms = u32::try_from(given.as_millis()).unwrap_or(u32::MAX).max(1);
+    let protocol = connection.protocol();
+    let request = encode_for(protocol, &request).map_err(too_old)?;
+    let heard = connection.packets_heard();
+    sent.get_or_init(|| Sent { connection: connection.clone(), at: Instant::now(), heard });
+    let answer = connection.ask_without_deadline(request).await.map_err(Trouble::Link)?;
+    decode_from(protocol, "response", &answer).map_err(|error| Trouble::Strange(error.to_string()))
+}
+
+/// The node is too old for this request, so nothing was sent.
+pub(crate) fn too_old(error: TooOld) -> Trouble {
+    Trouble::Failure(Failure::Refused { reason: format!("{error}; the request was not sent") })
+}
+
+/// The deadline for a timeout, capped to avoid overflow.
+pub(crate) fn deadline_after(timeout: Duration) -> Instant {
+    const FAR: Duration = Duration::from_hours(24 * 365);
+    Instant::now() + timeout.min(FAR)
+}
+
+/// Wraps a failure that involved no attempt.
+pub(crate) fn failed(failure: Failure) -> ClientError {
+    ClientError::Failed { failure, attempts: Attempts::default() }
+}

@@ -1,0 +1,118 @@
+//! Tracks each node's recent latency. Slow nodes are tried last (Dynamo §5), and slow reads are hedged.
+
+use std::net::SocketAddr;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use foldhash::HashMap;
+use tokio::time::Instant;
+
+use crate::request::route::Candidate;
+
+/// Fewer answers than this say nothing of a node.
+const SAMPLES_MIN: u32 = 32;
+
+/// What was seen of a node holds for so long. After that a slow one is tried again.
+const FRESH: Duration = Duration::from_secs(1);
+
+/// A node is slow if it takes so many times as long as the fastest. Smaller differences leave the load where the ring puts it.
+const SLOW_TIMES: u32 = 3;
+
+/// Less than this is the scheduler's noise, and no reason for a hedge or a detour.
+const NOISE: Duration = Duration::from_millis(10);
+
+/// A hedge takes so many answers to earn, and so many can be saved up: where all nodes are slow, hedges add a twentieth of the load.
+const HEDGE_PRICE: u32 = 20;
+const HEDGES_MAX: u32 = 256;
+
+/// A moving mean and its deviation, as TCP keeps them of round trips.
+#[derive(Debug, Clone, Copy)]
+struct Estimate {
+    mean: Duration,
+    deviation: Duration,
+    samples: u32,
+    at: Instant,
+}
+
+/// The latencies of one kind of request.
+#[derive(Debug, Default)]
+pub(crate) struct Latencies(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    nodes: HashMap<SocketAddr, Estimate>,
+    credit: u32,
+}
+
+impl State {
+    fn of(&self, candidate: &Candidate) -> Option<&Estimate> {
+        self.nodes.get(&candidate.address).filter(|known| known.samples >= SAMPLES_MIN)
+    }
+}
+
+impl Latencies {
+    /// A node has answered after so long.
+    pub(crate) fn add(&self, address: SocketAddr, took: Duration, now: Instant) {
+        let mut state = self.lock();
+        state.credit = (state.credit + 1).min(HEDGE_PRICE * HEDGES_MAX);
+        let first = Estimate { mean: took, deviation: took / 2, samples: 0, at: now };
+        let known = state.nodes.entry(address).or_insert(first);
+        // After a pause the first answer says how the node is now.
+        let mean = if now < known.at + FRESH { known.mean } else { took };
+        *known = Estimate {
+            mean: (mean * 15 + took) / 16,
+            deviation: (known.deviation * 15 + mean.abs_diff(took)) / 16,
+            samples: known.samples.saturating_add(1),
+            at: now,
+        };
+    }
+
+    /// Puts slow owners after the others.
+    pub(crate) fn sort(&self, owners: &mut [Candidate], now: Instant) {
+        let state = self.lock();
+        let mean = |owner: &Candidate| {
+            state.of(owner).filter(|known| now < known.at + FRESH).map(|known| known.mean)
+        };
+        if let Some(fastest) = owners.iter().filter_map(mean).min() {
+            owners.sort_by_key(|owner| mean(owner) > Some(fastest * SLOW_TIMES + NOISE));
+        }
+    }
+
+    /// After how long an answer is late, by the fastest of these; `None`: too little is known of them.
+    pub(crate) fn late_after(&self, candidates: &[Candidate]) -> Option<Duration> {
+        let state = self.lock();
+        let known = candidates.iter().filter_map(|candidate| state.of(candidate));
+        known.map(|known| known.mean * 2 + known.deviation * 4 + NOISE).min()
+    }
+
+    /// Pays for a hedge, if one was earned.
+    pub(crate) fn take_hedge(&self) -> bool {
+        let mut state = self.lock();
+        state.credit.checked_sub(HEDGE_PRICE).map(|left| state.credit = left).is_some()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_owner_is_asked_last_for_a_while_and_hedges_are_few() {
+        let (latencies, now) = (Latencies::default(), Instant::now());
+        let owners = [1, 2, 3].map(|port| Candidate::unnamed(([127, 0, 0, 1], port).into()));
+        for (owner, ms) in owners.iter().zip([80, 4, 2]) {
+            (0..100).for_each(|_| latencies.add(owner.address, Duration::from_millis(ms), now));
+        }
+        let order = |at| {
+            let mut owners = owners.clone();
+            latencies.sort(&mut owners, at);
+            owners.map(|owner| owner.address.port())
+        };
+        assert_eq!((order(now), order(now + FRESH)), ([2, 3, 1], [1, 2, 3]));
+        assert_eq!((0..300).filter(|_| latencies.take_hedge()).count(), 15);
+    }
+}

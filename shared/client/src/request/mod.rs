@@ -1,0 +1,7 @@
+//! The request path: routing, failover, hedging and overload control.
+
+pub(crate) mod call;
+mod failure_detector;
+mod latency;
+pub(crate) mod route;
+mod throttle;

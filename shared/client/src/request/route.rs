@@ -1,0 +1,95 @@
+//! Orders the candidate coordinators for a partition.
+
+use std::net::SocketAddr;
+
+use shared::id::NodeId;
+use shared::map::{ClusterMap, Member};
+use shared::token::PartitionId;
+
+/// A node to ask.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Candidate {
+    pub(crate) address: SocketAddr,
+    /// What people call it; its address where that is not known.
+    pub(crate) name: String,
+}
+
+impl Candidate {
+    fn of(member: &Member) -> Self {
+        Self { address: member.address, name: member.name.as_str().to_owned() }
+    }
+
+    pub(crate) fn unnamed(address: SocketAddr) -> Self {
+        Self { address, name: address.to_string() }
+    }
+}
+
+/// Dynamo §6.4: the owners, so that no hop is needed.
+pub(crate) fn owners(map: &ClusterMap, partition: PartitionId) -> Vec<Candidate> {
+    named(map, map.owners(partition))
+}
+
+/// So many partitions are searched for the others. A member that joins may be in none, and every request would walk the whole ring.
+const SEARCHED_MAX: u32 = 16;
+
+/// The owners, then as many others, clockwise: any node takes any request, and these are the likely fallbacks.
+pub(crate) fn owners_and_others(map: &ClusterMap, partition: PartitionId) -> Vec<Candidate> {
+    let mut nodes: Vec<NodeId> = map.owners(partition).to_vec();
+    let wanted = (nodes.len() * 2).min(map.members.len());
+    let count = map.partitions.count();
+    let clockwise = (1..count.min(SEARCHED_MAX)).map(|step| PartitionId((partition.0 + step) % count));
+    for node in clockwise.flat_map(|next| map.owners(next)).chain(map.members.keys()) {
+        if nodes.len() >= wanted {
+            break;
+        }
+        if !nodes.contains(node) {
+            nodes.push(*node);
+        }
+    }
+    named(map, &nodes)
+}
+
+/// Every member.
+pub(crate) fn members(map: &ClusterMap) -> Vec<Candidate> {
+    map.members.values().map(Candidate::of).collect()
+}
+
+fn named(map: &ClusterMap, nodes: &[NodeId]) -> Vec<Candidate> {
+    nodes.iter().filter_map(|node| map.members.get(node)).map(Candidate::of).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+
+    fn names(candidates: &[Candidate]) -> Vec<&str> {
+        candidates.iter().map(|candidate| candidate.name.as_str()).collect()
+    }
+
+    #[test]
+    fn owners_come_in_the_order_of_the_replica_list_and_others_after_them() {
+        let map = sample::map(&[1, 2, 3, 4, 5]);
+        assert_eq!(names(&owners(&map, PartitionId(3))), ["n4", "n5", "n1"]);
+        assert_eq!(names(&owners_and_others(&map, PartitionId(3))), ["n4", "n5", "n1", "n2", "n3"]);
+    }
+
+    #[test]
+    fn there_are_no_more_others_than_owners() {
+        let map = sample::map(&[1, 2, 3, 4, 5, 6, 7, 8, 9]);
+        assert_eq!(names(&owners_and_others(&map, PartitionId(0))), ["n1", "n2", "n3", "n4", "n5", "n6"]);
+    }
+
+    #[test]
+    fn a_member_that_holds_nothing_yet_is_asked_last() {
+        let mut map = sample::map(&[1, 2, 3]);
+        map.members = sample::map(&[1, 2, 3, 4]).members;
+        assert_eq!(names(&owners_and_others(&map, PartitionId(1))), ["n2", "n3", "n1", "n4"]);
+    }
+
+    #[test]
+    fn a_small_cluster_has_no_others() {
+        let map = sample::map(&[1, 2, 3]);
+        assert_eq!(owners_and_others(&map, PartitionId(7)).len(), 3);
+    }
+}

@@ -1,0 +1,131 @@
+//! Size-limited reads of configuration, certificate and key files, and atomic writes and permission checks
+//! for private files.
+
+mod text_reader;
+
+use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
+use std::io::{self, ErrorKind, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::path::Path;
+
+use shared::text;
+
+pub use self::text_reader::TextReader;
+use crate::pki::pem;
+
+/// Most bytes of a file of settings, certificates or keys: hundreds of times what they have.
+pub const TEXT_BYTES_MAX: usize = 1024 * 1024;
+
+/// The bits that let anyone but the owner in.
+const GROUP_AND_OTHERS: u32 = 0o077;
+const GROUP_READ: u32 = 0o040;
+
+/// The text of a file of settings, however it was saved ([`shared::text`]). One that is longer than any of them is refused
+/// before it is read to its end: it may have none.
+pub fn read_text(path: &Path) -> io::Result<String> {
+    text::decode(&read(path)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
+}
+
+/// The text of a file of certificates and keys, with their markers on lines of their own. Nothing of it is in an error.
+pub fn read_pem(path: &Path) -> io::Result<String> {
+    pem::read(&read(path)?).map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))
+}
+
+fn read(path: &Path) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
+    if bytes.len() > TEXT_BYTES_MAX {
+        let reason = format!("the file exceeds the limit of {TEXT_BYTES_MAX} bytes");
+        return Err(io::Error::new(ErrorKind::FileTooLarge, reason));
+    }
+    Ok(bytes)
+}
+
+/// Writes a file of the given mode in place of any that is there; its folder is made with mode 0700 if it is missing.
+///
+/// The contents go to a second file first, are synced, and then take the name: a crash leaves the old file or the new.
+pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(parent_dir(path))?;
+    let mut beside = path.as_os_str().to_owned();
+    beside.push(".new");
+    let beside = Path::new(&beside);
+    match fs::remove_file(beside) {
+        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(beside)?;
+    if let Ok(old) = fs::symlink_metadata(path) {
+        // A key that root renews has to stay readable for its node. Others may not give files away, and keep theirs.
+        if fchown(&file, Some(old.uid()), Some(old.gid())).is_ok() && is_shared_with_group_only(old.mode()) {
+            file.set_permissions(Permissions::from_mode(mode | GROUP_READ))?;
+        }
+    }
+    file.write_all(contents.as_bytes())?;
+    file.sync_all()?;
+    take_place(beside, path)
+}
+
+/// Gives a file that is written and synced the name of another, in its place: a crash leaves the one or the other.
+pub fn take_place(beside: &Path, path: &Path) -> io::Result<()> {
+    fs::rename(beside, path)?;
+    sync_directory(parent_dir(path))
+}
+
+/// Makes a directory's entries durable. Some network and FUSE file systems do not support that, which is not an error.
+pub fn sync_directory(path: &Path) -> io::Result<()> {
+    match File::open(path)?.sync_all() {
+        Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
+        synced => synced,
+    }
+}
+
+fn parent_dir(path: &Path) -> &Path {
+    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// The mode of a file that group or others may use; `None` if it is its owner's alone.
+pub(crate) fn exposed(path: &Path) -> io::Result<Option<u32>> {
+    let mode = fs::metadata(path)?.mode() & 0o7777;
+    Ok((mode & GROUP_AND_OTHERS != 0).then_some(mode))
+}
+
+/// Whether the only access besides the owner's is read access for the group.
+pub(crate) fn is_shared_with_group_only(mode: u32) -> bool {
+    mode & GROUP_AND_OTHERS == GROUP_READ
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_is_replaced_keeps_its_owner() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("node.key");
+        write(&path, "old", 0o600).unwrap();
+        // Only root can, and only root could take it away.
+        _ = std::os::unix::fs::chown(&path, Some(4321), Some(4321));
+        let before = fs::metadata(&path).unwrap();
+        write(&path, "new", 0o600).unwrap();
+        let after = fs::metadata(&path).unwrap();
+        assert_eq!((after.uid(), after.gid(), after.mode()), (before.uid(), before.gid(), before.mode()));
+        for (old, new) in [(0o640, 0o640), (0o644, 0o600)] {
+            fs::set_permissions(&path, Permissions::from_mode(old)).unwrap();
+            write(&path, "renewed", 0o600).unwrap();
+            assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, new);
+        }
+    }
+
+    #[test]
+    fn a_file_that_is_too_long_or_has_no_end_is_refused_in_words() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("file");
+        fs::write(&path, "x".repeat(TEXT_BYTES_MAX)).unwrap();
+        assert_eq!(read_text(&path).unwrap().len(), TEXT_BYTES_MAX);
+        fs::write(&path, "x".repeat(TEXT_BYTES_MAX + 1)).unwrap();
+        for endless in [path.as_path(), Path::new("/dev/zero")] {
+            let error = read_text(endless).unwrap_err();
+            assert!(error.to_string().contains("exceeds the limit of 1048576 bytes"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,251 @@
+//! Authorises a connection after the TLS handshake, by the cluster and role in the peer's certificate.
+
+use std::collections::HashMap;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use quinn::crypto::rustls::HandshakeData;
+use rustls::pki_types::CertificateDer;
+use shared::wire::{Plane, Protocol};
+use tokio::sync::mpsc;
+
+use crate::link::closing::{self, Close};
+use crate::link::counters::{AtomicCounters, Refusal};
+use crate::link::state::{EndpointContext, Link, Peer};
+use crate::link::stream::{StreamSetupError, Streams};
+use crate::link::turned_away::TurnedAway;
+use crate::pki::identity::{Identity, NotAnIdentity, Role};
+use crate::pki::revocation::RevocationList;
+use crate::settings::Settings;
+
+/// Everything that admission needs to know about its endpoint.
+#[derive(Debug)]
+pub(crate) struct Admission {
+    pub(crate) own: Arc<Identity>,
+    pub(crate) settings: Arc<Settings>,
+    pub(crate) tallies: Arc<AtomicCounters>,
+    pub(crate) limiter: Arc<ConnectionLimiter>,
+    pub(crate) revoked: RevocationList,
+    pub(crate) turned_away: mpsc::Sender<TurnedAway>,
+}
+
+/// Somebody was not admitted: the cause, the words for the other end, and as much as is known of it.
+struct Rejection {
+    /// `None`: nobody refused anything, the caller hung up before it was in.
+    refusal: Option<Refusal>,
+    words: String,
+    plane: Option<Plane>,
+    identity: Option<Box<Identity>>,
+}
+
+impl Rejection {
+    fn new(refusal: Refusal, words: impl Into<String>) -> Self {
+        Self { refusal: Some(refusal), words: words.into(), plane: None, identity: None }
+    }
+}
+
+impl Admission {
+    /// Takes one caller from its first packet to a running link, or turns it away.
+    pub(crate) async fn admit(&self, incoming: quinn::Incoming) -> Option<Arc<Link>> {
+        let remote_addr = plain_addr(incoming.remote_address());
+        let limit = self.settings.handshake_timeout;
+        let rejection = match tokio::time::timeout(limit, self.admit_unbounded(incoming)).await {
+            Ok(Ok(link)) => return Some(link),
+            Ok(Err(rejection)) => rejection,
+            Err(_) => Rejection::new(Refusal::Other, TurnedAway::TIMEOUT),
+        };
+        let Rejection { refusal, words: reason, plane, identity } = rejection;
+        let identity = identity.map(|identity| *identity);
+        let Some(refusal) = refusal else {
+            tracing::debug!(%remote_addr, reason, "client disconnected");
+            return None;
+        };
+        self.tallies.refused(refusal);
+        tracing::debug!(%remote_addr, reason, "connection rejected");
+        // Where nobody listens, or not fast enough, the counters remain.
+        let _ = self.turned_away.try_send(TurnedAway { remote_addr, identity, plane, reason });
+        None
+    }
+
+    async fn admit_unbounded(&self, incoming: quinn::Incoming) -> Result<Arc<Link>, Rejection> {
+        let connection = match incoming.accept() {
+            Ok(connecting) => connecting.await,
+            Err(error) => Err(error),
+        }
+        .map_err(|error| failed(&error))?;
+        let (peer, permit) = self.authorise(&connection).inspect_err(|rejection| {
+            let close =
+                if rejection.refusal == Some(Refusal::TooMany) { Close::Busy } else { Close::Refused };
+            closing::close(&connection, close, &rejection.words);
+        })?;
+        let mut streams = Streams::accept(&connection).await.map_err(|error| lost(&connection, error))?;
+        streams.welcome().await.map_err(|error| lost(&connection, error))?;
+        let (settings, tallies, revoked) = (&self.settings, &self.tallies, &self.revoked);
+        Ok(Link::start(connection, peer, streams, EndpointContext { settings, tallies, revoked }, permit))
+    }
+
+    fn authorise(&self, connection: &quinn::Connection) -> Result<(Peer, Permit), Rejection> {
+        let (plane, protocol) = negotiated_protocol(connection)
+            .ok_or_else(|| Rejection::new(Refusal::Other, "no ALPN protocol was negotiated"))?;
+        let identity = identity_of(connection).map_err(|error| {
+            let rejection = Rejection::new(Refusal::Nobody, error.to_string());
+            Rejection { plane: Some(plane), ..rejection }
+        })?;
+        match self.permit(&identity, plane) {
+            Ok(permit) => {
+                let addr = plain_addr(connection.remote_address());
+                Ok((Peer { identity, plane, protocol, addr, accepted: true }, permit))
+            }
+            Err((refusal, words)) => {
+                let refusal = Some(refusal);
+                Err(Rejection { refusal, words, plane: Some(plane), identity: Some(Box::new(identity)) })
+            }
+        }
+    }
+
+    fn permit(&self, identity: &Identity, plane: Plane) -> Result<Permit, (Refusal, String)> {
+        if identity.cluster != self.own.cluster {
+            let (theirs, ours) = (identity.cluster, self.own.cluster);
+            let words = format!("the certificate is for cluster {theirs}, but this is cluster {ours}");
+            return Err((Refusal::OtherCluster, words));
+        }
+        if let Some(words) = self.revoked.against(identity) {
+            return Err((Refusal::Revoked, words));
+        }
+        if !identity.role.may_use(plane) {
+            return Err((Refusal::Role, role_error(identity.role, plane)));
+        }
+        self.limiter
+            .permit(&identity.serial, &self.settings)
+            .ok_or_else(|| (Refusal::TooMany, "too many connections".into()))
+    }
+}
+
+/// Whether whoever was reached is a node of the own cluster; in words if not.
+pub(crate) fn verify_node(
+    connection: &quinn::Connection,
+    own: &Identity,
+    revoked: &RevocationList,
+) -> Result<Identity, String> {
+    let identity = identity_of(connection).map_err(|error| error.to_string())?;
+    if identity.cluster != own.cluster {
+        let (theirs, ours) = (identity.cluster, own.cluster);
+        return Err(format!("it belongs to cluster {theirs}, not {ours}"));
+    }
+    if identity.role != Role::Node {
+        return Err(format!("its certificate has the role {}, not node", identity.role));
+    }
+    if let Some(words) = revoked.against(&identity) {
+        return Err(words);
+    }
+    Ok(identity)
+}
+
+fn role_error(role: Role, plane: Plane) -> String {
+    let conversation = match plane {
+        Plane::Peer => "only nodes may replicate",
+        Plane::Client => "only admin and client certificates may read or write data",
+        Plane::Look => "it may not read cluster status",
+        Plane::Admin => "only admin certificates may change the cluster",
+    };
+    format!("the certificate's role is {role}: {conversation}")
+}
+
+/// Which plane was agreed on, and in which protocol.
+pub(crate) fn negotiated_protocol(connection: &quinn::Connection) -> Option<(Plane, Protocol)> {
+    let data = connection.handshake_data()?.downcast::<HandshakeData>().ok()?;
+    Plane::from_alpn(data.protocol.as_deref()?)
+}
+
+fn identity_of(connection: &quinn::Connection) -> Result<Identity, NotAnIdentity> {
+    let chain = connection.peer_identity().and_then(|any| any.downcast::<Vec<CertificateDer<'_>>>().ok());
+    let own = chain.as_deref().and_then(|chain| chain.first());
+    Identity::from_der(own.ok_or_else(|| NotAnIdentity::Unreadable("no certificate found".into()))?)
+}
+
+/// An IPv4 caller of a socket for both families, as itself.
+fn plain_addr(addr: SocketAddr) -> SocketAddr {
+    SocketAddr::new(addr.ip().to_canonical(), addr.port())
+}
+
+fn failed(error: &quinn::ConnectionError) -> Rejection {
+    let refusal = closing::distrust(error).map_or(Refusal::Other, Refusal::Distrust);
+    let refusal = Some(refusal).filter(|_| !closing::is_hang_up(error));
+    let words = closing::plain(error.to_string().as_bytes());
+    Rejection { refusal, words, plane: None, identity: None }
+}
+
+fn lost(connection: &quinn::Connection, error: StreamSetupError) -> Rejection {
+    match error {
+        StreamSetupError::Lost(error) => failed(&error),
+        StreamSetupError::Protocol(words) => {
+            closing::close(connection, Close::Refused, words);
+            Rejection::new(Refusal::Other, words)
+        }
+    }
+}
+
+/// Who sits where: accepted connections by the certificate they came with, and handshakes under way.
+#[derive(Debug, Default)]
+pub(crate) struct ConnectionLimiter {
+    counts: Mutex<ConnectionCounts>,
+    handshakes: AtomicUsize,
+}
+
+#[derive(Debug, Default)]
+struct ConnectionCounts {
+    total: usize,
+    by_certificate: HashMap<String, usize>,
+}
+
+/// The place of one accepted connection; dropping it gives it back.
+#[derive(Debug)]
+pub(crate) struct Permit {
+    limiter: Arc<ConnectionLimiter>,
+    serial: String,
+}
+
+/// The place of one handshake; dropping it gives it back.
+pub(crate) struct Handshake(Arc<ConnectionLimiter>);
+
+impl ConnectionLimiter {
+    fn permit(self: &Arc<Self>, serial: &str, settings: &Settings) -> Option<Permit> {
+        let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        let with_it = counts.by_certificate.get(serial).copied().unwrap_or(0);
+        if counts.total >= settings.connections_max || with_it >= settings.connections_per_certificate_max {
+            return None;
+        }
+        counts.total += 1;
+        counts.by_certificate.insert(serial.to_owned(), with_it + 1);
+        Some(Permit { limiter: Arc::clone(self), serial: serial.to_owned() })
+    }
+
+    pub(crate) fn handshake(self: &Arc<Self>) -> Handshake {
+        self.handshakes.fetch_add(1, Relaxed);
+        Handshake(Arc::clone(self))
+    }
+
+    pub(crate) fn handshakes(&self) -> usize {
+        self.handshakes.load(Relaxed)
+    }
+}
+
+impl Drop for Handshake {
+    fn drop(&mut self) {
+        self.0.handshakes.fetch_sub(1, Relaxed);
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        let mut counts = self.limiter.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        counts.total -= 1;
+        if let Some(with_it) = counts.by_certificate.get_mut(&self.serial) {
+            *with_it -= 1;
+            if *with_it == 0 {
+                counts.by_certificate.remove(&self.serial);
+            }
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! A batch of short one-way messages, framed as they are encoded and queued as a unit.
+
+use bytes::Bytes;
+use shared::wire::frame::{self, HEADER_BYTES, Kind};
+
+use crate::link::stream::BATCH_BYTES;
+use crate::settings::QUICK_PAYLOAD_BYTES_MAX;
+
+/// Messages for one connection: see [`Connection::try_tell_all`](crate::Connection::try_tell_all).
+#[derive(Debug, Default)]
+pub struct Tells {
+    frames: Vec<u8>,
+    count: u64,
+    /// Where the last frame begins.
+    last: usize,
+}
+
+impl Tells {
+    /// Adds the message that `encode` appends. One that is too long for the quick stream is handed back, to be told by itself.
+    pub fn add<E>(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> Result<Option<Bytes>, E> {
+        let start = self.frames.len();
+        self.frames.extend_from_slice(&[0; HEADER_BYTES]);
+        if let Err(error) = encode(&mut self.frames) {
+            self.frames.truncate(start);
+            return Err(error);
+        }
+        let payload_bytes = self.frames.len() - start - HEADER_BYTES;
+        if payload_bytes > QUICK_PAYLOAD_BYTES_MAX {
+            let whole = Bytes::from(std::mem::take(&mut self.frames));
+            self.frames.extend_from_slice(&whole.slice(..start));
+            return Ok(Some(whole.slice(start + HEADER_BYTES..)));
+        }
+        self.last = start;
+        self.close_last();
+        Ok(None)
+    }
+
+    /// Adds a message to the payload of the last frame. `false`: there is none, it would get too long, or `encode` failed; nothing
+    /// was added.
+    pub fn extend_last<E>(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> bool {
+        let (end, end_max) = (self.frames.len(), self.last + HEADER_BYTES + QUICK_PAYLOAD_BYTES_MAX);
+        let fits = self.count > 0 && encode(&mut self.frames).is_ok() && self.frames.len() <= end_max;
+        if fits {
+            self.close_last();
+        } else {
+            self.frames.truncate(end);
+        }
+        fits
+    }
+
+    fn close_last(&mut self) {
+        let payload_bytes = self.frames.len() - self.last - HEADER_BYTES;
+        let header = self.frames.get_mut(self.last..self.last + HEADER_BYTES).expect("it was put there");
+        header.copy_from_slice(&frame::header(Kind::Tell, 0, payload_bytes));
+        self.count += 1;
+    }
+
+    /// How many messages there are.
+    pub fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// Whether they are enough for one write.
+    pub fn is_full(&self) -> bool {
+        self.frames.len() >= BATCH_BYTES
+    }
+
+    /// Forgets them; their capacity is kept.
+    pub fn clear(&mut self) {
+        self.frames.clear();
+        self.count = 0;
+    }
+
+    /// The frames, as they go on the stream.
+    pub fn frames(&self) -> &[u8] {
+        &self.frames
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::wire::frame::FrameDecoder;
+
+    use super::*;
+
+    #[test]
+    fn what_is_too_long_or_fails_leaves_the_others_whole() {
+        let mut tells = Tells::default();
+        let mut add = |payload: &[u8], ends: Result<(), ()>| {
+            tells.add(|frames| {
+                frames.extend_from_slice(payload);
+                ends
+            })
+        };
+        let long = vec![7; QUICK_PAYLOAD_BYTES_MAX + 1];
+        assert_eq!(add(b"one", Ok(())), Ok(None));
+        assert_eq!(add(&long, Ok(())), Ok(Some(Bytes::from(long.clone()))));
+        assert_eq!(add(b"half", Err(())), Err(()));
+        assert_eq!(add(&long[1..], Ok(())), Ok(None));
+        let mut decoder = FrameDecoder::new(QUICK_PAYLOAD_BYTES_MAX);
+        decoder.push(tells.frames());
+        let read: Vec<Bytes> =
+            std::iter::from_fn(|| decoder.next_frame().unwrap()).map(|frame| frame.payload).collect();
+        assert_eq!((read, tells.count()), (vec![Bytes::from("one"), Bytes::from(long).slice(1..)], 2));
+        assert!(!decoder.is_inside_a_frame());
+    }
+}

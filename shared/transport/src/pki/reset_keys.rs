@@ -1,0 +1,86 @@
+//! Stateless reset (RFC 9000 §10.3): a restarted node ends its peers' stale connections without an idle
+//! timeout.
+//!
+//! Connection ids and reset tokens are keyed with secrets derived from the node's private key, so they
+//! survive a restart. If the key has changed, peers fall back to the idle timeout.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quinn::EndpointConfig;
+use quinn::crypto::{CryptoError, HmacKey};
+use quinn_proto::HashedConnectionIdGenerator;
+
+/// At most one answer in so long. Only ids that this key has made are answered, each with fewer bytes than came, so that
+/// strangers gain nothing by asking; and thousands of connections are told within the second.
+const BETWEEN_RESETS: Duration = Duration::from_micros(100);
+
+/// The secrets of one private key.
+#[derive(Clone)]
+pub(crate) struct ResetSecrets {
+    proofs: [u8; 32],
+    /// Recognises ids cheaply, so that strangers' packets are not answered; protects nothing.
+    ids: u64,
+}
+
+impl ResetSecrets {
+    pub(crate) fn of(private_key_der: &[u8]) -> Self {
+        let proofs = blake3::derive_key("dynamo-transport 2026-11-22 reset proofs", private_key_der);
+        let ids = blake3::derive_key("dynamo-transport 2026-11-22 connection ids", private_key_der);
+        let ids = ids.first_chunk().expect("32 bytes begin with 8");
+        Self { proofs, ids: u64::from_le_bytes(*ids) }
+    }
+
+    /// The configuration of an endpoint that can take back what an earlier life of it has left.
+    pub(crate) fn endpoint_config(&self) -> EndpointConfig {
+        let mut config = EndpointConfig::new(Arc::new(ResetKey(self.proofs)));
+        let ids = self.ids;
+        config.min_reset_interval(BETWEEN_RESETS);
+        config.cid_generator(move || Box::new(HashedConnectionIdGenerator::from_key(ids)));
+        config
+    }
+}
+
+/// Signs the id of a connection that is no more.
+struct ResetKey([u8; 32]);
+
+impl HmacKey for ResetKey {
+    fn sign(&self, data: &[u8], signature_out: &mut [u8]) {
+        signature_out.copy_from_slice(blake3::keyed_hash(&self.0, data).as_bytes());
+    }
+
+    fn signature_len(&self) -> usize {
+        blake3::OUT_LEN
+    }
+
+    fn verify(&self, data: &[u8], signature: &[u8]) -> Result<(), CryptoError> {
+        // Compares in constant time.
+        if blake3::keyed_hash(&self.0, data) == *signature { Ok(()) } else { Err(CryptoError) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Instant;
+
+    use quinn_proto::{ConnectionIdGenerator, DatagramEvent};
+
+    use super::*;
+
+    #[test]
+    fn a_node_that_is_back_tells_a_thousand_connections_within_a_second() {
+        let secrets = ResetSecrets::of(b"a key");
+        let mut ids = HashedConnectionIdGenerator::from_key(secrets.ids);
+        let mut back = quinn_proto::Endpoint::new(Arc::new(secrets.endpoint_config()), None, false, None);
+        let caller = ([127, 0, 0, 1], 7400).into();
+        let began = Instant::now();
+        let is_told = |&millisecond: &u64| {
+            // A packet with a short header, of a connection that nobody here knows.
+            let packet = [&[0x40][..], &*ids.generate_cid(), &[7; 40]].concat();
+            let now = began + Duration::from_millis(millisecond);
+            let answer = back.handle(now, caller, None, None, packet[..].into(), &mut Vec::new());
+            matches!(answer, Some(DatagramEvent::Response(_)))
+        };
+        assert_eq!((0..1_000).filter(is_told).count(), 1_000);
+    }
+}

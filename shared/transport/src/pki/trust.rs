@@ -1,0 +1,186 @@
+//! Certificate verifiers that stop trusting a CA when it expires.
+//!
+//! The chain verifier does not check a trust anchor's own validity period. Each CA therefore has its own
+//! verifier, used only while the CA is valid at the time of the handshake.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use rustls::client::WebPkiServerVerifier;
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme,
+};
+
+use crate::pki::tls::provider;
+
+/// An authority that is trusted until its expiry time, since 1970.
+#[derive(Debug)]
+struct Anchor<V: ?Sized> {
+    not_after: u64,
+    verifier: Arc<V>,
+}
+
+/// All authorities, each with a verifier of its own.
+#[derive(Debug)]
+struct Verifiers<V: ?Sized> {
+    /// Of all of them: for what has nothing to do with who signed a certificate.
+    all: Arc<V>,
+    each: Vec<Anchor<V>>,
+}
+
+/// Whom a process trusts. Cheap to clone.
+#[derive(Debug, Clone)]
+pub(crate) struct Trust {
+    callers: Arc<Verifiers<dyn ClientCertVerifier>>,
+    nodes: Arc<Verifiers<WebPkiServerVerifier>>,
+}
+
+impl Trust {
+    /// Trusts these, each until its expiry time.
+    pub(crate) fn new(authorities: Vec<(CertificateDer<'static>, u64)>) -> Result<Self, String> {
+        let mut all = RootCertStore::empty();
+        let mut each = Vec::new();
+        for (certificate, not_after) in authorities {
+            let mut alone = RootCertStore::empty();
+            alone.add(certificate.clone()).map_err(|error| error.to_string())?;
+            all.add(certificate).map_err(|error| error.to_string())?;
+            each.push((not_after, Arc::new(alone)));
+        }
+        let all = Arc::new(all);
+        let callers = Verifiers::new(&all, &each, |roots| {
+            WebPkiClientVerifier::builder_with_provider(roots, provider()).build()
+        });
+        let nodes = Verifiers::new(&all, &each, |roots| {
+            WebPkiServerVerifier::builder_with_provider(roots, provider()).build()
+        });
+        let unusable = |error: VerifierBuilderError| error.to_string();
+        Ok(Self { callers: Arc::new(callers.map_err(unusable)?), nodes: Arc::new(nodes.map_err(unusable)?) })
+    }
+
+    /// Verifies client certificates.
+    pub(crate) fn callers(&self) -> Arc<dyn ClientCertVerifier> {
+        Arc::clone(&self.callers) as Arc<dyn ClientCertVerifier>
+    }
+
+    /// Verifies server certificates.
+    pub(crate) fn nodes(&self) -> Arc<dyn ServerCertVerifier> {
+        Arc::clone(&self.nodes) as Arc<dyn ServerCertVerifier>
+    }
+}
+
+impl<V: ?Sized> Verifiers<V> {
+    fn new(
+        all: &Arc<RootCertStore>,
+        each: &[(u64, Arc<RootCertStore>)],
+        build: impl Fn(Arc<RootCertStore>) -> Result<Arc<V>, VerifierBuilderError>,
+    ) -> Result<Self, VerifierBuilderError> {
+        let anchor = |(not_after, roots): &(u64, Arc<RootCertStore>)| {
+            build(Arc::clone(roots)).map(|verifier| Anchor { not_after: *not_after, verifier })
+        };
+        Ok(Self { all: build(Arc::clone(all))?, each: each.iter().map(anchor).collect::<Result<_, _>>()? })
+    }
+
+    /// What the first says that knows the certificate and still lasts; else why nobody vouches for it.
+    fn verifier<T>(&self, now: UnixTime, ask: impl Fn(&V) -> Result<T, Error>) -> Result<T, Error> {
+        let mut refusal = CertificateError::UnknownIssuer.into();
+        for Anchor { not_after, verifier } in &self.each {
+            match ask(verifier) {
+                Ok(vouched) if now.as_secs() <= *not_after => return Ok(vouched),
+                Ok(_) => refusal = CertificateError::Expired.into(),
+                Err(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {}
+                Err(error) => refusal = error,
+            }
+        }
+        Err(refusal)
+    }
+}
+
+/// Signatures are checked in the same way whoever is trusted.
+macro_rules! signatures_as_all {
+    () => {
+        fn verify_tls12_signature(
+            &self,
+            message: &[u8],
+            own: &CertificateDer<'_>,
+            signed: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            self.all.verify_tls12_signature(message, own, signed)
+        }
+
+        fn verify_tls13_signature(
+            &self,
+            message: &[u8],
+            own: &CertificateDer<'_>,
+            signed: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            self.all.verify_tls13_signature(message, own, signed)
+        }
+
+        fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+            self.all.supported_verify_schemes()
+        }
+    };
+}
+
+impl ClientCertVerifier for Verifiers<dyn ClientCertVerifier> {
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        self.all.root_hint_subjects()
+    }
+
+    fn verify_client_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        self.verifier(now, |verifier| verifier.verify_client_cert(own, intermediates, now))
+    }
+
+    signatures_as_all!();
+}
+
+/// Verifies a client's certificate only if it shows one.
+#[derive(Debug)]
+pub(crate) struct OptionalClientAuth {
+    pub(crate) all: Arc<dyn ClientCertVerifier>,
+}
+
+impl ClientCertVerifier for OptionalClientAuth {
+    fn client_auth_mandatory(&self) -> bool {
+        false
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        self.all.root_hint_subjects()
+    }
+
+    fn verify_client_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        self.all.verify_client_cert(own, intermediates, now)
+    }
+
+    signatures_as_all!();
+}
+
+impl ServerCertVerifier for Verifiers<WebPkiServerVerifier> {
+    fn verify_server_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        ocsp: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        self.verifier(now, |verifier| verifier.verify_server_cert(own, intermediates, name, ocsp, now))
+    }
+
+    signatures_as_all!();
+}
