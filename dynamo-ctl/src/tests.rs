@@ -206,7 +206,7 @@ async fn what_is_severe_wants_the_name_of_what_is_at_stake() {
         assert_eq!(fixture.run(&format!("{line} --dry-run")).await.code, 0, "looking wants no consent");
     }
     let asked = fixture.run("node remove node-3").await;
-    assert!(asked.err.contains("some partitions will have only 2 replicas of 3"), "{asked:?}");
+    assert!(asked.err.contains("some partitions will have only 2 live replicas of 3"), "{asked:?}");
     assert!(fixture.with(|fake| fake.told.is_empty()));
     assert_eq!(fixture.run("node replace node-3 --by node-4 --confirm=node-3").await.code, 0);
     let (node, by) = (sample::name(3), sample::name(4));

@@ -354,7 +354,7 @@ pub(crate) mod tests {
         assert_eq!(last["note"], "it was not compared since it started");
         let verdict = Verdict::of(&trace);
         assert_eq!((verdict.ok, verdict.code), (false, Some("quorum-not-met")));
-        assert!(verdict.line().starts_with("failed: quorum not met: 1 of the 2"), "{}", verdict.line());
+        assert!(verdict.line().starts_with("failed: quorum not met: 1 of 2"), "{}", verdict.line());
     }
 
     #[test]

@@ -55,7 +55,7 @@ async fn a_request_that_failed_is_told_and_ends_as_it_would_have() {
     let traced = fixture.run("trace cart:42").await;
     assert_eq!(traced.code, 6, "{traced:?}");
     assert!(
-        traced.out.lines().nth(1).unwrap().ends_with("replicas answered; quorum not reached"),
+        traced.out.lines().nth(1).unwrap().ends_with("replicas responded; quorum not reached"),
         "{traced:?}"
     );
     assert!(traced.err.starts_with("error: quorum not met: "), "{traced:?}");

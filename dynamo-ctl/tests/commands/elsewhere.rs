@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use dynamo_ctl::packaging::RECIPES;
+use dynamo_ctl::manual::RECIPES;
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Lab, Output, await_until};
 
