@@ -1,6 +1,6 @@
-//! Bundle: what one turn says to one node, in one frame.
+//! Packs the messages that one turn of the runtime sends to one peer into a single frame.
 //!
-//! A bundle is an envelope, followed by further bodies that have the same ends. Under protocol 1 none follow.
+//! A bundle is an envelope followed by further bodies with the same header. Protocol 1 allows one body only.
 
 use bytes::Bytes;
 use dynamo_core::message::{Body, Envelope};

@@ -1,5 +1,4 @@
-//! Certificate: until when the node's own is valid, in its log; once it has expired nobody speaks to the node any more. The
-//! gateway's certificate is watched in the same way.
+//! Logs the expiry state of the node and gateway certificates.
 
 use std::time::Duration;
 
@@ -13,17 +12,17 @@ use crate::gateway::GatewayTls;
 const DAYS_LOW: u64 = 14;
 
 /// How often the clock is looked at.
-const BETWEEN_LOOKS: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// How a certificate stands.
+/// How close a certificate is to expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum Validity {
     Valid,
     ExpiresSoon,
     Expired,
 }
 
-impl Standing {
+impl Validity {
     fn of(not_after: u64, now: u64) -> Self {
         match not_after.checked_sub(now) {
             None => Self::Expired,
@@ -36,7 +35,7 @@ impl Standing {
 /// Something with a certificate that expires.
 pub(crate) trait Expiring: Clone {
     fn not_after(&self) -> u64;
-    fn log(&self, standing: Standing, now: u64);
+    fn log(&self, validity: Validity, now: u64);
 }
 
 impl Expiring for GatewayTls {
@@ -44,12 +43,12 @@ impl Expiring for GatewayTls {
         self.certificate.as_ref().map_or(u64::MAX, ServerCertificate::not_after)
     }
 
-    fn log(&self, standing: Standing, _now: u64) {
+    fn log(&self, validity: Validity, _now: u64) {
         let Some(certificate) = &self.certificate else { return };
-        match standing {
-            Standing::Valid => tracing::info!(%certificate, "the gateway certificate is valid"),
-            Standing::ExpiresSoon => tracing::warn!(%certificate, "the gateway certificate expires soon"),
-            Standing::Expired => {
+        match validity {
+            Validity::Valid => tracing::info!(%certificate, "the gateway certificate is valid"),
+            Validity::ExpiresSoon => tracing::warn!(%certificate, "the gateway certificate expires soon"),
+            Validity::Expired => {
                 tracing::error!(%certificate, "the gateway certificate has expired; replace it and send SIGHUP");
             }
         }
@@ -61,30 +60,31 @@ impl Expiring for Identity {
         self.not_after
     }
 
-    fn log(&self, standing: Standing, now: u64) {
+    fn log(&self, validity: Validity, now: u64) {
         let (days, serial) = (self.not_after.saturating_sub(now) / 86_400, &self.serial);
-        match standing {
-            Standing::Valid => tracing::info!(days, serial, "the certificate is valid"),
-            Standing::ExpiresSoon => tracing::warn!(days, serial, "the certificate expires soon"),
-            Standing::Expired => tracing::error!(
+        match validity {
+            Validity::Valid => tracing::info!(days, serial, "the node certificate is valid"),
+            Validity::ExpiresSoon => tracing::warn!(days, serial, "the node certificate expires soon"),
+            Validity::Expired => tracing::error!(
                 serial,
-                "the certificate has expired: nobody speaks to this node until it has another; `dynamo-ctl cert renew` renews it"
+                "the node certificate has expired, so peers and clients reject this node; run \
+                 `dynamo-ctl cert renew`"
             ),
         }
     }
 }
 
-/// Says how it stands with every certificate that the node shows, and again whenever that becomes another. Ends with the sender.
+/// Logs the state of each new certificate, and every change of state. Ends when the sender is dropped.
 pub(crate) async fn watch(mut shown: watch::Receiver<impl Expiring>, clock: Clock) {
     let mut said = None;
     loop {
         let (certificate, now) = (shown.borrow_and_update().clone(), clock.now());
-        let standing = Standing::of(certificate.not_after(), now);
-        if said != Some(standing) {
-            certificate.log(standing, now);
-            said = Some(standing);
+        let validity = Validity::of(certificate.not_after(), now);
+        if said != Some(validity) {
+            certificate.log(validity, now);
+            said = Some(validity);
         }
-        match timeout(BETWEEN_LOOKS, shown.changed()).await {
+        match timeout(POLL_INTERVAL, shown.changed()).await {
             Ok(Ok(())) => said = None,
             Ok(Err(_)) => return,
             Err(_) => {}
@@ -106,13 +106,13 @@ mod tests {
         let subject = Subject::Node { node: NodeId(1), name: "node-1".parse().unwrap() };
         let authority = Authority::create(ClusterId(1), window).unwrap();
         let identity = authority.issue(&subject, window).unwrap().identity;
-        for (days, standing) in [
-            (0, Standing::Valid),
-            (17, Standing::ExpiresSoon),
-            (30, Standing::ExpiresSoon),
-            (31, Standing::Expired),
+        for (days, validity) in [
+            (0, Validity::Valid),
+            (17, Validity::ExpiresSoon),
+            (30, Validity::ExpiresSoon),
+            (31, Validity::Expired),
         ] {
-            assert_eq!(Standing::of(identity.not_after, begin + days * day_s), standing, "{days}");
+            assert_eq!(Validity::of(identity.not_after, begin + days * day_s), validity, "{days}");
         }
     }
 }

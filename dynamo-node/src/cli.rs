@@ -9,12 +9,12 @@ use crate::dev::DevArgs;
 
 const AFTER_HELP: &str = "\
 Exit status:
-  0  it did what it was told
-  1  something that has no code of its own
-  2  configuration: a key, a value, a certificate, or the command line
+  0  success
+  1  unexpected failure
+  2  invalid command line, configuration or certificate
   3  the data directory cannot be used
-  4  the address is taken or cannot be bound
-  5  the store failed while it ran: start the node again
+  4  an address is in use, or cannot be bound or resolved
+  5  the store failed at run time; restart the node
 
 Signals:
   SIGTERM, SIGINT  drain for drain_ms, finish the requests in flight, and stop
@@ -34,49 +34,54 @@ const TEMPLATE: &str = "{about-with-newline}\n{before-help}{usage-heading} {usag
     propagate_version = true
 )]
 pub struct Cli {
-    /// What to do.
+    /// The subcommand.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// What `dynamo-node` can do.
+/// The subcommands of `dynamo-node`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run a node until it is told to stop.
+    /// Run a node in the foreground.
     #[command(
         help_template = TEMPLATE,
         before_help = "Examples:\n  dynamo-node run --config /srv/dynamo/node.toml\n  dynamo-node run --log-level info,dynamo_node=debug"
     )]
     Run(RunArgs),
-    /// Say whether a configuration could be run, and change nothing.
+    /// Validate the configuration without starting a node.
     ///
-    /// Looks at the file, at the certificates that it names, and at whether address, data directory and pid file can be used; a node that runs
-    /// with them is not in the way. Exits 0 if a node could start, and as `run` would if not.
+    /// Checks the configuration file, certificates, listen addresses, data directory and pid file. Changes
+    /// nothing, and works while the node is running. Exits with 0 if the node could start, and otherwise with
+    /// the status that `run` would return.
     #[command(
         help_template = TEMPLATE,
         before_help = "Examples:\n  dynamo-node check\n  dynamo-node check && systemctl restart dynamo-node"
     )]
     Check(ConfigArgs),
-    /// Run a whole cluster on this machine, to try things out.
+    /// Run a development cluster on this machine.
     ///
-    /// Makes an authority and certificates, starts nodes, creates the cluster, and writes a profile through which
-    /// dynamo-ctl and dynamo-top find it. Certificates, data and ports are kept for the next start. Ctrl-C stops it.
+    /// Creates a CA and certificates, starts the nodes, bootstraps the cluster, and writes a profile for
+    /// dynamo-ctl and dynamo-top. Certificates, data and ports are reused on the next start. Ctrl-C stops the
+    /// cluster.
     #[command(
         help_template = TEMPLATE,
         before_help = "Examples:\n  dynamo-node dev\n  dynamo-node dev --name second --base-port 0\n  dynamo-node dev --clean --nodes 5\n  dynamo-node dev --join"
     )]
     Dev(DevArgs),
+    /// Print the version.
+    #[command(help_template = TEMPLATE, before_help = "Examples:\n  dynamo-node version")]
+    Version,
 }
 
-/// What `run` is told.
+/// Arguments of `dynamo-node run`.
 #[derive(Debug, Args)]
 pub struct RunArgs {
     /// The configuration.
     #[command(flatten)]
     pub source: ConfigArgs,
-    /// What is logged to standard error: error, warn, info, debug, trace, or directives such as `info,dynamo_node=debug`.
+    /// Log level: error, warn, info, debug, trace, or directives such as `info,dynamo_node=debug`.
     ///
-    /// Goes before the environment's DYNAMO_LOG, and that before the configuration's `[log] level`.
+    /// Overrides DYNAMO_LOG, which overrides `[log] level` in the configuration. Logs go to standard error.
     #[arg(long, value_name = "LEVEL")]
     pub log_level: Option<String>,
 }
@@ -84,7 +89,7 @@ pub struct RunArgs {
 /// Where `run` and `check` take the configuration from.
 #[derive(Debug, Args)]
 pub struct ConfigArgs {
-    /// Where the configuration is.
+    /// Path to the configuration file.
     #[arg(
         short,
         long,
@@ -93,7 +98,7 @@ pub struct ConfigArgs {
         default_value = "/etc/dynamo/node.toml"
     )]
     pub config: PathBuf,
-    /// The address at which others reach this node: an IP address or a host name, with an optional port.
+    /// Address advertised to peers and clients: an IP address or a host name, with an optional port.
     ///
     /// Overrides `advertise` in the configuration. The port defaults to that of `listen`.
     #[arg(long, value_name = "ADDRESS", env = "DYNAMO_NODE_ADVERTISE")]

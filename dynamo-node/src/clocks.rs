@@ -1,4 +1,4 @@
-//! Clocks: the machine's two, as the core is told them. The only place that reads either for it.
+//! Reads the monotonic and wall clocks for the core, which has no clock of its own.
 
 use std::pin::Pin;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};

@@ -1,8 +1,8 @@
-//! Completions: what the store has done, on its way to the shards and the node, in the order in which it was told.
+//! Delivers store completions to the shards and the node, in order.
 //!
-//! The core relies on that order. A loss comes before whatever was read without the lost rows, and a read before the refill that followed
-//! it. Shards do not depend on each other, so only a completion for the node holds others up: everything after it waits for the node's
-//! turn, too.
+//! The core relies on that order: a report of lost rows precedes any read that missed them, and a read
+//! precedes the rebuild that followed it. Shards are independent, so only a completion for the node is a
+//! barrier: everything after it waits for the node's turn.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,11 +1,11 @@
-//! Config: one TOML file, made into settings that a node can run with, or into words that name the line.
+//! Parses and validates the node's TOML configuration file.
 //!
-//! Who the node is does not stand here: cluster, id and name come from its certificate. Members are not here either:
-//! they are declared by administrators and kept by the nodes themselves; a node that knows none yet begins at its seeds.
+//! The node's cluster, id and name come from its certificate, and membership from the cluster metadata.
+//! Neither is configured here.
 
 mod advertise;
+mod error;
 mod memory;
-mod mistake;
 mod quantities;
 mod seed;
 
@@ -21,66 +21,67 @@ use crate::gateway::GatewayConfig;
 use crate::store::StoreConfig;
 use crate::telemetry;
 pub use advertise::Advertise;
-pub use mistake::ConfigError;
-use mistake::Document;
-pub use seed::{NotASeed, Seed};
+pub use error::ConfigError;
+use error::Document;
+pub use seed::{InvalidSeed, Seed};
 
-/// Everything that a node's file can say.
+/// The contents of the configuration file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// The UDP address and port to listen on.
+    /// UDP address and port for peers, tools and native clients.
     ///
-    /// Default 127.0.0.1:7000: nothing is reachable from outside before somebody says so.
+    /// Default 127.0.0.1:7000, which other hosts cannot reach.
     #[serde(default = "default_listen")]
     pub listen: SocketAddr,
-    /// The address at which the other nodes and the clients reach this node: an IP address or a host name, with the port of `listen`
-    /// unless one is given. A name is resolved once, at startup. `--advertise` overrides it.
+    /// Address advertised to peers and clients: an IP address or a host name, with an optional port (by
+    /// default that of `listen`). A name is resolved once, at startup. `--advertise` overrides it.
     ///
-    /// Default: `listen`. Has to be given when that is every address of the machine (`0.0.0.0` or `[::]`).
+    /// Default: `listen`. Required if `listen` is a wildcard address (`0.0.0.0` or `[::]`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<Advertise>,
-    /// Where to look for nodes of the cluster as long as none is known: `host:port`, by name or by address.
+    /// Nodes to contact to discover the cluster, each as `host:port`.
     ///
-    /// A node that is not a member yet waits, and makes itself known at its seeds; a member needs them only if the others
-    /// have moved, or were all replaced. Any member will do; two or three, so that one may be down. This node's own
-    /// address may be among them. Default: none, which is enough for the nodes that a cluster is created with.
+    /// A new node announces itself to its seeds and waits to be joined. A member needs seeds only if its
+    /// peers have moved or have all been replaced. List any two or three members; the list may include this
+    /// node. Default: none, which is enough for the initial members of a cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub seeds: Vec<Seed>,
-    /// The failure zone: nodes of one zone are expected to fail together, and replicas are spread over zones.
+    /// Failure zone, such as a rack or an availability zone. Replicas are spread across zones.
     ///
-    /// Default `default`: one zone for all.
+    /// Default `default`: all nodes share one zone.
     #[serde(default = "default_zone")]
     pub zone: Name,
-    /// The folder of this node's data, made with mode 0700 if it is missing. No default.
+    /// Data directory. It is created with mode 0700 if it does not exist. No default.
     pub data_dir: PathBuf,
-    /// A file that holds the process id as long as the node runs and takes callers, and is locked as long.
+    /// File to write the process id to once the node accepts connections. It stays locked until the node
+    /// exits, and its directory must exist.
     ///
-    /// Default: none. Its folder has to be there.
+    /// Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pid_file: Option<PathBuf>,
-    /// How many threads carry messages and decide; the store has its own. Gets and puts are split by key into as many shards, at
-    /// most 8.
+    /// Worker threads for networking and request processing; the store has its own threads. Gets and puts are
+    /// split by key into one shard per thread, up to 8.
     ///
-    /// Default: half as many as the machine has processors, from 1 to 8. With more, they wake each other more than they help: on two
-    /// processors, a second one makes a put cost a fifth more.
+    /// Default: half the number of CPUs, between 1 and 8. More threads add wake-up overhead: on two CPUs, a
+    /// second thread raises the cost of a put by 20%.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threads: Option<NonZeroU16>,
-    /// For so long a node that is told to stop goes on serving, while it fails its readiness check and sends clients to the
-    /// others. At most 20 seconds.
+    /// How long the node keeps serving after SIGTERM or SIGINT, while it fails its readiness check and
+    /// directs clients to other nodes. At most 20 seconds.
     ///
-    /// Default 0: it only finishes what is under way.
+    /// Default 0: the node only finishes the requests in flight.
     #[serde(default)]
     pub drain_ms: u64,
-    /// Whom the node is, and whom it believes.
+    /// The node's certificate and trusted CAs.
     pub tls: Tls,
-    /// How the store works.
+    /// Storage settings.
     #[serde(default)]
     pub store: StoreConfig,
-    /// How the node behaves in time.
+    /// Protocol timeouts and limits.
     #[serde(default)]
     pub core: dynamo_core::config::Config,
-    /// What is logged.
+    /// Logging to standard error.
     #[serde(default)]
     pub log: Log,
     /// Metrics and health checks.
@@ -100,13 +101,14 @@ pub struct Config {
     pub memory_limit: Option<u64>,
 }
 
-/// Numbers for Prometheus and checks of health, over plain HTTP.
+/// Prometheus metrics and health checks, over plain HTTP.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Http {
-    /// The TCP address and port at which `/metrics`, `/health/live` and `/health/ready` are answered.
+    /// TCP address and port for `/metrics`, `/health/live` and `/health/ready`, such as 127.0.0.1:9107. It
+    /// must be a loopback address unless `allow_remote` is set.
     ///
-    /// Default: none, nothing listens. It has to be a loopback address unless `allow_remote` is set. 127.0.0.1:9107 is a good choice.
+    /// Default: none (disabled).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub listen: Option<SocketAddr>,
     /// Whether `listen` may be an address that other hosts can reach.
@@ -115,28 +117,27 @@ pub struct Http {
     pub allow_remote: bool,
 }
 
-/// Certificate files, PEM. Relative paths start at the configuration's folder.
+/// Certificates and the private key, in PEM format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tls {
-    /// The certificate of the cluster's authority; several while it is being replaced.
+    /// The cluster's CA certificate. The file holds several during a CA rotation.
     pub ca: PathBuf,
-    /// The node's certificate, which says who it is.
+    /// The node's certificate, which determines its cluster, id and name.
     pub cert: PathBuf,
-    /// The node's key; only its owner and its group may read it (mode 0640 or stricter).
+    /// The node's private key, with mode 0640 or stricter.
     pub key: PathBuf,
 }
 
-/// What is logged.
+/// Logging to standard error.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Log {
-    /// The least level that is written to standard error: error, warn, info, debug or trace; or directives such as
-    /// `info,dynamo_node=debug`.
+    /// Log level: error, warn, info, debug, trace, or directives such as `info,dynamo_node=debug`.
     ///
-    /// Default `info`: a line for each change of state, none for each request.
+    /// Default `info`: logs state changes, but not individual requests.
     pub level: String,
-    /// The form of a line: `text`, or `json` for one object a line.
+    /// Log format: `text`, or `json` for one object per line.
     ///
     /// Default `text`.
     pub format: LogFormat,
@@ -159,13 +160,13 @@ impl Default for Log {
 }
 
 impl Config {
-    /// How many threads carry messages and decide.
+    /// The number of worker threads.
     pub fn threads(&self) -> usize {
         let by_machine = || std::thread::available_parallelism().map_or(1, |processors| processors.get() / 2);
         self.threads.map_or_else(|| by_machine().clamp(1, 8), |threads| threads.get().into())
     }
 
-    /// Reads and checks a file; paths in it become absolute or relative to the present folder.
+    /// Reads and checks a file; paths in it become absolute or relative to the present directory.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         Self::read_with(path, None)
     }
@@ -190,7 +191,7 @@ impl Config {
         let document = Document::new(text, path);
         let numbers = quantities::as_numbers(text, &document)?;
         let mut config: Self =
-            toml::from_str(&numbers).map_err(|error| Document::new(&numbers, path).not_understood(&error))?;
+            toml::from_str(&numbers).map_err(|error| Document::new(&numbers, path).toml_error(&error))?;
         config.is_advertise_overridden = advertise.is_some();
         config.advertise = advertise.or(config.advertise);
         config.check(&document)?;
@@ -210,60 +211,65 @@ impl Config {
     /// What no type says: values that are each fine and do not work, alone or together.
     fn check(&self, document: &Document<'_>) -> Result<(), ConfigError> {
         if self.data_dir.as_os_str().is_empty() {
-            return Err(document.wrong(&["data_dir"], "data_dir is empty", "name a folder"));
+            return Err(document.invalid(
+                &["data_dir"],
+                "data_dir is empty",
+                "set it to a directory, such as /var/lib/dynamo",
+            ));
         }
         self.check_addresses(document)?;
         self.check_times(document)?;
         if let Some(listen) =
             self.http.listen.filter(|listen| !listen.ip().is_loopback() && !self.http.allow_remote)
         {
-            let wrong = format!(
-                "http.listen is {listen}, which others can reach, and nobody is asked for a certificate"
+            let reason = format!(
+                "http.listen is {listen}, which is not a loopback address, and the port has no \
+                 authentication"
             );
-            let instead = format!(
-                "add allow_remote = true on a trusted network, or write a loopback address: listen = \"127.0.0.1:{}\"",
+            let hint = format!(
+                "set allow_remote = true on a trusted network, or use listen = \"127.0.0.1:{}\"",
                 listen.port()
             );
-            return Err(document.wrong(&["http", "listen"], &wrong, &instead));
+            return Err(document.invalid(&["http", "listen"], &reason, &hint));
         }
         for (key, is_on) in [("plain_text", self.gateway.plain_text), ("anonymous", self.gateway.anonymous)] {
             if let Some(address) =
                 self.gateway.addresses().find(|address| is_on && !address.ip().is_loopback())
             {
-                let wrong = format!("gateway.{key} is true, and others can reach {address}");
-                return Err(document.wrong(
+                let reason = format!("gateway.{key} is true, but {address} is not a loopback address");
+                return Err(document.invalid(
                     &["gateway", key],
-                    &wrong,
-                    "leave it out, or listen on 127.0.0.1",
+                    &reason,
+                    "remove the setting, or listen on 127.0.0.1",
                 ));
             }
         }
         if self.gateway.cert.is_some() != self.gateway.key.is_some() {
             let (given, missing) =
                 if self.gateway.cert.is_some() { ("cert", "key") } else { ("key", "cert") };
-            let wrong = format!("gateway.{given} is set without gateway.{missing}");
-            return Err(document.wrong(
+            let reason = format!("gateway.{given} is set without gateway.{missing}");
+            return Err(document.invalid(
                 &["gateway", given],
-                &wrong,
+                &reason,
                 "set both, or neither to use the node's certificate",
             ));
         }
         if self.drain_ms > 20_000 {
-            return Err(document.wrong(
+            return Err(document.invalid(
                 &["drain_ms"],
-                "drain_ms leaves too little of the 35 seconds that a stop may take",
-                "write \"20s\" at most",
+                "drain_ms is too long: shutdown must finish within 35 seconds",
+                "set it to \"20s\" or less",
             ));
         }
         self.check_zeros(document)?;
-        if let Err(wrong) = telemetry::filter(&self.log.level) {
-            let instead = "write error, warn, info, debug or trace";
-            return Err(document.wrong(&["log", "level"], &wrong.to_string(), instead));
+        if let Err(reason) = telemetry::filter(&self.log.level) {
+            let hint = "use error, warn, info, debug or trace";
+            return Err(document.invalid(&["log", "level"], &reason.to_string(), hint));
         }
         Ok(())
     }
 
-    /// Only shells know what `~` is; taken for a name, it would be a folder beside the file. One that is there is meant.
+    /// Only shells know what `~` is; taken for a name, it would be a directory beside the file. One that is there is meant.
     fn check_homes(&self, document: &Document<'_>, folder: &Path) -> Result<(), ConfigError> {
         let paths: [(&[&str], Option<&PathBuf>); 7] = [
             (&["data_dir"], Some(&self.data_dir)),
@@ -281,10 +287,9 @@ impl Config {
             }
             let name = key.join(".");
             let meant = std::env::home_dir().unwrap_or_else(|| "/home/you".into()).join(below);
-            let wrong = format!("{name} begins with `~`, which only shells know");
-            let instead =
-                format!("write the whole path: {} = \"{}\"", key.last().unwrap_or(&""), meant.display());
-            return Err(document.wrong(key, &wrong, &instead));
+            let reason = format!("{name} starts with `~`, which is not expanded");
+            let hint = format!("use the full path: {} = \"{}\"", key.last().unwrap_or(&""), meant.display());
+            return Err(document.invalid(key, &reason, &hint));
         }
         Ok(())
     }
@@ -292,25 +297,22 @@ impl Config {
     fn check_addresses(&self, document: &Document<'_>) -> Result<(), ConfigError> {
         let example = format!("10.0.0.1:{}", self.listen.port());
         match self.advertise {
-            None if self.listen.ip().is_unspecified() => Err(document.wrong(
+            None if self.listen.ip().is_unspecified() => Err(document.invalid(
                 &["listen"],
-                &format!(
-                    "listen is {}, which is every address of this machine and none that others could use",
-                    self.listen
-                ),
-                &format!("say at which address others reach it: advertise = \"{example}\""),
+                &format!("listen is the wildcard address {}, so advertise is required", self.listen),
+                &format!("add the address that peers should connect to: advertise = \"{example}\""),
             )),
             _ => Ok(()),
         }
     }
 
     fn check_zeros(&self, document: &Document<'_>) -> Result<(), ConfigError> {
-        let core = mistake::numbers_of(&self.core).map(|(key, number)| ("core", key, number));
-        let store = mistake::numbers_of(&self.store).map(|(key, number)| ("store", key, number));
-        let gateway = mistake::numbers_of(&self.gateway).map(|(key, number)| ("gateway", key, number));
+        let core = error::numbers_of(&self.core).map(|(key, number)| ("core", key, number));
+        let store = error::numbers_of(&self.store).map(|(key, number)| ("store", key, number));
+        let gateway = error::numbers_of(&self.gateway).map(|(key, number)| ("gateway", key, number));
         for (table, key, number) in core.chain(store).chain(gateway) {
             if number == 0 && !ZERO_IS_FINE.contains(&key.as_str()) {
-                return Err(document.wrong(&[table, &key], &format!("{key} is 0"), "give it at least 1"));
+                return Err(document.invalid(&[table, &key], &format!("{key} is 0"), "set it to at least 1"));
             }
         }
         Ok(())
@@ -322,14 +324,14 @@ impl Config {
             ("suspect_after_ms", core.suspect_after_ms, "ping_interval_ms", core.ping_interval_ms),
             ("down_after_ms", core.down_after_ms, "suspect_after_ms", core.suspect_after_ms),
             ("hint_after_ms", core.hint_after_ms, "reroute_after_ms", core.reroute_after_ms),
-            // A retry is known by what the record remembers, which is gone once it is reaped.
+            // A retry is known by what the record remembers, which is gone once it is purged.
             ("reap_after_ms", core.reap_after_ms, "request_timeout_max_ms", core.request_timeout_max_ms),
         ];
         for (later, later_ms, earlier, earlier_ms) in ordered {
             if later_ms <= earlier_ms {
-                let wrong = format!("{later} is {later_ms}, not more than {earlier}, which is {earlier_ms}");
-                let instead = format!("raise {later} above {earlier_ms}");
-                return Err(document.wrong(&["core", later], &wrong, &instead));
+                let reason = format!("{later} ({later_ms}) must be greater than {earlier} ({earlier_ms})");
+                let hint = format!("raise {later} above {earlier_ms}");
+                return Err(document.invalid(&["core", later], &reason, &hint));
             }
         }
         Ok(())

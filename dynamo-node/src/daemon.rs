@@ -1,4 +1,4 @@
-//! Daemon: a node that runs, from its configuration to its end.
+//! Starts, reloads and stops a node.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -23,30 +23,30 @@ use tokio::task::JoinHandle;
 use crate::audit::Audit;
 use crate::certificate;
 use crate::clocks::Clocks;
+use crate::clone_check;
 use crate::config::{Advertise, Config, Tls};
+use crate::fatal::{Exit, FatalError};
 use crate::gateway::{Gateway, GatewayConfig, GatewayTls};
-use crate::http::Http;
-use crate::inbox::{self, Doors, Happened};
+use crate::inbox::{self, Dispatcher, NodeEvent};
 use crate::lifecycle::Lifecycle;
 use crate::peers::Peers;
 use crate::runtime::{Ended, Runtime, Worker};
-use crate::server::{self, Reception};
+use crate::server::{self, ServerContext};
 use crate::store::{OpenError, Opened, Store, files};
-use crate::telemetry::{Archive, Archiver, Asker, Recorder};
-use crate::trouble::{Exit, Trouble};
-use crate::twin;
+use crate::telemetry::http::MetricsServer;
+use crate::telemetry::{Archive, ArchiveHandle, Archiver, Recorder};
 use crate::vitals::{Monitor, machine};
 
 /// For so long answers that are on their way are let out before the connections are closed.
 const LINGER: Duration = Duration::from_millis(100);
 
 /// How long the other ends' confirmation is awaited that they know of the end.
-const FAREWELL: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A node cannot start. What was opened is closed again.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// Certificate, key or authority cannot be used.
+    /// Certificate, key or CA cannot be used.
     #[error(transparent)]
     Credentials(#[from] CredentialsError),
     /// The gateway's certificate or key cannot be used.
@@ -61,7 +61,7 @@ pub enum StartError {
         source: std::io::Error,
     },
     /// The certificate is good, but not a node's.
-    #[error("the certificate {path} is for {identity}, which is no node", path = .path.display())]
+    #[error("{path} is not a node certificate: it was issued to {identity}", path = .path.display())]
     NotANode {
         /// Which file.
         path: PathBuf,
@@ -72,7 +72,7 @@ pub enum StartError {
     #[error(transparent)]
     Address(#[from] LinkError),
     /// The address is taken by this very node.
-    #[error("{source}: {name} runs already, as process {pid}")]
+    #[error("{source}: {name} is already running (pid {pid})")]
     Running {
         /// Its name.
         name: Name,
@@ -85,9 +85,9 @@ pub enum StartError {
     #[error(transparent)]
     Store(#[from] OpenError),
     /// The audit in the data directory cannot be written.
-    #[error("the audit in {path} cannot be written: {source}", path = .path.display())]
+    #[error("cannot write the audit log in {path}: {source}", path = .path.display())]
     Audit {
-        /// Which folder.
+        /// Which directory.
         path: PathBuf,
         /// What the operating system said.
         source: std::io::Error,
@@ -101,7 +101,7 @@ pub enum StartError {
         source: std::io::Error,
     },
     /// An address for applications cannot be used.
-    #[error("cannot listen for applications on {address}: {source}")]
+    #[error("cannot bind the gateway to {address}: {source}")]
     Gateway {
         /// Which.
         address: SocketAddr,
@@ -110,20 +110,20 @@ pub enum StartError {
     },
     /// The same node runs already, somewhere else.
     #[error(
-        "the node {name} runs at {address}, and would run here as well: this machine is a copy of that one, or its certificate and data were \
-         brought here"
+        "node {name} is already running at {address}; this machine is a clone, or has a copy of its \
+         certificate and data"
     )]
-    Twin {
+    Cloned {
         /// Its name.
         name: Name,
         /// Where it answers.
         address: SocketAddr,
     },
     /// The machine has no randomness to give.
-    #[error("the system gives no random bits: {0}")]
+    #[error("cannot get random bytes from the operating system: {0}")]
     NoEntropy(#[from] getrandom::Error),
     /// A thread of the daemon's has died while it started.
-    #[error("starting was interrupted: {0}")]
+    #[error("startup was interrupted: {0}")]
     Interrupted(String),
 }
 
@@ -134,16 +134,16 @@ pub enum Fault {
     #[error("the store has failed: {0}")]
     Store(String),
     /// A part of the program has died.
-    #[error("a part of the node has died: {0}")]
+    #[error("internal error: {0}")]
     Defect(String),
 }
 
-impl From<StartError> for Trouble {
+impl From<StartError> for FatalError {
     fn from(error: StartError) -> Self {
         let (exit, hint) = match &error {
             StartError::Credentials(_) | StartError::NotANode { .. } => (
                 Exit::Configuration,
-                "look at [tls] in the configuration; `dynamo-ctl cert` makes certificates",
+                "check [tls] in the configuration; `dynamo-ctl cert` issues certificates",
             ),
             StartError::GatewayCertificate(_) => (
                 Exit::Configuration,
@@ -153,29 +153,28 @@ impl From<StartError> for Trouble {
                 (Exit::Address, "check DNS and /etc/hosts, or advertise an IP address")
             }
             StartError::Address(LinkError::AddressInUse { .. }) => {
-                (Exit::Address, "stop the other process, or give this node another `listen`")
+                (Exit::Address, "stop the other process, or change `listen`")
             }
             StartError::Running { .. } => (
                 Exit::Address,
-                "if it does not answer, wake it with `kill -CONT`; if it hangs, end it with `kill -9` and start it again",
+                "if it is suspended, resume it with `kill -CONT`; if it is hung, `kill -9` it and \
+                 restart it",
             ),
-            StartError::Address(_) => {
-                (Exit::Address, "give this node a `listen` that is an address of this machine")
-            }
-            StartError::Gateway { .. } => (Exit::Address, "give [gateway] another address, or leave it out"),
-            StartError::Http { .. } => (Exit::Address, "give [http] another `listen`, or leave it out"),
+            StartError::Address(_) => (Exit::Address, "set `listen` to an address of this machine"),
+            StartError::Gateway { .. } => (Exit::Address, "change or remove the address in [gateway]"),
+            StartError::Http { .. } => (Exit::Address, "change or remove `listen` in [http]"),
             StartError::Store(_) | StartError::Audit { .. } if files::are_used_up(&error.to_string()) => {
                 (Exit::DataDirectory, files::USED_UP)
             }
             StartError::Store(_) | StartError::Audit { .. } => {
-                (Exit::DataDirectory, "look at `data_dir` in the configuration")
+                (Exit::DataDirectory, "check `data_dir` in the configuration")
             }
-            StartError::Twin { .. } => (
+            StartError::Cloned { .. } => (
                 Exit::Address,
-                "stop the other one first, if this one is to take its place; if both are to run, empty `data_dir` here and give this node a \
-                 certificate of its own (`dynamo-ctl cert issue`)",
+                "to move the node here, stop the other instance first; to run both, empty `data_dir` \
+                 here and issue this node its own certificate (`dynamo-ctl cert issue`)",
             ),
-            StartError::NoEntropy(_) | StartError::Interrupted(_) => (Exit::Failed, "start the node again"),
+            StartError::NoEntropy(_) | StartError::Interrupted(_) => (Exit::Failed, "restart the node"),
         };
         Self { exit, error: "the node cannot start".into(), cause: error.to_string(), hint: hint.into() }
     }
@@ -190,15 +189,15 @@ pub struct Daemon {
     /// The certificate that it shows, for whoever watches its end.
     shown: watch::Sender<Identity>,
     endpoint: Endpoint,
-    reception: Arc<Reception>,
+    server: Arc<ServerContext>,
     /// Takes callers.
     accepting: JoinHandle<()>,
-    /// Writes down whom the transport turns away.
+    /// Writes down whom the transport rejects.
     noting: JoinHandle<()>,
     runtime: JoinHandle<(Ended, Store)>,
     /// Until the node is stopped in order.
     audit: Option<Audit>,
-    http: Option<Http>,
+    http: Option<MetricsServer>,
     gateway: Gateway,
     drain: Duration,
 }
@@ -228,8 +227,8 @@ impl Daemon {
         })?;
         let (advertise, listen) = (config.advertise.clone(), endpoint.local_addr());
         let address = blocking(move || advertised(advertise.as_ref(), listen)).await??;
-        let (doors, inboxes) = inbox::doors(ShardCount::up_to(config.threads()));
-        let opened = open(&config, &identity, node, doors.clone()).await?;
+        let (dispatcher, inboxes) = inbox::dispatcher(ShardCount::up_to(config.threads()));
+        let opened = open(&config, &identity, node, dispatcher.clone()).await?;
         let me = Me {
             cluster: identity.cluster,
             node,
@@ -240,9 +239,9 @@ impl Daemon {
         };
         let declared = opened.durable.kept.as_ref().and_then(|kept| kept.declared.state.members.get(&node));
         if let Some(declared) = declared.map(|member| member.address).filter(|declared| *declared != address)
-            && twin::answers_at(&endpoint, node, declared).await
+            && clone_check::answers_at(&endpoint, node, declared).await
         {
-            return Err(StartError::Twin { name: me.name, address: declared });
+            return Err(StartError::Cloned { name: me.name, address: declared });
         }
         tracing::info!(
             name = %me.name, %node, cluster = %me.cluster, listen = %endpoint.local_addr(), advertise = %address,
@@ -252,17 +251,17 @@ impl Daemon {
         let (shown, watched) = watch::channel(identity.clone());
         tokio::spawn(certificate::watch(watched, Clock::system()));
         let audit = open_audit(&config, &opened).await?;
-        let reception = Arc::new(Reception::new(node, identity.name.clone(), doors, audit.auditor()));
-        let runtime = assemble(&config, me, opened, &endpoint, &reception)?;
+        let server = Arc::new(ServerContext::new(node, identity.name.clone(), dispatcher, audit.auditor()));
+        let runtime = assemble(&config, me, opened, &endpoint, &server)?;
         runtime.update_readiness();
         let http = match config.http.listen {
             Some(listen) => {
-                Some(start_http(listen, runtime.archiver.asker(), Arc::clone(&reception.lifecycle)).await?)
+                Some(start_http(listen, runtime.archiver.handle(), Arc::clone(&server.lifecycle)).await?)
             }
             None => None,
         };
-        reception.declared.send_replace(runtime.node.declared().cloned());
-        let gateway = Gateway::start(&config.gateway, gateway_tls, &reception, getrandom::u64()?).await;
+        server.declared.send_replace(runtime.node.declared().cloned());
+        let gateway = Gateway::start(&config.gateway, gateway_tls, &server, getrandom::u64()?).await;
         let gateway = gateway.map_err(|(address, source)| StartError::Gateway { address, source })?;
         tokio::spawn(certificate::watch(gateway.watch_tls(), Clock::system()));
         Ok(Self {
@@ -272,13 +271,13 @@ impl Daemon {
             tls: config.tls,
             identity,
             shown,
-            accepting: tokio::spawn(server::accept(endpoint.clone(), Arc::clone(&reception))),
-            noting: tokio::spawn(server::strangers::note(endpoint.clone(), audit.auditor())),
+            accepting: tokio::spawn(server::accept(endpoint.clone(), Arc::clone(&server))),
+            noting: tokio::spawn(server::rejections::record(endpoint.clone(), audit.auditor())),
             runtime: tokio::spawn(runtime.run(inboxes)),
             audit: Some(audit),
             http,
             endpoint,
-            reception,
+            server,
         })
     }
 
@@ -289,11 +288,11 @@ impl Daemon {
 
     /// Where it answers HTTP, if it does.
     pub fn http_address(&self) -> Option<SocketAddr> {
-        self.http.as_ref().map(Http::address)
+        self.http.as_ref().map(MetricsServer::address)
     }
 
     pub(crate) fn lifecycle(&self) -> Arc<Lifecycle> {
-        Arc::clone(&self.reception.lifecycle)
+        Arc::clone(&self.server.lifecycle)
     }
 
     /// Who it is, by its certificate.
@@ -312,7 +311,7 @@ impl Daemon {
         self.endpoint.reload(&credentials)?;
         self.gateway.reload(gateway_tls);
         // A runtime that is gone tells nobody.
-        let _ = self.reception.doors.done.send(Happened::Renewed(summary(credentials.identity())));
+        let _ = self.server.dispatcher.done.send(NodeEvent::Renewed(summary(credentials.identity())));
         self.shown.send_replace(credentials.identity().clone());
         Ok(())
     }
@@ -327,28 +326,28 @@ impl Daemon {
         tokio::task::spawn_blocking(move || store.close());
         match ended {
             Ended::Poisoned(reason) => Fault::Store(reason),
-            Ended::Stopped => Fault::Defect("it ended without being told to".into()),
+            Ended::Stopped => Fault::Defect("the runtime exited unexpectedly".into()),
         }
     }
 
     /// Stops in order: fails readiness, drains, closes the gateway, finishes the other requests within five seconds, and closes the store.
     pub async fn stop(mut self) -> Result<(), Fault> {
-        self.reception.lifecycle.begin_stop();
-        if !self.drain.is_zero() && self.reception.doors.done.send(Happened::Drain).is_ok() {
+        self.server.lifecycle.begin_stop();
+        if !self.drain.is_zero() && self.server.dispatcher.done.send(NodeEvent::Drain).is_ok() {
             tokio::time::sleep(self.drain).await;
         }
         self.gateway.stop().await;
-        self.reception.is_stopping.store(true, Relaxed);
+        self.server.is_stopping.store(true, Relaxed);
         self.accepting.abort();
         // A runtime that is gone already has nothing under way.
-        let _ = self.reception.doors.done.send(Happened::Stop);
+        let _ = self.server.dispatcher.done.send(NodeEvent::Stop);
         let (ended, store) = (&mut self.runtime).await.map_err(|error| Fault::Defect(error.to_string()))?;
         if let Some(audit) = self.audit.take() {
             // Whoever has changed something is told only when it stands there.
             blocking(move || audit.close()).await.map_err(|error| Fault::Defect(error.to_string()))?;
         }
         tokio::time::sleep(LINGER).await;
-        self.endpoint.shutdown("the node is stopping", FAREWELL).await;
+        self.endpoint.shutdown("the node is stopping", CLOSE_TIMEOUT).await;
         if let Some(http) = self.http.take() {
             http.stop().await;
         }
@@ -378,11 +377,15 @@ pub(crate) fn advertised(
     name.resolve(listen).map_err(|source| StartError::Advertise { name: name.clone(), source })
 }
 
-async fn start_http(listen: SocketAddr, asker: Asker, lifecycle: Arc<Lifecycle>) -> Result<Http, StartError> {
-    let http = Http::start(listen, asker, lifecycle)
+async fn start_http(
+    listen: SocketAddr,
+    handle: ArchiveHandle,
+    lifecycle: Arc<Lifecycle>,
+) -> Result<MetricsServer, StartError> {
+    let http = MetricsServer::start(listen, handle, lifecycle)
         .await
         .map_err(|source| StartError::Http { address: listen, source })?;
-    tracing::info!(address = %http.address(), "/metrics, /health/live and /health/ready are answered over HTTP");
+    tracing::info!(address = %http.address(), "serving /metrics, /health/live and /health/ready over HTTP");
     Ok(http)
 }
 
@@ -390,16 +393,16 @@ async fn open(
     config: &Config,
     identity: &Identity,
     node: NodeId,
-    doors: Doors,
+    dispatcher: Dispatcher,
 ) -> Result<Opened, StartError> {
     let (dir, settings, cluster) = (config.data_dir.clone(), config.store.clone(), identity.cluster);
-    let complete = Box::new(move |completions| doors.complete(completions));
+    let complete = Box::new(move |completions| dispatcher.complete(completions));
     Ok(blocking(move || Store::open(&dir, cluster, node, settings, complete)).await??)
 }
 
 async fn open_audit(config: &Config, opened: &Opened) -> Result<Audit, StartError> {
     let (dir, boot) = (config.data_dir.clone(), opened.durable.boot);
-    let start = format!("the node starts for the {boot}. time, with version {}", env!("CARGO_PKG_VERSION"));
+    let start = format!("node started (boot {boot}, version {})", env!("CARGO_PKG_VERSION"));
     let audit = blocking(move || Audit::open(&dir, &start)).await?;
     audit.map_err(|source| StartError::Audit { path: config.data_dir.clone(), source })
 }
@@ -409,29 +412,29 @@ fn assemble(
     me: Me,
     Opened { store, durable }: Opened,
     endpoint: &Endpoint,
-    reception: &Arc<Reception>,
+    server: &Arc<ServerContext>,
 ) -> Result<Runtime, StartError> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed)?;
     let (clocks, mut effects) = (Clocks::new(), Effects::default());
     let own = [me.address, endpoint.local_addr()];
-    let peers = Peers::new(own, endpoint.clone(), Arc::clone(reception), &config.seeds);
+    let peers = Peers::new(own, endpoint.clone(), Arc::clone(server), &config.seeds);
     let archiver = Archiver::start(Archive::new(me.node, durable.boot));
     let archiver = archiver.map_err(|error| StartError::Interrupted(error.to_string()))?;
     let monitor =
         Monitor::new(machine::describe(config, endpoint.identity()), durable.recovery, durable.boot);
-    let (shards, now, mut seeds) = (reception.doors.shards, clocks.now(), Entropy::new(seed));
+    let (shards, now, mut seeds) = (server.dispatcher.shards, clocks.now(), Entropy::new(seed));
     let core = dynamo_core::config::Config { shards, ..config.core.clone() };
     let node = Node::new(now, me, core, durable, seeds.draw_block(), &mut effects);
     let workers = shards.ids().map(|id| Mutex::new(Worker::new(id, now, seeds.draw_block())));
     // Before anybody asks: what is written down of a request tells the version that it found.
-    reception.state_version.store(node.declared().map_or(0, |declared| declared.state.version), Relaxed);
+    server.state_version.store(node.declared().map_or(0, |declared| declared.state.version), Relaxed);
     Ok(Runtime {
         node,
         store,
         peers,
         endpoint: endpoint.clone(),
-        reception: Arc::clone(reception),
+        server: Arc::clone(server),
         clocks,
         workers: workers.collect(),
         effects,
@@ -441,7 +444,7 @@ fn assemble(
         archiver,
         transfers: Vec::new(),
         background: None,
-        auditor: reception.auditor.clone(),
+        auditor: server.auditor.clone(),
         audited: HashMap::new(),
         load_at: Instant::default(),
         stop_by: None,
@@ -498,7 +501,10 @@ mod tests {
         assert_eq!(status, 200);
         assert!(metrics.contains("dynamo_node_info{node=\"0000000000000001\",boot=\"1\"} 1\n"), "{metrics}");
         assert_eq!(fetch(address, "GET /health/live").await, (200, "ok\n".to_owned()));
-        assert_eq!(fetch(address, "GET /health/ready").await, (503, "it waits for a cluster\n".to_owned()));
+        assert_eq!(
+            fetch(address, "GET /health/ready").await,
+            (503, "waiting to join a cluster\n".to_owned())
+        );
         assert_eq!(fetch(address, "GET /data").await.0, 404);
         assert_eq!(fetch(address, "POST /metrics").await.0, 405);
 
@@ -506,7 +512,7 @@ mod tests {
         config.data_dir = home.path().join("other");
         let error = Daemon::start(config).await.unwrap_err();
         assert!(error.to_string().contains(&taken), "{error}");
-        assert_eq!(Trouble::from(error).exit.code(), 4);
+        assert_eq!(FatalError::from(error).exit.code(), 4);
         daemon.stop().await.unwrap();
         // A process that another test starts in this moment has the port, too, until it has become another program.
         let closed = async { while tokio::net::TcpStream::connect(address).await.is_ok() {} };
@@ -532,7 +538,7 @@ mod tests {
     fn remote_metrics_are_opt_in() {
         let text = "data_dir = \"data\"\n[tls]\nca = \"a\"\ncert = \"b\"\nkey = \"c\"\n[http]\nlisten = \"0.0.0.0:9107\"\n";
         let error = Config::parse(text, std::path::Path::new("node.toml")).unwrap_err().to_string();
-        assert!(error.contains("others can reach"), "{error}");
+        assert!(error.contains("not a loopback address"), "{error}");
         Config::parse(&format!("{text}allow_remote = true"), std::path::Path::new("node.toml")).unwrap();
     }
 
@@ -541,12 +547,12 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let mut daemon = Daemon::start(config(home.path())).await.unwrap();
         let poisoned = Completion::Poisoned("the disk is gone".into());
-        daemon.reception.doors.complete(vec![poisoned]);
+        daemon.server.dispatcher.complete(vec![poisoned]);
         let fault = daemon.failed().await;
         assert_eq!(fault, Fault::Store("the disk is gone".into()));
-        let trouble = Trouble::from(fault);
-        assert_eq!(trouble.exit.code(), 5);
-        assert!(trouble.cause.contains("the disk is gone"), "{trouble}");
+        let fatal = FatalError::from(fault);
+        assert_eq!(fatal.exit.code(), 5);
+        assert!(fatal.cause.contains("the disk is gone"), "{fatal}");
     }
 
     #[tokio::test]
@@ -554,7 +560,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let daemon = Daemon::start(config(home.path())).await.unwrap();
         let poisoned = Completion::Poisoned("the disk is gone".into());
-        daemon.reception.doors.complete(vec![poisoned]);
+        daemon.server.dispatcher.complete(vec![poisoned]);
         assert_eq!(daemon.stop().await, Err(Fault::Store("the disk is gone".into())));
     }
 }

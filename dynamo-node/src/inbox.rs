@@ -1,8 +1,8 @@
-//! Inbox: everything that happens to the node on its way to the runtime.
+//! The input queues of the node's task and of each shard.
 //!
-//! Three queues, so that what is under way is never kept waiting by what is new: the store's completions and the links
-//! (unbounded: each answers something that was asked), other nodes' envelopes and callers' requests (both bounded: who
-//! sends too much is not read from). The node has such an inbox, and so has each shard.
+//! An inbox has three queues, so that new work never delays work in flight. Store completions and connection
+//! events are unbounded, since each follows from an earlier action. Peer messages and client requests are
+//! bounded, which applies backpressure to their senders.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ const CALLS_MAX: usize = 1024;
 
 /// One thing that happened, and where its answer goes.
 #[derive(Debug)]
-pub(crate) enum Happened {
+pub(crate) enum NodeEvent {
     /// The store has completions for the node.
     Woken,
     /// A dial has succeeded.
@@ -52,7 +52,7 @@ pub(crate) enum Happened {
     Found { node: NodeId, address: SocketAddr },
     /// Another node says something; it was checked that it says it in its own name, and to this node.
     Said(Vec<Envelope>),
-    /// An onlooker or an administrator asks.
+    /// An observer or an administrator asks.
     Asked(Box<(Ask, ReplyTo)>),
     /// The node shows another certificate from now on.
     Renewed(CertificateSummary),
@@ -64,10 +64,10 @@ pub(crate) enum Happened {
 
 /// One thing that happened to a shard.
 #[derive(Debug)]
-pub(crate) enum ForShard {
+pub(crate) enum ShardEvent {
     /// The store has completions for it, or the node has changed when it is due.
     Woken,
-    /// As [`Happened::Said`].
+    /// As [`NodeEvent::Said`].
     Said(Vec<Envelope>),
     /// Clients ask.
     Asked(Vec<ClientAsk>),
@@ -139,45 +139,45 @@ struct Senders<T> {
 
 /// Where things that happened are handed in. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(crate) struct Doors {
+pub(crate) struct Dispatcher {
     /// For what answers something that the node has asked for.
-    pub(crate) done: UnboundedSender<Happened>,
+    pub(crate) done: UnboundedSender<NodeEvent>,
     pub(crate) shards: ShardCount,
     pub(crate) completions: Arc<Completions>,
-    of_node: Arc<Senders<Happened>>,
-    of_shards: Arc<[Senders<ForShard>]>,
+    of_node: Arc<Senders<NodeEvent>>,
+    of_shards: Arc<[Senders<ShardEvent>]>,
 }
 
 /// The runtime has ended.
 #[derive(Debug)]
 pub(crate) struct Closed;
 
-/// The other side of the [`Doors`].
+/// The other side of the [`Dispatcher`].
 #[derive(Debug)]
 pub(crate) struct Inboxes {
     pub(crate) node: Inbox,
-    pub(crate) shards: Vec<(ShardId, Inbox<ForShard>)>,
+    pub(crate) shards: Vec<(ShardId, Inbox<ShardEvent>)>,
 }
 
 /// What waits for one task.
 #[derive(Debug)]
-pub(crate) struct Inbox<T = Happened> {
+pub(crate) struct Inbox<T = NodeEvent> {
     done: UnboundedReceiver<T>,
     said: Receiver<T>,
     calls: Receiver<T>,
 }
 
-pub(crate) fn doors(shards: ShardCount) -> (Doors, Inboxes) {
+pub(crate) fn dispatcher(shards: ShardCount) -> (Dispatcher, Inboxes) {
     let (of_node, node) = queues();
     let (of_shards, inboxes): (Vec<_>, Vec<_>) = shards.ids().map(|_| queues()).unzip();
-    let doors = Doors {
+    let dispatcher = Dispatcher {
         done: of_node.done.clone(),
         shards,
         completions: Arc::new(Completions::new(shards)),
         of_node: Arc::new(of_node),
         of_shards: of_shards.into(),
     };
-    (doors, Inboxes { node, shards: shards.ids().zip(inboxes).collect() })
+    (dispatcher, Inboxes { node, shards: shards.ids().zip(inboxes).collect() })
 }
 
 fn queues<T>() -> (Senders<T>, Inbox<T>) {
@@ -187,19 +187,19 @@ fn queues<T>() -> (Senders<T>, Inbox<T>) {
     (Senders { done, said, calls }, Inbox { done: done_inbox, said: said_inbox, calls: calls_inbox })
 }
 
-impl Doors {
+impl Dispatcher {
     /// The store has done something. Never waits.
     pub(crate) fn complete(&self, told: Vec<Completion>) {
         self.completions.add(told, |shard| match shard {
             Some(shard) => self.wake_shard(shard),
             // The runtime is gone: nobody waits for completions any more.
-            None => drop(self.done.send(Happened::Woken)),
+            None => drop(self.done.send(NodeEvent::Woken)),
         });
     }
 
     pub(crate) fn wake_shard(&self, shard: ShardId) {
         if let Some(senders) = self.of_shards.get(shard.index()) {
-            _ = senders.done.send(ForShard::Woken);
+            _ = senders.done.send(ShardEvent::Woken);
         }
     }
 
@@ -207,8 +207,8 @@ impl Doors {
     pub(crate) async fn say(&self, envelopes: Vec<Envelope>) -> Result<(), Closed> {
         for (shard, envelopes) in sorted(envelopes, |envelope| shard_of_body(&envelope.body, self.shards)) {
             match shard.and_then(|shard| self.of_shards.get(shard.index())) {
-                Some(senders) => senders.said.send(ForShard::Said(envelopes)).await.map_err(|_| Closed)?,
-                None => self.of_node.said.send(Happened::Said(envelopes)).await.map_err(|_| Closed)?,
+                Some(senders) => senders.said.send(ShardEvent::Said(envelopes)).await.map_err(|_| Closed)?,
+                None => self.of_node.said.send(NodeEvent::Said(envelopes)).await.map_err(|_| Closed)?,
             }
         }
         Ok(())
@@ -218,14 +218,14 @@ impl Doors {
     pub(crate) async fn request(&self, asks: Vec<ClientAsk>) -> Result<(), Closed> {
         for (shard, asks) in sorted(asks, |ask| shard_of_request(&ask.request, self.shards)) {
             let senders = self.of_shards.get(shard.index()).ok_or(Closed)?;
-            senders.calls.send(ForShard::Asked(asks)).await.map_err(|_| Closed)?;
+            senders.calls.send(ShardEvent::Asked(asks)).await.map_err(|_| Closed)?;
         }
         Ok(())
     }
 
     /// Hands in what the node itself is asked; waits for room.
     pub(crate) async fn ask(&self, ask: Ask, to: ReplyTo) -> Result<(), Closed> {
-        self.of_node.calls.send(Happened::Asked(Box::new((ask, to)))).await.map_err(|_| Closed)
+        self.of_node.calls.send(NodeEvent::Asked(Box::new((ask, to)))).await.map_err(|_| Closed)
     }
 
     /// Whether no request waits.

@@ -15,23 +15,23 @@ const STALL_MAX: Duration = Duration::from_secs(15);
 /// Why a node should not get traffic.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Unready {
-    #[error("it has not run for {0} s")]
+    #[error("stalled for {0} s")]
     Stalled(u64),
-    #[error("it is stopping")]
+    #[error("stopping")]
     Stopping,
-    #[error("it waits for a cluster")]
+    #[error("waiting to join a cluster")]
     Waiting,
-    #[error("it has left the cluster")]
+    #[error("no longer a cluster member")]
     Left,
-    #[error("it is draining")]
+    #[error("draining")]
     Draining,
-    #[error("it cannot reach a quorum for {without} of {total} partitions")]
+    #[error("cannot reach a quorum for {without} of {total} partitions")]
     NoQuorum { without: usize, total: usize },
-    #[error("it is starting")]
+    #[error("starting")]
     Starting,
-    #[error("it refuses writes: {0}")]
+    #[error("refusing writes: {0}")]
     RefusesWrites(String),
-    #[error("it has compared {compared} of {owned} partitions since it started")]
+    #[error("catching up: {compared} of {owned} partitions done")]
     CatchingUp { compared: u32, owned: u32 },
 }
 

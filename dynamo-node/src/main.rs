@@ -1,12 +1,12 @@
-//! Parses the command line, runs, and ends with the exit code that says how it went.
+//! The entry point of `dynamo-node`.
 
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
 use dynamo_handouts::environment;
 use dynamo_node::cli::{Cli, Command};
-use dynamo_node::trouble::Exit;
-use dynamo_node::{dev, lines, verbs};
+use dynamo_node::fatal::Exit;
+use dynamo_node::{commands, dev, stderr};
 use mimalloc::MiMalloc;
 
 /// A put allocates some hundred times on four threads, and frees on others than it allocated on.
@@ -24,17 +24,21 @@ fn main() -> ExitCode {
             Err(error) => error.exit(),
         };
     let ended = match cli.command {
-        Command::Run(args) => verbs::run(&args),
-        Command::Check(args) => verbs::check(&args),
+        Command::Run(args) => commands::run(&args),
+        Command::Check(args) => commands::check(&args),
         Command::Dev(args) => dev::run(&args),
+        Command::Version => {
+            commands::version();
+            Ok(())
+        }
     };
     let exit = ended.map_or_else(
-        |trouble| {
-            lines::say_last(&trouble.to_string());
-            trouble.exit
+        |fatal| {
+            stderr::write_last(&fatal.to_string());
+            fatal.exit
         },
         |()| Exit::Done,
     );
-    lines::finish();
+    stderr::finish();
     exit.into()
 }

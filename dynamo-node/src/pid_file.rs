@@ -1,7 +1,5 @@
-//! A file that says which process has something, and that stops saying so when that process ends, however it ends.
-//!
-//! The number in it is for people; what counts is the lock on it, which the operating system takes back at once. A
-//! file that nobody has locked is a leftover, whatever stands in it.
+//! Pid files. The file lock decides ownership, because the kernel releases it however the process exits. An
+//! unlocked file is stale, whatever it contains.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek, Write};
@@ -10,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use crate::trouble::{Exit, Trouble};
+use crate::fatal::{Exit, FatalError};
 
 /// A process id.
 pub type Pid = i32;
@@ -18,7 +16,7 @@ pub type Pid = i32;
 /// How often a claim is tried against a holder that has not said who it is: it may just be looking who holds the file
 /// ([`holder`]), or be between taking the lock and writing its number.
 const TRIES: u32 = 50;
-const BETWEEN_TRIES: Duration = Duration::from_millis(5);
+const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A pid file cannot be claimed.
 #[derive(Debug, thiserror::Error)]
@@ -34,26 +32,26 @@ pub struct ClaimError {
 #[derive(Debug, thiserror::Error)]
 pub enum Unclaimed {
     /// Another process has it.
-    #[error("process {pid} has it")]
+    #[error("locked by process {pid}")]
     Held {
         /// Which one.
         pid: Pid,
     },
     /// Another process has it, and does not say which one it is.
-    #[error("another process has it")]
+    #[error("locked by another process")]
     HeldBySomebody,
     /// The file cannot be opened, locked or written.
     #[error("{0}")]
     File(#[from] io::Error),
 }
 
-impl From<ClaimError> for Trouble {
+impl From<ClaimError> for FatalError {
     fn from(error: ClaimError) -> Self {
         Self {
             exit: Exit::Configuration,
             error: "the node cannot write its pid file".to_owned(),
             cause: error.to_string(),
-            hint: "stop the other process, or look at `pid_file` in the configuration".to_owned(),
+            hint: "stop the other process, or check `pid_file` in the configuration".to_owned(),
         }
     }
 }
@@ -67,7 +65,7 @@ pub struct PidFile {
 }
 
 impl PidFile {
-    /// Claims the file for this process; its folder must be there.
+    /// Claims the file for this process; its directory must be there.
     pub fn claim(path: &Path) -> Result<Self, ClaimError> {
         Self::try_claim(path).map_err(|why| ClaimError { path: path.to_owned(), why })
     }
@@ -93,7 +91,7 @@ impl PidFile {
                     if let Some(pid) = read(&mut file)?.filter(|pid| is_alive(*pid)) {
                         return Err(Unclaimed::Held { pid });
                     }
-                    thread::sleep(BETWEEN_TRIES);
+                    thread::sleep(RETRY_INTERVAL);
                 }
                 Err(TryLockError::Error(error)) => return Err(error.into()),
             }

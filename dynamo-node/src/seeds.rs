@@ -1,10 +1,7 @@
-//! Seeds: who answers at the addresses that stand in the configuration, for as long as that is worth knowing.
+//! Discovers nodes at the configured seed addresses.
 //!
-//! A seed is an address without a node id; the id is learned from the certificate that answers there. The connection by
-//! which it was learned is closed again: from then on `peers` keeps one to that node, as to any other.
-//!
-//! Deliberately absent: any trust in a seed. Whoever answers has to be a node of this cluster, and is then a node like any
-//! other; which nodes are members, it says itself.
+//! A probe learns the node id from the certificate and disconnects; `peers` then connects as to any other
+//! node. Seeds get no special trust: they need a node certificate of this cluster.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -20,10 +17,10 @@ use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout};
 
 use crate::config::Seed;
-use crate::inbox::Happened;
+use crate::inbox::NodeEvent;
 
 /// How long a member tries the declared addresses alone before it turns to its seeds.
-const MEMBER_PATIENCE: Duration = Duration::from_secs(3);
+const MEMBER_DELAY: Duration = Duration::from_secs(3);
 
 /// From finding a node to looking again, if it is not linked by then.
 const AFTER_FOUND: Duration = Duration::from_secs(1);
@@ -34,7 +31,7 @@ const LOOKUP_MAX: Duration = Duration::from_secs(5);
 /// Whom this node reaches, as far as seeds care.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Reached {
-    /// Whether this node has a declared state, and with it the addresses of others.
+    /// Whether this node has cluster metadata, and with it the addresses of others.
     pub(crate) is_member: bool,
     /// To whom links stand.
     pub(crate) linked: BTreeSet<NodeId>,
@@ -50,16 +47,16 @@ impl Reached {
     }
 }
 
-/// Every seed of the configuration, each with its seeker. Dropping it ends them.
+/// The probe tasks of all seeds. Dropping this stops them.
 #[derive(Debug)]
 pub(crate) struct Seeds {
     reached: watch::Sender<Reached>,
-    seekers: Vec<AbortHandle>,
+    probers: Vec<AbortHandle>,
 }
 
 impl Drop for Seeds {
     fn drop(&mut self) {
-        self.seekers.iter().for_each(AbortHandle::abort);
+        self.probers.iter().for_each(AbortHandle::abort);
     }
 }
 
@@ -70,10 +67,10 @@ impl Seeds {
         me: NodeId,
         own: [SocketAddr; 2],
         endpoint: &Endpoint,
-        happened: &UnboundedSender<Happened>,
+        happened: &UnboundedSender<NodeEvent>,
     ) -> Self {
         let (reached, watched) = watch::channel(Reached::default());
-        let seeker = |seed: &Seed| Seeker {
+        let prober = |seed: &Seed| Prober {
             seed: seed.clone(),
             me,
             own,
@@ -81,11 +78,11 @@ impl Seeds {
             reached: watched.clone(),
             happened: happened.clone(),
             found: None,
-            complained: String::new(),
+            last_error: String::new(),
         };
         let distinct: BTreeSet<&Seed> = seeds.iter().collect();
-        let seekers = distinct.into_iter().map(|seed| tokio::spawn(seeker(seed).seek()).abort_handle());
-        Self { seekers: seekers.collect(), reached }
+        let probers = distinct.into_iter().map(|seed| tokio::spawn(prober(seed).seek()).abort_handle());
+        Self { probers: probers.collect(), reached }
     }
 
     /// All of what is reached.
@@ -104,22 +101,22 @@ impl Seeds {
     }
 }
 
-/// What looks after one seed.
-struct Seeker {
+/// Probes one seed.
+struct Prober {
     seed: Seed,
     me: NodeId,
     own: [SocketAddr; 2],
     endpoint: Endpoint,
     reached: watch::Receiver<Reached>,
-    happened: UnboundedSender<Happened>,
+    happened: UnboundedSender<NodeEvent>,
     // Who answered the last time.
     found: Option<NodeId>,
     // The last failure that was logged: one line for each change, not for each dial.
-    complained: String,
+    last_error: String,
 }
 
-/// Why a seed was of no use.
-enum Useless {
+/// Why a probe found no peer.
+enum ProbeError {
     /// Its name means nothing at present.
     NoAddress(String),
     /// Nobody was reached, or nobody who will do.
@@ -128,7 +125,7 @@ enum Useless {
     Oneself,
 }
 
-impl Seeker {
+impl Prober {
     /// Until nobody wants to know any more.
     async fn seek(mut self) {
         let mut failures = 0;
@@ -141,8 +138,8 @@ impl Seeker {
                     }
                     AFTER_FOUND
                 }
-                Err(useless) => {
-                    self.complain(&useless);
+                Err(failure) => {
+                    self.log_failure(&failure);
                     let pause = self.pause(failures);
                     failures = failures.saturating_add(1);
                     pause
@@ -162,7 +159,7 @@ impl Seeker {
                 Ok(false) => return true,
                 Err(_) => return false,
             }
-            sleep(MEMBER_PATIENCE).await;
+            sleep(MEMBER_DELAY).await;
             if self.reached.borrow().wants(found) {
                 return true;
             }
@@ -170,67 +167,73 @@ impl Seeker {
     }
 
     /// Who answers at the seed, and at which of its addresses.
-    async fn look(&self) -> Result<(NodeId, SocketAddr), Useless> {
-        let mut useless = Useless::Oneself;
+    async fn look(&self) -> Result<(NodeId, SocketAddr), ProbeError> {
+        let mut failure = ProbeError::Oneself;
         for address in self.addresses().await?.into_iter().filter(|address| !self.own.contains(address)) {
             match self.ask(address).await {
-                Ok(node) if node == self.me => useless = Useless::Oneself,
+                Ok(node) if node == self.me => failure = ProbeError::Oneself,
                 Ok(node) => return Ok((node, address)),
-                Err(error) => useless = Useless::NoLink(error),
+                Err(error) => failure = ProbeError::NoLink(error),
             }
         }
-        Err(useless)
+        Err(failure)
     }
 
-    async fn addresses(&self) -> Result<Vec<SocketAddr>, Useless> {
+    async fn addresses(&self) -> Result<Vec<SocketAddr>, ProbeError> {
         let named = (self.seed.host(), self.seed.port());
         let found: Vec<_> = match timeout(LOOKUP_MAX, lookup_host(named)).await {
             Ok(Ok(found)) => found.collect(),
-            Ok(Err(error)) => return Err(Useless::NoAddress(error.to_string())),
-            Err(_) => return Err(Useless::NoAddress("its name was not looked up in time".into())),
+            Ok(Err(error)) => return Err(ProbeError::NoAddress(error.to_string())),
+            Err(_) => return Err(ProbeError::NoAddress("DNS lookup timed out".into())),
         };
-        if found.is_empty() { Err(Useless::NoAddress("its name has no address".into())) } else { Ok(found) }
+        if found.is_empty() {
+            Err(ProbeError::NoAddress("DNS lookup returned no addresses".into()))
+        } else {
+            Ok(found)
+        }
     }
 
     async fn ask(&self, address: SocketAddr) -> Result<NodeId, LinkError> {
         let connection = self.endpoint.dial(address, Plane::Peer).await?;
         let found = connection.identity();
         let Some(node) = found.node else {
-            let reason = format!("its certificate, of {found}, names no node");
+            let reason = format!("the certificate of {found} is not a node certificate");
             return Err(LinkError::WrongPeer { addr: address, reason });
         };
-        connection.close("it was only asked who answers here");
+        connection.close("identity probe complete");
         Ok(node)
     }
 
     /// `false` once nobody listens.
     fn hand_in(&mut self, node: NodeId, address: SocketAddr) -> bool {
-        if self.found != Some(node) || !self.complained.is_empty() {
-            tracing::info!(seed = %self.seed, peer = %node, "a node answers at a seed");
+        if self.found != Some(node) || !self.last_error.is_empty() {
+            tracing::info!(seed = %self.seed, peer = %node, "discovered a node at a seed address");
         }
-        (self.found, self.complained) = (Some(node), String::new());
-        self.happened.send(Happened::Found { node, address }).is_ok()
+        (self.found, self.last_error) = (Some(node), String::new());
+        self.happened.send(NodeEvent::Found { node, address }).is_ok()
     }
 
-    fn complain(&mut self, useless: &Useless) {
-        let words = match useless {
-            Useless::NoAddress(reason) => reason.clone(),
-            Useless::NoLink(error) => error.to_string(),
-            Useless::Oneself => "it is this node itself".into(),
+    fn log_failure(&mut self, failure: &ProbeError) {
+        let words = match failure {
+            ProbeError::NoAddress(reason) => reason.clone(),
+            ProbeError::NoLink(error) => error.to_string(),
+            ProbeError::Oneself => "the seed is this node".into(),
         };
-        if words == self.complained {
+        if words == self.last_error {
             return;
         }
-        match useless {
-            Useless::Oneself => tracing::debug!(seed = %self.seed, "a seed is this node itself"),
-            Useless::NoLink(LinkError::Unreachable { .. } | LinkError::Closed { .. }) => {
-                tracing::info!(seed = %self.seed, reason = words, "nobody is reached at a seed");
+        match failure {
+            ProbeError::Oneself => {
+                tracing::debug!(seed = %self.seed, "skipping this node's own seed address");
             }
-            Useless::NoAddress(_) | Useless::NoLink(_) => {
-                tracing::warn!(seed = %self.seed, reason = words, "a seed is of no use");
+            ProbeError::NoLink(LinkError::Unreachable { .. } | LinkError::Closed { .. }) => {
+                tracing::info!(seed = %self.seed, reason = words, "seed unreachable");
+            }
+            ProbeError::NoAddress(_) | ProbeError::NoLink(_) => {
+                tracing::warn!(seed = %self.seed, reason = words, "cannot use seed");
             }
         }
-        self.complained = words;
+        self.last_error = words;
     }
 
     fn pause(&self, failures: u32) -> Duration {

@@ -1,7 +1,7 @@
-//! Shutdown: from a signal to a closed store, in that order; and the signal that does not end but renews.
+//! Signal handling: graceful shutdown and certificate reload.
 //!
-//! A node that is told to stop ends, whatever its disk does: what was acknowledged is on it already, and a store that
-//! was not closed in order is opened like one after a crash.
+//! Shutdown completes even if the disk hangs. Acknowledged writes are already on disk, and a store that was
+//! not closed recovers as after a crash.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -10,13 +10,13 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 
 use crate::daemon::{Daemon, Fault};
-use crate::service;
-use crate::trouble::{Exit, Trouble};
+use crate::fatal::{Exit, FatalError};
+use crate::systemd;
 
 /// How long a node that was told to stop may go on with its start, so that it can be stopped in order.
 const START_MAX: Duration = Duration::from_secs(5);
 
-/// How long stopping may take in all. Shorter than any service manager's patience, and longer than it ever takes with a
+/// How long stopping may take in all. Shorter than any service manager's timeout, and longer than it ever takes with a
 /// disk that answers.
 const STOP_MAX: Duration = Duration::from_secs(35);
 
@@ -33,7 +33,7 @@ pub struct Signals {
 
 impl Signals {
     /// Listens from now on. Must be called within a tokio runtime.
-    pub fn listen() -> Result<Self, Trouble> {
+    pub fn listen() -> Result<Self, FatalError> {
         let listen = |kind| signal(kind).map_err(|error| no_signals(&error));
         Ok(Self {
             terminate: listen(SignalKind::terminate())?,
@@ -54,7 +54,7 @@ impl Signals {
         self.is_told_to_stop = true;
         let started = timeout(START_MAX, start).await;
         if started.is_err() {
-            tracing::warn!("stopped in the middle of its start, which did not come to an end");
+            tracing::warn!("stopped before startup completed");
         }
         started.ok()
     }
@@ -63,53 +63,56 @@ impl Signals {
     ///
     /// SIGTERM and SIGINT stop it. SIGHUP makes it read its certificates again; it keeps the old ones if the new ones
     /// cannot be used.
-    pub async fn run(mut self, mut daemon: Daemon) -> Result<(), Trouble> {
-        let mut reporting = pin!(service::report(daemon.lifecycle()));
+    pub async fn run(mut self, mut daemon: Daemon) -> Result<(), FatalError> {
+        let mut reporting = pin!(systemd::report(daemon.lifecycle()));
         while !self.is_told_to_stop {
             tokio::select! {
                 never = &mut reporting => match never {},
                 _ = self.terminate.recv() => self.is_told_to_stop = true,
                 _ = self.interrupt.recv() => self.is_told_to_stop = true,
                 _ = self.hang_up.recv() => {
-                    service::tell(&[sd_notify::NotifyState::Reloading]);
+                    systemd::notify(&[sd_notify::NotifyState::Reloading]);
                     match daemon.reload().await {
-                        Ok(()) => tracing::info!("new certificates are in use"),
-                        Err(error) => tracing::error!(%error, "the new certificates cannot be used, the old ones stay"),
+                        Ok(()) => tracing::info!("certificates reloaded"),
+                        Err(error) => tracing::error!(%error, "certificate reload failed; keeping the current certificates"),
                     }
-                    service::tell(&[sd_notify::NotifyState::Ready]);
+                    systemd::notify(&[sd_notify::NotifyState::Ready]);
                 }
                 fault = daemon.failed() => return Err(fault.into()),
             }
         }
         tracing::info!("stopping");
-        service::tell(&[sd_notify::NotifyState::Stopping, sd_notify::NotifyState::Status("stopping")]);
+        systemd::notify(&[sd_notify::NotifyState::Stopping, sd_notify::NotifyState::Status("stopping")]);
         if let Ok(stopped) = timeout(STOP_MAX, daemon.stop()).await {
             stopped?;
         } else {
-            tracing::warn!("the disk does not answer: the store was not closed");
+            tracing::warn!("shutdown timed out waiting for the disk; the store was not closed cleanly");
         }
         tracing::info!("stopped");
         Ok(())
     }
 }
 
-fn no_signals(error: &std::io::Error) -> Trouble {
-    Trouble {
+fn no_signals(error: &std::io::Error) -> FatalError {
+    FatalError {
         exit: Exit::Failed,
-        error: "cannot listen for signals".into(),
+        error: "cannot install signal handlers".into(),
         cause: error.to_string(),
-        hint: "start the node again".into(),
+        hint: "restart the node".into(),
     }
 }
 
-impl From<Fault> for Trouble {
+impl From<Fault> for FatalError {
     fn from(fault: Fault) -> Self {
         let (exit, hint) = match &fault {
-            Fault::Store(_) => {
-                (Exit::Poisoned, "start the node again; look at the disk if that does not help")
-            }
-            Fault::Defect(_) => (Exit::Failed, "start the node again, and report what it has logged"),
+            Fault::Store(_) => (Exit::Poisoned, "restart the node; if the error recurs, check the disk"),
+            Fault::Defect(_) => (Exit::Failed, "restart the node, and report this bug with its log"),
         };
-        Self { exit, error: "the node cannot go on".into(), cause: fault.to_string(), hint: hint.into() }
+        Self {
+            exit,
+            error: "the node stopped after a fatal error".into(),
+            cause: fault.to_string(),
+            hint: hint.into(),
+        }
     }
 }

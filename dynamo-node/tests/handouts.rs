@@ -1,4 +1,4 @@
-//! What is handed out beside `dynamo-node` is what its command line says. `UPDATE=1` writes it anew.
+//! Checks that the man pages and completions of `dynamo-node` are current. `UPDATE=1` regenerates them.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
 
@@ -10,52 +10,54 @@ use clap::CommandFactory;
 use dynamo_node::cli::Cli;
 use dynamo_testkit::handout::{Handouts, Section};
 
+const SUCCESS: (&str, &str) = ("0", "Success.");
+const INVALID: (&str, &str) =
+    ("2", "Invalid command line, configuration or certificate, or an unusable pid file.");
+const DATA_DIRECTORY: (&str, &str) = ("3", "The data directory cannot be used, or belongs to another node.");
+
 const EXIT_STATUS: Section = Section::Terms(
     "EXIT STATUS",
     &[
-        ("0", "It did what it was told."),
-        ("1", "Something that has no code of its own."),
-        ("2", "Configuration: a key, a value, a certificate, or the command line."),
-        ("3", "The data directory cannot be used, or is another node's."),
-        ("4", "The address is taken or cannot be bound."),
-        ("5", "The store failed while it ran: start the node again."),
+        SUCCESS,
+        ("1", "Unexpected failure."),
+        INVALID,
+        DATA_DIRECTORY,
+        ("4", "An address is in use or cannot be bound or resolved, or the node is already running."),
+        ("5", "The store failed at run time. Restart the node."),
     ],
 );
 
 const ENVIRONMENT: Section = Section::Terms(
     "ENVIRONMENT",
     &[
-        ("DYNAMO_NODE_CONFIG", "Where the configuration is, where `--config` names none."),
+        ("DYNAMO_NODE_CONFIG", "Path to the configuration file, unless `--config` is given."),
         (
             "DYNAMO_NODE_ADVERTISE",
             "The advertised address, unless `--advertise` is given. Overrides the configuration.",
         ),
-        ("DYNAMO_LOG", "What is logged, where `--log-level` says nothing; goes before the configuration."),
+        ("DYNAMO_LOG", "Log level, unless `--log-level` is given. Overrides the configuration."),
     ],
 );
 
 const DEV_ENVIRONMENT: Section = Section::Terms(
     "ENVIRONMENT",
     &[
-        (
-            "XDG_STATE_HOME",
-            "Where the folder of the cluster is, where no other is named; `~/.local/state` without it.",
-        ),
-        ("XDG_CONFIG_HOME", "Where the profiles are; `~/.config` without it."),
-        ("DYNAMO_CONFIG", "The file of profiles, in place of the one there."),
+        ("XDG_STATE_HOME", "Base of the default cluster directory. Defaults to `~/.local/state`."),
+        ("XDG_CONFIG_HOME", "Base directory of the profiles file. Defaults to `~/.config`."),
+        ("DYNAMO_CONFIG", "Path to the profiles file. Overrides `XDG_CONFIG_HOME`."),
     ],
 );
 
 const CONFIGURATION: Section = Section::Terms(
     "FILES",
-    &[("/etc/dynamo/node.toml", "The configuration, where no other is named; see `dynamo-node.toml`(5).")],
+    &[("/etc/dynamo/node.toml", "The default configuration file; see `dynamo-node.toml`(5).")],
 );
 
 const PROGRAM: &[Section] = &[
     Section::Examples(&[
-        ("Try things out with three nodes on this machine:", "dynamo-node dev"),
+        ("Start a three-node development cluster:", "dynamo-node dev"),
         (
-            "Run a node, after seeing whether it could start:",
+            "Validate a configuration, then run the node:",
             "dynamo-node check -c node.toml\ndynamo-node run -c node.toml",
         ),
     ]),
@@ -76,14 +78,17 @@ const PROGRAM: &[Section] = &[
 
 const RUN: &[Section] = &[
     Section::Examples(&[
-        ("Run a node with a configuration of one's own:", "dynamo-node run --config /srv/dynamo/node.toml"),
-        ("Have it take over renewed certificates:", "kill -HUP \"$(cat /run/dynamo/node.pid)\""),
+        ("Run a node with a custom configuration file:", "dynamo-node run --config /srv/dynamo/node.toml"),
+        ("Reload renewed certificates:", "kill -HUP \"$(cat /run/dynamo/node.pid)\""),
     ]),
     Section::Terms(
         "SIGNALS",
         &[
-            ("SIGTERM, SIGINT", "Stop: finish what is under way, at most five seconds, and close."),
-            ("SIGHUP", "Read certificate, key and authority again. What cannot be used changes nothing."),
+            (
+                "SIGTERM, SIGINT",
+                "Drain for `drain_ms`, finish the requests in flight, and exit within 35 seconds.",
+            ),
+            ("SIGHUP", "Reload the CA, certificates and keys. On error, the current ones stay in use."),
         ],
     ),
     EXIT_STATUS,
@@ -91,15 +96,9 @@ const RUN: &[Section] = &[
     Section::Terms(
         "FILES",
         &[
-            ("/etc/dynamo/node.toml", "The configuration, where no other is named."),
-            (
-                "data_dir",
-                "The folder that the configuration names: all of the node's data. One node, one folder.",
-            ),
-            (
-                "pid_file",
-                "The file that the configuration may name: locked, and holding the process id, while the node runs.",
-            ),
+            ("/etc/dynamo/node.toml", "The default configuration file; see `dynamo-node.toml`(5)."),
+            ("data_dir", "The configured data directory. Each node needs its own."),
+            ("pid_file", "If configured, holds the process id and is locked while the node runs."),
         ],
     ),
     Section::SeeAlso(&["dynamo-node-check", "dynamo-node.toml(5)", "dynamo-ctl"]),
@@ -107,10 +106,18 @@ const RUN: &[Section] = &[
 
 const CHECK: &[Section] = &[
     Section::Examples(&[(
-        "In a unit file, before the node is stopped:",
+        "Restart only if the configuration is valid:",
         "dynamo-node check && systemctl restart dynamo-node",
     )]),
-    EXIT_STATUS,
+    Section::Terms(
+        "EXIT STATUS",
+        &[
+            ("0", "The node could start."),
+            INVALID,
+            DATA_DIRECTORY,
+            ("4", "An address is in use, or cannot be bound or resolved."),
+        ],
+    ),
     ENVIRONMENT,
     CONFIGURATION,
     Section::SeeAlso(&["dynamo-node-run", "dynamo-node.toml(5)"]),
@@ -118,18 +125,21 @@ const CHECK: &[Section] = &[
 
 const DEV: &[Section] = &[
     Section::Examples(&[
-        ("Three nodes, and a first value:", "dynamo-node dev\ndynamo-ctl put cart:42 milk"),
         (
-            "A second cluster beside the first, on any free ports:",
+            "Start three nodes, then write a value from another terminal:",
+            "dynamo-node dev\ndynamo-ctl put cart:42 milk",
+        ),
+        (
+            "Start a second cluster on free ports:",
             "dynamo-node dev --name second --base-port 0\ndynamo-ctl --profile dev-second status",
         ),
-        ("Begin anew with five nodes:", "dynamo-node dev --clean --nodes 5"),
+        ("Delete the cluster and recreate it with five nodes:", "dynamo-node dev --clean --nodes 5"),
         (
-            "Beside it, in another terminal, a fourth node, and let it in:",
+            "Start a fourth node in another terminal, and join it to the ring:",
             "dynamo-node dev --join\ndynamo-ctl node join node-4\ndynamo-ctl plan show\ndynamo-ctl plan commit",
         ),
         (
-            "See what a crash does, and bring the node back:",
+            "Crash a node and restart it:",
             "kill -9 \"$(cat ~/.local/state/dynamo/dev/node-3/pid)\"\ndynamo-node run --config ~/.local/state/dynamo/dev/node-3/node.toml",
         ),
     ]),
@@ -138,12 +148,12 @@ const DEV: &[Section] = &[
         &[
             (
                 "ready PROFILE ADDRESSES",
-                "The first line on standard output, once every node has compared all it holds; the addresses are separated by commas. What follows it is for people.",
+                "The first line on standard output, printed once all nodes have caught up. Addresses are comma-separated. Scripts should not parse later lines.",
             ),
-            ("ready PROFILE NODE ADDRESS", "The same of --join, once the node listens."),
+            ("ready PROFILE NODE ADDRESS", "The first line with --join, printed once the node is listening."),
             (
                 "standard error",
-                "A node that ends stays down; how it ended, and the command that starts it again, are said here.",
+                "Reports each node that exits, with the command to restart it. Nodes are not restarted automatically.",
             ),
         ],
     ),
@@ -151,41 +161,50 @@ const DEV: &[Section] = &[
         "SIGNALS",
         &[(
             "SIGINT, SIGTERM, SIGHUP",
-            "Stop every node, those started again by hand included, and exit 0. With --join: stop the node that was added.",
+            "Stop all nodes, including those restarted by hand, and exit with 0. With --join, stop only the extra node.",
         )],
     ),
-    EXIT_STATUS,
+    Section::Terms(
+        "EXIT STATUS",
+        &[
+            ("0", "Stopped by a signal."),
+            ("1", "Startup failed. With --join, also: the cluster is stopped, or the node exited."),
+            ("2", "Invalid command line or profile, or a flag conflicts with the existing cluster."),
+            ("3", "The directory is unusable or already in use, or --join found no cluster in it."),
+            ("4", "A port is in use, or no free port was found."),
+        ],
+    ),
     DEV_ENVIRONMENT,
     Section::Terms(
         "FILES",
         &[
             (
                 "$XDG_STATE_HOME/dynamo/dev",
-                "The folder, where no other is named; with --name NAME, dynamo/dev-NAME.",
+                "The default cluster directory (DIR). With --name NAME, it is dynamo/dev-NAME.",
+            ),
+            ("DIR/dev.toml", "The cluster's initial settings. Without this file, --clean deletes nothing."),
+            ("DIR/certificates/", "The CA, and the admin, operator and client certificates."),
+            (
+                "DIR/node-1/node.toml, pid, log, data/",
+                "Each node's configuration (which you may edit), pid file, log and data.",
             ),
             (
-                "dev.toml",
-                "In it: what the cluster was made with. Without this file, --clean removes nothing.",
-            ),
-            (
-                "certificates/",
-                "In it: the cluster's authority, and certificates of an administrator, an operator and a client.",
-            ),
-            (
-                "node-1/node.toml, pid, log, data/",
-                "In it, for each node: its configuration, which may be changed, its process, what it logged, and its data.",
-            ),
-            (
-                "node-4/",
-                "In it, likewise, a node that was added with --join. Whoever removes the folder has its data removed, and `dynamo-node dev` no longer starts it.",
+                "DIR/node-4/",
+                "A node added with --join. Deleting the directory deletes its data, and `dynamo-node dev` no longer starts it.",
             ),
             (
                 "$XDG_CONFIG_HOME/dynamo/config.toml",
-                "The profiles. The cluster's becomes the current one if there is none, or one of another development cluster.",
+                "The profiles file. The new profile becomes current, unless the current one belongs to a non-development cluster.",
             ),
         ],
     ),
     Section::SeeAlso(&["dynamo-node-run", "dynamo-ctl", "dynamo-top", "dynamo-first-cluster(7)"]),
+];
+
+const VERSION: &[Section] = &[
+    Section::Examples(&[("Print the version of the installed binary:", "dynamo-node version")]),
+    Section::Terms("EXIT STATUS", &[SUCCESS, ("2", "Invalid command line.")]),
+    Section::SeeAlso(&["dynamo-node-run"]),
 ];
 
 fn handouts() -> Handouts {
@@ -196,6 +215,7 @@ fn handouts() -> Handouts {
                 "dynamo-node-run" => RUN,
                 "dynamo-node-check" => CHECK,
                 "dynamo-node-dev" => DEV,
+                "dynamo-node-version" => VERSION,
                 _ => PROGRAM,
             };
             sections.to_vec()

@@ -27,8 +27,8 @@ same([status(f"--oauth2-bearer {reader}"), status(f"--oauth2-bearer {reader} -X 
 same(status(f"--oauth2-bearer {reader}", "redis-0/keys/k"), "403")
 same([status(f"--cert {certificates}/{role}.pem --key {certificates}/{role}.key") for role in ["client", "operator"]], ["200", "401"])
 assert "NOAUTH" in shell(f"redis-cli --tls --cacert {certificates}/ca.pem -p {port('redis', 4)} get guarded")
-assert "may only read" in error_of(lambda: connect(reader).delete("guarded"))
-assert "may only read" in error_of(connect(reader).pipeline().delete("guarded").execute)
+assert "is read-only" in error_of(lambda: connect(reader).delete("guarded"))
+assert "is read-only" in error_of(connect(reader).pipeline().delete("guarded").execute)
 
 # Jedis and go-redis open a connection in one of these ways. Jedis gives up at any error.
 for opening in [f"AUTH {writer}", f"AUTH default {writer}\nHELLO 3", f"HELLO 3 AUTH default {writer} SETNAME till", f"hello 2 auth default {writer}"]:
@@ -63,5 +63,5 @@ shell("dynamo-ctl token revoke writer --yes")
 open_connection.send_command("GET", "guarded")
 assert "Authentication required" in error_of(open_connection.read_response)
 same(status(f"--oauth2-bearer {writer}"), "401")
-assert "revoke the access token writer" in shell("dynamo-ctl audit list")
+assert "revoke access token writer" in shell("dynamo-ctl audit list")
 same(shell(f"grep -rlsF -e {writer} -e {reader} {CLUSTER} || true"), "")

@@ -85,9 +85,9 @@ while cursor != 0:
     found += keys
 same((len(found), len(set(found))), (300, 300))
 
-assert "network split" in error_of(lambda: nodes[0].set("lock", 1, nx=True))
-assert "no counters" in error_of(lambda: nodes[0].incr("count"))
-assert "no counters" in error_of(nodes[0].pipeline().set("half", 1).incr("count").execute)
+assert "network partition" in error_of(lambda: nodes[0].set("lock", 1, nx=True))
+assert "increments would be lost" in error_of(lambda: nodes[0].incr("count"))
+assert "increments would be lost" in error_of(nodes[0].pipeline().set("half", 1).incr("count").execute)
 same(nodes[0].exists("lock", "count", "half"), 0)
 shell(f"redis-benchmark -p {port('redis', 1)} -t ping,set,get,mset -n 64 -c 2 -P 8 -r 100 -q")
 shell("dynamo-ctl bucket set redis-0 --sloppy")

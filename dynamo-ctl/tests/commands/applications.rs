@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_ctl::packaging::APPLICATIONS;
+use dynamo_ctl::manual::APPLICATIONS;
 use dynamo_testkit::{Cluster, Lab};
 
 const CLIENTS: &str = "type curl jq redis-cli redis-server && python3 -c 'import redis, openapi_spec_validator' \
@@ -45,7 +45,7 @@ fn clients_of_other_languages_are_served() {
     let open = fs::read_to_string(&file).unwrap();
     fs::write(&file, open.replace("http_listen = \"127.0.0.1", "http_listen = \"0.0.0.0")).unwrap();
     let refused = lab.run("dynamo-node", &["check", "--config", file.to_str().unwrap()]).expect_code(2);
-    assert!(refused.stderr.contains("plain_text is true, and others can reach"), "{refused:?}");
+    assert!(refused.stderr.contains("plain_text is true, but"), "{refused:?}");
     let guarded =
         open.replace("plain_text = true\nanonymous = true", "databases = [\"default\"]\nconnections_max = 8");
     fs::write(&file, guarded).unwrap();

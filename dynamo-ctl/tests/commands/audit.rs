@@ -18,7 +18,7 @@ fn changes_are_listed_and_a_changed_line_is_found() {
         .as_array()
         .unwrap()
         .iter()
-        .filter(|line| line["what"].as_str().unwrap().starts_with("create the cluster dev"))
+        .filter(|line| line["what"].as_str().unwrap().starts_with("create cluster dev"))
         .collect();
     assert_eq!(made.len(), 1, "{listed:#}");
     assert_eq!((&made[0]["who"], &made[0]["outcome"]), (&"admin dev".into(), &"done".into()));
@@ -27,14 +27,17 @@ fn changes_are_listed_and_a_changed_line_is_found() {
     assert!(listed["holds"].is_null());
 
     let table = lab.ctl(&["audit", "list", "--verify"]).expect_code(0).text().to_owned();
-    assert!(table.contains("node-1: the chain of") && table.contains("node-2: the chain of"), "{table}");
-    assert!(table.contains("admin dev") && table.contains("create the cluster dev"), "{table}");
+    assert!(
+        table.contains("node-1: hash chain intact") && table.contains("node-2: hash chain intact"),
+        "{table}"
+    );
+    assert!(table.contains("admin dev") && table.contains("create cluster dev"), "{table}");
     let chosen = |line: &[&str]| -> usize {
         let line: Vec<&str> = ["audit", "list", "-o", "json"].iter().chain(line).copied().collect();
         json(&lab.ctl(&line).expect_code(0))["items"].as_array().unwrap().len()
     };
-    assert_eq!(chosen(&["--what", "CREATE THE", "--who", "admin", "--since", "1h"]), 1);
-    assert_eq!(chosen(&["--what", "create the", "--since", "2999-01-01T00:00:00Z"]), 0);
+    assert_eq!(chosen(&["--what", "CREATE CLUSTER", "--who", "admin", "--since", "1h"]), 1);
+    assert_eq!(chosen(&["--what", "create cluster", "--since", "2999-01-01T00:00:00Z"]), 0);
     assert_eq!(chosen(&["--who", "nobody"]), 0);
     lab.ctl(&["audit", "list", "--since", "soon"]).expect_code(2);
     let one = lab
@@ -44,21 +47,21 @@ fn changes_are_listed_and_a_changed_line_is_found() {
         .to_owned();
     assert_eq!(one.trim(), "node-2/1");
     let unknown = lab.ctl(&["audit", "list", "--node", "node-9"]).expect_code(4);
-    assert!(unknown.stderr.contains("no node is called `node-9`"), "{}", unknown.stderr);
+    assert!(unknown.stderr.contains("node `node-9` not found"), "{}", unknown.stderr);
 
     let founder = [1, 2].map(|n| cluster.node(n).join("data/audit.jsonl"));
     let founder =
-        founder.iter().find(|file| fs::read_to_string(file).unwrap().contains("create the")).unwrap();
+        founder.iter().find(|file| fs::read_to_string(file).unwrap().contains("create cluster")).unwrap();
     let text = fs::read_to_string(founder).unwrap();
     let touched = text.replacen("admin dev", "admin eve", 1);
     fs::write(founder, touched).unwrap();
     let broken = lab.ctl(&["audit", "list", "--verify"]).expect_code(10).text().to_owned();
-    assert!(broken.contains("the chain does not hold: line 2 was changed"), "{broken}");
+    assert!(broken.contains("hash chain broken: line 2 was changed"), "{broken}");
     let lines = lab.ctl(&["audit", "list", "--verify", "-o", "jsonl"]).expect_code(10).text().to_owned();
     let head: Value = serde_json::from_str(lines.lines().next().unwrap()).unwrap();
     assert_eq!(head["holds"], false);
 
     cluster.kill9(2);
     let partly = lab.ctl(&["audit", "list", "--timeout", "2s"]).expect_code(3).text().to_owned();
-    assert!(partly.contains("! node-2 cannot be read: "), "{partly}");
+    assert!(partly.contains("! cannot read the audit log of node-2: "), "{partly}");
 }

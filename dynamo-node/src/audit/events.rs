@@ -1,11 +1,11 @@
-//! What stands in a line: requests, answers, refusals and notes, made into events.
+//! Builds audit events from admin requests, their results, refusals and notes.
 
 use shared::error::Failure;
 use shared::wire::admin::{AdminResult, Done};
 use shared::wire::audit::AuditKind;
 use shared::wire::control::{AdminRequest, Received};
 
-use super::{Asked, Caller, Event, Refusal, words};
+use super::{Asked, Caller, Event, Refusal, describe};
 
 /// A longer request is noted in words only; thousands of changes fit.
 const REQUEST_BYTES_MAX: usize = 128 * 1024;
@@ -43,8 +43,8 @@ pub(super) fn note(words: String) -> Event {
 /// An administrator's request.
 pub(super) fn asked(caller: &Caller, admin: &AdminRequest, state_before: u64) -> Event {
     let (what, request) = match admin {
-        Received::Base(admin) => (words::words(admin), words::json(admin)),
-        Received::Extension(command) => words::command(command),
+        Received::Base(admin) => (describe::text(admin), describe::json(admin)),
+        Received::Extension(command) => describe::command(command),
     };
     Event {
         request: Some(request).filter(|request| request.to_string().len() <= REQUEST_BYTES_MAX),
@@ -64,7 +64,7 @@ fn clipped(mut words: String) -> String {
 /// What came of it.
 pub(super) fn answered(asked: Asked, result: &AdminResult, state_after: u64) -> Event {
     let (outcome, detail, version) = match result {
-        Ok(done) => ("done", done_in_words(done), version_of(done)),
+        Ok(done) => ("done", done_text(done), version_of(done)),
         Err(failure) => (Failure::code(failure), failure.to_string(), 0),
     };
     Event {
@@ -78,7 +78,7 @@ pub(super) fn answered(asked: Asked, result: &AdminResult, state_after: u64) -> 
     }
 }
 
-/// Something that was turned away; `times` says how often, if it was folded.
+/// Something that was rejected; `times` says how often, if it was coalesced.
 pub(super) fn refused(refusal: Refusal, from: String, times: Option<u64>) -> Event {
     let Refusal { caller, what, code, reason } = refusal;
     Event {
@@ -92,7 +92,7 @@ pub(super) fn refused(refusal: Refusal, from: String, times: Option<u64>) -> Eve
 
 /// Refusals of which only the number is known.
 pub(super) fn refused_many(times: u64) -> Event {
-    let words = "they were too many to be noted one by one".to_owned();
+    let words = "too many to record individually".to_owned();
     Event {
         outcome: Some("refused".to_owned()),
         detail: Some(words),
@@ -101,7 +101,7 @@ pub(super) fn refused_many(times: u64) -> Event {
     }
 }
 
-/// Which version of the declared state it led to; zero: it is no change of it.
+/// Which version of the cluster metadata it led to; zero: it is no change of it.
 fn version_of(done: &Done) -> u64 {
     match done {
         Done::Initialised { version }
@@ -116,19 +116,19 @@ fn version_of(done: &Done) -> u64 {
     }
 }
 
-fn done_in_words(done: &Done) -> String {
+fn done_text(done: &Done) -> String {
     let numbers = |numbers: &[u64]| numbers.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     match done {
-        Done::Initialised { .. } => "the cluster is created".to_owned(),
+        Done::Initialised { .. } => "cluster created".to_owned(),
         Done::Staged { numbers: staged, .. } => format!("staged as {}", numbers(staged)),
-        Done::Cleared { numbers: cleared, .. } => format!("taken back: {}", numbers(cleared)),
-        Done::Committed { operation, .. } => format!("committed; operation {operation} carries it out"),
-        Done::Cancelling { .. } => "it is being taken back".to_owned(),
-        Done::Set { .. } => "it is in force".to_owned(),
-        Done::BucketSet { id, is_new: true, .. } => format!("the bucket is created, as {id}"),
-        Done::BucketSet { id, is_new: false, .. } => format!("the bucket {id} is as it was wanted"),
-        Done::BucketDeleted { .. } => "the bucket is gone".to_owned(),
-        Done::Begun => "it is under way".to_owned(),
-        Done::Dropped { records } => format!("{records} records are forgotten"),
+        Done::Cleared { numbers: cleared, .. } => format!("cleared {}", numbers(cleared)),
+        Done::Committed { operation, .. } => format!("committed as operation {operation}"),
+        Done::Cancelling { .. } => "cancellation started".to_owned(),
+        Done::Set { .. } => "applied".to_owned(),
+        Done::BucketSet { id, is_new: true, .. } => format!("bucket created with id {id}"),
+        Done::BucketSet { id, is_new: false, .. } => format!("bucket {id} is up to date"),
+        Done::BucketDeleted { .. } => "bucket deleted".to_owned(),
+        Done::Begun => "started".to_owned(),
+        Done::Dropped { records } => format!("{records} records dropped"),
     }
 }

@@ -1,9 +1,9 @@
-//! Where the audit lies, and what is found there at a start.
+//! The files of the audit log, and their recovery at startup.
 //!
 //! ```text
-//! DATA_DIR/audit.jsonl              the newest lines
-//! DATA_DIR/audit.000001.jsonl       earlier ones, in files that are full, or that were found damaged
-//! DATA_DIR/audit.torn.42            the end of a line that a crash cut short; it was to be line 42
+//! DATA_DIR/audit.jsonl          the active file
+//! DATA_DIR/audit.000001.jsonl   a file that was rotated because it was full or corrupt
+//! DATA_DIR/audit.torn.42        the part of line 42 that was written before a crash
 //! ```
 
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -19,13 +19,13 @@ use shared::wire::audit::Chain;
 pub(super) const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024;
 
 /// How long an earlier life of this node may take to let go of the file.
-const LOCK_PATIENCE: Duration = Duration::from_secs(5);
-const BETWEEN_TRIES: Duration = Duration::from_millis(10);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// What is looked at, from the end of a file, to find its last line; no line is nearly so long.
 const END_BYTES: u64 = 1024 * 1024;
 
-/// The folder, and how long a file in it may grow.
+/// The directory, and how long a file in it may grow.
 #[derive(Debug)]
 pub(super) struct Files {
     dir: PathBuf,
@@ -92,7 +92,7 @@ impl Files {
             file.sync_all()?;
             let bytes = torn.len();
             findings.push(format!(
-                "the last line was cut short, by a crash most likely: its {bytes} bytes are in {aside}"
+                "the last line was truncated, probably by a crash; its {bytes} bytes were moved to {aside}"
             ));
         }
         if let Some(first) = breaks.first() {
@@ -100,9 +100,10 @@ impl Files {
             file = self.open_newest()?;
             let more = match breaks.len() - 1 {
                 0 => String::new(),
-                more => format!(", and in {more} more places"),
+                more => format!(" (and {more} more breaks)"),
             };
-            findings.push(format!("the chain is broken: {first}{more}; the file is now {aside}"));
+            findings
+                .push(format!("the hash chain is broken: {first}{more}; the file was renamed to {aside}"));
         }
         let length = file.metadata()?.len();
         Ok(Found { file, length, chain, findings })
@@ -113,7 +114,7 @@ impl Files {
         let number = self.numbers()?.last().map_or(1, |last| last + 1);
         let numbered = self.numbered(number);
         fs::rename(self.newest(), &numbered)?;
-        self.sync_folder()?;
+        self.sync_dir()?;
         Ok(numbered.display().to_string())
     }
 
@@ -122,20 +123,20 @@ impl Files {
         let path = self.newest();
         let is_new = !path.exists();
         let file = OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(&path)?;
-        let deadline = Instant::now() + LOCK_PATIENCE;
+        let deadline = Instant::now() + LOCK_TIMEOUT;
         loop {
             match file.try_lock() {
                 Ok(()) => break,
-                Err(TryLockError::WouldBlock) if Instant::now() < deadline => thread::sleep(BETWEEN_TRIES),
+                Err(TryLockError::WouldBlock) if Instant::now() < deadline => thread::sleep(RETRY_INTERVAL),
                 Err(TryLockError::WouldBlock) => {
-                    return Err(io::Error::other("another process writes this audit"));
+                    return Err(io::Error::other("the audit log is locked by another process"));
                 }
                 Err(TryLockError::Error(error)) => return Err(error),
             }
         }
         if is_new {
             file.sync_all()?;
-            self.sync_folder()?;
+            self.sync_dir()?;
         }
         Ok(file)
     }
@@ -160,11 +161,11 @@ impl Files {
         let mut file = OpenOptions::new().append(true).create(true).mode(0o600).open(&path)?;
         file.write_all(torn)?;
         file.sync_all()?;
-        self.sync_folder()?;
+        self.sync_dir()?;
         Ok(path.display().to_string())
     }
 
-    fn sync_folder(&self) -> io::Result<()> {
+    fn sync_dir(&self) -> io::Result<()> {
         File::open(&self.dir)?.sync_all()
     }
 }

@@ -1,4 +1,4 @@
-//! The log: events made into lines, chained, appended and synced together.
+//! Appends events as hash-chained lines, with one sync per batch.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -37,7 +37,7 @@ impl Log {
         let findings = std::mem::take(&mut found.findings);
         self.found = Some(found);
         for finding in &findings {
-            tracing::error!(finding, "the audit was damaged");
+            tracing::error!(finding, "audit log corruption detected");
         }
         let notes: Vec<_> = findings.into_iter().map(events::note).collect();
         if notes.is_empty() { Ok(()) } else { self.write(notes).map(drop) }
@@ -56,7 +56,7 @@ impl Log {
     }
 
     fn write(&mut self, events: Vec<Event>) -> io::Result<Vec<u64>> {
-        let Some(mut found) = self.found.take() else { return Err(io::Error::other("it is not open")) };
+        let Some(mut found) = self.found.take() else { return Err(io::Error::other("the file is not open")) };
         let (text, numbers) = lines(&mut found.chain, events)?;
         let written = found.file.write_all(&text).and_then(|()| found.file.sync_data());
         if let Err(error) = written {

@@ -1,27 +1,24 @@
-//! The audit: every administrative change and every refusal, synced to disk and chained by hashes, from the first start on.
+//! The audit log: a hash-chained, synced record of every administrative change and every refusal.
 //!
-//! A request of an administrator is written before anything is done about it, and what came of it before the administrator is
-//! told: whatever happens in between, no change is without a line. A request that cannot be written down is not carried
-//! out. Refusals are folded, so that no stranger fills the disk.
+//! An admin request is logged before it runs, and its result before the response is sent, so no change goes
+//! unrecorded. A request that cannot be logged is refused. Full files are rotated and never deleted.
 //!
-//! | room | noun |
+//! | module | purpose |
 //! |---|---|
-//! | `events` | what stands in a line, made of requests, answers and refusals |
-//! | `words` | an administrator's request in words, and in JSON |
-//! | `fold` | equal refusals, made into one line |
-//! | `writer` | the thread that writes |
-//! | `log` | lines made, chained, synced |
-//! | `files` | where they lie, what is found there at a start |
-//! | `pages` | reading |
-//!
-//! Deliberately absent: deleting. Files that are full are only numbered; whoever wants the room archives the oldest.
+//! | `events` | builds events |
+//! | `describe` | admin requests as text and JSON |
+//! | `coalesce` | combines repeated refusals |
+//! | `writer` | the writer thread |
+//! | `log` | chains, appends and syncs lines |
+//! | `files` | rotation and recovery |
+//! | `pages` | reads |
 
+mod coalesce;
+mod describe;
 mod events;
 mod files;
-mod fold;
 mod log;
 mod pages;
-mod words;
 mod writer;
 
 use std::io;
@@ -45,13 +42,13 @@ use writer::{AuditWriter, Job};
 /// What stands in a line.
 pub(crate) type Event = AuditEvent<serde_json::Value>;
 
-/// Refusals that wait to be folded; more are only counted.
+/// Capacity of the refusal queue. Further refusals are only counted.
 const REFUSALS_WAITING_MAX: usize = 4096;
 
 /// The audit could not be written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the audit cannot be written: {0}")]
-pub(crate) struct Unwritten(String);
+#[error("cannot write the audit log: {0}")]
+pub(crate) struct AuditError(String);
 
 /// Who asks, and from where.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,7 +72,7 @@ pub(crate) struct Asked {
     event: Box<Event>,
 }
 
-/// Something that was turned away.
+/// Something that was rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Refusal {
     pub(crate) caller: Caller,
@@ -111,14 +108,14 @@ struct Backlog {
 }
 
 impl Audit {
-    /// Opens the audit in that folder, checks the newest file, and notes this start in words of its own. Waits for the disk.
+    /// Opens the audit in that directory, checks the newest file, and notes this start in words of its own. Waits for the disk.
     pub(crate) fn open(dir: &Path, start: &str) -> io::Result<Self> {
         let files = Arc::new(Files::new(dir.to_owned(), files::FILE_BYTES_MAX));
         let mut log = Log::new(Arc::clone(&files));
         match log.append(vec![events::note(start.to_owned())]) {
             Err(error) if is_full(&error) => {
                 // Data can be read all the same, and room be made; until then nothing is changed.
-                tracing::error!(%error, "the audit cannot be written: administrators' changes are refused");
+                tracing::error!(%error, "cannot write the audit log; administrative changes will be refused");
             }
             noted => drop(noted?),
         }
@@ -133,12 +130,12 @@ impl Audit {
         self.auditor.clone()
     }
 
-    /// Writes everything that was handed in, what is still being folded included, and ends. Waits for the disk.
+    /// Writes all pending events and counts, then stops the thread. Blocks on the disk.
     pub(crate) fn close(self) {
         // A thread that has ended already has nothing left to write.
         let _ = self.auditor.jobs.send(Job::Close);
         if self.writer.join().is_err() {
-            tracing::error!("the audit's thread has died");
+            tracing::error!("audit log writer thread panicked");
         }
     }
 }
@@ -154,12 +151,13 @@ impl Auditor {
         caller: &Caller,
         admin: &AdminRequest,
         state_before: u64,
-    ) -> Result<Asked, Unwritten> {
+    ) -> Result<Asked, AuditError> {
         let event = events::asked(caller, admin, state_before);
         let (written, when_written) = oneshot::channel();
         // Whoever asked may have gone meanwhile.
         self.write(event.clone(), move |sequence| drop(written.send(sequence)));
-        let sequence = when_written.await.unwrap_or_else(|_| Err(Unwritten("its thread has died".into())))?;
+        let sequence =
+            when_written.await.unwrap_or_else(|_| Err(AuditError("the writer thread has exited".into())))?;
         Ok(Asked { sequence, event: Box::new(event) })
     }
 
@@ -174,7 +172,7 @@ impl Auditor {
         self.write(events::answered(asked, result, state_after), move |written| {
             if let Err(error) = written {
                 // The change is made: keeping that from its administrator would not unmake it.
-                tracing::error!(%error, "an administrator's change is made, and its result is not in the audit");
+                tracing::error!(%error, "administrative change applied, but its result is missing from the audit log");
             }
             then();
         });
@@ -185,7 +183,7 @@ impl Auditor {
         self.write(events::note(words), drop);
     }
 
-    /// Notes a refusal; never waits. Equal ones are folded.
+    /// Records a refusal without blocking. Repeats are coalesced.
     pub(crate) fn refused(&self, refusal: Refusal) {
         if self.backlog.waiting.fetch_add(1, Relaxed) >= REFUSALS_WAITING_MAX {
             self.backlog.waiting.fetch_sub(1, Relaxed);
@@ -209,11 +207,11 @@ impl Auditor {
         read.await.map_err(io::Error::other)?
     }
 
-    fn write(&self, event: Event, done: impl FnOnce(Result<u64, Unwritten>) + Send + 'static) {
+    fn write(&self, event: Event, done: impl FnOnce(Result<u64, AuditError>) + Send + 'static) {
         if let Err(unsent) = self.jobs.send(Job::Write { event: Box::new(event), done: Box::new(done) })
             && let Job::Write { done, .. } = unsent.0
         {
-            done(Err(Unwritten("its thread has died".into())));
+            done(Err(AuditError("the writer thread has exited".into())));
         }
     }
 }

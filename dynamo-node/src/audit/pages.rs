@@ -1,4 +1,4 @@
-//! Reading: lines after a number, over all files, while others are being written.
+//! Reads pages of the audit log across all files, concurrently with the writer.
 
 use std::fs;
 use std::io;
@@ -40,7 +40,7 @@ fn read(files: &Files, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
                 return Ok(page);
             }
             bytes += line.len();
-            // A damaged line may hold anything; its hash will tell, however it is shown.
+            // A corrupt line may hold anything; its hash will tell, however it is shown.
             page.push(AuditLine { sequence, text: String::from_utf8_lossy(line).into_owned() });
         }
     }

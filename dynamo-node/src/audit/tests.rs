@@ -1,4 +1,4 @@
-//! What the audit promises, on a disk: chains that hold and breaks that are found, torn ends, full files, folding.
+//! Tests of the hash chain, torn writes, rotation and coalescing, on real files.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -79,7 +79,7 @@ fn a_changed_byte_is_reported_at_the_next_start_and_appending_goes_on() {
     fixture.write(&["four"]);
     let (notes, holds) = fixture.read();
     assert_eq!([&notes[..3], &notes[4..]].concat(), ["one", "TWO", "three", "four"]);
-    assert!(notes[3].contains("the chain is broken: line 2 was changed"), "{}", notes[3]);
+    assert!(notes[3].contains("the hash chain is broken: line 2 was changed"), "{}", notes[3]);
     assert!(!holds, "who reads it finds it too");
     let numbers: Vec<_> = fixture.entries().iter().map(|entry| entry.sequence).collect();
     assert_eq!(numbers, [1, 2, 3, 4, 5]);
@@ -97,7 +97,7 @@ fn a_line_that_is_garbage_or_missing_is_reported() {
         fs::write(fixture.newest(), text.replace(second, &damage(second))).unwrap();
         fixture.write(&[]);
         let (notes, holds) = fixture.read();
-        assert!(notes.last().unwrap().contains("the chain is broken"), "{notes:?}");
+        assert!(notes.last().unwrap().contains("the hash chain is broken"), "{notes:?}");
         assert!(!holds);
     }
 }
@@ -111,7 +111,7 @@ fn a_torn_end_is_set_aside_and_noted_and_the_chain_holds() {
     fixture.write(&["three"]);
     let (notes, holds) = fixture.read();
     assert_eq!((notes[0].as_str(), notes[2].as_str()), ("one", "three"));
-    assert!(notes[1].contains("cut short") && notes[1].contains("audit.torn.2"), "{}", notes[1]);
+    assert!(notes[1].contains("truncated") && notes[1].contains("audit.torn.2"), "{}", notes[1]);
     assert!(holds);
     let torn = fs::read_to_string(fixture.home.path().join("audit.torn.2")).unwrap();
     assert!(torn.starts_with("{\"sequence\":2,"), "{torn}");

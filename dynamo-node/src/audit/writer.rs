@@ -1,19 +1,19 @@
-//! The writer: the one thread that writes. What is there is written and synced together; then everybody is told.
+//! The audit log's writer thread. It writes queued events with one sync, then runs their callbacks.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Instant;
 
-use super::fold::Folds;
+use super::coalesce::Coalescer;
 use super::log::Log;
-use super::{Backlog, Event, Refusal, Unwritten};
+use super::{AuditError, Backlog, Event, Refusal};
 
 /// Most jobs that are done with one sync.
 const BATCH_MAX: usize = 256;
 
 /// Told what became of an event: its line's number, once it is on the disk.
-pub(super) type Done = Box<dyn FnOnce(Result<u64, Unwritten>) + Send>;
+pub(super) type Done = Box<dyn FnOnce(Result<u64, AuditError>) + Send>;
 
 /// What is to be done.
 pub(super) enum Job {
@@ -31,14 +31,21 @@ pub(super) struct AuditWriter {
     log: Log,
     inbox: Receiver<Job>,
     backlog: Arc<Backlog>,
-    folds: Folds,
+    coalescer: Coalescer,
     is_closing: bool,
     complained: String,
 }
 
 impl AuditWriter {
     pub(super) fn new(log: Log, inbox: Receiver<Job>, backlog: Arc<Backlog>) -> Self {
-        Self { log, inbox, backlog, folds: Folds::default(), is_closing: false, complained: String::new() }
+        Self {
+            log,
+            inbox,
+            backlog,
+            coalescer: Coalescer::default(),
+            is_closing: false,
+            complained: String::new(),
+        }
     }
 
     /// Until it is told to end, or nobody is left who could tell it anything.
@@ -51,7 +58,7 @@ impl AuditWriter {
 
     /// What there is to do; nothing, when a window of refusals is over.
     fn next(&mut self) -> Vec<Job> {
-        let first = match self.folds.deadline() {
+        let first = match self.coalescer.deadline() {
             None => self.inbox.recv().map_err(|_| RecvTimeoutError::Disconnected),
             Some(deadline) => self.inbox.recv_timeout(deadline.saturating_duration_since(Instant::now())),
         };
@@ -77,13 +84,13 @@ impl AuditWriter {
                 }
                 Job::Refusal(refusal) => {
                     self.backlog.waiting.fetch_sub(1, Relaxed);
-                    events.extend(self.folds.note(refusal, now));
+                    events.extend(self.coalescer.note(refusal, now));
                 }
-                Job::Lost => self.folds.note_others(self.backlog.lost.swap(0, Relaxed), now),
+                Job::Lost => self.coalescer.note_others(self.backlog.lost.swap(0, Relaxed), now),
                 Job::Close => self.is_closing = true,
             }
         }
-        events.extend(if self.is_closing { self.folds.unfold() } else { self.folds.due(now) });
+        events.extend(if self.is_closing { self.coalescer.flush() } else { self.coalescer.due(now) });
         let written = if events.is_empty() { Ok(Vec::new()) } else { self.append(events) };
         for (place, done) in waiting {
             let sequence = |numbers: &Vec<u64>| numbers.get(place).copied().unwrap_or_default();
@@ -91,7 +98,7 @@ impl AuditWriter {
         }
     }
 
-    fn append(&mut self, events: Vec<Event>) -> Result<Vec<u64>, Unwritten> {
+    fn append(&mut self, events: Vec<Event>) -> Result<Vec<u64>, AuditError> {
         match self.log.append(events) {
             Ok(numbers) => {
                 self.complained.clear();
@@ -100,10 +107,10 @@ impl AuditWriter {
             Err(error) => {
                 let words = error.to_string();
                 if words != self.complained {
-                    tracing::error!(%error, "the audit cannot be written");
+                    tracing::error!(%error, "cannot write the audit log");
                     self.complained.clone_from(&words);
                 }
-                Err(Unwritten(words))
+                Err(AuditError(words))
             }
         }
     }

@@ -64,7 +64,7 @@ impl FromStr for Advertise {
             return Err(invalid());
         }
         if port == Some(0) || literal.is_some_and(|address| address.ip().is_unspecified()) {
-            return Err(format!("nobody can reach {text}"));
+            return Err(format!("cannot advertise {text}: wildcard addresses and port 0 are unreachable"));
         }
         Ok(Self { host, port })
     }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use super::Config;
-use super::mistake::Document;
+use super::error::Document;
 
 const MIB: u64 = 1 << 20;
 

@@ -1,11 +1,11 @@
-//! Settings that are written with a unit: `sync_interval_ms = "1s"` says the same as `sync_interval_ms = 1000`.
+//! Settings with units: `sync_interval_ms = "1s"` is the same as `sync_interval_ms = 1000`.
 
 use std::ops::Range;
 
 use shared::quantity;
 use toml::de::{DeTable, DeValue};
 
-use super::mistake::{ConfigError, Document};
+use super::error::{ConfigError, Document};
 
 /// The text with plain numbers in place of quantities; lines stay where they were. What is no TOML is left to whoever says so.
 pub(super) fn as_numbers(text: &str, document: &Document<'_>) -> Result<String, ConfigError> {
@@ -43,7 +43,7 @@ fn collect(
         } else {
             continue;
         };
-        let number = read.map_err(|wrong| document.wrong_at(&value.span(), key, &wrong))?;
+        let number = read.map_err(|reason| document.invalid_at(&value.span(), key, &reason))?;
         found.push((value.span(), number));
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! Seed: an address at which some node of the cluster is expected, whichever that is.
+//! Parses seed addresses.
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -14,10 +14,10 @@ pub struct Seed {
     port: u16,
 }
 
-/// A text is no seed.
+/// An invalid seed address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is not a host and a port: {reason}")]
-pub struct NotASeed {
+#[error("`{text}` is not a valid host:port: {reason}")]
+pub struct InvalidSeed {
     text: String,
     reason: &'static str,
 }
@@ -39,9 +39,9 @@ impl Seed {
         }
         let (host, port) = text.rsplit_once(':').ok_or("the port is missing")?;
         if host.contains(':') {
-            return Err("an IPv6 address is written in brackets, as in [::1]:7000");
+            return Err("an IPv6 address needs brackets, as in [::1]:7000");
         }
-        let port = port.parse().map_err(|_| "the port is a number up to 65535")?;
+        let port = port.parse().map_err(|_| "the port must be a number up to 65535")?;
         if !is_host_name(host) {
             return Err("the host is neither an address nor a name");
         }
@@ -50,14 +50,14 @@ impl Seed {
 
     fn of_address(address: SocketAddr) -> Result<Self, &'static str> {
         if address.ip().is_unspecified() {
-            return Err("that is every address of this machine, and leads to no other node");
+            return Err("a wildcard address cannot be a seed");
         }
         Self::of(address.ip().to_string(), address.port())
     }
 
     fn of(host: String, port: u16) -> Result<Self, &'static str> {
         if port == 0 {
-            return Err("nobody listens on port 0");
+            return Err("port 0 is not allowed");
         }
         Ok(Self { host, port })
     }
@@ -71,17 +71,17 @@ pub(super) fn is_host_name(host: &str) -> bool {
 }
 
 impl FromStr for Seed {
-    type Err = NotASeed;
+    type Err = InvalidSeed;
 
-    fn from_str(text: &str) -> Result<Self, NotASeed> {
-        Self::parse(text).map_err(|reason| NotASeed { text: text.to_owned(), reason })
+    fn from_str(text: &str) -> Result<Self, InvalidSeed> {
+        Self::parse(text).map_err(|reason| InvalidSeed { text: text.to_owned(), reason })
     }
 }
 
 impl TryFrom<String> for Seed {
-    type Error = NotASeed;
+    type Error = InvalidSeed;
 
-    fn try_from(text: String) -> Result<Self, NotASeed> {
+    fn try_from(text: String) -> Result<Self, InvalidSeed> {
         text.parse()
     }
 }
@@ -129,8 +129,8 @@ mod tests {
             ("node-1:70000", "number up to 65535"),
             ("node-1:0", "port 0"),
             ("10.0.0.1:0", "port 0"),
-            ("0.0.0.0:7000", "every address"),
-            ("[::]:7000", "every address"),
+            ("0.0.0.0:7000", "wildcard address"),
+            ("[::]:7000", "wildcard address"),
             ("::1:7000", "brackets"),
             ("10.0.0.300:7000", "neither an address nor a name"),
             (":7000", "neither an address nor a name"),

@@ -1,7 +1,7 @@
-//! What may be said on the command line of `dynamo-node dev`, and nothing of what it means.
+//! The arguments of `dynamo-node dev`.
 //!
-//! Defaults are not given here: what an earlier start has kept goes before them, and a flag that was not given must
-//! not look like one that contradicts it.
+//! They have no clap defaults: saved settings take precedence, and an omitted flag must not conflict with
+//! them.
 
 use std::path::PathBuf;
 
@@ -14,54 +14,56 @@ const OF_THE_CLUSTER: [&str; 5] = ["nodes", "replicas", "partitions", "base_port
 /// Arguments of `dynamo-node dev`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, clap::Args)]
 pub struct DevArgs {
-    /// How many nodes [default: 3]
+    /// Number of nodes [default: 3]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=64))]
     pub nodes: Option<u8>,
 
-    /// How many replicas each key has [default: 3, or as many as there are nodes]
+    /// Replication factor [default: 3, or the number of nodes if lower]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=16))]
     pub replicas: Option<u8>,
 
-    /// Into how many partitions the ring is cut, a power of two [default: 1024]
+    /// Number of ring partitions, a power of two [default: 1024]
     #[arg(long, value_name = "Q", value_parser = partitions)]
     pub partitions: Option<Partitions>,
 
-    /// Where certificates, data and logs are kept [default: dynamo/dev in the XDG state folder]
+    /// Directory for certificates, data and logs [default: dynamo/dev in the XDG state directory]
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
 
-    /// The first node's UDP port, the others' following; 0 for any that are free [default: 7700]
+    /// First of the nodes' consecutive UDP ports, or 0 to pick free ports [default: 7700]
     #[arg(long, value_name = "P")]
     pub base_port: Option<u16>,
 
-    /// Tells several clusters apart: the profile is called dev-NAME, and so is the default folder
+    /// Name for an additional cluster; its profile and default directory are called dev-NAME
     #[arg(long, value_name = "NAME")]
     pub name: Option<Name>,
 
-    /// Add a node to the cluster that runs already: node-4, or the next that is free
+    /// Start an extra node for the running cluster (node-4, or the next unused name)
     ///
-    /// It gets a certificate of the cluster's authority, a free port, and the cluster's nodes for seeds; it then waits to
-    /// be let in with `dynamo-ctl node join`. Ctrl-C stops this node only. Without NODE, one that was added before and is
-    /// stopped is started again, with its data; with NODE, just that one; with --new, never. `dynamo-node dev` by itself
-    /// starts every node whose folder is there, added ones included: remove the folder of one that is not wanted any more.
+    /// The node gets a certificate, a free port and seeds, then waits for `dynamo-ctl node join`. Ctrl-C
+    /// stops only this node. If an extra node exists but is stopped, it is restarted with its data instead;
+    /// give NODE to choose one, or --new to create another.
+    ///
+    /// Plain `dynamo-node dev` starts every node that has a directory, including extra nodes. Delete the
+    /// directory of a node that you no longer need.
     #[arg(long, value_name = "NODE", require_equals = true, conflicts_with_all = OF_THE_CLUSTER)]
     pub join: Option<Option<Name>>,
 
-    /// With --join: add another node, also if one that was added before is stopped
+    /// With --join: create a new node instead of restarting a stopped one
     #[arg(long, requires = "join")]
     pub new: bool,
 
-    /// With --join: the failure zone of the node that is added [default: default]
+    /// With --join: failure zone of the new node [default: default]
     #[arg(long, value_name = "ZONE", requires = "join")]
     pub zone: Option<Name>,
 
-    /// Remove what an earlier start has kept, data included, and begin anew
+    /// Delete the existing cluster, including its data, and start a new one
     #[arg(long)]
     pub clean: bool,
 }
 
 fn partitions(text: &str) -> Result<Partitions, String> {
-    let count = text.parse().map_err(|_| "a number is wanted".to_owned())?;
+    let count = text.parse().map_err(|_| "expected a number".to_owned())?;
     Partitions::new(count).map_err(|wrong| wrong.to_string())
 }
 

@@ -1,4 +1,4 @@
-//! Who is who in a development cluster: an authority of its own, made once and kept, and what it issues.
+//! Creates the CA and certificates of a development cluster.
 
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -9,12 +9,12 @@ use dynamo_transport::{AuthorityError, Role};
 use shared::id::{ClusterId, Name, NodeId};
 
 use super::error::DevError;
-use super::layout::{Layout, NodeFolder};
+use super::layout::{Layout, NodeDir};
 
-/// For as long as a folder is likely to be kept. Short windows are for clusters whose certificates somebody renews.
+/// For as long as a directory is likely to be kept. Short windows are for clusters whose certificates somebody renews.
 const VALID_DAYS: u32 = 10 * 365;
 
-/// Makes what is missing of the authority and the certificates, for so many nodes. What is there stays as it is.
+/// Makes what is missing of the CA and the certificates, for so many nodes. What is there stays as it is.
 pub(super) fn make_missing(layout: &Layout, nodes: usize) -> Result<(), DevError> {
     let authority = authority(&layout.authority())?;
     for role in [Role::Admin, Role::Operator, Role::Client] {
@@ -26,13 +26,13 @@ pub(super) fn make_missing(layout: &Layout, nodes: usize) -> Result<(), DevError
     Ok(())
 }
 
-/// Makes what is missing for one more node, of an authority that has to be there.
-pub(super) fn make_missing_of(layout: &Layout, node: &NodeFolder) -> Result<(), DevError> {
+/// Makes what is missing for one more node, of a CA that has to be there.
+pub(super) fn make_missing_of(layout: &Layout, node: &NodeDir) -> Result<(), DevError> {
     let Pair { cert, key } = layout.authority();
     issue_node(&Authority::read(&cert, &key)?, node)
 }
 
-fn issue_node(authority: &Authority, folder: &NodeFolder) -> Result<(), DevError> {
+fn issue_node(authority: &Authority, folder: &NodeDir) -> Result<(), DevError> {
     issue(authority, &folder.certificate(), || {
         let node = NodeId(getrandom::u64().map_err(no_randomness)?);
         Ok(Subject::Node { node, name: name(&folder.name())? })
@@ -86,7 +86,7 @@ fn name(text: &str) -> Result<Name, DevError> {
 }
 
 fn no_randomness(error: getrandom::Error) -> DevError {
-    DevError::System { verb: "draw random bits", source: error.into() }
+    DevError::System { verb: "get random bytes", source: error.into() }
 }
 
 fn window() -> Window {

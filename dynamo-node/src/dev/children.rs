@@ -1,7 +1,6 @@
-//! The nodes as processes: started as direct children, watched, and stopped, those that somebody started again by hand
-//! included.
+//! Starts, monitors and stops the node processes, including those that the user restarted by hand.
 //!
-//! A node that dies stays dead. Whoever tries out what a crash does would not learn it from a cluster that hides it.
+//! A node that exits is not restarted, so that users can see the effects of a crash.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
@@ -18,15 +17,15 @@ use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 use tokio::time::{Instant, sleep};
 
 use super::error::DevError;
-use super::kept::is_free;
-use super::layout::NodeFolder;
+use super::layout::NodeDir;
+use super::manifest::is_free;
 use crate::pid_file::{self, Pid};
 
 /// How long nodes may take to close what they have under way, before they are killed.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
 
 /// How often it is looked whether a process that is no child of ours is gone.
-const BETWEEN_LOOKS: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Of a node's log, what is shown when the node could not start.
 const TAIL_LINES: usize = 20;
@@ -43,7 +42,7 @@ pub(super) struct Children {
 
 #[derive(Debug)]
 struct Started {
-    node: NodeFolder,
+    node: NodeDir,
     pid: Pid,
     has_ended: bool,
 }
@@ -59,7 +58,7 @@ pub(super) struct Ended {
 
 impl Children {
     /// Starts every node; must be called within a tokio runtime.
-    pub(super) fn start(program: &Path, nodes: Vec<NodeFolder>) -> Result<Self, DevError> {
+    pub(super) fn start(program: &Path, nodes: Vec<NodeDir>) -> Result<Self, DevError> {
         let (tell, ends) = mpsc::unbounded_channel();
         let mut children = Vec::new();
         for node in nodes {
@@ -118,7 +117,7 @@ impl Children {
     async fn pause(&mut self) {
         tokio::select! {
             Some(ended) = self.ends.recv() => self.note(&ended),
-            () = sleep(BETWEEN_LOOKS) => {}
+            () = sleep(POLL_INTERVAL) => {}
         }
     }
 
@@ -137,7 +136,7 @@ impl Started {
 }
 
 /// In a process group of its own, so that Ctrl-C on the terminal reaches `dev` only, which then stops the nodes.
-fn spawn(program: &Path, node: &NodeFolder) -> Result<Child, DevError> {
+fn spawn(program: &Path, node: &NodeDir) -> Result<Child, DevError> {
     let path = node.log();
     let log = open_log(&path).map_err(DevError::file("write", &path))?;
     let errors = log.try_clone().map_err(DevError::file("write", &path))?;
@@ -163,7 +162,7 @@ fn open_log(path: &Path) -> io::Result<File> {
 async fn watch(number: usize, mut child: Child, tell: UnboundedSender<Ended>) {
     let how = match child.wait().await {
         Ok(status) => in_words(status),
-        Err(error) => format!("cannot be watched: {error}"),
+        Err(error) => format!("cannot be monitored: {error}"),
     };
     // Nobody is told when `dev` itself has ended.
     let _ = tell.send(Ended { number, how });
@@ -171,14 +170,14 @@ async fn watch(number: usize, mut child: Child, tell: UnboundedSender<Ended>) {
 
 fn in_words(status: ExitStatus) -> String {
     match (status.code(), status.signal()) {
-        (Some(code), _) => format!("ended with exit code {code}"),
+        (Some(code), _) => format!("exited with status {code}"),
         (None, Some(signal)) => format!("was killed by signal {signal}"),
-        (None, None) => format!("ended ({status})"),
+        (None, None) => format!("exited ({status})"),
     }
 }
 
 /// Stops what an earlier `dev` left running because it was killed itself; `true`: there was something.
-pub(super) async fn stop_leftovers(nodes: &[NodeFolder]) -> bool {
+pub(super) async fn stop_leftovers(nodes: &[NodeDir]) -> bool {
     let running = || -> Vec<Pid> {
         nodes.iter().filter_map(|node| pid_file::holder(&node.pid()).ok().flatten()).collect()
     };
@@ -196,7 +195,7 @@ pub(super) async fn stop_leftovers(nodes: &[NodeFolder]) -> bool {
         if Instant::now() >= end {
             left.iter().for_each(|pid| send(*pid, Signal::KILL));
         }
-        sleep(BETWEEN_LOOKS).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -209,7 +208,7 @@ pub(super) async fn await_free(addresses: &[SocketAddr]) -> Option<SocketAddr> {
         if taken.is_none() || Instant::now() >= end {
             return taken;
         }
-        sleep(BETWEEN_LOOKS).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -245,8 +244,8 @@ mod tests {
     use crate::dev::args::DevArgs;
     use crate::dev::layout::Layout;
 
-    /// A folder for one node, and a program that does as the script says when it is told to run.
-    fn stage(script: &str) -> (tempfile::TempDir, PathBuf, NodeFolder) {
+    /// A directory for one node, and a program that does as the script says when it is told to run.
+    fn stage(script: &str) -> (tempfile::TempDir, PathBuf, NodeDir) {
         let home = tempfile::tempdir().unwrap();
         let program = home.path().join("program");
         // Written by another process: a file that this one has open for writing cannot be run, and a fork in another
@@ -268,7 +267,7 @@ mod tests {
         let (_home, program, node) = stage("echo one; echo two >&2; exit 4");
         let mut children = Children::start(&program, vec![node.clone()]).unwrap();
         let ended = children.next_end().await;
-        assert_eq!(ended, Ended { number: 1, how: "ended with exit code 4".into() });
+        assert_eq!(ended, Ended { number: 1, how: "exited with status 4".into() });
         assert_eq!(tail(&node.log()), "one\ntwo");
         assert_eq!(children.pids(), []);
     }

@@ -1,4 +1,4 @@
-//! How `dynamo-node dev` can fail: what went wrong, what to try, and the exit code.
+//! The errors of `dynamo-node dev`, with their hints and exit statuses.
 
 use std::io;
 use std::net::SocketAddr;
@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use dynamo_client::ProfileError;
 use dynamo_transport::AuthorityError;
 
+use crate::fatal::{Exit, FatalError};
 use crate::pid_file::Pid;
-use crate::trouble::{Exit, Trouble};
 
 /// Why there is no cluster.
 #[derive(Debug, thiserror::Error)]
@@ -16,43 +16,43 @@ pub(super) enum DevError {
     /// The command line contradicts itself.
     #[error("{0}")]
     Usage(String),
-    /// The command line contradicts what the folder was made with.
-    #[error("{} was made with {flag} {kept}, and {flag} {asked} is asked for", .directory.display())]
+    /// The command line contradicts what the directory was made with.
+    #[error("{} was created with {flag} {saved}, which conflicts with {flag} {asked}", .directory.display())]
     Contradiction {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
         /// Which flag.
         flag: &'static str,
         /// What it was made with.
-        kept: String,
+        saved: String,
         /// What is asked for now.
         asked: String,
     },
-    /// Another `dev` has the folder.
-    #[error("process {pid} already runs the cluster in {}, profile `{profile}`", .directory.display())]
+    /// Another `dev` has the directory.
+    #[error("the cluster in {} is already running (pid {pid}, profile `{profile}`)", .directory.display())]
     Running {
         /// Its process.
         pid: Pid,
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
         /// Its profile.
         profile: String,
     },
     /// What is to be cleaned is not ours.
-    #[error("{} is not a folder of `dynamo-node dev`, and is not removed: it has no {}", .directory.display(), super::layout::MARKER)]
+    #[error("refusing to delete {}: it was not created by `dynamo-node dev` (no {})", .directory.display(), super::layout::MARKER)]
     NotOurs {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
     },
-    /// The folder holds other things.
-    #[error("{} is not empty, and is not a folder of `dynamo-node dev`: it has no {}", .directory.display(), super::layout::MARKER)]
+    /// The directory holds other things.
+    #[error("{} is not empty and was not created by `dynamo-node dev` (no {})", .directory.display(), super::layout::MARKER)]
     Occupied {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
     },
-    /// What the folder was made with cannot be understood.
-    #[error("{} cannot be understood: {reason}", .path.display())]
-    Kept {
+    /// What the directory was made with cannot be understood.
+    #[error("{} is invalid: {reason}", .path.display())]
+    InvalidFile {
         /// Which file.
         path: PathBuf,
         /// What is wrong with it.
@@ -63,11 +63,11 @@ pub(super) enum DevError {
     ProfileTaken {
         /// The profile.
         profile: String,
-        /// Where that one's authority lies.
+        /// Where that one's CA lies.
         other: PathBuf,
     },
     /// A port is not free.
-    #[error("{address} is taken by another program")]
+    #[error("{address} is already in use")]
     PortTaken {
         /// Which address.
         address: SocketAddr,
@@ -80,7 +80,7 @@ pub(super) enum DevError {
     File {
         /// What was tried.
         verb: &'static str,
-        /// Which file or folder.
+        /// Which file or directory.
         path: PathBuf,
         /// What the operating system said.
         source: io::Error,
@@ -102,17 +102,17 @@ pub(super) enum DevError {
     /// There is no cluster to add a node to.
     #[error("there is no development cluster in {}", .directory.display())]
     NoCluster {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
     },
     /// There is one, and it does not run.
-    #[error("the development cluster in {} does not run", .directory.display())]
+    #[error("the development cluster in {} is not running", .directory.display())]
     NotRunning {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
     },
     /// The node that is named runs already.
-    #[error("{node} runs already{}", as_process(*.pid))]
+    #[error("{node} is already running{}", as_process(*.pid))]
     RunsAlready {
         /// Which node.
         node: String,
@@ -120,13 +120,13 @@ pub(super) enum DevError {
         pid: Option<Pid>,
     },
     /// The node that is named was a member.
-    #[error("{node} has left the cluster; its name is not used again")]
+    #[error("{node} has left the cluster, and its name cannot be reused")]
     HasLeft {
         /// Which node.
         node: String,
     },
     /// The port of a node that was added before is not free.
-    #[error("{address}, where {node} is to listen, is taken by another program")]
+    #[error("{node} cannot listen on {address}: the address is already in use")]
     NodePortTaken {
         /// Which address.
         address: SocketAddr,
@@ -134,7 +134,7 @@ pub(super) enum DevError {
         node: String,
     },
     /// A node that was added has ended by itself.
-    #[error("{node} {how}; its log is {}", .log.display())]
+    #[error("{node} {how}; see {}", .log.display())]
     AddedEnded {
         /// Which one.
         node: String,
@@ -144,7 +144,7 @@ pub(super) enum DevError {
         log: PathBuf,
     },
     /// A node ended before the cluster was ready.
-    #[error("node-{number} {how} before the cluster was ready; its log is {}", .log.display())]
+    #[error("node-{number} {how} before the cluster was ready; see {}", .log.display())]
     NodeEnded {
         /// Which one.
         number: usize,
@@ -153,7 +153,7 @@ pub(super) enum DevError {
         /// Its log.
         log: PathBuf,
     },
-    /// The nodes run, and are not what they should be within anybody's patience.
+    /// The nodes did not become ready in time.
     #[error("the cluster was not ready within {limit_s} s: {waiting_for}")]
     NotReady {
         /// How long was waited, seconds.
@@ -161,8 +161,8 @@ pub(super) enum DevError {
         /// What was still missing.
         waiting_for: String,
     },
-    /// The cluster refused its first declared state.
-    #[error("the nodes run, but did not become a cluster: {0}")]
+    /// The nodes refused to create the cluster.
+    #[error("the nodes started, but cluster bootstrap failed: {0}")]
     NotInitialised(String),
 }
 
@@ -177,26 +177,31 @@ impl DevError {
     fn hint(&self) -> &'static str {
         match self {
             Self::Contradiction { .. } => {
-                "leave the flag away to go on with what is kept, or begin anew with --clean (it removes the data)"
+                "omit the flag to reuse the cluster, or recreate it with --clean (deletes its data)"
             }
             Self::Running { .. } => "use that cluster, stop it first, or start another one with --name",
-            Self::NotOurs { .. } | Self::Occupied { .. } => "name another folder with --dir",
+            Self::NotOurs { .. } | Self::Occupied { .. } => "choose another directory with --dir",
             Self::ProfileTaken { .. } => "give this cluster another name with --name",
             Self::PortTaken { .. } | Self::NoPorts => {
-                "begin elsewhere with --base-port, or with --base-port 0 on any that are free"
+                "choose other ports with --base-port; --base-port 0 picks free ones"
             }
             Self::NoCluster { .. } => {
-                "start one with `dynamo-node dev`, or say which is meant with --name or --dir"
+                "start one with `dynamo-node dev`, or select another with --name or --dir"
             }
             Self::NotRunning { .. } => "start it first, in another terminal, with `dynamo-node dev`",
-            Self::RunsAlready { .. } => "leave the name away for another node, or stop that one first",
+            Self::RunsAlready { .. } => "stop it first, or omit the name to add another node",
             Self::HasLeft { .. } => "add another node with --join --new",
-            Self::NodePortTaken { .. } => "stop that program, or change `listen` in the node's node.toml",
-            Self::AddedEnded { .. } => "the log says more; the same command starts the node again",
-            Self::Kept { .. } | Self::NodeEnded { .. } | Self::NotReady { .. } | Self::NotInitialised(_) => {
-                "the nodes' logs say more; begin anew with --clean (it removes the data)"
+            Self::NodePortTaken { .. } => {
+                "stop the process that uses the port, or change `listen` in the node's node.toml"
             }
-            _ => "`dynamo-node dev --help` tells what there is to say",
+            Self::AddedEnded { .. } => "check the log, then run the same command to restart the node",
+            Self::InvalidFile { .. }
+            | Self::NodeEnded { .. }
+            | Self::NotReady { .. }
+            | Self::NotInitialised(_) => {
+                "check the node logs, or recreate the cluster with --clean (deletes its data)"
+            }
+            _ => "see `dynamo-node dev --help`",
         }
     }
 
@@ -212,7 +217,7 @@ impl DevError {
             | Self::Occupied { .. }
             | Self::NoCluster { .. }
             | Self::RunsAlready { .. }
-            | Self::Kept { .. }
+            | Self::InvalidFile { .. }
             | Self::File { .. } => Exit::DataDirectory,
             Self::PortTaken { .. } | Self::NodePortTaken { .. } | Self::NoPorts => Exit::Address,
             _ => Exit::Failed,
@@ -221,23 +226,23 @@ impl DevError {
 }
 
 fn as_process(pid: Option<Pid>) -> String {
-    pid.map(|pid| format!(", as process {pid}")).unwrap_or_default()
+    pid.map(|pid| format!(" (pid {pid})")).unwrap_or_default()
 }
 
 impl DevError {
-    /// For a person, of whom this is what was wanted in vain.
-    pub(super) fn into_trouble(self, in_vain: &str) -> Trouble {
-        Trouble {
+    /// Converts the error, with `summary` as its first line.
+    pub(super) fn into_fatal(self, summary: &str) -> FatalError {
+        FatalError {
             exit: self.exit(),
-            error: in_vain.to_owned(),
+            error: summary.to_owned(),
             cause: self.to_string(),
             hint: self.hint().to_owned(),
         }
     }
 }
 
-impl From<DevError> for Trouble {
+impl From<DevError> for FatalError {
     fn from(error: DevError) -> Self {
-        error.into_trouble("there is no development cluster")
+        error.into_fatal("cannot start the development cluster")
     }
 }

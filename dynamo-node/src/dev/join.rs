@@ -1,6 +1,6 @@
-//! `dynamo-node dev --join`: one more node beside a development cluster that runs, for trying out how nodes are let in.
+//! `dynamo-node dev --join`: runs an extra node next to a development cluster.
 //!
-//! Deliberately absent: letting it in. That is an administrator's, with `dynamo-ctl`; what to type is said.
+//! It does not join the node to the ring, but prints the `dynamo-ctl` commands that do.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -13,18 +13,18 @@ use shared::wire::cluster::Status;
 use super::args::DevArgs;
 use super::children::{self, Children, Ended};
 use super::error::DevError;
-use super::kept::{self, Kept};
-use super::layout::{self, Layout, NodeFolder};
-use super::node_file::{self, Particulars};
+use super::layout::{self, Layout, NodeDir};
+use super::manifest::{self, Manifest};
+use super::node_file::{self, NodeOptions};
 use super::report::{self, Added};
-use super::{StopSignals, bring_up, certificates, own_program, profile};
+use super::{StopSignals, bootstrap, certificates, own_program, profile};
 use crate::config::{Config, Seed};
 use crate::pid_file::{self, PidFile, Unclaimed};
 
 /// A node that is run beside the others.
 pub(super) struct Joining {
     layout: Layout,
-    node: NodeFolder,
+    node: NodeDir,
     address: SocketAddr,
     profile: Profile,
     program: PathBuf,
@@ -35,7 +35,7 @@ pub(super) struct Joining {
 }
 
 /// Whether a `dev --join` runs this node.
-pub(super) fn is_kept(node: &NodeFolder) -> bool {
+pub(super) fn is_kept(node: &NodeDir) -> bool {
     pid_file::holder(&node.keeper()).ok().flatten().is_some()
 }
 
@@ -65,19 +65,21 @@ impl Joining {
         let program = own_program()?;
         let layout = Layout::of(args)?;
         let directory = || layout.directory.clone();
-        let kept = Kept::read(&layout)?.ok_or_else(|| DevError::NoCluster { directory: directory() })?;
+        let manifest =
+            Manifest::read(&layout)?.ok_or_else(|| DevError::NoCluster { directory: directory() })?;
         if !layout.nodes()?.iter().any(runs) {
             return Err(DevError::NotRunning { directory: directory() });
         }
         let profile = Profiles::load(None)?.get(&layout.profile)?;
-        let standing = bring_up::standing(&profile, &kept.addresses()).await;
-        let (node, keeper) = Choice { layout: &layout, kept: &kept, standing: &standing }.make(args)?;
+        let statuses = bootstrap::statuses(&profile, &manifest.addresses()).await;
+        let (node, keeper) =
+            Choice { layout: &layout, manifest: &manifest, statuses: &statuses }.make(args)?;
         certificates::make_missing_of(&layout, &node)?;
-        let address = settle_file(&layout, &kept, &node, args)?;
-        if !kept::is_free(address) {
+        let address = settle_file(&layout, &manifest, &node, args)?;
+        if !manifest::is_free(address) {
             return Err(DevError::NodePortTaken { address, node: node.name() });
         }
-        let status = standing.get(&name_of(&node)?);
+        let status = statuses.get(&name_of(&node)?);
         let is_counted = matches!(status, Some(Status::Joining | Status::Active | Status::Leaving));
         Ok(Self { layout, node, address, profile, program, is_counted, _keeper: keeper })
     }
@@ -105,8 +107,8 @@ impl Joining {
     }
 
     async fn up(&self) -> Result<bool, DevError> {
-        bring_up::all_listen(std::slice::from_ref(&self.node)).await?;
-        Ok(bring_up::is_member(&self.profile, self.address).await? || self.is_counted)
+        bootstrap::all_listen(std::slice::from_ref(&self.node)).await?;
+        Ok(bootstrap::is_member(&self.profile, self.address).await? || self.is_counted)
     }
 
     fn ended(&self, Ended { how, .. }: Ended) -> DevError {
@@ -117,19 +119,19 @@ impl Joining {
 /// Which node it is to be.
 struct Choice<'a> {
     layout: &'a Layout,
-    kept: &'a Kept,
+    manifest: &'a Manifest,
     /// What the cluster knows of nodes, by their names.
-    standing: &'a BTreeMap<Name, Status>,
+    statuses: &'a BTreeMap<Name, Status>,
 }
 
 impl Choice<'_> {
-    /// The one that is named; else one that was added before and is stopped; else a new one. Its folder is there then.
-    fn make(&self, args: &DevArgs) -> Result<(NodeFolder, PidFile), DevError> {
+    /// The one that is named; else one that was added before and is stopped; else a new one. Its directory is there then.
+    fn make(&self, args: &DevArgs) -> Result<(NodeDir, PidFile), DevError> {
         if let Some(Some(name)) = &args.join {
             return self.named(name);
         }
         if !args.new {
-            let added = self.layout.nodes()?.into_iter().filter(|node| node.number > self.kept.nodes());
+            let added = self.layout.nodes()?.into_iter().filter(|node| node.number > self.manifest.nodes());
             for node in added.filter(|node| !self.has_left(node)) {
                 if let Some(keeper) = take(&node)? {
                     return Ok((node, keeper));
@@ -139,20 +141,21 @@ impl Choice<'_> {
         self.another()
     }
 
-    fn named(&self, name: &Name) -> Result<(NodeFolder, PidFile), DevError> {
-        let made_with = self.kept.nodes();
-        let number = layout::node_number(name.as_str()).filter(|number| *number > made_with).ok_or_else(|| {
-            DevError::Usage(format!(
-                "`{name}` cannot be added: the cluster was made with node-1 to node-{made_with}, others are called \
-                 node-{} and so on",
-                made_with + 1
-            ))
-        })?;
+    fn named(&self, name: &Name) -> Result<(NodeDir, PidFile), DevError> {
+        let made_with = self.manifest.nodes();
+        let number =
+            layout::node_number(name.as_str()).filter(|number| *number > made_with).ok_or_else(|| {
+                DevError::Usage(format!(
+                    "cannot add `{name}`: node-1 to node-{made_with} are the initial nodes, and extra nodes \
+                 start at node-{}",
+                    made_with + 1
+                ))
+            })?;
         let node = self.layout.node(number);
         if self.has_left(&node) {
             return Err(DevError::HasLeft { node: node.name() });
         }
-        layout::make_folder(&node.path)?;
+        layout::create_dir(&node.path)?;
         match take(&node)? {
             Some(keeper) => Ok((node, keeper)),
             None => Err(DevError::RunsAlready {
@@ -163,36 +166,36 @@ impl Choice<'_> {
     }
 
     /// The first whose name nobody has or had.
-    fn another(&self) -> Result<(NodeFolder, PidFile), DevError> {
-        for number in self.kept.nodes() + 1.. {
+    fn another(&self) -> Result<(NodeDir, PidFile), DevError> {
+        for number in self.manifest.nodes() + 1.. {
             let node = self.layout.node(number);
-            if node.path.exists() || self.standing.contains_key(&name_of(&node)?) {
+            if node.path.exists() || self.statuses.contains_key(&name_of(&node)?) {
                 continue;
             }
-            layout::make_folder(&node.path)?;
+            layout::create_dir(&node.path)?;
             // Somebody who adds a node at the same moment may have been faster.
             if let Some(keeper) = take(&node)? {
                 return Ok((node, keeper));
             }
         }
-        Err(DevError::Usage("there are no more names for nodes".to_owned()))
+        Err(DevError::Usage("no unused node name is left".to_owned()))
     }
 
-    fn has_left(&self, node: &NodeFolder) -> bool {
-        name_of(node).is_ok_and(|name| self.standing.get(&name) == Some(&Status::Left))
+    fn has_left(&self, node: &NodeDir) -> bool {
+        name_of(node).is_ok_and(|name| self.statuses.get(&name) == Some(&Status::Left))
     }
 }
 
-fn name_of(node: &NodeFolder) -> Result<Name, DevError> {
+fn name_of(node: &NodeDir) -> Result<Name, DevError> {
     node.name().parse().map_err(|wrong: shared::id::NotAName| DevError::Usage(wrong.to_string()))
 }
 
-fn runs(node: &NodeFolder) -> bool {
+fn runs(node: &NodeDir) -> bool {
     pid_file::holder(&node.pid()).ok().flatten().is_some()
 }
 
 /// The right to run a node; `None`: somebody runs it.
-fn take(node: &NodeFolder) -> Result<Option<PidFile>, DevError> {
+fn take(node: &NodeDir) -> Result<Option<PidFile>, DevError> {
     match PidFile::claim(&node.keeper()) {
         Ok(keeper) => Ok(Some(keeper).filter(|_| !runs(node))),
         Err(error) => match error.why {
@@ -205,22 +208,22 @@ fn take(node: &NodeFolder) -> Result<Option<PidFile>, DevError> {
 /// Writes the node's file if it is missing, and says where the node listens.
 fn settle_file(
     layout: &Layout,
-    kept: &Kept,
-    node: &NodeFolder,
+    manifest: &Manifest,
+    node: &NodeDir,
     args: &DevArgs,
 ) -> Result<SocketAddr, DevError> {
     if !node.config().exists() {
         let added = layout.nodes()?.into_iter().filter_map(|node| node.address());
-        let known: BTreeSet<u16> = added.chain(kept.addresses()).map(|address| address.port()).collect();
-        let listen = SocketAddr::from(([127, 0, 0, 1], kept.another_port(&known)?));
-        let seeds = kept.addresses().into_iter().map(Seed::from).collect();
-        node_file::write_missing(layout, node, listen, Particulars { seeds, zone: args.zone.clone() })?;
+        let known: BTreeSet<u16> = added.chain(manifest.addresses()).map(|address| address.port()).collect();
+        let listen = SocketAddr::from(([127, 0, 0, 1], manifest.another_port(&known)?));
+        let seeds = manifest.addresses().into_iter().map(Seed::from).collect();
+        node_file::write_missing(layout, node, listen, NodeOptions { seeds, zone: args.zone.clone() })?;
     }
     let config = Config::read(&node.config())
-        .map_err(|error| DevError::Kept { path: node.config(), reason: error.to_string() })?;
+        .map_err(|error| DevError::InvalidFile { path: node.config(), reason: error.to_string() })?;
     match &args.zone {
         Some(zone) if *zone != config.zone => Err(DevError::Usage(format!(
-            "{} was made with the zone `{}`, and `{zone}` is asked for; its file is {}",
+            "{} was created in zone `{}`, which conflicts with --zone {zone}; see {}",
             node.name(),
             config.zone,
             node.config().display()
@@ -233,7 +236,7 @@ fn settle_file(
 mod tests {
     use super::*;
 
-    fn stage(home: &std::path::Path) -> (Layout, Kept) {
+    fn stage(home: &std::path::Path) -> (Layout, Manifest) {
         let args = DevArgs {
             dir: Some(home.join("dev")),
             base_port: Some(0),
@@ -242,9 +245,9 @@ mod tests {
         };
         let layout = Layout::of(&args).unwrap();
         layout.prepare().unwrap();
-        let kept = Kept::settle(&layout, &args).unwrap();
-        kept.write(&layout).unwrap();
-        (layout, kept)
+        let manifest = Manifest::load_or_new(&layout, &args).unwrap();
+        manifest.write(&layout).unwrap();
+        (layout, manifest)
     }
 
     fn asking(join: Option<&str>, new: bool) -> DevArgs {
@@ -254,10 +257,10 @@ mod tests {
     #[test]
     fn a_stopped_node_is_taken_up_before_a_new_one_is_made() {
         let home = tempfile::tempdir().unwrap();
-        let (layout, kept) = stage(home.path());
-        let standing = BTreeMap::new();
+        let (layout, manifest) = stage(home.path());
+        let statuses = BTreeMap::new();
         let choose = |join, new| {
-            let choice = Choice { layout: &layout, kept: &kept, standing: &standing };
+            let choice = Choice { layout: &layout, manifest: &manifest, statuses: &statuses };
             choice.make(&asking(join, new)).map(|(node, keeper)| (node.number, keeper))
         };
         let (four, runs) = choose(None, false).unwrap();
@@ -279,11 +282,11 @@ mod tests {
     #[test]
     fn names_that_the_cluster_knows_are_not_given_again_and_who_has_left_stays_away() {
         let home = tempfile::tempdir().unwrap();
-        let (layout, kept) = stage(home.path());
+        let (layout, manifest) = stage(home.path());
         let known = [("node-4", Status::Left), ("node-5", Status::Active)];
-        let standing = known.map(|(name, status)| (name.parse().unwrap(), status)).into();
-        layout::make_folder(&layout.node(4).path).unwrap();
-        let choice = Choice { layout: &layout, kept: &kept, standing: &standing };
+        let statuses = known.map(|(name, status)| (name.parse().unwrap(), status)).into();
+        layout::create_dir(&layout.node(4).path).unwrap();
+        let choice = Choice { layout: &layout, manifest: &manifest, statuses: &statuses };
         assert_eq!(choice.make(&asking(None, false)).unwrap().0.number, 6);
         let refused = choice.make(&asking(Some("node-4"), false)).err().unwrap();
         assert!(matches!(refused, DevError::HasLeft { .. }), "{refused}");
@@ -292,18 +295,18 @@ mod tests {
     #[test]
     fn a_zone_is_written_once_and_not_changed_in_passing() {
         let home = tempfile::tempdir().unwrap();
-        let (layout, kept) = stage(home.path());
+        let (layout, manifest) = stage(home.path());
         let node = layout.node(4);
-        layout::make_folder(&node.path).unwrap();
+        layout::create_dir(&node.path).unwrap();
         let in_zone = |zone: &str| DevArgs { zone: Some(zone.parse().unwrap()), ..DevArgs::default() };
-        let address = settle_file(&layout, &kept, &node, &in_zone("b")).unwrap();
-        assert!(!kept.addresses().contains(&address));
-        assert_eq!(settle_file(&layout, &kept, &node, &in_zone("b")).unwrap(), address);
-        assert_eq!(settle_file(&layout, &kept, &node, &DevArgs::default()).unwrap(), address);
-        let refused = settle_file(&layout, &kept, &node, &in_zone("c")).unwrap_err().to_string();
-        assert!(refused.contains("made with the zone `b`"), "{refused}");
+        let address = settle_file(&layout, &manifest, &node, &in_zone("b")).unwrap();
+        assert!(!manifest.addresses().contains(&address));
+        assert_eq!(settle_file(&layout, &manifest, &node, &in_zone("b")).unwrap(), address);
+        assert_eq!(settle_file(&layout, &manifest, &node, &DevArgs::default()).unwrap(), address);
+        let refused = settle_file(&layout, &manifest, &node, &in_zone("c")).unwrap_err().to_string();
+        assert!(refused.contains("created in zone `b`"), "{refused}");
         let config = Config::read(&node.config()).unwrap();
-        let seeds: Vec<_> = kept.addresses().into_iter().map(Seed::from).collect();
+        let seeds: Vec<_> = manifest.addresses().into_iter().map(Seed::from).collect();
         assert_eq!(config.seeds, seeds);
     }
 }

@@ -1,12 +1,12 @@
-//! Where everything of a development cluster lies.
+//! The directory layout of a development cluster.
 //!
 //! ```text
-//! DIR/dev.toml                           what it was made with; the mark by which --clean knows what it may remove
-//! DIR/lock                               the process that runs it
-//! DIR/certificates/ca.pem ca.key         the cluster's authority
+//! DIR/dev.toml                           the manifest; --clean deletes nothing without it
+//! DIR/lock                               pid file of `dev`
+//! DIR/certificates/ca.pem ca.key         the CA
 //! DIR/certificates/admin.pem admin.key   likewise operator, client
 //! DIR/node-1/node.toml node.pem node.key pid log data/
-//! DIR/node-4/keeper                      the `dev --join` that runs a node which was added
+//! DIR/node-4/keeper                      pid file of the `dev --join` that runs an extra node
 //! ```
 
 use std::collections::BTreeSet;
@@ -26,13 +26,13 @@ use super::args::DevArgs;
 use super::error::DevError;
 use crate::config::Config;
 
-/// The file that makes a folder one of ours.
+/// The file that makes a directory one of ours.
 pub(super) const MARKER: &str = "dev.toml";
 
-/// A development cluster's folder, and what the cluster is called.
+/// A development cluster's directory, and what the cluster is called.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Layout {
-    /// The folder, absolute.
+    /// The directory, absolute.
     pub(super) directory: PathBuf,
     /// The name of its profile, and of the cluster.
     pub(super) profile: Name,
@@ -50,15 +50,15 @@ impl Layout {
         Ok(Self { directory, profile })
     }
 
-    /// Makes the folder, for its owner only; what is there already has to be ours.
+    /// Makes the directory, for its owner only; what is there already has to be ours.
     pub(super) fn prepare(&self) -> Result<(), DevError> {
         if !self.marker().exists() && !is_empty(&self.directory)? {
             return Err(DevError::Occupied { directory: self.directory.clone() });
         }
-        make_folder(&self.directory)
+        create_dir(&self.directory)
     }
 
-    /// Removes the folder and all that is in it, if it is one of ours.
+    /// Removes the directory and all that is in it, if it is one of ours.
     pub(super) fn clean(&self) -> Result<(), DevError> {
         if is_empty(&self.directory)? {
             return Ok(());
@@ -84,7 +84,7 @@ impl Layout {
         self.directory.join("lock")
     }
 
-    /// The authority's certificate.
+    /// The CA's certificate.
     pub(super) fn authority(&self) -> Pair {
         self.pair("ca")
     }
@@ -94,13 +94,13 @@ impl Layout {
         self.pair(role.as_str())
     }
 
-    /// The folder of a node, counted from 1.
-    pub(super) fn node(&self, number: usize) -> NodeFolder {
-        NodeFolder { number, path: self.directory.join(node_name(number)) }
+    /// The directory of a node, counted from 1.
+    pub(super) fn node(&self, number: usize) -> NodeDir {
+        NodeDir { number, path: self.directory.join(node_name(number)) }
     }
 
-    /// Every node's folder that is there, by number.
-    pub(super) fn nodes(&self) -> Result<Vec<NodeFolder>, DevError> {
+    /// Every node's directory that is there, by number.
+    pub(super) fn nodes(&self) -> Result<Vec<NodeDir>, DevError> {
         let entries = fs::read_dir(&self.directory).map_err(DevError::file("read", &self.directory))?;
         let numbers = entries.flatten().filter_map(|entry| node_number(entry.file_name().to_str()?));
         let numbers: BTreeSet<usize> = numbers.collect();
@@ -115,14 +115,14 @@ impl Layout {
 
 /// Where one node's things lie.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NodeFolder {
+pub(super) struct NodeDir {
     /// Counted from 1.
     pub(super) number: usize,
-    /// The folder.
+    /// The directory.
     pub(super) path: PathBuf,
 }
 
-impl NodeFolder {
+impl NodeDir {
     pub(super) fn name(&self) -> String {
         node_name(self.number)
     }
@@ -168,12 +168,12 @@ pub(super) fn node_number(name: &str) -> Option<usize> {
     (number > 0 && node_name(number) == name).then_some(number)
 }
 
-/// Makes a folder for its owner only, those above it included.
-pub(super) fn make_folder(path: &Path) -> Result<(), DevError> {
-    DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(DevError::file("make", path))
+/// Makes a directory for its owner only, those above it included.
+pub(super) fn create_dir(path: &Path) -> Result<(), DevError> {
+    DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(DevError::file("create", path))
 }
 
-/// `dev`, or `dev-NAME`, or `dev-` and the folder's own name.
+/// `dev`, or `dev-NAME`, or `dev-` and the directory's own name.
 fn profile(args: &DevArgs) -> Result<Name, DevError> {
     let name = match (&args.name, &args.dir) {
         (Some(name), _) => name.to_string(),
@@ -187,9 +187,7 @@ fn profile(args: &DevArgs) -> Result<Name, DevError> {
 }
 
 fn called(name: &str) -> Result<Name, DevError> {
-    name.parse().map_err(|wrong| {
-        DevError::Usage(format!("{wrong}; say with --name what this cluster is to be called"))
-    })
+    name.parse().map_err(|wrong| DevError::Usage(format!("{wrong}; choose a cluster name with --name")))
 }
 
 fn state_home() -> Result<PathBuf, DevError> {
@@ -197,11 +195,11 @@ fn state_home() -> Result<PathBuf, DevError> {
         return Ok(path);
     }
     let home = etcetera::choose_base_strategy()
-        .map_err(|_| DevError::Usage("no home folder was found; name a folder with --dir".to_owned()))?;
+        .map_err(|_| DevError::Usage("no home directory found; specify --dir".to_owned()))?;
     Ok(home.state_dir().unwrap_or_else(|| home.home_dir().join(".local/state")))
 }
 
-/// Whether there is nothing in a folder, or no folder. A lock says nothing: it is there before anything else.
+/// Whether there is nothing in a directory, or no directory. A lock says nothing: it is there before anything else.
 fn is_empty(folder: &Path) -> Result<bool, DevError> {
     let entries = match fs::read_dir(folder) {
         Ok(entries) => entries,

@@ -1,30 +1,28 @@
-//! `dynamo-node dev`: a whole cluster on this machine, for trying things out and for tests.
+//! `dynamo-node dev`: a cluster on one machine, for development and tests.
 //!
-//! | room | noun |
+//! Each node is an ordinary `dynamo-node run` process with its own configuration and certificate.
+//!
+//! | module | purpose |
 //! |---|---|
-//! | `args` | what may be said on the command line |
-//! | `layout` | where everything lies |
-//! | `kept` | what the cluster was made with, from one start to the next |
-//! | `certificates` | an authority of its own, and whom it knows |
-//! | `node_file` | one node's configuration |
-//! | `children` | the nodes as processes |
-//! | `join` | one more node beside them, to be let in |
-//! | `bring_up` | from nodes that run to a cluster that serves |
-//! | `profile` | how tools find it |
-//! | `report` | what is said |
-//! | `error` | how it can fail |
-//!
-//! Deliberately absent: any other way to run a node. Each is `dynamo-node run` with a configuration, certificates and
-//! an `init` like everybody's, so that what is tried here is what would be run.
+//! | `args` | command-line arguments |
+//! | `layout` | the directory layout |
+//! | `manifest` | settings saved between starts |
+//! | `certificates` | the CA and certificates |
+//! | `node_file` | each node's configuration |
+//! | `children` | the node processes |
+//! | `join` | extra nodes |
+//! | `bootstrap` | creates the cluster and waits until it is ready |
+//! | `profile` | the profile for the tools |
+//! | `report`, `error` | output and errors |
 
 mod args;
-mod bring_up;
+mod bootstrap;
 mod certificates;
 mod children;
 mod error;
 mod join;
-mod kept;
 mod layout;
+mod manifest;
 mod node_file;
 mod profile;
 mod report;
@@ -40,35 +38,35 @@ pub use args::DevArgs;
 use children::{Children, Ended};
 use error::DevError;
 use join::Joining;
-use kept::Kept;
-use layout::{Layout, NodeFolder};
-use node_file::Particulars;
+use layout::{Layout, NodeDir};
+use manifest::Manifest;
+use node_file::NodeOptions;
 use report::Ready;
 
+use crate::fatal::FatalError;
 use crate::pid_file::{self, ClaimError, PidFile, Unclaimed};
-use crate::trouble::Trouble;
 
 /// Runs a cluster, or one more node of it, until it is told to stop.
-pub fn run(args: &DevArgs) -> Result<(), Trouble> {
+pub fn run(args: &DevArgs) -> Result<(), FatalError> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
         .map_err(|source| DevError::System { verb: "start threads", source })?;
     if args.join.is_some() {
         let added = runtime.block_on(Joining::run(args));
-        return added.map_err(|error| error.into_trouble("no node runs beside the development cluster"));
+        return added.map_err(|error| error.into_fatal("cannot run the extra node"));
     }
     Ok(runtime.block_on(Dev::run(args))?)
 }
 
-/// A cluster whose folder is ours.
+/// A cluster whose directory is ours.
 struct Dev {
     layout: Layout,
-    kept: Kept,
+    manifest: Manifest,
     program: PathBuf,
     /// The nodes that the cluster was made with, and those that were added and that nobody else runs.
-    nodes: Vec<NodeFolder>,
-    /// Keeps others away from the folder.
+    nodes: Vec<NodeDir>,
+    /// Keeps others away from the directory.
     _lock: PidFile,
 }
 
@@ -93,15 +91,17 @@ impl Dev {
         if args.clean {
             layout.clean()?;
         }
-        let kept = Kept::settle(&layout, args)?;
-        kept.write(&layout)?;
-        certificates::make_missing(&layout, kept.nodes())?;
-        for (number, address) in (1..).zip(kept.addresses()) {
-            node_file::write_missing(&layout, &layout.node(number), address, Particulars::default())?;
+        let manifest = Manifest::load_or_new(&layout, args)?;
+        manifest.write(&layout)?;
+        certificates::make_missing(&layout, manifest.nodes())?;
+        for (number, address) in (1..).zip(manifest.addresses()) {
+            node_file::write_missing(&layout, &layout.node(number), address, NodeOptions::default())?;
         }
         let mut nodes = layout.nodes()?;
-        nodes.retain(|node| node.number <= kept.nodes() || (node.config().exists() && !join::is_kept(node)));
-        Ok(Self { layout, kept, program, nodes, _lock: lock })
+        nodes.retain(|node| {
+            node.number <= manifest.nodes() || (node.config().exists() && !join::is_kept(node))
+        });
+        Ok(Self { layout, manifest, program, nodes, _lock: lock })
     }
 
     async fn start(&self) -> Result<Children, DevError> {
@@ -109,7 +109,7 @@ impl Dev {
         let taken = if children::stop_leftovers(&self.nodes).await {
             children::await_free(&addresses).await
         } else {
-            addresses.into_iter().find(|address| !kept::is_free(*address))
+            addresses.into_iter().find(|address| !manifest::is_free(*address))
         };
         match taken {
             Some(address) => Err(DevError::PortTaken { address }),
@@ -148,7 +148,7 @@ impl Dev {
 
     async fn up(&self, profile: &Profile, children: &mut Children) -> Result<(), DevError> {
         tokio::select! {
-            up = bring_up::bring_up(&self.kept, &self.nodes, profile) => up,
+            up = bootstrap::bootstrap(&self.manifest, &self.nodes, profile) => up,
             ended = children.next_end() => Err(self.ended_too_early(ended)),
         }
     }
@@ -161,21 +161,21 @@ impl Dev {
 
     /// Where the nodes listen, those that the cluster was made with first.
     fn addresses(&self) -> Vec<SocketAddr> {
-        let added = self.nodes.iter().filter(|node| node.number > self.kept.nodes());
-        self.kept.addresses().into_iter().chain(added.filter_map(NodeFolder::address)).collect()
+        let added = self.nodes.iter().filter(|node| node.number > self.manifest.nodes());
+        self.manifest.addresses().into_iter().chain(added.filter_map(NodeDir::address)).collect()
     }
 }
 
 fn own_program() -> Result<PathBuf, DevError> {
-    env::current_exe().map_err(|source| DevError::System { verb: "find this program's file", source })
+    env::current_exe().map_err(|source| DevError::System { verb: "locate this executable", source })
 }
 
-/// The lock on the folder, which is made if it is missing.
+/// The lock on the directory, which is made if it is missing.
 fn claim(layout: &Layout, is_cleaned_next: bool) -> Result<PidFile, DevError> {
     if !is_cleaned_next {
         layout.prepare()?;
     } else if !layout.directory.exists() {
-        layout::make_folder(&layout.directory)?;
+        layout::create_dir(&layout.directory)?;
     }
     let path = layout.lock();
     PidFile::claim(&path).map_err(|ClaimError { why, .. }| match why {
@@ -200,8 +200,9 @@ struct StopSignals {
 
 impl StopSignals {
     fn listen() -> Result<Self, DevError> {
-        let listen =
-            |kind| signal(kind).map_err(|source| DevError::System { verb: "wait for signals", source });
+        let listen = |kind| {
+            signal(kind).map_err(|source| DevError::System { verb: "install signal handlers", source })
+        };
         let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
         let [interrupt, terminate, hangup] = kinds.map(listen);
         Ok(Self { signals: [interrupt?, terminate?, hangup?] })

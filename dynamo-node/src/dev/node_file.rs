@@ -8,11 +8,11 @@ use serde::Serialize;
 use shared::id::Name;
 
 use super::error::DevError;
-use super::layout::{Layout, NodeFolder};
+use super::layout::{Layout, NodeDir};
 use crate::config::Seed;
 
 /// Of all that a node's file can say, what a node of a development cluster has to be told; the rest is left to its
-/// defaults, so that a kept folder gets those of the program that is run.
+/// defaults, so that a kept directory gets those of the program that is run.
 #[derive(Debug, Serialize)]
 struct NodeFile {
     listen: SocketAddr,
@@ -41,7 +41,7 @@ fn free_above(listen: SocketAddr, distance: u16) -> SocketAddr {
         (0..16).map(|step| SocketAddr::new(listen.ip(), listen.port().wrapping_add(distance + step * 200)));
     ports
         .find(|address| {
-            std::net::TcpListener::bind(address).is_ok() && super::kept::claim("tcp", address.port())
+            std::net::TcpListener::bind(address).is_ok() && super::manifest::claim("tcp", address.port())
         })
         .unwrap_or(listen)
 }
@@ -55,7 +55,7 @@ struct Tls {
 
 /// What tells one node of a development cluster from another.
 #[derive(Debug, Default)]
-pub(super) struct Particulars {
+pub(super) struct NodeOptions {
     /// The cluster's nodes, for one that is to be let in.
     pub(super) seeds: Vec<Seed>,
     /// Its failure zone, if it is to have one of its own.
@@ -65,9 +65,9 @@ pub(super) struct Particulars {
 /// Writes the node's file, unless one is there: people are welcome to change it.
 pub(super) fn write_missing(
     layout: &Layout,
-    node: &NodeFolder,
+    node: &NodeDir,
     listen: SocketAddr,
-    particulars: Particulars,
+    options: NodeOptions,
 ) -> Result<(), DevError> {
     let path = node.config();
     if path.exists() {
@@ -76,8 +76,8 @@ pub(super) fn write_missing(
     let certificate = node.certificate();
     let file = NodeFile {
         listen,
-        zone: particulars.zone,
-        seeds: particulars.seeds,
+        zone: options.zone,
+        seeds: options.seeds,
         data_dir: node.data(),
         pid_file: node.pid(),
         gateway: Gateway {
@@ -90,9 +90,11 @@ pub(super) fn write_missing(
         tls: Tls { ca: layout.authority().cert, cert: certificate.cert, key: certificate.key },
     };
     let text = toml::to_string(&file)
-        .map_err(|error| DevError::Kept { path: path.clone(), reason: error.to_string() })?;
-    let text =
-        format!("# {} of a cluster of `dynamo-node dev`; see dynamo-node-run(1).\n{text}", node.name());
+        .map_err(|error| DevError::InvalidFile { path: path.clone(), reason: error.to_string() })?;
+    let text = format!(
+        "# Configuration of {}, created by `dynamo-node dev`. See dynamo-node.toml(5).\n{text}",
+        node.name()
+    );
     fs::write(&path, text).map_err(DevError::file("write", &path))
 }
 
@@ -113,7 +115,7 @@ mod tests {
         let listen: SocketAddr = "127.0.0.1:7700".parse().unwrap();
         let seeds = vec![Seed::from(listen)];
         let zone = Some("b".parse().unwrap());
-        write_missing(&layout, &node, listen, Particulars { seeds: seeds.clone(), zone }).unwrap();
+        write_missing(&layout, &node, listen, NodeOptions { seeds: seeds.clone(), zone }).unwrap();
         let config = Config::read(&node.config()).unwrap();
         assert_eq!(config.listen, listen);
         assert_eq!((config.zone.as_str(), config.seeds), ("b", seeds));
@@ -130,7 +132,7 @@ mod tests {
         let node = layout.node(1);
         fs::create_dir_all(&node.path).unwrap();
         fs::write(node.config(), "zone = \"a\"").unwrap();
-        write_missing(&layout, &node, "127.0.0.1:7700".parse().unwrap(), Particulars::default()).unwrap();
+        write_missing(&layout, &node, "127.0.0.1:7700".parse().unwrap(), NodeOptions::default()).unwrap();
         assert_eq!(fs::read_to_string(node.config()).unwrap(), "zone = \"a\"");
     }
 }

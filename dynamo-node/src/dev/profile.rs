@@ -40,7 +40,7 @@ pub(super) fn is_current(layout: &Layout) -> Result<bool, DevError> {
     Ok(Profiles::load(None)?.current() == Some(&layout.profile))
 }
 
-/// Refuses a name that another folder's cluster has, as long as that folder is there.
+/// Refuses a name that another directory's cluster has, as long as that directory is there.
 pub(super) fn check(layout: &Layout) -> Result<(), DevError> {
     refuse_if_taken(&Profiles::load(None)?, layout)
 }

@@ -1,5 +1,5 @@
-//! What `dynamo-node dev` says: on standard output once, when everything is ready; on standard error what happens
-//! after. The only room of it that prints. Nodes do not end because nobody reads it, or cannot.
+//! The output of `dynamo-node dev`: the ready message on standard output, and later events on standard error.
+//! A blocked or closed pipe does not affect the nodes.
 
 use std::io::Write;
 use std::net::SocketAddr;
@@ -9,9 +9,9 @@ use std::thread;
 use dynamo_client::shell::quoted;
 
 use super::children::Ended;
-use super::layout::{Layout, NodeFolder};
-use crate::lines;
+use super::layout::{Layout, NodeDir};
 use crate::pid_file::Pid;
+use crate::stderr;
 
 /// What somebody who has a cluster wants to know.
 pub(super) struct Ready<'a> {
@@ -53,11 +53,11 @@ impl Ready<'_> {
                 .map(|address| format!("  redis-cli -p {} set greeting hello", address.port())),
         );
         if let Some((number, pid)) = self.pids.last() {
-            lines.push(format!("  kill -9 {pid}    # node-{number} crashes; reads and writes go on"));
+            lines.push(format!("  kill -9 {pid}    # crash node-{number}; reads and writes continue"));
         }
         lines.push(String::new());
         lines.push(format!("Certificates, data and logs: {}", self.layout.directory.display()));
-        lines.push("Ctrl-C stops the cluster; the same command starts it again with its data.".to_owned());
+        lines.push("Ctrl-C stops the cluster. Run the same command to restart it with its data.".to_owned());
         lines.join("\n") + "\n"
     }
 
@@ -69,7 +69,7 @@ impl Ready<'_> {
 /// What somebody who has added a node wants to know.
 pub(super) struct Added<'a> {
     pub(super) layout: &'a Layout,
-    pub(super) node: &'a NodeFolder,
+    pub(super) node: &'a NodeDir,
     pub(super) address: SocketAddr,
     /// Whether it is a member already.
     pub(super) is_member: bool,
@@ -85,12 +85,10 @@ impl Added<'_> {
         let (name, ctl) = (self.node.name(), tool(self.program, "dynamo-ctl", self.layout, self.is_current));
         let mut lines = vec![format!("ready {} {name} {}", self.layout.profile, self.address), String::new()];
         if self.is_member {
-            lines.push(format!("{name} is a member, and takes its part again. In another terminal:"));
+            lines.push(format!("{name} is a member and is back in service. In another terminal:"));
             lines.push(format!("  {ctl} node list"));
         } else {
-            lines.push(format!(
-                "{name} waits, and has no part in the ring. To let it in, in another terminal:"
-            ));
+            lines.push(format!("{name} is waiting to join the ring. To add it, run in another terminal:"));
             lines.push(format!("  {ctl} node list"));
             lines.push(format!("  {ctl} node join {name}"));
             lines.push(format!("  {ctl} plan show"));
@@ -98,7 +96,7 @@ impl Added<'_> {
         }
         lines.push(String::new());
         lines.push(format!("Certificate, data and log: {}", self.node.path.display()));
-        lines.push(format!("Ctrl-C stops this node only; `--join={name}` starts it again with its data."));
+        lines.push(format!("Ctrl-C stops only this node. `--join={name}` restarts it with its data."));
         lines.join("\n") + "\n"
     }
 }
@@ -132,32 +130,32 @@ fn tool(program: &Path, name: &str, layout: &Layout, is_current: bool) -> String
 }
 
 /// Says that a node has ended, and what brings it back.
-pub(super) fn ended(ended: &Ended, node: &NodeFolder, program: &Path) {
+pub(super) fn ended(ended: &Ended, node: &NodeDir, program: &Path) {
     let again = run_again(node, program);
     let log = node.log();
-    lines::say(&format!("node-{} {}; its log: {}\n", ended.number, ended.how, log.display()));
-    lines::say(&format!("  it stays down; this starts it again: {again}\n"));
+    stderr::write(&format!("node-{} {}; see {}\n", ended.number, ended.how, log.display()));
+    stderr::write(&format!("  to restart it, run: {again}\n"));
 }
 
 /// Says that the nodes are being stopped.
 pub(super) fn stopping() {
-    lines::say("stopping the nodes\n");
+    stderr::write("stopping the nodes\n");
 }
 
 /// Says that one node is being stopped.
-pub(super) fn stopping_one(node: &NodeFolder) {
-    lines::say(&format!("stopping {}\n", node.name()));
+pub(super) fn stopping_one(node: &NodeDir) {
+    stderr::write(&format!("stopping {}\n", node.name()));
 }
 
 /// Shows the end of a node's log, of a node that could not start.
 pub(super) fn tail(log: &Path, tail: &str) {
-    lines::say(&format!("the end of {}:\n", log.display()));
+    stderr::write(&format!("last lines of {}:\n", log.display()));
     for line in tail.lines() {
-        lines::say(&format!("  {line}\n"));
+        stderr::write(&format!("  {line}\n"));
     }
 }
 
-fn run_again(node: &NodeFolder, program: &Path) -> String {
+fn run_again(node: &NodeDir, program: &Path) -> String {
     format!(
         "{} run --config {}",
         quoted(&program.to_string_lossy()),

@@ -1,4 +1,4 @@
-//! Who a caller is, and what it may do. It is checked at every request, so a revocation reaches open connections too.
+//! Authentication and authorisation. Every request is checked, so revocation applies to open connections.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use super::backend::{Backend, now_ms};
 pub(super) struct Caller {
     pub(super) from: SocketAddr,
     pub(super) proof: Proof,
-    /// Set once it was let in: the listener then no longer counts it as a stranger.
+    /// Set on authentication, which exempts the connection from the limits for unauthenticated ones.
     pub(super) is_known: Arc<AtomicBool>,
 }
 
@@ -80,7 +80,7 @@ impl Caller {
         if !matches!(self.proof, Proof::Nothing) {
             backend.declared()?;
         }
-        Err(self.refuse(backend, "a valid token or client certificate is wanted".to_owned()))
+        Err(self.refuse(backend, "a valid token or client certificate is required".to_owned()))
     }
 
     /// Refuses what its token does not allow.
@@ -90,13 +90,13 @@ impl Caller {
         let state = &declared?.state;
         match self.grant(state) {
             Some(Grant { name, .. }) if !self.sees(state, bucket) => {
-                Err(self.refuse(backend, format!("the token {name} is not for the bucket {bucket}")))
+                Err(self.refuse(backend, format!("token {name} has no access to bucket {bucket}")))
             }
             Some(Grant { name, is_read_only: true, .. }) if access == Access::Write => {
-                Err(self.refuse(backend, format!("the token {name} may only read")))
+                Err(self.refuse(backend, format!("token {name} is read-only")))
             }
             None if matches!(self.proof, Proof::Token(_)) => {
-                Err(self.refuse(backend, "the token is not known here yet".to_owned()))
+                Err(self.refuse(backend, "the token has not reached this node yet".to_owned()))
             }
             _ => Ok(()),
         }

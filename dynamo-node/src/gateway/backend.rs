@@ -30,7 +30,7 @@ use super::stats::Stats;
 use crate::audit::{Caller, Refusal};
 use crate::inbox::{ClientAsk, Closed, Intake, ReplyTo};
 use crate::lifecycle::Lifecycle;
-use crate::server::Reception;
+use crate::server::ServerContext;
 
 /// How long a request may take, with its retries.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
@@ -45,7 +45,7 @@ pub(super) struct Backend {
     pub(super) memory: Memory,
     pub(super) stats: Stats,
     pub(super) watches: Watches,
-    reception: Arc<Reception>,
+    server: Arc<ServerContext>,
     seed: u64,
     requests: AtomicU64,
     sent_once: Mutex<SentOnce>,
@@ -113,18 +113,18 @@ fn now_us() -> u64 {
 }
 
 /// The core has answered another question than was asked.
-pub(super) fn strange() -> Failure {
-    Failure::Refused { reason: "the node answered another question; please report this".to_owned() }
+pub(super) fn unexpected_response() -> Failure {
+    Failure::Refused { reason: "internal error: unexpected response type; please report this bug".to_owned() }
 }
 
 impl Backend {
-    pub(super) fn new(config: GatewayConfig, reception: Arc<Reception>, seed: u64) -> Self {
+    pub(super) fn new(config: GatewayConfig, server: Arc<ServerContext>, seed: u64) -> Self {
         Self {
             memory: Memory::new(config.memory_bytes_max),
             stats: Stats::new(),
             watches: Watches::default(),
             config,
-            reception,
+            server,
             seed,
             requests: AtomicU64::new(0),
             sent_once: Mutex::default(),
@@ -135,13 +135,13 @@ impl Backend {
     }
 
     pub(super) fn lifecycle(&self) -> &Lifecycle {
-        &self.reception.lifecycle
+        &self.server.lifecycle
     }
 
     pub(super) fn note_refusal(&self, from: SocketAddr, code: &str, reason: &str) {
-        self.reception.refused_requests.fetch_add(1, Relaxed);
-        let (caller, what) = (Caller::new(None, from), "use the gateway".to_owned());
-        self.reception.auditor.refused(Refusal {
+        self.server.refused_requests.fetch_add(1, Relaxed);
+        let (caller, what) = (Caller::new(None, from), "access the gateway".to_owned());
+        self.server.auditor.refused(Refusal {
             caller,
             what,
             code: code.to_owned(),
@@ -161,7 +161,7 @@ impl Backend {
 
     /// The same in microseconds.
     pub(super) fn now_us(&self) -> u64 {
-        now_us().saturating_add_signed(self.reception.clock_correction_ms.load(Relaxed).saturating_mul(1_000))
+        now_us().saturating_add_signed(self.server.clock_correction_ms.load(Relaxed).saturating_mul(1_000))
     }
 
     fn new_request(&self, verb: Verb) -> Request {
@@ -182,7 +182,7 @@ impl Backend {
         let _reserved = self.memory.reserve_read().await.ok_or_else(|| self.busy())?;
         let mut request = self.new_request(Verb::Get(get));
         request.options.is_poll = is_poll;
-        let Answer::Got(got) = self.run(request).await? else { return Err(strange()) };
+        let Answer::Got(got) = self.run(request).await? else { return Err(unexpected_response()) };
         self.memory.record_read(&got);
         Ok(got)
     }
@@ -203,7 +203,7 @@ impl Backend {
         let mut request = self.new_request(Verb::Put(put));
         (request.sent_ms, request.options.stamping) = (sent_ms, stamping);
         let id = request.id;
-        let Answer::Written(written) = self.run(request).await? else { return Err(strange()) };
+        let Answer::Written(written) = self.run(request).await? else { return Err(unexpected_response()) };
         // Nodes before protocol 3 order writes by time alone, so the client's next write must not fall into the same millisecond.
         let is_upgrading = || self.declared().is_ok_and(|declared| declared.state.protocol.number() < 3);
         if bucket.policy == ConflictPolicy::Lww && self.now_ms() == sent_ms && is_upgrading() {
@@ -252,14 +252,14 @@ impl Backend {
     }
 
     async fn attempt(&self, request: Request, intake: Intake) -> Result<Response, Failure> {
-        match self.ask(|to| self.reception.doors.request(vec![ClientAsk { request, intake, to }])).await? {
+        match self.ask(|to| self.server.dispatcher.request(vec![ClientAsk { request, intake, to }])).await? {
             Reply::Client(response) => Ok(response),
-            _ => Err(strange()),
+            _ => Err(unexpected_response()),
         }
     }
 
     pub(super) fn busy(&self) -> Failure {
-        Failure::Busy { node: self.reception.name.to_string() }
+        Failure::Busy { node: self.server.name.to_string() }
     }
 
     fn sent_once(&self) -> MutexGuard<'_, SentOnce> {
@@ -271,7 +271,7 @@ impl Backend {
         F: Future<Output = Result<(), Closed>>,
     {
         let (reply, replied) = oneshot::channel();
-        let Reception { is_stopping, name, .. } = &*self.reception;
+        let ServerContext { is_stopping, name, .. } = &*self.server;
         if is_stopping.load(Relaxed) || hand_in(ReplyTo::Gateway(reply)).await.is_err() {
             return Err(Failure::Stopping { node: name.to_string() });
         }

@@ -11,14 +11,14 @@ use shared::id::Name;
 #[serde(default, deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct GatewayConfig {
-    /// The TCP address and port for HTTP, with TLS.
+    /// TCP address and port for the HTTP API, with TLS.
     ///
-    /// Default: none, nothing listens.
+    /// Default: none (disabled).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub http_listen: Option<SocketAddr>,
-    /// The TCP address and port for the Redis protocol, with TLS.
+    /// TCP address and port for the Redis protocol, with TLS.
     ///
-    /// Default: none, nothing listens.
+    /// Default: none (disabled).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redis_listen: Option<SocketAddr>,
     /// The server certificate for both ports, followed by its intermediates, in PEM: RSA, ECDSA (P-256, P-384) or Ed25519, from any CA.
@@ -31,39 +31,41 @@ pub struct GatewayConfig {
     /// Default: none. Required with `cert`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
-    /// Whether the same ports also take connections without TLS. Only for loopback addresses.
+    /// Also accept connections without TLS on both ports. Allowed only on loopback addresses.
     ///
     /// Default `false`.
     pub plain_text: bool,
-    /// Whether callers need neither a certificate nor a token. Only for loopback addresses.
+    /// Accept clients without a certificate or token. Allowed only on loopback addresses.
     ///
-    /// Default `false`: otherwise every user of the machine can read and change all data.
+    /// Default `false`. If enabled, every user of the machine can read and change all data.
     pub anonymous: bool,
-    /// Whether PING needs no token, for load balancers that check the Redis port, such as HAProxy with `option redis-check`.
+    /// Allow PING without a token, for load balancer checks such as HAProxy's `option redis-check`.
     ///
-    /// Default `false`: it fails with NOAUTH, as in Redis.
+    /// Default `false`: PING fails with NOAUTH, as in Redis.
     pub anonymous_ping: bool,
-    /// Whether the node starts without a port that it cannot open.
+    /// Start the node even if a gateway port cannot be bound.
     ///
-    /// Default `false`: it refuses to start.
+    /// Default `false`.
     pub optional: bool,
-    /// The bucket of each Redis database, from number 0 on. Give all nodes the same list.
+    /// The bucket for each Redis database, starting with database 0. Use the same list on all nodes.
     ///
-    /// Default: 16 databases, in the last-writer-wins buckets `redis-0` to `redis-15`. Each is created by its first write.
+    /// Default: 16 databases, in the last-writer-wins buckets `redis-0` to `redis-15`. Each is created by its
+    /// first write.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<Name>,
-    /// The most connections on each port. Further clients get 503 or a Redis error.
+    /// Maximum connections per port. Further clients get 503 or a Redis error.
     ///
-    /// Default 4,096: but never more than a quarter of the files that the process may open, since the store needs the rest.
+    /// Default 4,096: the limit is capped at a quarter of the open file limit, since the store needs the
+    /// rest.
     pub connections_max: usize,
     /// Memory for the requests, replies and remembered contexts of all connections together. At the limit, requests wait and are then
     /// refused, and clients that do not read their replies are disconnected. Values below 16 MiB count as 16 MiB.
     ///
     /// Default 256 MiB: enough for a command of 64 MiB. It is reduced under a cgroup memory limit.
     pub memory_bytes_max: u64,
-    /// A connection that does nothing for so long is closed.
+    /// Idle connection timeout.
     ///
-    /// Default 600,000: longer than pools keep an idle one.
+    /// Default 600,000: this exceeds the idle timeout of typical connection pools.
     pub idle_ms: u64,
 }
 

@@ -1,4 +1,5 @@
-//! Accepts, limits and closes connections. A caller that has not proved who it is has ten seconds, and gives way to newer ones.
+//! Accepts, limits and closes connections. An unauthenticated one has ten seconds, and newer ones may evict
+//! it.
 
 use std::collections::VecDeque;
 use std::io;
@@ -56,9 +57,9 @@ impl Protocol {
     fn tls_required(self) -> &'static str {
         match self {
             Self::Http => {
-                "HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\nthis port wants TLS: use https\n"
+                "HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\nthis port requires TLS: use https\n"
             }
-            Self::Redis => "-ERR this port wants TLS\r\n",
+            Self::Redis => "-ERR this port requires TLS\r\n",
         }
     }
 
@@ -192,11 +193,7 @@ impl Listener {
             ));
             return;
         }
-        self.backend.note_refusal(
-            from,
-            "busy",
-            "the gateway has as many connections as `connections_max` allows",
-        );
+        self.backend.note_refusal(from, "busy", "the gateway has reached `connections_max`");
         if connections.should_warn() {
             tracing::warn!(
                 protocol = ?self.protocol, limit = connections.limit, %from,
@@ -224,7 +221,7 @@ impl Listener {
             Err(_) => Err(io::ErrorKind::TimedOut.into()),
         };
         if let Err(error) = ended {
-            tracing::debug!(%from, %error, "a connection of the gateway has ended");
+            tracing::debug!(%from, %error, "gateway connection closed");
         }
     }
 

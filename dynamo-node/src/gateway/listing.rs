@@ -7,7 +7,7 @@ use shared::token::Token;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::Scan;
 
-use super::backend::{Backend, strange};
+use super::backend::{Backend, unexpected_response};
 
 /// The request for the next page; `None` at the end.
 pub(super) struct Walk(Option<Scan>);
@@ -39,7 +39,7 @@ impl Walk {
         scan.limit = limit;
         let verb = Verb::Scan(scan.clone());
         let Answer::Scanned(page) = backend.request(verb).await? else {
-            return Err(strange());
+            return Err(unexpected_response());
         };
         self.0 = scan.following(&page);
         Ok(Some(page.keys))

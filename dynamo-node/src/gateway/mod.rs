@@ -36,7 +36,7 @@ pub use self::config::GatewayConfig;
 use self::listener::{Listener, Protocol};
 pub(crate) use self::tls::GatewayTls;
 use crate::lifecycle::Lifecycle;
-use crate::server::Reception;
+use crate::server::ServerContext;
 
 /// How long connections get to finish when the node stops: a little more than the request timeout.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);
@@ -54,13 +54,13 @@ impl Gateway {
     pub(crate) async fn start(
         config: &GatewayConfig,
         tls: GatewayTls,
-        reception: &Arc<Reception>,
+        server: &Arc<ServerContext>,
         seed: u64,
     ) -> Result<Self, (SocketAddr, std::io::Error)> {
-        let backend = Arc::new(Backend::new(config.clone(), Arc::clone(reception), seed));
+        let backend = Arc::new(Backend::new(config.clone(), Arc::clone(server), seed));
         let mut gateway = Self {
             tls: watch::Sender::new(tls),
-            lifecycle: Arc::clone(&reception.lifecycle),
+            lifecycle: Arc::clone(&server.lifecycle),
             listeners: JoinSet::new(),
         };
         for (address, protocol) in
@@ -69,13 +69,13 @@ impl Gateway {
             let Some(address) = address else { continue };
             match TcpListener::bind(address).await {
                 Ok(socket) => {
-                    tracing::info!(address = %socket.local_addr().unwrap_or(address), ?protocol, "applications are served");
+                    tracing::info!(address = %socket.local_addr().unwrap_or(address), ?protocol, "gateway listening");
                     let listener =
                         Listener { protocol, backend: Arc::clone(&backend), tls: gateway.tls.subscribe() };
                     gateway.listeners.spawn(listener.accept(socket));
                 }
                 Err(error) if config.optional => {
-                    tracing::warn!(%address, ?protocol, %error, "applications are not served; give [gateway] another address");
+                    tracing::warn!(%address, ?protocol, %error, "cannot bind an optional gateway port; change its address in [gateway]");
                 }
                 Err(error) => return Err((address, error)),
             }

@@ -1,4 +1,4 @@
-//! Dialer: the task that dials one node, listens on the link until it ends, and dials again.
+//! The task that connects to one peer, reads from the connection, and reconnects when it is lost.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -9,8 +9,8 @@ use shared::id::NodeId;
 use shared::wire::Plane;
 use tokio::sync::{Notify, watch};
 
-use crate::inbox::Happened;
-use crate::server::{Reception, peer};
+use crate::inbox::NodeEvent;
+use crate::server::{ServerContext, peer};
 
 /// Longest pause between two dials of one node. Shorter than the transport's own: a member that comes back is wanted.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -24,7 +24,7 @@ pub(super) struct Dialer {
     pub(super) endpoint: Endpoint,
     pub(super) addresses: watch::Receiver<SocketAddr>,
     pub(super) nudge: Arc<Notify>,
-    pub(super) reception: Arc<Reception>,
+    pub(super) server: Arc<ServerContext>,
     // The last failure that was logged: one line for each new kind of failure, not for each dial.
     pub(super) complained: String,
 }
@@ -75,19 +75,19 @@ impl Dialer {
 
     /// Until the link is lost; `false` once nobody listens.
     async fn tend(&mut self, connection: Connection) -> bool {
-        let linked = Happened::Linked { node: self.node, connection: connection.clone() };
-        if self.reception.doors.done.send(linked).is_err() {
+        let linked = NodeEvent::Linked { node: self.node, connection: connection.clone() };
+        if self.server.dispatcher.done.send(linked).is_err() {
             return false;
         }
         let end = async {
-            peer::listen(&connection, &self.reception, self.node).await;
+            peer::listen(&connection, &self.server, self.node).await;
             connection.closed().await
         };
         tokio::select! {
-            end = end => tracing::info!(peer = %self.node, %end, "link lost"),
-            _ = self.addresses.changed() => connection.close("its address has changed"),
+            end = end => tracing::info!(peer = %self.node, %end, "peer connection lost"),
+            _ = self.addresses.changed() => connection.close("peer address changed"),
         }
-        self.reception.doors.done.send(Happened::Unlinked(self.node)).is_ok()
+        self.server.dispatcher.done.send(NodeEvent::Unlinked(self.node)).is_ok()
     }
 
     fn complain(&mut self, error: &LinkError) {
@@ -97,9 +97,9 @@ impl Dialer {
         }
         match error {
             LinkError::Unreachable { .. } | LinkError::Closed { .. } => {
-                tracing::info!(peer = %self.node, %error, "cannot reach a node");
+                tracing::info!(peer = %self.node, %error, "peer unreachable");
             }
-            _ => tracing::warn!(peer = %self.node, %error, "no link to a node"),
+            _ => tracing::warn!(peer = %self.node, %error, "cannot connect to peer"),
         }
         self.complained = words;
     }
@@ -117,7 +117,7 @@ async fn dial(endpoint: &Endpoint, node: NodeId, address: SocketAddr) -> Result<
     if found.node == Some(node) {
         return Ok(connection);
     }
-    let reason = format!("{found} answers there, the node {node} is meant");
-    connection.close("another node is meant");
+    let reason = format!("expected node {node}, found {found}");
+    connection.close("unexpected node identity");
     Err(LinkError::WrongPeer { addr: address, reason })
 }

@@ -1,17 +1,14 @@
-//! Peers: one outgoing connection to every other node, kept up for as long as the node is known.
+//! Maintains an outgoing connection to every known node. Failure detection is the core's job.
 //!
-//! The runtime owns the table and sends through it; a dialer for each node dials, notices the end, and dials again.
-//! An envelope that finds no link, or a full queue, is dropped and counted: losing is allowed, waiting is not. Only
-//! before the first link of a node a few are kept, so that an introduction is not followed by silence.
-//! Long messages also get a bounded wait for a full queue (`overflow`).
+//! Sending never blocks: without a connection, or with a full queue, a message is dropped and counted. There
+//! are two exceptions. A few messages are buffered until the first connection to a node, and large messages
+//! wait a bounded time for queue space (`overflow`).
 //!
-//! The traffic of gets and puts between two nodes shares the connection that the one with the lower id has dialled. Then QUIC's
-//! acknowledgements travel with what is said the other way, and need no datagrams of their own.
+//! Gets and puts between two nodes share the connection opened by the node with the lower id, so that QUIC
+//! acknowledgements piggyback on the reverse traffic.
 //!
-//! Members are dialled by the addresses of the declared state; whoever is no member by the address that it told, or by
-//! the seed at which it was found.
-//!
-//! Deliberately absent: whether a node is alive. A link says that bytes can leave; the core judges by what it hears.
+//! Members are dialled at their addresses in the cluster metadata, and other nodes at the address that they
+//! announced or the seed where they were found.
 
 mod dialer;
 mod overflow;
@@ -32,7 +29,7 @@ use tokio::task::AbortHandle;
 use crate::bundle::Bundles;
 use crate::config::Seed;
 use crate::seeds::{Reached, Seeds};
-use crate::server::Reception;
+use crate::server::ServerContext;
 use dialer::Dialer;
 use overflow::Overflow;
 
@@ -44,7 +41,7 @@ const EARLY_MAX: usize = 64;
 pub(crate) struct Peers {
     me: NodeId,
     endpoint: Endpoint,
-    reception: Arc<Reception>,
+    server: Arc<ServerContext>,
     table: BTreeMap<NodeId, Peer>,
     /// What nodes with lower ids have dialled and speak on. They may do so before they are known.
     theirs: BTreeMap<NodeId, Connection>,
@@ -94,7 +91,7 @@ impl Peer {
         match (self.staleness, &self.link) {
             (Staleness::Fresh, _) => {}
             (Staleness::NoSign, _) => self.staleness = sign,
-            (seen, Link::Up(connection)) if seen != sign => connection.close("you have restarted"),
+            (seen, Link::Up(connection)) if seen != sign => connection.close("peer restart detected"),
             _ => {}
         }
     }
@@ -115,15 +112,15 @@ impl Peers {
     pub(crate) fn new(
         own: [SocketAddr; 2],
         endpoint: Endpoint,
-        reception: Arc<Reception>,
+        server: Arc<ServerContext>,
         seeds: &[Seed],
     ) -> Self {
-        let me = reception.node;
-        let seeds = Seeds::seek(seeds, me, own, &endpoint, &reception.doors.done);
+        let me = server.node;
+        let seeds = Seeds::seek(seeds, me, own, &endpoint, &server.dispatcher.done);
         Self {
             me,
             endpoint,
-            reception,
+            server,
             table: BTreeMap::new(),
             theirs: BTreeMap::new(),
             dropped: AtomicU64::new(0),
@@ -312,7 +309,7 @@ impl Peers {
             endpoint: self.endpoint.clone(),
             addresses,
             nudge: Arc::clone(&nudge),
-            reception: Arc::clone(&self.reception),
+            server: Arc::clone(&self.server),
             complained: String::new(),
         };
         let dialer = tokio::spawn(dialer.keep()).abort_handle();
@@ -348,7 +345,7 @@ fn tell(overflow: &Overflow, connection: &Connection, envelope: &Envelope) -> bo
     match encode_for(connection.protocol(), envelope) {
         Ok(payload) => overflow.tell(connection, payload),
         Err(too_old) => {
-            tracing::debug!(peer = %envelope.to, %too_old, "a message is not sent");
+            tracing::debug!(peer = %envelope.to, %too_old, "message not sent: the peer's protocol is too old");
             false
         }
     }

@@ -45,7 +45,7 @@ impl Overflow {
         let Ok(permit) = Arc::clone(&self.bytes).try_acquire_many_owned(bytes) else { return false };
         self.runtime.spawn(async move {
             if let Err(error) = connection.tell(payload, Instant::now() + TIMEOUT).await {
-                tracing::debug!(%error, "a long message is dropped");
+                tracing::debug!(%error, "large message dropped");
             }
             drop(permit);
         });

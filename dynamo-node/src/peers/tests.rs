@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::audit::Audit;
-use crate::inbox::{self, Happened, Inbox};
+use crate::inbox::{self, Inbox, NodeEvent};
 use crate::server::peer;
 
 const LOWER: NodeId = NodeId(1);
@@ -20,7 +20,7 @@ struct Pair {
     authority: Authority,
     peers: Peers,
     inbox: Inbox,
-    reception: Arc<Reception>,
+    server: Arc<ServerContext>,
     there: Endpoint,
     /// What the node has dialled, from here and from there.
     ours: (Connection, Connection),
@@ -51,30 +51,29 @@ impl Pair {
         let (here, there) = (endpoint(&authority, me), endpoint(&authority, other));
         let dir = tempfile::tempdir().unwrap();
         let auditor = Audit::open(dir.path(), "start").unwrap().auditor();
-        let (doors, inboxes) = inbox::doors(ShardCount::ONE);
-        let reception = Arc::new(Reception::new(me, "here".parse().unwrap(), doors, auditor));
+        let (dispatcher, inboxes) = inbox::dispatcher(ShardCount::ONE);
+        let server = Arc::new(ServerContext::new(me, "here".parse().unwrap(), dispatcher, auditor));
         let (mut peers, mut inbox) =
-            (Peers::new([here.local_addr(); 2], here, Arc::clone(&reception), &[]), inboxes.node);
+            (Peers::new([here.local_addr(); 2], here, Arc::clone(&server), &[]), inboxes.node);
         peers.meet(other, there.local_addr());
         peers.heard(other, Boot(1));
         let accepted = there.accept().await.unwrap().connection;
-        let Some(Happened::Linked { connection, .. }) = inbox.first().await else { panic!("no link") };
+        let Some(NodeEvent::Linked { connection, .. }) = inbox.first().await else { panic!("no link") };
         peers.linked(other, connection.clone());
-        Self { authority, peers, inbox, reception, there, ours: (connection, accepted), _dir: dir }
+        Self { authority, peers, inbox, server, there, ours: (connection, accepted), _dir: dir }
     }
 
     /// The other node dials from an endpoint, and speaks. Returns its end.
     async fn is_called_from(&mut self, endpoint: &Endpoint) -> Connection {
         let here = &self.peers.endpoint;
         let (dialled, accepted) = tokio::join!(endpoint.dial(here.local_addr(), Plane::Peer), here.accept());
-        let (dialled, accepted, reception) =
-            (dialled.unwrap(), accepted.unwrap(), Arc::clone(&self.reception));
+        let (dialled, accepted, server) = (dialled.unwrap(), accepted.unwrap(), Arc::clone(&self.server));
         dialled.try_tell(wire::encode(&ping(endpoint.identity().node.unwrap(), self.peers.me))).unwrap();
-        tokio::spawn(async move { peer::serve(&accepted.connection, &reception).await });
+        tokio::spawn(async move { peer::serve(&accepted.connection, &server).await });
         loop {
             match self.inbox.first().await.unwrap() {
-                Happened::Speaks { node, connection } => self.peers.speaks(node, connection),
-                Happened::Said(_) => return dialled,
+                NodeEvent::Speaks { node, connection } => self.peers.speaks(node, connection),
+                NodeEvent::Said(_) => return dialled,
                 _ => {}
             }
         }
@@ -112,7 +111,9 @@ async fn both_send_on_what_the_lower_node_has_dialled_for_as_long_as_that_lasts(
     let theirs = lower.is_called_from(&lower.there.clone()).await;
     assert!(!lower.sends_on(&theirs).await);
     lower.ours.1.try_tell(wire::encode(&ping(HIGHER, LOWER))).unwrap();
-    assert!(matches!(lower.inbox.first().await, Some(Happened::Said(said)) if said == [ping(HIGHER, LOWER)]));
+    assert!(
+        matches!(lower.inbox.first().await, Some(NodeEvent::Said(said)) if said == [ping(HIGHER, LOWER)])
+    );
 
     let mut higher = Pair::new(HIGHER, LOWER).await;
     let theirs = higher.is_called_from(&higher.there.clone()).await;

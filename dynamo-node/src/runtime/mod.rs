@@ -1,13 +1,11 @@
-//! The runtime: tells the core what happened, and performs what it asks for.
+//! Feeds inputs to the core and executes its effects. All protocol decisions are the core's.
 //!
-//! Each shard of the core has a task (`worker`), and the rest of the node has one more. Workers run side by side. The node's task has
-//! everything to itself for each of its turns, which are few and short. At each waking all that is there, up to a limit, is told to the
-//! core before anything is performed, so that effects leave together.
-//!
-//! Deliberately absent: any decision of the protocol. What is decided here is only order and patience.
+//! Each shard has a task (`worker`), and these run in parallel. One more task drives the rest of the node,
+//! with exclusive access during its short, infrequent turns. A turn handles a batch of inputs before it
+//! executes any effect, so that effects are batched too.
 
 mod estimate;
-mod showing;
+mod reporting;
 mod worker;
 
 use std::collections::HashMap;
@@ -18,8 +16,8 @@ use std::time::Duration;
 use dynamo_core::effect::{Effect, Effects, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
+use dynamo_core::load::Load;
 use dynamo_core::measure::Measure;
-use dynamo_core::membership::load::Load;
 use dynamo_core::message::{Body, Envelope};
 use dynamo_core::node::Node;
 use dynamo_core::time;
@@ -37,9 +35,9 @@ use tokio::task::JoinSet;
 
 use crate::audit::{Asked, Auditor};
 use crate::clocks::{Alarm, Clocks};
-use crate::inbox::{Ask, BATCH_MAX, Happened, Inbox, Inboxes, ReplyTo, answer};
+use crate::inbox::{Ask, BATCH_MAX, Inbox, Inboxes, NodeEvent, ReplyTo, answer};
 use crate::peers::Peers;
-use crate::server::Reception;
+use crate::server::ServerContext;
 use crate::store::Store;
 use crate::telemetry::{Archiver, Recorder};
 use crate::vitals::Monitor;
@@ -75,7 +73,7 @@ pub(crate) struct Runtime {
     pub(crate) store: Store,
     pub(crate) peers: Peers,
     pub(crate) endpoint: Endpoint,
-    pub(crate) reception: Arc<Reception>,
+    pub(crate) server: Arc<ServerContext>,
     pub(crate) clocks: Clocks,
     /// One for each shard. Only its own task locks it, so nobody ever waits there.
     pub(crate) workers: Vec<Mutex<Worker>>,
@@ -129,7 +127,7 @@ impl Runtime {
     }
 
     /// One turn of the node, with its shards.
-    fn take_turn(&mut self, batch: &mut Vec<Happened>) -> Option<Ended> {
+    fn take_turn(&mut self, batch: &mut Vec<NodeEvent>) -> Option<Ended> {
         let mut shards = Vec::with_capacity(self.workers.len());
         for worker in self.workers.iter_mut().map(worker_of) {
             shards.extend(worker.shard.take());
@@ -141,7 +139,7 @@ impl Runtime {
         }
         self.perform();
         self.lend_shards();
-        let is_idle = || self.calls_under_way() == 0 && self.reception.doors.has_no_calls();
+        let is_idle = || self.calls_under_way() == 0 && self.server.dispatcher.has_no_calls();
         (self.stop_by.is_some() && is_idle()).then_some(Ended::Stopped)
     }
 
@@ -149,7 +147,7 @@ impl Runtime {
         let workers = self.workers.iter_mut().map(worker_of);
         for (worker, shard) in workers.zip(self.node.lend_shards()) {
             if shard.deadline().is_some_and(|deadline| worker.wakes_at.is_none_or(|at| deadline < at)) {
-                self.reception.doors.wake_shard(worker.id);
+                self.server.dispatcher.wake_shard(worker.id);
             }
             worker.shard = Some(shard);
         }
@@ -171,7 +169,7 @@ impl Runtime {
     }
 
     /// Tells the core what happened.
-    fn take(&mut self, batch: &mut Vec<Happened>) -> Option<Ended> {
+    fn take(&mut self, batch: &mut Vec<NodeEvent>) -> Option<Ended> {
         let now = self.clocks.now();
         self.tell_load(now);
         self.monitor.awake(now);
@@ -181,11 +179,11 @@ impl Runtime {
             let workers = self.workers.iter_mut().map(worker_of);
             workers.filter_map(|worker| worker.take_second(now)).for_each(|counted| second.add(counted));
             let (percent, conflicts) = (self.node.background_percent(), self.store.status().conflicts);
-            if let Some(asked) = self.monitor.crowding.next(conflicts, percent < 100, now.monotonic) {
+            if let Some(asked) = self.monitor.sibling_scan.next(conflicts, percent < 100, now.monotonic) {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
             }
             self.archiver.add(second);
-            self.reception.lifecycle.heartbeat();
+            self.server.lifecycle.heartbeat();
             // The status comes last: it completes the second's sample.
             self.node.handle(now, Input::Look(OWN_TRANSFERS, Look::Transfers), &mut self.effects);
             self.node.handle(now, Input::Look(OWN_STATUS, Look::Status), &mut self.effects);
@@ -193,7 +191,7 @@ impl Runtime {
         if self.node.deadline().is_some_and(|deadline| deadline <= now.monotonic) {
             self.node.handle(now, Input::Tick, &mut self.effects);
         }
-        for completion in self.reception.doors.completions.take_all().into_iter().flatten() {
+        for completion in self.server.dispatcher.completions.take_all().into_iter().flatten() {
             match completion.into_input() {
                 Ok(input) => self.node.handle(now, input, &mut self.effects),
                 Err(reason) => return Some(Ended::Poisoned(reason)),
@@ -201,53 +199,53 @@ impl Runtime {
         }
         for happened in batch.drain(..) {
             let input = match happened {
-                Happened::Woken => continue,
-                Happened::Said(envelopes) => {
+                NodeEvent::Woken => continue,
+                NodeEvent::Said(envelopes) => {
                     envelopes.into_iter().for_each(|envelope| self.hear(now, envelope));
                     continue;
                 }
-                Happened::Asked(asked) => {
+                NodeEvent::Asked(asked) => {
                     self.ask(now, asked.0, asked.1);
                     continue;
                 }
-                Happened::Linked { node, connection } => {
+                NodeEvent::Linked { node, connection } => {
                     if !self.peers.linked(node, connection) {
                         continue;
                     }
-                    tracing::info!(peer = %self.name_of(node), "linked");
+                    tracing::info!(peer = %self.name_of(node), "peer connected");
                     self.describe_to(node);
                     Input::Linked(node)
                 }
-                Happened::Unlinked(node) => {
+                NodeEvent::Unlinked(node) => {
                     if !self.peers.unlinked(node) {
                         continue;
                     }
                     Input::Unlinked(node)
                 }
-                Happened::Called(node) => {
+                NodeEvent::Called(node) => {
                     self.peers.called(node);
                     continue;
                 }
-                Happened::Speaks { node, connection } => {
+                NodeEvent::Speaks { node, connection } => {
                     self.peers.speaks(node, connection);
                     continue;
                 }
-                Happened::Found { node, address } => {
+                NodeEvent::Found { node, address } => {
                     self.peers.found(node, address);
                     continue;
                 }
-                Happened::Renewed(certificate) => {
+                NodeEvent::Renewed(certificate) => {
                     self.monitor.machine.certificate = certificate;
                     self.describe();
                     continue;
                 }
-                Happened::Drain => {
+                NodeEvent::Drain => {
                     self.calls += 1;
                     let author =
-                        Author { name: self.reception.name.to_string(), serial: self.endpoint.serial() };
+                        Author { name: self.server.name.to_string(), serial: self.endpoint.serial() };
                     Input::Admin(CallId(self.calls), author, Admin::Drain { drain: true })
                 }
-                Happened::Stop => {
+                NodeEvent::Stop => {
                     self.monitor.machine.last_words = Some(LastWords::Stopped);
                     self.describe();
                     self.stop_by = Some(tokio::time::Instant::now() + FINISH_WITHIN);
@@ -257,7 +255,7 @@ impl Runtime {
             self.node.handle(now, input, &mut self.effects);
         }
         let correction_ms = self.node.cluster_time(now).0.checked_signed_diff(now.wall.0);
-        self.reception.clock_correction_ms.store(correction_ms.unwrap_or(0), Relaxed);
+        self.server.clock_correction_ms.store(correction_ms.unwrap_or(0), Relaxed);
         None
     }
 
@@ -346,7 +344,7 @@ impl Runtime {
     /// A key is counted by one worker only.
     fn measure(&mut self, measure: &Measure) {
         let index = match measure {
-            Measure::Answered { token, .. } => self.reception.doors.shards.of(*token).index(),
+            Measure::Answered { token, .. } => self.server.dispatcher.shards.of(*token).index(),
             Measure::Counted { .. } => 0,
         };
         if let Some(worker) = self.workers.get_mut(index) {
@@ -362,9 +360,9 @@ impl Runtime {
             (OWN_TRANSFERS, _) => self.transfers.clear(),
             (OWN_CONFLICTS, Reply::Look(Ok(Seen::Conflicts(page)))) => {
                 let page = self.node.declared().map(|declared| (*page, &declared.state));
-                self.monitor.crowding.read(page, self.clocks.now().monotonic);
+                self.monitor.sibling_scan.read(page, self.clocks.now().monotonic);
             }
-            (OWN_CONFLICTS, _) => self.monitor.crowding.read(None, self.clocks.now().monotonic),
+            (OWN_CONFLICTS, _) => self.monitor.sibling_scan.read(None, self.clocks.now().monotonic),
             (call, Reply::Client(response)) => {
                 if let Some(worker) = self.workers.get_mut(Worker::index_of(call)) {
                     worker_of(worker).reply(call, response);
@@ -385,23 +383,21 @@ impl Runtime {
 
     /// Once it is in the audit.
     fn tell_administrator(&mut self, call: CallId, result: &AdminResult, to: ReplyTo) {
-        tracing::info!(?result, "an administrator's request is answered");
+        tracing::info!(?result, "admin request completed");
         let Some(asked) = self.audited.remove(&call) else { return };
-        let (told, version) = (result.clone(), self.reception.state_version.load(Relaxed));
+        let (told, version) = (result.clone(), self.server.state_version.load(Relaxed));
         self.auditor.answered(asked, result, version, move || to.send(Reply::Admin(told)));
     }
 
     /// Takes addresses and version from the state in force, if there is one.
     fn adopt(&mut self) {
         let Some(declared) = self.node.declared() else { return };
-        self.reception.state_version.store(declared.state.version, Relaxed);
+        self.server.state_version.store(declared.state.version, Relaxed);
         self.monitor.adopted(self.clocks.now(), |node| declared.state.members.contains_key(&node));
-        self.reception.declared.send_replace(Some(Arc::clone(declared)));
+        self.server.declared.send_replace(Some(Arc::clone(declared)));
         self.endpoint.revoke(declared.state.revoked.keys().cloned().collect());
         if declared.state.revoked.contains_key(&self.endpoint.serial()) {
-            tracing::error!(
-                "the certificate of this node was revoked: nobody speaks to it; give it another one"
-            );
+            tracing::error!("the node certificate was revoked, so peers reject this node; issue a new one");
         }
         self.peers.set_members(&self.node.addresses());
     }

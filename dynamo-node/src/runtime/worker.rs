@@ -1,4 +1,4 @@
-//! Worker: the task of one shard. It takes the requests, messages and completions of the shard's partitions, and sends what comes of them.
+//! The task of one shard. It handles the requests, messages and completions of the shard's partitions.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -17,7 +17,7 @@ use tokio::sync::RwLock;
 
 use super::Runtime;
 use crate::clocks::Alarm;
-use crate::inbox::{BATCH_MAX, ClientAsk, ForShard, Happened, Inbox, Intake, ReplyTo};
+use crate::inbox::{BATCH_MAX, ClientAsk, Inbox, Intake, NodeEvent, ReplyTo, ShardEvent};
 use crate::peers::Outbox;
 use crate::store::Store;
 use crate::telemetry::Recorder;
@@ -48,7 +48,7 @@ pub(crate) struct Worker {
 }
 
 /// Works until it is aborted.
-pub(super) async fn work(runtime: Arc<RwLock<Runtime>>, id: ShardId, mut inbox: Inbox<ForShard>) {
+pub(super) async fn work(runtime: Arc<RwLock<Runtime>>, id: ShardId, mut inbox: Inbox<ShardEvent>) {
     let (mut batch, mut alarm) = (Vec::with_capacity(BATCH_MAX), Alarm::new());
     loop {
         tokio::select! {
@@ -116,13 +116,13 @@ impl Worker {
     }
 
     /// Tells the shard what happened, and performs what it asks for. Says when it wants the next turn.
-    fn take_turn(&mut self, runtime: &Runtime, batch: &mut Vec<ForShard>) -> Option<Instant> {
-        let (now, doors) = (runtime.clocks.now(), &runtime.reception.doors);
+    fn take_turn(&mut self, runtime: &Runtime, batch: &mut Vec<ShardEvent>) -> Option<Instant> {
+        let (now, dispatcher) = (runtime.clocks.now(), &runtime.server.dispatcher);
         self.roll(now);
         if self.shard.as_ref()?.deadline().is_some_and(|deadline| deadline <= now.monotonic) {
             self.tell(runtime, now, Input::Tick);
         }
-        for completion in doors.completions.take(self.id).into_iter().flatten() {
+        for completion in dispatcher.completions.take(self.id).into_iter().flatten() {
             if let Ok(input) = completion.into_input() {
                 self.tell(runtime, now, input);
             }
@@ -130,13 +130,13 @@ impl Worker {
         let mut with_news = Vec::new();
         for happened in batch.drain(..) {
             match happened {
-                ForShard::Woken => {}
-                ForShard::Said(envelopes) => {
+                ShardEvent::Woken => {}
+                ShardEvent::Said(envelopes) => {
                     with_news.extend(
                         envelopes.into_iter().filter_map(|envelope| self.hear(runtime, now, envelope)),
                     );
                 }
-                ForShard::Asked(asks) => {
+                ShardEvent::Asked(asks) => {
                     for ask in asks {
                         let input = self.call(ask);
                         self.tell(runtime, now, input);
@@ -148,7 +148,7 @@ impl Worker {
         let shard = self.shard.as_ref()?;
         if !with_news.is_empty() || shard.has_news() || runtime.stop_by.is_some() {
             // A node that has ended has no use for them.
-            _ = doors.done.send(Happened::Said(with_news));
+            _ = dispatcher.done.send(NodeEvent::Said(with_news));
         }
         self.wakes_at = shard.deadline();
         self.wakes_at
@@ -174,7 +174,7 @@ impl Worker {
     fn call(&mut self, ClientAsk { request, intake, to }: ClientAsk) -> Input {
         self.last_call.0 += CALLS_APART as u64;
         let call = self.last_call;
-        tracing::trace!(call = call.0, request = %request.id, "a request is taken on");
+        tracing::trace!(call = call.0, request = %request.id, "request accepted");
         let input = match intake {
             Intake::Limited => Input::Client,
             Intake::Unlimited => Input::Unlimited,
@@ -196,7 +196,7 @@ impl Worker {
                     Effect::Measure(measure) => self.recorder.measure(&measure),
                     Effect::Publish(notice) => runtime.log(&notice),
                     Effect::Reply(..) | Effect::Introduce(..) => {
-                        tracing::error!(?effect, "no shard should ask for this");
+                        tracing::error!(?effect, "unexpected effect from a shard");
                     }
                 }
             }
@@ -213,7 +213,7 @@ impl Worker {
     /// Answers a client.
     pub(super) fn reply(&mut self, call: CallId, response: Response) {
         if let Err(failure) = &response.result {
-            tracing::debug!(call = call.0, code = failure.code(), %failure, "a request has failed");
+            tracing::debug!(call = call.0, code = failure.code(), %failure, "request failed");
         }
         if let Some(to) = self.calls.remove(&call) {
             to.send(Reply::Client(response));

@@ -8,14 +8,14 @@ use shared::key::Value;
 use shared::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Response, Verb};
 use tokio::sync::oneshot;
 
-use super::Reception;
+use super::ServerContext;
 use crate::inbox::{ClientAsk, Intake, ReplyTo, answer};
 
 /// The most bytes of values in a response. The client repeats the gets that do not fit.
 const VALUE_BYTES_MAX: usize = 8 << 20;
 
 /// Adds a request for each item to `asks`, and answers once all have ended.
-pub(super) fn split(reception: &Reception, batch: Request, responder: Responder, asks: &mut Vec<ClientAsk>) {
+pub(super) fn split(server: &ServerContext, batch: Request, responder: Responder, asks: &mut Vec<ClientAsk>) {
     let Request { id, sent_ms, timeout_ms, verb: Verb::Batch(items), .. } = batch else { return };
     let mut replies = Vec::with_capacity(items.len());
     for item in items {
@@ -31,7 +31,7 @@ pub(super) fn split(reception: &Reception, batch: Request, responder: Responder,
         // A batch is a queue by design. The overload limit would refuse most of it, and other clients along with it.
         asks.push(ClientAsk { request, intake: Intake::Unlimited, to: ReplyTo::Gateway(sender) });
     }
-    let state_version = reception.state_version.load(Relaxed);
+    let state_version = server.state_version.load(Relaxed);
     tokio::spawn(async move { answer(responder, &join(state_version, replies).await) });
 }
 

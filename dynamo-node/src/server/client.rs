@@ -8,19 +8,19 @@ use dynamo_transport::Connection;
 use shared::error::Failure;
 use shared::wire::rpc::{BATCH_ITEMS_MAX, Request, Response, Verb};
 
-use super::{Reception, Wanted, converse};
+use super::{ServerContext, Wanted, converse};
 
-pub(super) async fn serve(connection: &Connection, reception: &Reception) {
+pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
     let refusal = |failure: Failure| {
-        let state_version = reception.state_version.load(Relaxed);
+        let state_version = server.state_version.load(Relaxed);
         Response::new(state_version, Err(failure))
     };
     let into_wanted = |request: Request| match &request.verb {
         Verb::Batch(items) if items.len() > BATCH_ITEMS_MAX => {
-            Err(Failure::Malformed { reason: format!("a batch has at most {BATCH_ITEMS_MAX} items") })
+            Err(Failure::Malformed { reason: format!("a batch is limited to {BATCH_ITEMS_MAX} items") })
         }
         Verb::Batch(_) => Ok(Wanted::Batch(request)),
         _ => Ok(Wanted::Request(request)),
     };
-    converse(connection, reception, "request", into_wanted, refusal).await;
+    converse(connection, server, "request", into_wanted, refusal).await;
 }

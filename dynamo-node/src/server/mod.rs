@@ -1,16 +1,14 @@
-//! Server: takes callers, and makes what they ask into inputs. A conversation for each plane, a task for each connection.
+//! Accepts QUIC connections and decodes their requests for the runtime, with one task per connection.
 //!
-//! Who may hold which conversation is decided by the transport, by the role in the certificate. Here bytes become
-//! messages, or a refusal in words; a refusal is counted.
-//!
-//! Deliberately absent: answers. The runtime answers a call itself, as soon as the core has.
+//! The transport has already checked that the certificate's role may use the plane. Invalid requests are
+//! refused and counted here; the runtime sends the other responses.
 
 mod admin;
 mod batch;
 mod client;
 mod look;
 pub(crate) mod peer;
-pub(crate) mod strangers;
+pub(crate) mod rejections;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
@@ -29,15 +27,15 @@ use shared::wire::{NotAMessage, Plane, Protocol};
 use tokio::sync::watch;
 
 use crate::audit::{Auditor, Caller, Refusal};
-use crate::inbox::{Ask, ClientAsk, Doors, Intake, ReplyTo, answer};
+use crate::inbox::{Ask, ClientAsk, Dispatcher, Intake, ReplyTo, answer};
 use crate::lifecycle::Lifecycle;
 
-/// What every conversation needs to know of its node.
+/// The state shared by all connections.
 #[derive(Debug)]
-pub(crate) struct Reception {
+pub(crate) struct ServerContext {
     pub(crate) node: NodeId,
     pub(crate) name: Name,
-    pub(crate) doors: Doors,
+    pub(crate) dispatcher: Dispatcher,
     /// The version of the state in force; zero: none.
     pub(crate) state_version: AtomicU64,
     /// That state itself, for the gateway.
@@ -51,12 +49,12 @@ pub(crate) struct Reception {
     pub(crate) auditor: Auditor,
 }
 
-impl Reception {
-    pub(crate) fn new(node: NodeId, name: Name, doors: Doors, auditor: Auditor) -> Self {
+impl ServerContext {
+    pub(crate) fn new(node: NodeId, name: Name, dispatcher: Dispatcher, auditor: Auditor) -> Self {
         Self {
             node,
             name,
-            doors,
+            dispatcher,
             state_version: AtomicU64::new(0),
             declared: watch::Sender::new(None),
             clock_correction_ms: AtomicI64::new(0),
@@ -84,7 +82,7 @@ impl Reception {
     }
 
     /// A change that stands in the audit; one that cannot be written there is not made.
-    pub(crate) async fn write_down(
+    pub(crate) async fn audit_request(
         &self,
         caller: &Caller,
         author: Author,
@@ -100,7 +98,7 @@ impl Reception {
     }
 }
 
-/// How many callers the transport has turned away.
+/// How many callers the transport has rejected.
 pub(crate) fn refused_connections(seen: &Counters) -> u64 {
     seen.refused_no_certificate
         + seen.refused_other_authority
@@ -114,16 +112,16 @@ pub(crate) fn refused_connections(seen: &Counters) -> u64 {
 }
 
 /// Takes callers until the endpoint is closed.
-pub(crate) async fn accept(endpoint: Endpoint, reception: Arc<Reception>) {
+pub(crate) async fn accept(endpoint: Endpoint, server: Arc<ServerContext>) {
     while let Some(Accepted { identity, plane, remote_addr, connection }) = endpoint.accept().await {
-        tracing::debug!(caller = %identity, remote = %remote_addr, ?plane, "connected");
-        let reception = Arc::clone(&reception);
+        tracing::debug!(caller = %identity, remote = %remote_addr, ?plane, "connection accepted");
+        let server = Arc::clone(&server);
         tokio::spawn(async move {
             match plane {
-                Plane::Peer => peer::serve(&connection, &reception).await,
-                Plane::Client => client::serve(&connection, &reception).await,
-                Plane::Look => look::serve(&connection, &reception).await,
-                Plane::Admin => admin::serve(&connection, &reception).await,
+                Plane::Peer => peer::serve(&connection, &server).await,
+                Plane::Client => client::serve(&connection, &server).await,
+                Plane::Look => look::serve(&connection, &server).await,
+                Plane::Admin => admin::serve(&connection, &server).await,
             }
         });
     }
@@ -164,7 +162,7 @@ enum Wanted {
 /// `refusal` makes a failure this plane's answer.
 async fn converse<T: Decode, A: Serialize>(
     connection: &Connection,
-    reception: &Reception,
+    server: &ServerContext,
     what: &'static str,
     into_wanted: impl Fn(T) -> Result<Wanted, Failure>,
     refusal: impl Fn(Failure) -> A,
@@ -174,13 +172,13 @@ async fn converse<T: Decode, A: Serialize>(
         let mut asks = Vec::with_capacity(batch.len());
         for incoming in batch.drain(..) {
             let Incoming::Ask { payload, responder } = incoming else {
-                let reason = "on this plane everything wants an answer";
-                reception.refused(connection, "send a message", "malformed", reason);
+                let reason = "one-way messages are not allowed on this plane";
+                server.refused(connection, "send a message", "malformed", reason);
                 connection.close(reason);
                 is_open = false;
                 break;
             };
-            let ask = match reception.read(connection.protocol(), what, &payload).and_then(&into_wanted) {
+            let ask = match server.read(connection.protocol(), what, &payload).and_then(&into_wanted) {
                 Ok(Wanted::Request(request)) => {
                     let can_wait = responder.protocol() > Protocol::FIRST;
                     let intake = if can_wait { Intake::Limited } else { Intake::Unlimited };
@@ -188,32 +186,32 @@ async fn converse<T: Decode, A: Serialize>(
                     continue;
                 }
                 Ok(Wanted::Batch(request)) => {
-                    batch::split(reception, request, responder, &mut asks);
+                    batch::split(server, request, responder, &mut asks);
                     continue;
                 }
                 Ok(Wanted::Ask(ask)) => Ok(ask),
                 Ok(Wanted::Change(author, admin)) => {
                     let caller = Caller::new(Some(connection.identity()), connection.remote_addr());
-                    reception.write_down(&caller, author, admin).await
+                    server.audit_request(&caller, author, admin).await
                 }
                 Ok(Wanted::Audit { after, limit }) => {
-                    tokio::spawn(look::show_audit(reception.auditor.clone(), after, limit, responder));
+                    tokio::spawn(look::show_audit(server.auditor.clone(), after, limit, responder));
                     continue;
                 }
                 Err(failure) => Err(failure),
             };
             match ask {
-                Ok(ask) => is_open &= reception.doors.ask(ask, ReplyTo::Link(responder)).await.is_ok(),
+                Ok(ask) => is_open &= server.dispatcher.ask(ask, ReplyTo::Link(responder)).await.is_ok(),
                 Err(failure) => {
-                    tracing::debug!(caller = %connection.identity(), %failure, "refused");
+                    tracing::debug!(caller = %connection.identity(), %failure, "request refused");
                     if matches!(failure, Failure::Malformed { .. } | Failure::NotAuthorised { .. }) {
-                        reception.refused(connection, what, failure.code(), &failure.to_string());
+                        server.refused(connection, what, failure.code(), &failure.to_string());
                     }
                     answer(responder, &refusal(failure));
                 }
             }
         }
         // A node that stops has no runtime any more, and its refusals still need the link.
-        is_open &= reception.doors.request(asks).await.is_ok();
+        is_open &= server.dispatcher.request(asks).await.is_ok();
     }
 }

@@ -1,41 +1,41 @@
-//! The peer plane: envelopes of other nodes.
+//! The peer plane: messages from other nodes.
 //!
-//! A node speaks in its own name only: the sender that an envelope names has to be the one that the certificate names.
-//! Whoever breaks that, or sends what is no envelope, is told so and cut off: its other messages are worth no more.
+//! A peer is disconnected if a message is malformed, or if its sender differs from the node in the
+//! certificate.
 
 use dynamo_core::message::{Body, Envelope};
 use dynamo_transport::{Connection, Incoming};
 use shared::id::{Name, NodeId};
 
-use super::Reception;
+use super::ServerContext;
 use crate::bundle;
-use crate::inbox::Happened;
+use crate::inbox::NodeEvent;
 
 /// Room for so many is made at once. Under load that is about what one read brings.
 const ENVELOPES_USUAL: usize = 16;
 
-pub(crate) async fn serve(connection: &Connection, reception: &Reception) {
+pub(crate) async fn serve(connection: &Connection, server: &ServerContext) {
     // The transport lets nobody but nodes onto this plane, and every node's certificate names it.
     let Some(caller) = connection.identity().node else { return };
-    if caller == reception.node {
-        return cut_off(connection, reception, "this is the same node: two processes have one certificate");
+    if caller == server.node {
+        return cut_off(connection, server, "duplicate node id: two processes use the same certificate");
     }
-    if reception.doors.done.send(Happened::Called(caller)).is_err() {
+    if server.dispatcher.done.send(NodeEvent::Called(caller)).is_err() {
         return;
     }
     let mut batch = Vec::new();
     if connection.take_incoming(&mut batch).await {
-        _ = reception.doors.done.send(Happened::Speaks { node: caller, connection: connection.clone() });
-        hear(connection, reception, caller, batch).await;
+        _ = server.dispatcher.done.send(NodeEvent::Speaks { node: caller, connection: connection.clone() });
+        hear(connection, server, caller, batch).await;
     }
 }
 
 /// Hands in what a node says on a connection that this one has dialled, until that is over.
-pub(crate) async fn listen(connection: &Connection, reception: &Reception, node: NodeId) {
-    hear(connection, reception, node, Vec::new()).await;
+pub(crate) async fn listen(connection: &Connection, server: &ServerContext, node: NodeId) {
+    hear(connection, server, node, Vec::new()).await;
 }
 
-async fn hear(connection: &Connection, reception: &Reception, caller: NodeId, mut batch: Vec<Incoming>) {
+async fn hear(connection: &Connection, server: &ServerContext, caller: NodeId, mut batch: Vec<Incoming>) {
     while !batch.is_empty() || connection.take_incoming(&mut batch).await {
         let mut envelopes = Vec::with_capacity(ENVELOPES_USUAL);
         let checked: Result<(), String> = batch.drain(..).try_for_each(|incoming| {
@@ -43,24 +43,24 @@ async fn hear(connection: &Connection, reception: &Reception, caller: NodeId, mu
                 Incoming::Tell(payload) => {
                     for envelope in bundle::read(connection.protocol(), &payload) {
                         let envelope = envelope.map_err(|error| error.to_string())?;
-                        check_ends(&envelope, caller, reception.node)?;
+                        check_ends(&envelope, caller, server.node)?;
                         check_name(&envelope, &connection.identity().name)?;
                         envelopes.push(envelope);
                     }
                 }
                 Incoming::Ask { responder, .. } => {
-                    let reason = "nodes tell each other, they do not ask";
-                    reception.refused(connection, "ask as a node", "malformed", reason);
+                    let reason = "only one-way messages are allowed on the peer plane";
+                    server.refused(connection, "send a request on the peer plane", "malformed", reason);
                     responder.refuse(reason);
                 }
             }
             Ok(())
         });
-        if reception.doors.say(envelopes).await.is_err() {
+        if server.dispatcher.say(envelopes).await.is_err() {
             return;
         }
         if let Err(reason) = checked {
-            return cut_off(connection, reception, &reason);
+            return cut_off(connection, server, &reason);
         }
     }
 }
@@ -69,12 +69,12 @@ async fn hear(connection: &Connection, reception: &Reception, caller: NodeId, mu
 fn check_ends(envelope: &Envelope, caller: NodeId, me: NodeId) -> Result<(), String> {
     if envelope.from != caller {
         return Err(format!(
-            "the envelope is from node {}, the certificate is of node {caller}",
+            "the message claims to be from node {}, but the certificate belongs to node {caller}",
             envelope.from
         ));
     }
     if envelope.to != me {
-        return Err(format!("the envelope is for node {}, this is node {me}", envelope.to));
+        return Err(format!("the message is for node {}, but this is node {me}", envelope.to));
     }
     Ok(())
 }
@@ -83,15 +83,15 @@ fn check_ends(envelope: &Envelope, caller: NodeId, me: NodeId) -> Result<(), Str
 fn check_name(envelope: &Envelope, name: &Name) -> Result<(), String> {
     match &envelope.body {
         Body::Digest(digest) if digest.sender.name != *name => {
-            Err(format!("the node calls itself {}, and its certificate {name}", digest.sender.name))
+            Err(format!("the node calls itself {}, but its certificate names {name}", digest.sender.name))
         }
         _ => Ok(()),
     }
 }
 
-fn cut_off(connection: &Connection, reception: &Reception, reason: &str) {
-    reception.refused(connection, "speak as a node", "cut-off", reason);
-    tracing::warn!(caller = %connection.identity(), remote = %connection.remote_addr(), reason, "a node was cut off");
+fn cut_off(connection: &Connection, server: &ServerContext, reason: &str) {
+    server.refused(connection, "send a peer message", "cut-off", reason);
+    tracing::warn!(caller = %connection.identity(), remote = %connection.remote_addr(), reason, "peer disconnected for a protocol violation");
     connection.close(reason);
 }
 

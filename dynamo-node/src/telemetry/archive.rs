@@ -1,12 +1,8 @@
-//! Archive: makes samples of seconds and of tens, keeps them, and hands out pages of them.
+//! Builds, retains and serves samples at resolutions of one and ten seconds.
 //!
-//! ```text
-//! a second is over ─→ add ─→ complete: how things stand ─→ packed ─→ seconds, tens
-//! ```
-//!
-//! The histories of a node that coordinates 5,000 operations a second in a cluster of five take 31 MiB, in one of
-//! a hundred 86 MiB (`telemetry_cost`). They never take more than [`SECONDS_BYTES_MAX`] and [`TENS_BYTES_MAX`]; a node
-//! that is so busy that they would looks back less far.
+//! At 5,000 operations per second, the histories take 31 MiB in a cluster of 5 nodes and 86 MiB in one of 100
+//! (`telemetry_cost`). They are capped by [`SECONDS_BYTES_MAX`] and [`TENS_BYTES_MAX`], so a busier node
+//! retains less history.
 
 use dynamo_core::time::Instant;
 use shared::id::{Boot, NodeId};

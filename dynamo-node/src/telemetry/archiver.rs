@@ -1,5 +1,5 @@
-//! Archiver: the thread that has the archive. Making a sample of a busy second takes most of a millisecond, and so does a
-//! page: neither may keep the runtime from its work.
+//! The thread that owns the archive. Building a sample or a page takes up to a millisecond, which must not
+//! block the runtime.
 
 use std::sync::mpsc::{self, Receiver, Sender};
 
@@ -35,11 +35,11 @@ pub(crate) enum ArchiveInput {
     Exposed(oneshot::Sender<String>),
 }
 
-/// Somebody who asks the archive's thread, and keeps it from nothing.
+/// A handle for querying the archive thread.
 #[derive(Debug, Clone)]
-pub(crate) struct Asker(Sender<ArchiveInput>);
+pub(crate) struct ArchiveHandle(Sender<ArchiveInput>);
 
-impl Asker {
+impl ArchiveHandle {
     /// What the archive answers; `None`: it is gone.
     pub(crate) async fn ask<T>(
         &self,
@@ -73,14 +73,14 @@ impl Archiver {
         self.tell(ArchiveInput::Background(status));
     }
 
-    /// Answers an onlooker.
+    /// Answers an observer.
     pub(crate) fn answer(&self, since: Since, responder: Responder) {
         self.tell(ArchiveInput::Asked(since, responder));
     }
 
     /// Somebody who may ask.
-    pub(crate) fn asker(&self) -> Asker {
-        Asker(self.0.clone())
+    pub(crate) fn handle(&self) -> ArchiveHandle {
+        ArchiveHandle(self.0.clone())
     }
 
     fn tell(&self, told: ArchiveInput) {

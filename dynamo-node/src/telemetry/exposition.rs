@@ -1,6 +1,5 @@
-//! Exposition: the totals in the text format of Prometheus (version 0.0.4).
-//!
-//! Base units, as is the custom there: seconds and bytes. Nodes are called by their ids: names are the declared state's.
+//! Renders metrics in the Prometheus text format (version 0.0.4), in seconds and bytes. Nodes are labelled by
+//! id.
 
 use std::fmt::{Display, Write};
 
@@ -13,7 +12,7 @@ use super::totals::{Answers, Operations, Peer, STEPS_US, Times, Totals};
 /// Everything, as text.
 pub(super) fn text(node: NodeId, boot: Boot, totals: &Totals) -> String {
     let mut page = Page::default();
-    page.family("dynamo_node_info", "gauge", "Which node this is, and which start of it.");
+    page.family("dynamo_node_info", "gauge", "Node id and boot number.");
     page.line("dynamo_node_info", &[("node", &node), ("boot", &boot.0)], &1);
     operations(&mut page, totals);
     peers(&mut page, totals);
@@ -75,20 +74,20 @@ fn kinds(totals: &Totals) -> [(&'static str, &Operations); 2] {
 
 fn operations(page: &mut Page, totals: &Totals) {
     let name = "dynamo_operations_total";
-    page.family(name, "counter", "Operations that this node coordinated, by how they ended.");
+    page.family(name, "counter", "Operations coordinated by this node, by outcome.");
     for (kind, of) in kinds(totals) {
         for (outcome, count) in [("done", of.done), ("failed", of.failed), ("unknown", of.unknown)] {
             page.line(name, &[("op", &kind), ("outcome", &outcome)], &count);
         }
     }
     let name = "dynamo_operation_bytes_total";
-    page.family(name, "counter", "Bytes of values that were read or written.");
+    page.family(name, "counter", "Value bytes read or written.");
     kinds(totals).iter().for_each(|(kind, of)| page.line(name, &[("op", kind)], &of.bytes));
     let name = "dynamo_operation_duration_seconds";
-    page.family(name, "histogram", "How long operations took that were done.");
+    page.family(name, "histogram", "Latency of successful operations.");
     kinds(totals).iter().for_each(|(kind, of)| page.histogram(name, &[("op", kind)], &of.times));
     let name = "dynamo_acknowledgement_duration_seconds";
-    page.family(name, "histogram", "How long after the beginning the first, second, ... replica answered.");
+    page.family(name, "histogram", "Time from the start of an operation to the nth replica response.");
     for (kind, of) in kinds(totals) {
         for (rank, times) in (1..).zip(&of.ranks) {
             page.histogram(name, &[("op", &kind), ("rank", &rank)], times);
@@ -102,14 +101,14 @@ fn of(peer: &Peer) -> [(&'static str, &Answers); 2] {
 
 fn peers(page: &mut Page, totals: &Totals) {
     let name = "dynamo_peer_answer_duration_seconds";
-    page.family(name, "histogram", "How long after the beginning of an operation a replica answered.");
+    page.family(name, "histogram", "Time from the start of an operation to each peer's response.");
     for (node, peer) in &totals.peers {
         of(peer)
             .iter()
             .for_each(|(kind, of)| page.histogram(name, &[("op", kind), ("peer", node)], &of.times));
     }
     let name = "dynamo_peer_decided_total";
-    page.family(name, "counter", "How often a replica's answer was the one that made the quorum.");
+    page.family(name, "counter", "Responses that completed a quorum, by peer.");
     for (node, peer) in &totals.peers {
         of(peer).iter().for_each(|(kind, of)| page.line(name, &[("op", kind), ("peer", node)], &of.decided));
     }
@@ -117,13 +116,13 @@ fn peers(page: &mut Page, totals: &Totals) {
 
 fn ranges(page: &mut Page, totals: &Totals) {
     let name = "dynamo_range_operations_total";
-    page.family(name, "counter", "Operations by range, of 256 equal ones that the ring is cut into.");
+    page.family(name, "counter", "Operations by token range (1/256 of the ring).");
     for (range, (gets, puts)) in &totals.ranges {
         page.line(name, &[("op", &"get"), ("range", range)], gets);
         page.line(name, &[("op", &"put"), ("range", range)], puts);
     }
     let name = "dynamo_range_stored_bytes";
-    page.family(name, "gauge", "Bytes of records stored here, by range of the ring.");
+    page.family(name, "gauge", "Bytes stored on this node, by token range.");
     totals.stored.iter().for_each(|of| page.line(name, &[("range", &of.range)], &of.bytes));
 }
 
@@ -132,14 +131,49 @@ fn counters(page: &mut Page, totals: &Totals) {
     page.single(
         "dynamo_envelopes_dropped_total",
         "counter",
-        "Messages to other nodes that were not sent.",
+        "Messages to peers dropped before sending.",
         dropped,
     );
     // The counters are named once, where they are declared.
     let Ok(serde_json::Value::Object(counters)) = serde_json::to_value(&totals.counters) else { return };
     for (counter, value) in counters {
-        let (name, help) = (format!("dynamo_{counter}_total"), counter.replace('_', " "));
-        page.single(&name, "counter", &format!("Since the node started: {help}."), &value);
+        page.single(&format!("dynamo_{counter}_total"), "counter", counter_help(&counter), &value);
+    }
+}
+
+fn counter_help(counter: &str) -> &str {
+    match counter {
+        "gets" => "Gets coordinated by this node.",
+        "puts" => "Puts and deletes coordinated by this node.",
+        "failures" => "Failed requests.",
+        "refused_requests" => "Requests refused as invalid or unauthorised.",
+        "refused_connections" => "Connections rejected, for example for an invalid certificate.",
+        "malformed_frames" => "Streams closed because of a malformed frame.",
+        "siblings_made" => "Puts that left a key with siblings.",
+        "read_repairs" => "Read repairs sent to stale replicas.",
+        "hints_kept" => "Hints stored for other nodes.",
+        "hints_delivered" => "Hints delivered by hinted handoff.",
+        "fallback_puts" => "Puts coordinated as a fallback because no replica was reachable.",
+        "duplicate_requests" => "Retries deduplicated by request id.",
+        "lww_losses" => "Values discarded by last-writer-wins.",
+        "superseded_overflow" => "Request ids evicted early from a key's deduplication history.",
+        "damaged_records" => "Corrupt records detected.",
+        "uncompared_answers" => "Responses excluded from a quorum because the replica was catching up.",
+        "misplaced_requests" => "Peer requests refused for using an outdated ring.",
+        "transferred_records" => "Records received in partition transfers.",
+        "transferred_bytes" => "Value bytes received in partition transfers.",
+        "swept_records" => "Records removed after their partition moved away.",
+        "hints_rerouted" => "Hints redirected because their target is no longer a replica.",
+        "exchanges" => "Anti-entropy sessions started.",
+        "repaired_records" => "Records received through anti-entropy repair.",
+        "reaped_records" => "Tombstones and expired records purged.",
+        "retired_entries" => "Obsolete vector clock entries pruned.",
+        "truncated_entries" => "Entries truncated from oversized vector clocks.",
+        "sibling_refusals" => "Writes refused at the sibling limit.",
+        "outdated_records" => "Peer records refused because they predate a tombstone collection.",
+        "quarantined_records" => "Records moved to quarantine.",
+        "dropped_records" => "Records removed from deleted buckets.",
+        other => other,
     }
 }
 
@@ -147,43 +181,43 @@ fn state(page: &mut Page, totals: &Totals) {
     let Some(state) = &totals.state else { return };
     let mut gauge =
         |name: &str, help: &str, value: u64| page.single(&format!("dynamo_{name}"), "gauge", help, &value);
-    gauge("state_version", "The version of the declared state in force.", state.state_version);
-    gauge("ring_version", "The version in which the replica lists last changed.", state.ring_version);
-    gauge("partitions_owned", "Partitions that it holds a replica of.", state.partitions_owned.into());
+    gauge("state_version", "Current cluster metadata version.", state.state_version);
+    gauge("ring_version", "Cluster metadata version of the last ring change.", state.ring_version);
+    gauge("partitions_owned", "Partitions with a replica on this node.", state.partitions_owned.into());
     gauge(
         "partitions_compared",
-        "Of those: in which its not-found counts.",
+        "Owned partitions that have caught up and count fully towards read quorums.",
         state.partitions_compared.into(),
     );
-    gauge("draining", "Whether it leaves its work to others.", state.is_draining.into());
-    gauge("transfers", "Partitions that it takes in or gives up.", state.transfers_total.into());
-    gauge("calls_under_way", "Requests that callers wait for.", state.calls_under_way.into());
+    gauge("draining", "1 if the node is draining.", state.is_draining.into());
+    gauge("transfers", "Incoming and outgoing partition transfers.", state.transfers_total.into());
+    gauge("calls_under_way", "Requests in flight.", state.calls_under_way.into());
     let store = &state.store;
-    gauge("records", "Records held as an owner, deletions included.", store.records);
-    gauge("stored_bytes", "Bytes of these records.", store.stored_bytes);
+    gauge("records", "Records stored as a replica, including tombstones.", store.records);
+    gauge("stored_bytes", "Size of the records stored as a replica.", store.stored_bytes);
     gauge("conflicts", "Keys that have siblings.", store.conflicts);
-    gauge("hints", "Hints kept for others.", store.hints);
-    gauge("quarantined", "Records that were set aside.", store.quarantined);
-    gauge("disk_used_bytes", "Bytes that the store takes on the disk.", store.disk_used_bytes);
-    gauge("disk_free_bytes", "Bytes that are free on that disk.", store.disk_free_bytes);
+    gauge("hints", "Hints awaiting handoff.", store.hints);
+    gauge("quarantined", "Records in quarantine.", store.quarantined);
+    gauge("disk_used_bytes", "Disk space used by the store.", store.disk_used_bytes);
+    gauge("disk_free_bytes", "Free space on the data disk.", store.disk_free_bytes);
     gauge(
         "writes_refused",
-        "Whether writes are refused for want of room.",
+        "1 if writes are refused for lack of space.",
         store.refuses_writes.is_some().into(),
     );
-    gauge("telemetry_bytes", "Memory that telemetry takes.", state.telemetry_bytes);
+    gauge("telemetry_bytes", "Memory used by telemetry.", state.telemetry_bytes);
     if let Some(bytes) = state.resident_bytes {
-        gauge("resident_memory_bytes", "Memory that the process takes.", bytes);
+        gauge("resident_memory_bytes", "Resident memory of the process.", bytes);
     }
     let not_up = state.noted.iter().filter(|other| other.liveness != Liveness::Up).count();
-    gauge("peers", "Other members.", state.others.into());
-    gauge("peers_not_up", "Other members that do not answer, as this node sees them.", not_up as u64);
+    gauge("peers", "Other cluster members.", state.others.into());
+    gauge("peers_not_up", "Peers that this node does not see as up.", not_up as u64);
     let name = "dynamo_peer_hints";
-    page.family(name, "gauge", "Hints kept here, by owner.");
+    page.family(name, "gauge", "Hints awaiting handoff, by target node.");
     let hinted = || state.noted.iter().filter(|other| other.hints > 0);
     hinted().for_each(|other| page.line(name, &[("peer", &other.node)], &other.hints));
     let name = "dynamo_peer_hints_age_seconds";
-    page.family(name, "gauge", "For how long hints have been kept without a break, by owner.");
+    page.family(name, "gauge", "Time since the hint backlog was last empty, by target node.");
     hinted().for_each(|other| {
         page.line(name, &[("peer", &other.node)], &seconds(other.hints_ms.saturating_mul(1_000)));
     });
@@ -195,18 +229,18 @@ fn behind(page: &mut Page, totals: &Totals) {
     let compaction = &state.store.compaction;
     let mut gauge =
         |name: &str, help: &str, value: u64| page.single(&format!("dynamo_{name}"), "gauge", help, &value);
-    gauge("compactions_running", "Compactions that the storage engine runs now.", compaction.running.into());
-    gauge("flushes_waiting", "Sealed memtables that wait to be written.", compaction.flushes_waiting.into());
-    gauge("journals", "Journals on the disk.", compaction.journals.into());
+    gauge("compactions_running", "Compactions in progress.", compaction.running.into());
+    gauge("flushes_waiting", "Sealed memtables waiting to be flushed.", compaction.flushes_waiting.into());
+    gauge("journals", "Journal files on disk.", compaction.journals.into());
     let comparisons = state.comparisons.len() as u64;
-    gauge("comparisons", "Comparisons with other nodes under way, 32 at most.", comparisons);
+    gauge("comparisons", "Anti-entropy sessions in progress (reports at most 32).", comparisons);
     let oldest_ms = state.comparisons.iter().map(|comparison| comparison.age_ms).max().unwrap_or(0);
     let (name, help) =
-        ("dynamo_comparison_age_seconds", "For how long the oldest of them has been under way.");
+        ("dynamo_comparison_age_seconds", "Age of the oldest anti-entropy session in progress.");
     page.single(name, "gauge", help, &seconds(oldest_ms.saturating_mul(1_000)));
-    let (name, help) = ("dynamo_compactions_total", "Compactions that have ended since the node started.");
+    let (name, help) = ("dynamo_compactions_total", "Compactions completed.");
     page.single(name, "counter", help, &compaction.ended);
-    let (name, help) = ("dynamo_compaction_seconds_total", "How long these took together.");
+    let (name, help) = ("dynamo_compaction_seconds_total", "Time spent in completed compactions.");
     page.single(name, "counter", help, &seconds(compaction.ended_ms.saturating_mul(1_000)));
 }
 
@@ -233,7 +267,7 @@ pub(super) fn background(status: &BackgroundStatus) -> String {
             }
         }
     };
-    gauge("remaining", "Partitions, hints or comparisons left.", |job| Some(job.remaining));
+    gauge("remaining", "Partitions, hints or anti-entropy sessions left.", |job| Some(job.remaining));
     gauge("remaining_seconds", "Estimated time to completion.", |job| {
         Some(job.remaining_ms?.div_ceil(1_000))
     });
@@ -312,6 +346,8 @@ mod tests {
         ] {
             assert!(text.lines().any(|known| known == line), "{line} is not in\n{text}");
         }
+        let mut help = text.lines().filter(|line| line.starts_with("# HELP"));
+        assert_eq!(help.find(|line| !line.ends_with('.')), None, "every metric has a description");
         let well_formed = |line: &str| {
             line.starts_with("# ")
                 || line.rsplit_once(' ').is_some_and(|(_, value)| value.parse::<f64>().is_ok())

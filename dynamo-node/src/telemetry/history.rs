@@ -1,4 +1,4 @@
-//! History: the samples that are kept, bounded in number and in bytes, and pages of them.
+//! A history of samples, bounded by count and size.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! Live: what is counted in the second that runs. Each second gets one of its own.
+//! The counters and histograms of the current second.
 
 use dynamo_core::measure::{Ending, Kind};
 use hdrhistogram::Histogram as Hdr;

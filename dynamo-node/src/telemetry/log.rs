@@ -1,9 +1,7 @@
-//! Log lines on standard error, for whoever keeps them there.
+//! Sets up logging to standard error. Logging never blocks: see [`crate::stderr`].
 //!
-//! Levels: `error` wants a person now, `warn` soon; `info` is a change of state; `debug` explains a connection or a
-//! refusal; only `trace` has a line for each request, with its id.
-//!
-//! Whoever logs never waits: see [`crate::lines`].
+//! `error` needs attention now and `warn` soon. `info` reports state changes, `debug` connections and
+//! refusals, and `trace` every request.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{self, IsTerminal};
@@ -13,7 +11,7 @@ use dynamo_handouts::environment::has_colour;
 use tracing_subscriber::EnvFilter;
 
 use crate::config::{Log, LogFormat};
-use crate::lines::{self, StandardError};
+use crate::stderr::{self, StandardError};
 
 /// The environment's word on what is logged; goes before the configuration's.
 pub const VARIABLE: &str = "DYNAMO_LOG";
@@ -21,10 +19,10 @@ pub const VARIABLE: &str = "DYNAMO_LOG";
 /// From little to much; and nothing.
 const LEVELS: [&str; 6] = ["error", "warn", "info", "debug", "trace", "off"];
 
-/// A text that says no level.
+/// An invalid log filter.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is no log level: {reason}")]
-pub struct NotALevel {
+#[error("invalid log level `{text}`: {reason}")]
+pub struct InvalidLevel {
     /// What was read.
     pub text: String,
     /// What is wrong with it.
@@ -32,7 +30,7 @@ pub struct NotALevel {
 }
 
 /// Begins to log. `wanted` goes before [`VARIABLE`], and that before `configured`. Does nothing if logging has begun.
-pub fn start(wanted: Option<&str>, configured: &Log) -> Result<(), NotALevel> {
+pub fn start(wanted: Option<&str>, configured: &Log) -> Result<(), InvalidLevel> {
     let from_environment = std::env::var(VARIABLE).ok().filter(|text| !text.is_empty());
     let text = wanted.or(from_environment.as_deref()).unwrap_or(&configured.level);
     let filter = filter(text)?;
@@ -40,35 +38,37 @@ pub fn start(wanted: Option<&str>, configured: &Log) -> Result<(), NotALevel> {
     let lines = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| StandardError);
     let begun = match configured.format {
         LogFormat::Text => lines.compact().with_ansi(in_colour).try_init(),
-        LogFormat::Json => lines.json().flatten_event(true).try_init().map(|()| lines::JSON.call_once(|| ())),
+        LogFormat::Json => {
+            lines.json().flatten_event(true).try_init().map(|()| stderr::JSON.call_once(|| ()))
+        }
     };
     // Otherwise somebody else logs already: a test, or a program that runs nodes inside itself.
     if begun.is_ok() {
-        panic::set_hook(Box::new(|panic| lines::say(&last_words(panic))));
+        panic::set_hook(Box::new(|panic| stderr::write(&panic_message(panic))));
     }
     Ok(())
 }
 
-/// What a part of the program says that dies. The standard library's own words would wait for whoever reads them.
-fn last_words(panic: &PanicHookInfo<'_>) -> String {
+/// Formats a panic. The default hook would block on standard error.
+fn panic_message(panic: &PanicHookInfo<'_>) -> String {
     let thread = std::thread::current();
-    let name = thread.name().unwrap_or("without a name");
+    let name = thread.name().unwrap_or("<unnamed>");
     let mut text = format!("{}: thread {name} {panic}", module_path!());
     let backtrace = Backtrace::capture();
     if backtrace.status() == BacktraceStatus::Captured {
         text = format!("{text}\n{backtrace}");
     }
-    lines::stamped("ERROR", &text)
+    stderr::stamped("ERROR", &text)
 }
 
 /// The filter that a text means: a level, or directives.
-pub(crate) fn filter(text: &str) -> Result<EnvFilter, NotALevel> {
-    let wrong = |reason: String| NotALevel { text: text.to_owned(), reason };
+pub(crate) fn filter(text: &str) -> Result<EnvFilter, InvalidLevel> {
+    let wrong = |reason: String| InvalidLevel { text: text.to_owned(), reason };
     // A lone word that is no level would be taken for the name of a part of the program, and silence all the rest.
     let is_lone_word = |directive: &&str| !directive.contains(['=', '[']);
     for word in text.split(',').map(str::trim).filter(is_lone_word) {
         if !LEVELS.iter().any(|level| level.eq_ignore_ascii_case(word)) {
-            return Err(wrong(format!("`{word}` is none of {}", LEVELS.join(", "))));
+            return Err(wrong(format!("`{word}` is not one of {}", LEVELS.join(", "))));
         }
     }
     EnvFilter::try_new(text).map_err(|error| wrong(error.to_string()))

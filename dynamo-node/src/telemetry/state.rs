@@ -1,4 +1,4 @@
-//! State: how things stand at the end of a second, and what was counted since the last.
+//! Samples gauges and counter deltas at the end of each second.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,4 @@
-//! Totals: what was measured since the node started, added up from its samples, for whoever reads sums and not seconds.
-//!
-//! Times are counted into few, fixed steps here: that is what such readers can keep.
+//! Cumulative metrics since startup, with fixed histogram buckets for Prometheus.
 
 use std::collections::BTreeMap;
 

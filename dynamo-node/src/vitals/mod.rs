@@ -1,9 +1,9 @@
-//! Keeps a node's [`Vitals`]: its recent past, and what other members last said of their machines.
+//! Tracks a node's [`Vitals`]: recent incidents, and the last machine description from each peer.
 //!
-//! All of it is in memory, and by the monotonic clock. It is put on the wall clock when somebody asks.
+//! Everything is held in memory with monotonic timestamps, which are converted to wall time on request.
 
-mod crowding;
 pub(crate) mod machine;
+mod siblings;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -13,7 +13,7 @@ use shared::id::{Boot, NodeId};
 use shared::wire::look::{Liveness, NodeStatus};
 use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, LastWords, Loss, Machine, Vitals};
 
-use self::crowding::Crowding;
+use self::siblings::SiblingScan;
 
 const HOUR_MS: u64 = 3_600_000;
 const EPISODES_MAX: usize = 32;
@@ -35,7 +35,7 @@ const DISK_READINGS: usize = 8;
 #[derive(Debug)]
 pub(crate) struct Monitor {
     pub(crate) machine: Machine,
-    pub(crate) crowding: Crowding,
+    pub(crate) sibling_scan: SiblingScan,
     /// How the store was found, and which start it took this one for.
     opened: (Recovery, Boot),
     others: BTreeMap<NodeId, Other>,
@@ -72,7 +72,7 @@ impl Monitor {
     pub(crate) fn new(machine: Machine, recovery: Recovery, boot: Boot) -> Self {
         Self {
             machine,
-            crowding: Crowding::default(),
+            sibling_scan: SiblingScan::default(),
             opened: (recovery, boot),
             others: BTreeMap::new(),
             episodes: VecDeque::new(),
@@ -91,7 +91,7 @@ impl Monitor {
         }
     }
 
-    /// A version of the declared state is in force, with these members.
+    /// A version of the cluster metadata is in force, with these members.
     pub(crate) fn adopted(&mut self, now: Now, is_member: impl Fn(NodeId) -> bool) {
         self.adopted_ms = ms(now);
         self.others.retain(|&node, other| is_member(node) || other.heard_ms + HOUR_MS > ms(now));
@@ -121,10 +121,8 @@ impl Monitor {
         }
         let before = before.and_then(|before| before.loss);
         match (before, loss) {
-            (_, Some(loss)) if before != Some(loss) => {
-                Some(format!("{}, and is being refilled", loss.words()))
-            }
-            (Some(_), None) => Some("is refilled".to_owned()),
+            (_, Some(loss)) if before != Some(loss) => Some(format!("{}; rebuild started", loss.words())),
+            (Some(_), None) => Some("finished rebuilding".to_owned()),
             _ => None,
         }
     }
@@ -203,7 +201,7 @@ impl Monitor {
             absentees: absentees.collect(),
             episodes: self.episodes.iter().map(on_wall).collect(),
             disk: disk.map(|reading| DiskReading { at_ms: wall(reading.at_ms), ..*reading }).collect(),
-            crowded: if status.store.conflicts == 0 { Vec::new() } else { self.crowding.crowded.clone() },
+            crowded: if status.store.conflicts == 0 { Vec::new() } else { self.sibling_scan.crowded.clone() },
             sync_us: self.syncs.mean_us,
             adopted_ms: wall(self.adopted_ms),
         }

@@ -1,7 +1,5 @@
-//! `dynamo-node.toml(5)`, out of the configuration's own sources: every key with its type and its docstring, and with the
-//! default that it has in fact.
-//!
-//! What a docstring says of a default is held against the value: a page that is fresh is true.
+//! Generates `dynamo-node.toml(5)` from the doc comments of the configuration structs, and checks the
+//! documented defaults against the real ones.
 
 use std::path::Path;
 
@@ -28,15 +26,15 @@ const BEGIN: &str = "\
 
 ## Description
 
-`dynamo-node run` reads one file in TOML, `/etc/dynamo/node.toml` where no other is named. `dynamo-node check` says whether a node could start with it, and what is wrong with which line.
+`dynamo-node run` reads one TOML file, by default `/etc/dynamo/node.toml`. `dynamo-node check` validates it and reports the line of any error.
 
-Who the node is does not stand here: its cluster, id and name come from its certificate. Who the members are, quorums, and the settings of buckets do not stand here either: they are declared with `dynamo-ctl`, and kept by the cluster.
+The node's cluster, id and name come from its certificate. Membership, quorums and bucket settings are cluster metadata, managed with `dynamo-ctl`.
 
-A key that is not known is refused. Relative paths start at the folder of the file. The file is read when the node starts; the CA, certificates and keys are reloaded on SIGHUP. Under a cgroup memory limit below 1,280 MiB, the defaults of `cache_bytes`, `memtable_bytes` and `memory_bytes_max` shrink in proportion.
+Unknown keys are errors. Relative paths are resolved against the directory of the file. The file is read when the node starts; the CA, certificates and keys are reloaded on SIGHUP. Under a cgroup memory limit below 1,280 MiB, the defaults of `cache_bytes`, `memtable_bytes` and `memory_bytes_max` shrink in proportion.
 
-No key of the tables `store`, `core`, `log` and `http` has to be given. None of them changes what is promised, only how soon and at what cost; nodes of one cluster may differ in them.
+All keys in `store`, `core`, `log` and `http` are optional and may differ between nodes. They affect timing and resource use, not guarantees.
 
-Units stand at the end of a name: `_ms` is milliseconds, `_bytes` bytes. A text may have another unit: `reap_after_ms = \"2h\"`, `cache_bytes = \"512MiB\"`.
+Keys with `_ms` in their name are in milliseconds, and those with `_bytes` in bytes. Both also accept a string with a unit: `reap_after_ms = \"2h\"`, `cache_bytes = \"512MiB\"`.
 ";
 
 const END: &str = "\
@@ -59,7 +57,7 @@ pub(crate) fn page() -> Page {
     let mut text = BEGIN.to_owned();
     for (table, name, source) in TABLES {
         let (about, knobs) = knobs(source, name);
-        let title = if table.is_empty() { "Keys".to_owned() } else { format!("The table [{table}]") };
+        let title = if table.is_empty() { "Keys".to_owned() } else { format!("The [{table}] table") };
         text += &["\n## ", &title, "\n\n"].concat();
         if !table.is_empty() {
             text += about.first().map(String::as_str).unwrap_or_default();
@@ -69,9 +67,10 @@ pub(crate) fn page() -> Page {
             text.push_str(&entry(table, knob, &defaults));
         }
     }
-    let least = format!("dynamo-node could be started with this, and nothing else.\n\n```toml\n{LEAST}```\n");
+    let least = format!("A minimal configuration:\n\n```toml\n{LEAST}```\n");
     text += "\n## Examples\n\n";
-    text += &[&least, "\nOne that others reach:\n\n```toml\n", OF_A_CLUSTER, "```\n\n", END].concat();
+    text +=
+        &[&least, "\nA node in a three-host cluster:\n\n```toml\n", OF_A_CLUSTER, "```\n\n", END].concat();
     prose::page("dynamo-node.toml", "5", &text)
 }
 
@@ -96,7 +95,7 @@ fn entry(table: &str, knob: &Knob, defaults: &toml::Table) -> String {
             let why: Vec<String> = why.iter().map(|paragraph| without_number(paragraph)).collect();
             [format!("The default is `{number}`.")].into_iter().chain(why).collect::<Vec<_>>().join(" ")
         }
-        _ if table == "tls" => "It has to be given.".to_owned(),
+        _ if table == "tls" => "Required.".to_owned(),
         _ => {
             let says =
                 why.iter().any(|paragraph| paragraph.contains("Default") || paragraph.contains("No default"))
@@ -186,9 +185,9 @@ fn in_words(field: &str, kind: &str) -> String {
         _ => "",
     };
     let kind = match kind {
-        "u8" | "u16" | "u32" | "u64" | "usize" | "NonZeroU16" => "whole number",
+        "u8" | "u16" | "u32" | "u64" | "usize" | "NonZeroU16" => "integer",
         "f64" => "number",
-        "bool" => "true or false",
+        "bool" => "boolean",
         "SocketAddr" => "string: address and port",
         "PathBuf" => "string: path",
         _ if kind.starts_with("Vec<") => "list of strings",

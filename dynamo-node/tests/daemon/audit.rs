@@ -48,7 +48,7 @@ async fn what_an_administrator_changed_stands_there_before_the_answer_and_after_
     assert!(made.from.as_deref().is_some_and(|from| from.starts_with("127.")), "{made:?}");
     assert_eq!((made.of, made.state_before, made.state_after), (Some(2), Some(0), Some(1)));
     assert_eq!(made.outcome.as_deref(), Some("done"));
-    assert_eq!(made.what, "create the cluster test of node-1: N=1 R=1 W=1, 16 partitions");
+    assert_eq!(made.what, "create cluster test with node-1: N=1 R=1 W=1, 16 partitions");
     assert_eq!(made.request.as_ref().unwrap()["init"]["members"][0]["node"], "0000000000000001");
 
     let _one = fixture.spawn(1);

@@ -41,7 +41,7 @@ async fn garbage_of_a_node_and_messages_out_of_place_cost_the_connection() {
     let two = fixture.caller(1, &node_subject(2), Plane::Peer).await;
     let refused = two.try_ask::<_, ()>(&"ask").await.unwrap_err();
     assert!(
-        matches!(&refused, LinkError::Declined { reason, .. } if reason.contains("do not ask")),
+        matches!(&refused, LinkError::Declined { reason, .. } if reason.contains("only one-way messages")),
         "{refused}"
     );
     two.connection.try_tell(Bytes::from_static(b"\xff\xff")).unwrap();
@@ -50,7 +50,7 @@ async fn garbage_of_a_node_and_messages_out_of_place_cost_the_connection() {
     let client = fixture.client(1).await;
     client.connection.try_tell(Bytes::from_static(b"tell")).unwrap();
     let end = client.connection.closed().await;
-    assert!(end.to_string().contains("wants an answer"), "{end}");
+    assert!(end.to_string().contains("one-way messages are not allowed"), "{end}");
     fixture.observer(1).await.await_status("all are counted", |s| s.counters.refused_requests == 3).await;
 }
 
@@ -132,7 +132,7 @@ fn a_configuration_that_cannot_be_used_exits_2_and_names_the_line() {
     assert_eq!(fixture.run(&["check", "--config", path]).status.code(), Some(0));
     for (text, cause, hint) in [
         (good.replace("listen", "lisen"), "node.toml:1: unknown key `lisen`", "did you mean `listen`?"),
-        (good.replace("\"data\"", "7"), "node.toml:2: data_dir:", "write for example `data_dir ="),
+        (good.replace("\"data\"", "7"), "node.toml:2: data_dir:", "use a value such as `data_dir ="),
         (good.replace("node.key", "no.key"), "no.key", "[tls]"),
         (
             format!("seeds = [\"node-2\"]\n{good}"),
@@ -181,7 +181,7 @@ fn a_certificate_that_is_no_nodes_exits_2() {
     issued.write(&folder.join("node.crt"), &folder.join("node.key")).unwrap();
     let (code, [_, cause, _]) = refused(&fixture.run(&["run", "--config", file.to_str().unwrap()]));
     assert_eq!(code, 2);
-    assert!(cause.contains("admin alice") && cause.contains("no node"), "{cause}");
+    assert!(cause.contains("admin alice") && cause.contains("not a node certificate"), "{cause}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -135,7 +135,7 @@ fn a_cluster_serves_through_a_crash_stops_and_comes_back_with_its_data() {
     assert_eq!(user.get("cart:42"), ["milk"]);
 
     let refused = lab.run("dynamo-node", &["dev"]).expect_code(3);
-    assert!(refused.stderr.contains(&format!("process {}", cluster.dev_pid())), "{}", refused.stderr);
+    assert!(refused.stderr.contains(&format!("pid {}", cluster.dev_pid())), "{}", refused.stderr);
     assert!(refused.stderr.contains("profile `dev`"), "{}", refused.stderr);
 
     cluster.kill9(3);
@@ -254,7 +254,7 @@ fn a_node_that_cannot_start_ends_it_with_what_the_node_said() {
     let good = fs::read_to_string(&file).unwrap();
     fs::write(&file, good.replacen("listen", "lissten", 1)).unwrap();
     let failed = lab.run("dynamo-node", &["dev"]).expect_code(1);
-    assert!(failed.stderr.contains("node-2 ended with exit code 2"), "{}", failed.stderr);
+    assert!(failed.stderr.contains("node-2 exited with status 2"), "{}", failed.stderr);
     assert!(failed.stderr.contains("unknown key `lissten`"), "{}", failed.stderr);
     assert!(failed.stdout.is_empty());
 }
@@ -267,7 +267,7 @@ fn only_its_own_folders_are_cleaned_and_other_clusters_profiles_stay() {
     fs::write(precious.join("thesis.tex"), "").unwrap();
     for flags in [&["dev", "--clean", "--dir", "precious"][..], &["dev", "--dir", "precious"]] {
         let refused = lab.run("dynamo-node", flags).expect_code(3);
-        assert!(refused.stderr.contains("is not a folder of `dynamo-node dev`"), "{}", refused.stderr);
+        assert!(refused.stderr.contains("was not created by `dynamo-node dev`"), "{}", refused.stderr);
     }
     assert!(precious.join("thesis.tex").exists());
 
@@ -316,7 +316,7 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
     let four = Added::start(&lab, &[]);
     assert_eq!(four.node, "node-4");
     let refused = lab.run("dynamo-node", &["dev", "--join=node-3"]).expect_code(3);
-    assert!(refused.stderr.contains("node-3 runs already, as process"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("node-3 is already running (pid"), "{}", refused.stderr);
     let refused = lab.run("dynamo-node", &["dev", "--join=node-1"]).expect_code(2);
     assert!(refused.stderr.contains("node-1 to node-2"), "{}", refused.stderr);
 
@@ -327,7 +327,7 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
     assert!(!cluster.node(3).join("pid").exists());
     user.put("k", "v");
     let refused = lab.run("dynamo-node", &["dev", "--join=node-3", "--zone", "c"]).expect_code(2);
-    assert!(refused.stderr.contains("made with the zone `b`"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("created in zone `b`"), "{}", refused.stderr);
     let five = Added::start(&lab, &["--new"]);
     assert_eq!(five.node, "node-5");
     let again = Added::start(&lab, &[]);
@@ -345,10 +345,10 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
     assert!(pids.iter().all(|pid| is_alive(*pid)));
     five.stop();
     let said = again.stop();
-    assert!(said.contains("node-3 waits"), "{said}");
+    assert!(said.contains("node-3 is waiting"), "{said}");
     cluster.stop().expect_code(0);
     let refused = lab.run("dynamo-node", &["dev", "--join"]).expect_code(1);
-    assert!(refused.stderr.contains("does not run"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("is not running"), "{}", refused.stderr);
 
     // Everybody whose folder is there, whether let in or not.
     fs::remove_dir_all(lab.state_home().join("dynamo/dev/node-5")).unwrap();
@@ -390,4 +390,13 @@ fn an_added_member_that_was_wiped_is_not_said_to_wait() {
     fs::remove_dir_all(cluster.node(4).join("data")).unwrap();
     let said = Added::start(&lab, &[]).stop();
     assert!(said.contains("node-4 is a member"), "{said}");
+}
+
+#[test]
+fn the_version_subcommand_and_flag_print_the_same_line() {
+    let lab = Lab::new();
+    for spelling in ["version", "--version"] {
+        let output = lab.run("dynamo-node", &[spelling]).expect_code(0);
+        assert_eq!(output.text().trim_end(), concat!("dynamo-node ", env!("CARGO_PKG_VERSION")));
+    }
 }

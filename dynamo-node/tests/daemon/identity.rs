@@ -83,7 +83,7 @@ async fn a_second_process_with_the_same_certificate_is_cut_off() {
     let _one = fixture.start(1).await;
     let twin = fixture.caller(1, &node_subject(1), Plane::Peer).await;
     let end = twin.connection.closed().await;
-    assert!(end.to_string().contains("the same node"), "{end}");
+    assert!(end.to_string().contains("duplicate node id"), "{end}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -107,7 +107,7 @@ async fn new_certificates_are_taken_over_without_a_restart_and_bad_ones_are_not(
     issued.write(&folder.join("node.crt"), &folder.join("node.key")).unwrap();
     process.signal(Signal::HUP);
     let log = folder.join("log");
-    while !std::fs::read_to_string(&log).unwrap().contains("the old ones stay") {
+    while !std::fs::read_to_string(&log).unwrap().contains("certificate reload failed") {
         crate::fixture::pause().await;
     }
     assert_eq!(fixture.observer(1).await.connection.identity().serial, new);

@@ -156,8 +156,8 @@ async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() 
     }
     assert_eq!(node.code().await, Some(5));
     let log = fixture.log(1);
-    assert!(log.contains("Too many open files") && log.contains("raise the limit of open files"), "{log}");
-    assert!(!log.contains("damaged") && !log.contains("directory"), "{log}");
+    assert!(log.contains("Too many open files") && log.contains("raise the open file limit"), "{log}");
+    assert!(!log.contains("corrupt") && !log.contains("directory"), "{log}");
 
     let _node = fixture.spawn(1);
     let client = fixture.client(1).await;

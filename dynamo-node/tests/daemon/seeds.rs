@@ -17,19 +17,19 @@ async fn a_waiting_node_is_linked_to_its_seeds_as_soon_as_they_are_there() {
     // Its own address among them, as where all nodes have one list.
     fixture.configure(2, &seeds(&[(&fixture, 1), (&fixture, 2), (&fixture, 3)]));
     let _two = fixture.spawn(2);
-    fixture.await_log(2, &["nobody is reached at a seed", &fixture.address(1).to_string()]).await;
+    fixture.await_log(2, &["seed unreachable", &fixture.address(1).to_string()]).await;
 
     let one = fixture.alone().await;
-    fixture.await_log(2, &["linked", &NodeId(1).to_string()]).await;
+    fixture.await_log(2, &["peer connected", &NodeId(1).to_string()]).await;
     let _three = fixture.start(3).await;
-    fixture.await_log(2, &["linked", &NodeId(3).to_string()]).await;
+    fixture.await_log(2, &["peer connected", &NodeId(3).to_string()]).await;
 
     // A seed that has gone away and come back is found again.
     drop(one);
-    fixture.await_log(2, &["link lost", &NodeId(1).to_string()]).await;
+    fixture.await_log(2, &["peer connection lost", &NodeId(1).to_string()]).await;
     let _one = fixture.start(1).await;
-    fixture.await_log_times(2, &["linked", &NodeId(1).to_string()], 2).await;
-    assert!(!fixture.log(2).contains("cut off"), "it has dialled itself:\n{}", fixture.log(2));
+    fixture.await_log_times(2, &["peer connected", &NodeId(1).to_string()], 2).await;
+    assert!(!fixture.log(2).contains("protocol violation"), "it has dialled itself:\n{}", fixture.log(2));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -43,7 +43,7 @@ async fn a_seed_of_another_cluster_is_said_once_and_in_words() {
     let said: Vec<String> =
         fixture.log(2).lines().filter(|line| line.contains("seed")).map(str::to_owned).collect();
     assert_eq!(said.len(), 1, "{said:#?}");
-    assert!(said[0].contains("a seed is of no use") && said[0].contains("authority"), "{said:#?}");
+    assert!(said[0].contains("cannot use seed") && said[0].contains("CA"), "{said:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -58,6 +58,6 @@ async fn a_member_whose_others_have_all_moved_finds_them_by_a_seed() {
     let _two = fixture.start(2).await;
     fixture.configure(1, &seeds(&[(&fixture, 3)]));
     let _one = fixture.spawn(1);
-    fixture.await_log(1, &["a node answers at a seed", &NodeId(2).to_string()]).await;
+    fixture.await_log(1, &["discovered a node at a seed", &NodeId(2).to_string()]).await;
     fixture.await_log(1, &["linked peer=node-2"]).await;
 }

@@ -6,7 +6,7 @@
 //! milk                         a line without a prompt is what the command before it writes
 //! ```
 
-use dynamo_handouts::prose::{Block, blocks};
+use dynamo_handouts::prose::code_blocks;
 
 /// A command that somebody who follows the text types.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,12 +24,8 @@ pub struct Step {
 /// The commands of a text in their order.
 pub fn steps(text: &str) -> Vec<Step> {
     let mut steps = Vec::new();
-    for block in blocks(text) {
-        if let Block::Lines(kind, lines) = block
-            && kind == "console"
-        {
-            read(&lines, &mut steps);
-        }
+    for lines in code_blocks(text, "console") {
+        read(&lines, &mut steps);
     }
     steps
 }

@@ -17,7 +17,7 @@ use shared::wire::rpc::Verb;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Backend, Bucket, TIMEOUT, strange};
+use super::{Backend, Bucket, TIMEOUT, unexpected_response};
 use crate::audit::Caller;
 use crate::inbox::Intake;
 
@@ -51,11 +51,11 @@ impl Metadata {
 impl Backend {
     /// The cluster metadata that is in force here.
     pub(in crate::gateway) fn declared(&self) -> Result<Arc<Declared>, Failure> {
-        self.reception
+        self.server
             .declared
             .borrow()
             .clone()
-            .ok_or_else(|| Failure::Waiting { node: self.reception.name.to_string() })
+            .ok_or_else(|| Failure::Waiting { node: self.server.name.to_string() })
     }
 
     /// A bucket as far as this node knows. Only [`Self::find_bucket`] can tell that there is none.
@@ -73,7 +73,7 @@ impl Backend {
     /// Creates a last-writer-wins bucket, unless somebody else was faster. It stands in the audit like any other change.
     pub(in crate::gateway) async fn create(&self, name: &Name, from: SocketAddr) -> Result<Bucket, Failure> {
         let _alone = self.metadata.creating.lock().await;
-        let mut failure = strange();
+        let mut failure = unexpected_response();
         for pause_ms in CREATE_PAUSES_MS {
             if self.bucket(name).is_ok() {
                 break;
@@ -84,10 +84,10 @@ impl Backend {
             });
             let admin = Admin::SetBucket { name: name.clone(), expects: BucketExpects::Absent, patch };
             let author =
-                Author { name: format!("the gateway of {}", self.reception.name), serial: String::new() };
+                Author { name: format!("the gateway of {}", self.server.name), serial: String::new() };
             let caller = Caller { known: Some((author.name.clone(), String::new())), from };
-            let ask = self.reception.write_down(&caller, author, admin).await?;
-            match self.ask(|to| self.reception.doors.ask(ask, to)).await? {
+            let ask = self.server.audit_request(&caller, author, admin).await?;
+            match self.ask(|to| self.server.dispatcher.ask(ask, to)).await? {
                 Reply::Admin(Err(lost @ Failure::NoMajority { .. })) => return Err(lost),
                 Reply::Admin(Err(refused)) => failure = refused,
                 _ => {}
@@ -132,7 +132,7 @@ impl Backend {
         let response = self.attempt(request, Intake::Unlimited).await?;
         response.result?;
         // The runtime may publish the version after it has answered.
-        let mut published = self.reception.declared.subscribe();
+        let mut published = self.server.declared.subscribe();
         let version = Some(response.state_version);
         let current = published.wait_for(|known| known.as_ref().map(|known| known.state.version) >= version);
         timeout(TIMEOUT, current).await.map(drop).map_err(|_| self.busy())

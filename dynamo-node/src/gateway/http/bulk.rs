@@ -1,4 +1,4 @@
-//! Many keys in one request, as JSON lines that stream both ways. The last line says whether the stream is whole.
+//! Bulk requests, as JSON lines that stream both ways. The last line says whether the stream is complete.
 
 use std::sync::Arc;
 
@@ -128,7 +128,7 @@ fn parse(call: &Call, access: Access, text: &[u8]) -> Result<Put, Problem> {
     let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
     let asked: Asked = serde_json::from_slice(text).map_err(|error| Problem::malformed(error.to_string()))?;
     if access == Access::Write && asked.value.is_some() == asked.delete {
-        return Err(Problem::malformed("a line has either a `value` or `\"delete\": true`"));
+        return Err(Problem::malformed("each line must have either `value` or `\"delete\": true`"));
     }
     Ok(Put {
         value: asked.value.map(|JsonBytes(value)| value.into()),

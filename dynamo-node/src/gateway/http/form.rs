@@ -1,4 +1,4 @@
-//! The shapes of answers: pages, problem documents (RFC 9457), and keys and values in JSON.
+//! Response bodies: problem documents (RFC 9457), and keys and values in JSON.
 
 use std::fmt;
 use std::sync::Arc;

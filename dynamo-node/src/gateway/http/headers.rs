@@ -33,7 +33,8 @@ fn quality(headers: &HeaderMap, kind: &str) -> f32 {
 pub(super) fn refuse_conditions(headers: &HeaderMap) -> Result<(), Problem> {
     if [IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE].iter().any(|name| headers.contains_key(name)) {
         return Err(Problem::malformed(
-            "an always-writable store has no conditional writes; send Dynamo-Context, and concurrent writes are both kept",
+            "conditional writes are not supported; send Dynamo-Context instead, and concurrent writes \
+             are kept as siblings",
         ));
     }
     Ok(())

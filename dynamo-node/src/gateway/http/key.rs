@@ -64,7 +64,7 @@ pub(super) async fn get(
     let page = match (!is_known).then(|| represent(call, &got, headers)) {
         Some(error) if !error.status().is_success() => error,
         _ if !tag.is_expected(headers) => {
-            let detail = "the key's version is not the one in If-Match; read it without that header";
+            let detail = "the key's ETag does not match If-Match; read it without that header";
             Problem::new(StatusCode::PRECONDITION_FAILED, "precondition-failed", detail).into_page()
         }
         Some(page) => page,
@@ -119,9 +119,7 @@ fn represent(call: &Call, got: &Got, headers: &HeaderMap) -> Page {
     match found {
         Found::One(_) | Found::Several if prefers_multipart(headers, alternative) => multipart(got),
         _ if call.query.all => json_page(&form::of_got(got)),
-        Found::Nothing => {
-            Problem::new(StatusCode::NOT_FOUND, "not-found", "the key has no value").into_page()
-        }
+        Found::Nothing => Problem::new(StatusCode::NOT_FOUND, "not-found", "key not found").into_page(),
         Found::One(sibling) => {
             let page = page(
                 "application/octet-stream",
@@ -195,9 +193,9 @@ fn with_etag(page: Page, tag: ETag) -> Page {
 }
 
 pub(super) fn context(text: &str) -> Result<Context, Problem> {
-    text.trim().parse().map_err(|error| {
-        Problem::malformed(format!("the context is not one that a read has returned: {error}"))
-    })
+    text.trim()
+        .parse()
+        .map_err(|error| Problem::malformed(format!("invalid context; use one returned by a read: {error}")))
 }
 
 fn with_context(page: Page, context: Option<&Context>) -> Page {

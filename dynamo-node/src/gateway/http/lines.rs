@@ -87,7 +87,8 @@ impl Lines {
             }
             if stalled > STALL_MAX && self.running.is_empty() {
                 return Err(Problem::malformed(
-                    "too much of the answer is unread, so the remaining lines were not processed; read while sending, or send fewer lines",
+                    "too much of the response is unread, so the remaining lines were not processed; \
+                     read while sending, or send fewer lines",
                 ));
             }
             self.step().await?;
@@ -125,7 +126,7 @@ impl Lines {
 
     /// Finishes a line, sends a chunk, or checks the budget. It is safe to cancel.
     async fn step(&mut self) -> Result<(), Problem> {
-        let gone = || Problem::malformed("the client has gone");
+        let gone = || Problem::malformed("the client disconnected");
         let client = self.client.clone().filter(|client| !client.is_closed()).ok_or_else(gone)?;
         tokio::select! {
             biased;

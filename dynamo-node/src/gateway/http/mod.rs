@@ -140,7 +140,7 @@ async fn respond(
     hung_up: impl Future<Output = ()>,
 ) -> Result<Page, Infallible> {
     let page = if let Some(page) =
-        crate::http::health(backend.lifecycle(), request.method(), request.uri().path())
+        crate::telemetry::http::health(backend.lifecycle(), request.method(), request.uri().path())
     {
         page.map(form::boxed)
     } else {
@@ -186,7 +186,10 @@ async fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result
         && (headers.contains_key(ORIGIN) || host.is_some_and(|host| !is_loopback(host.host())))
     {
         return Err(Failure::NotAuthorised {
-            reason: "without a token, only localhost is served, and no web page".to_owned(),
+            reason:
+                "anonymous requests must be addressed to localhost and must not come from a web page; send \
+             a token"
+                    .to_owned(),
         });
     }
     Ok(caller)
@@ -260,14 +263,14 @@ async fn route(
         }
         _ => {
             let problem = Problem::malformed(
-                "there is no such path; keys are at /v1/buckets/BUCKET/keys/KEY, and /openapi.json has the rest",
+                "unknown path; keys are at /v1/buckets/BUCKET/keys/KEY, and /openapi.json lists all routes",
             );
             return Err(Problem { status: StatusCode::NOT_FOUND, ..problem });
         }
     };
     let problem = Problem {
         status: StatusCode::METHOD_NOT_ALLOWED,
-        ..Problem::malformed(format!("this path takes {allowed}"))
+        ..Problem::malformed(format!("method not allowed; this path supports {allowed}"))
     };
     Ok(with_header(problem.into_page(), ALLOW, allowed))
 }

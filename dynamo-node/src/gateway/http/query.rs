@@ -30,7 +30,7 @@ impl Query {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             if !known.contains(&name) {
                 return Err(Problem::malformed(format!(
-                    "there is no parameter `{name}` here, only {}",
+                    "unknown parameter `{name}`; valid parameters: {}",
                     known.join(", ")
                 )));
             }
@@ -45,7 +45,7 @@ impl Query {
         let flag = || match text.to_ascii_lowercase().as_str() {
             "" | "true" | "1" => Ok(true),
             "false" | "0" => Ok(false),
-            _ => Err("true or false is wanted"),
+            _ => Err("expected true or false"),
         };
         match name {
             "r" => self.r = Some(text.parse()?),
@@ -56,7 +56,7 @@ impl Query {
                 self.wait = Some(
                     Some(quantity::duration(&text)?)
                         .filter(|wait| *wait <= WAIT_MAX)
-                        .ok_or("10m is the longest")?,
+                        .ok_or("the maximum is 10m")?,
                 );
             }
             "all" => self.all = flag()?,
@@ -72,7 +72,7 @@ impl Query {
 pub(super) fn time_to_live_ms(text: &str) -> Result<u64, String> {
     match quantity::milliseconds(text) {
         _ if text == "never" => Ok(0),
-        Ok(0) => Err("a time to live is 1ms at least, or `never`".to_owned()),
+        Ok(0) => Err("the TTL must be at least 1ms, or `never`".to_owned()),
         read => read.map_err(|error| error.to_string()),
     }
 }

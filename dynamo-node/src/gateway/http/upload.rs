@@ -53,7 +53,7 @@ impl Upload {
         let (mut value, mut begun) = (Vec::with_capacity(charge.bytes()), Instant::now());
         while self.fill(&charge, begun).await? {
             if (value.len() + self.rest.len()) as u64 > max {
-                let detail = format!("the value is longer than the {max} bytes that are allowed");
+                let detail = format!("the value exceeds the limit of {max} bytes");
                 return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "value-too-long", detail));
             }
             begun += self.consume(self.rest.len(), &mut value, &charge).await?;
@@ -71,7 +71,8 @@ impl Upload {
                 self.rest.iter().position(|byte| *byte == b'\n').map_or(self.rest.len(), |end| end + 1);
             if text.len() + bytes > max {
                 return Err(Problem::malformed(format!(
-                    "line {} is longer than any value of this bucket needs; it and the lines after it were not processed",
+                    "line {} is too long for this bucket's value size limit; it and the lines after it \
+                     were not processed",
                     self.lines
                 )));
             }
@@ -109,7 +110,7 @@ impl Upload {
             match timeout(CHECK_INTERVAL, body.frame()).await {
                 Ok(Some(Ok(frame))) => self.rest = frame.into_data().unwrap_or_default(),
                 Ok(Some(Err(error))) => {
-                    return Err(Problem::malformed(format!("the body broke off: {error}")));
+                    return Err(Problem::malformed(format!("cannot read the request body: {error}")));
                 }
                 Ok(None) => self.body = None,
                 Err(_) => {}

@@ -134,7 +134,8 @@ impl Priority {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Exhausted {
     #[error(
-        "the node's memory for requests is in use, so this one was not executed; retry, or raise gateway.memory_bytes_max"
+        "the gateway is at its memory limit, so the request was not executed; retry, or raise \
+         gateway.memory_bytes_max"
     )]
     Busy,
     #[error(

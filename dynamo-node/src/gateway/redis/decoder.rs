@@ -11,7 +11,7 @@ use super::table::{self, Command};
 use crate::gateway::memory::{Buffer, Charge, Exhausted, Pool};
 
 /// The largest command before the caller has authenticated.
-const STRANGER_BYTES_MAX: usize = 4096;
+const PRE_AUTH_BYTES_MAX: usize = 4096;
 
 /// The longest inline command, as in Redis.
 const LINE_BYTES_MAX: usize = 64 << 10;
@@ -143,8 +143,8 @@ impl Decoder {
         }
         let bytes = length.saturating_add(size_of::<Bytes>());
         let total = self.held().saturating_add(bytes);
-        if !is_known && total > STRANGER_BYTES_MAX {
-            return Err(broken(&format!("a command has at most {STRANGER_BYTES_MAX} bytes before AUTH")));
+        if !is_known && total > PRE_AUTH_BYTES_MAX {
+            return Err(broken(&format!("commands are limited to {PRE_AUTH_BYTES_MAX} bytes before AUTH")));
         }
         if total > BYTES_MAX {
             self.refuse(Error::new("the command is larger than 64 MiB and was not executed; split it"));
@@ -161,7 +161,7 @@ impl Decoder {
     /// Returns whether the line is complete.
     fn read_line(&mut self, input: &mut Buffer, is_known: bool) -> Result<bool, Error> {
         let piece = input.front().split_inclusive(|byte| *byte == b'\n').next().unwrap_or_default();
-        if self.line.len() + piece.len() > if is_known { LINE_BYTES_MAX } else { STRANGER_BYTES_MAX } {
+        if self.line.len() + piece.len() > if is_known { LINE_BYTES_MAX } else { PRE_AUTH_BYTES_MAX } {
             return Err(broken("too big inline request"));
         }
         self.line.extend_from_slice(piece);
@@ -194,7 +194,7 @@ impl Decoder {
                     self.words.push(std::mem::take(&mut self.word).into());
                 }
             }
-            _ => return Err(broken("an argument is longer than was announced")),
+            _ => return Err(broken("an argument exceeds its bulk length")),
         }
         self.line.clear();
         self.expects = match announced {

@@ -85,7 +85,7 @@ pub(super) fn parse_expire(words: &[Bytes], unit: Unit) -> Result<Command, Error
         "GT" | "GT XX" => Condition::Later,
         "LT" => Condition::Earlier,
         "LT XX" => Condition::HasTtlAndEarlier,
-        _ => return Err(Error::new("these options are not compatible; give NX, XX, GT or LT")),
+        _ => return Err(Error::new("these options are not compatible; use NX, XX, GT or LT")),
     };
     Ok(Command::Expire(unit.expiry(integer(time)?).ok_or_else(|| invalid("expire"))?, condition))
 }

@@ -184,7 +184,8 @@ pub(super) fn check_flush(databases: &[Database], words: &[Bytes]) -> Result<(),
         if !database.is_own() {
             let name = &database.name;
             return Err(Error::new(format_args!(
-                "others may use the bucket {name}, so nothing was flushed; `dynamo-ctl bucket delete` removes it"
+                "bucket {name} may be shared with other applications, so nothing was flushed; use \
+                 `dynamo-ctl bucket delete`"
             )));
         }
     }
@@ -218,7 +219,7 @@ pub(super) fn pattern(word: &[u8]) -> Result<&[u8], Error> {
     if word.len() <= PATTERN_BYTES_MAX {
         Ok(word)
     } else {
-        Err(Error::new(format_args!("a pattern has at most {PATTERN_BYTES_MAX} bytes")))
+        Err(Error::new(format_args!("patterns are limited to {PATTERN_BYTES_MAX} bytes")))
     }
 }
 

@@ -33,7 +33,7 @@ pub(super) fn role() -> Reply {
 
 pub(super) fn config(config: &GatewayConfig, words: &[Bytes]) -> Outcome {
     let Some((_, patterns)) = words.split_first().filter(|(verb, _)| keyword(verb) == "GET") else {
-        return Err(Error::new("only CONFIG GET is supported: a node is set up in its node.toml"));
+        return Err(Error::new("only CONFIG GET is supported; change settings in node.toml"));
     };
     let (databases, timeout) = (count_of(config).to_string(), (config.idle_ms / 1000).to_string());
     let settings = [

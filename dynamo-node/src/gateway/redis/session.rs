@@ -164,7 +164,7 @@ impl Session {
         if (!self.has_sent_command || !lifecycle.is_member())
             && let Some(why) = lifecycle.out_of_service()
         {
-            return Err(Error(format!("LOADING {why}")));
+            return Err(Error(format!("LOADING node not ready: {why}")));
         }
         if backend.config.anonymous_ping && self.transaction.is_none() { Ok(()) } else { self.admit() }
     }
@@ -187,7 +187,7 @@ impl Session {
     pub(super) fn auth(&mut self, words: &[Bytes]) -> Outcome {
         let ([secret] | [_, secret]) = words else { return Err(Error::syntax()) };
         let caller = self.connected.with_token(secret);
-        self.judge(&caller, "WRONGPASS the password is no valid token")?;
+        self.judge(&caller, "WRONGPASS the password is not a valid token")?;
         Arc::make_mut(&mut self.database).caller = caller;
         Ok(OK)
     }
@@ -272,10 +272,10 @@ impl Session {
 
     fn rename(&mut self, name: &Bytes) -> Outcome {
         if name.len() > NAME_BYTES_MAX {
-            return Err(Error::new(format_args!("a client's name has at most {NAME_BYTES_MAX} bytes")));
+            return Err(Error::new(format_args!("client names are limited to {NAME_BYTES_MAX} bytes")));
         }
         if !name.iter().all(u8::is_ascii_graphic) {
-            return Err(Error::new("a client's name has no spaces, line ends or special characters"));
+            return Err(Error::new("client names cannot contain spaces, newlines or special characters"));
         }
         self.name = Some(name.clone()).filter(|name| !name.is_empty());
         Ok(OK)

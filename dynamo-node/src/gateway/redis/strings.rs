@@ -100,9 +100,7 @@ pub(super) async fn get_many(database: &Database, words: &[Bytes]) -> Outcome {
             let (value, context) =
                 entry.as_ref().map_or((0, 0), |entry| (entry.value.len(), entry.context.as_bytes().len()));
             if bytes.fetch_add(value, Relaxed) + value > BYTES_MAX {
-                return Err(Error::new(
-                    "the values have more than 64 MiB together; ask for fewer keys at once",
-                ));
+                return Err(Error::new("the values exceed 64 MiB in total; request fewer keys"));
             }
             held.grow(size_of_val(&entry) + value + context)?;
             Ok(entry)
@@ -157,7 +155,7 @@ pub(super) fn parse_set_with_context(words: &[Bytes]) -> Result<Command, Error> 
     };
     let context = (!context.is_empty()).then(|| String::from_utf8_lossy(context).parse()).transpose();
     let context =
-        context.map_err(|_| Error::new("the second argument is no context; DYNAMO.GET returns one first"))?;
+        context.map_err(|_| Error::new("invalid context; use the first element of a DYNAMO.GET reply"))?;
     Ok(Command::Set { value: Value(value.clone()), expiry: Some(life), context })
 }
 

@@ -126,8 +126,8 @@ pub(super) static COMMANDS: &[Command] = &[
     session("command", -1, |_, words| server::command(COMMANDS, words)),
 ];
 
-pub(super) const NO_CONDITIONS: &str = "both sides of a network split take writes, so two clients could both succeed; keep locks in a \
-    consensus store, or write with DYNAMO.SET and merge";
+pub(super) const NO_CONDITIONS: &str = "both sides of a network partition accept writes, so two clients could both succeed; keep locks in a \
+ consensus store, or write with DYNAMO.SET and merge";
 
 /// Commands of Redis that are not served, with why and what to do instead.
 const REFUSED: &[(&str, &str)] = &[
@@ -142,7 +142,7 @@ const REFUSED: &[(&str, &str)] = &[
     ),
     (
         "INCR INCRBY INCRBYFLOAT DECR DECRBY",
-        "there are no counters yet, and a read and a write would lose counts; give each writer a key of its own, and add them up",
+        "concurrent increments would be lost; give each writer its own key and sum them",
     ),
     (
         "APPEND SETRANGE SETBIT BITFIELD BITOP RENAME COPY MOVE SWAPDB",
@@ -152,16 +152,17 @@ const REFUSED: &[(&str, &str)] = &[
         "HSET HSETNX HMSET HGET HMGET HGETALL HDEL HEXISTS HINCRBY HINCRBYFLOAT HKEYS HVALS HLEN HSCAN SADD SREM SMEMBERS SISMEMBER SCARD SPOP \
          SSCAN SUNION SINTER SDIFF LPUSH RPUSH LPOP RPOP BLPOP BRPOP LRANGE LLEN LINDEX LSET LREM LTRIM LMOVE ZADD ZREM ZRANGE ZRANGEBYSCORE \
          ZSCORE ZCARD ZRANK ZINCRBY ZPOPMIN ZSCAN XADD XREAD XRANGE PFADD PFCOUNT GEOADD",
-        "there are only strings yet; keep the collection as JSON in one value, and merge it with DYNAMO.GET and DYNAMO.SET",
+        "the only data type is string; store the collection as JSON, and merge it with DYNAMO.GET and \
+         DYNAMO.SET",
     ),
     (
         "SUBSCRIBE PSUBSCRIBE PUBLISH MONITOR",
-        "there are no channels; over HTTP, a read can wait for a change of its key",
+        "there is no pub/sub; to watch a key, use an HTTP GET with ?wait",
     ),
-    ("CLUSTER READONLY READWRITE SENTINEL", "any node serves any key; connect as to a single server"),
+    ("CLUSTER READONLY READWRITE SENTINEL", "any node serves any key; use your client's standalone mode"),
     (
         "WAIT WAITAOF SAVE BGSAVE BGREWRITEAOF REPLICAOF SLAVEOF SHUTDOWN ACL",
-        "a write is on W disks when it is answered, and dynamo-ctl runs the cluster",
+        "acknowledged writes are already on W replicas; manage the cluster with dynamo-ctl",
     ),
 ];
 
@@ -173,7 +174,7 @@ pub(super) fn find(name: &[u8], arguments: usize) -> Result<&'static Command, Er
         return Err(match REFUSED.iter().find(|(names, _)| names.split(' ').any(|known| known == name)) {
             Some((_, why)) => Error::new(format_args!("{name} is not supported: {why}")),
             None => Error::new(format_args!(
-                "unknown command '{name}'; COMMAND LIST has those that Dynamo serves"
+                "unknown command '{name}'; COMMAND LIST shows the supported commands"
             )),
         });
     };

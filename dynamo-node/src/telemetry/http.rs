@@ -1,12 +1,12 @@
-//! Metrics for Prometheus and health checks, over plain HTTP. Off by default. The gateway serves the same health checks.
+//! Serves Prometheus metrics and health checks over plain HTTP. The gateway serves the same health checks.
 //!
 //! ```text
-//! GET /metrics        everything measured, in the text format of Prometheus
-//! GET /health/live    200 as long as the node runs; else start it again
-//! GET /health/ready   200 if it should be given work, else 503 with the reason in words
+//! GET /metrics        Prometheus text format
+//! GET /health/live    200, or 503 if the node is stalled and should be restarted
+//! GET /health/ready   200 if the node should get traffic, or 503 with the reason
 //! ```
 //!
-//! There is no authentication, so nothing here changes anything or reveals data.
+//! There is no authentication, so no route changes anything or reveals stored data.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -26,15 +26,14 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinHandle};
 
 use crate::lifecycle::Lifecycle;
-use crate::telemetry::{ArchiveInput, Asker};
+use crate::telemetry::{ArchiveHandle, ArchiveInput};
 
-/// Callers at the same time. One more takes the place of the oldest, which has had more time than an answer takes: those
-/// that say nothing keep nobody out.
-const CALLERS_MAX: usize = 256;
+/// At this limit a new connection evicts the oldest, so idle connections cannot lock others out.
+const CONNECTIONS_MAX: usize = 256;
 
-/// How long a caller may take to say what it wants, and how long a connection may last in all.
-const HEAD_MAX: Duration = Duration::from_secs(5);
-const CONNECTION_MAX: Duration = Duration::from_mins(1);
+/// The timeouts for the request headers and for the whole connection.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+const CONNECTION_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// After an error of the socket itself.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -44,29 +43,29 @@ const PLAIN: &str = "text/plain; charset=utf-8";
 
 type Page = Response<Full<Bytes>>;
 
-/// The port, as long as this is kept.
+/// The listener. Dropping it closes the port.
 #[derive(Debug)]
-pub(crate) struct Http {
+pub(crate) struct MetricsServer {
     address: SocketAddr,
     accepting: JoinHandle<()>,
 }
 
-impl Drop for Http {
+impl Drop for MetricsServer {
     fn drop(&mut self) {
         self.accepting.abort();
     }
 }
 
-impl Http {
-    /// Listens, and answers from what telemetry knows.
+impl MetricsServer {
+    /// Binds the port and starts serving.
     pub(crate) async fn start(
         address: SocketAddr,
-        asker: Asker,
+        archive: ArchiveHandle,
         lifecycle: Arc<Lifecycle>,
     ) -> io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
-        Ok(Self { address, accepting: tokio::spawn(accept(listener, asker, lifecycle)) })
+        Ok(Self { address, accepting: tokio::spawn(accept(listener, archive, lifecycle)) })
     }
 
     /// Where it listens.
@@ -74,63 +73,65 @@ impl Http {
         self.address
     }
 
-    /// Gives the port back, and returns when that is done: an abort alone is carried out some time later.
+    /// Closes the port and waits for that, since an abort alone takes effect later.
     pub(crate) async fn stop(mut self) {
         self.accepting.abort();
-        // It has ended either way; that it was aborted is no news.
+        // The error only reports the abort.
         let _ = (&mut self.accepting).await;
     }
 }
 
-async fn accept(listener: TcpListener, asker: Asker, lifecycle: Arc<Lifecycle>) {
+async fn accept(listener: TcpListener, archive: ArchiveHandle, lifecycle: Arc<Lifecycle>) {
     // The oldest first.
-    let mut callers: VecDeque<AbortHandle> = VecDeque::new();
+    let mut connections: VecDeque<AbortHandle> = VecDeque::new();
     loop {
         match listener.accept().await {
             Ok((stream, _)) => {
-                callers.retain(|caller| !caller.is_finished());
-                if callers.len() >= CALLERS_MAX
-                    && let Some(oldest) = callers.pop_front()
+                connections.retain(|connection| !connection.is_finished());
+                if connections.len() >= CONNECTIONS_MAX
+                    && let Some(oldest) = connections.pop_front()
                 {
                     oldest.abort();
                 }
-                callers.push_back(
-                    tokio::spawn(serve(stream, asker.clone(), Arc::clone(&lifecycle))).abort_handle(),
+                connections.push_back(
+                    tokio::spawn(serve(stream, archive.clone(), Arc::clone(&lifecycle))).abort_handle(),
                 );
             }
             Err(error) => {
-                tracing::debug!(%error, "a caller of the HTTP port was lost");
+                tracing::debug!(%error, "cannot accept a connection on the metrics port");
                 tokio::time::sleep(PAUSE).await;
             }
         }
     }
 }
 
-async fn serve(stream: TcpStream, asker: Asker, lifecycle: Arc<Lifecycle>) {
+async fn serve(stream: TcpStream, archive: ArchiveHandle, lifecycle: Arc<Lifecycle>) {
     let answer = |request: Request<Incoming>| {
-        let (asker, lifecycle) = (&asker, &lifecycle);
-        async move { Ok::<Page, Infallible>(page(request.method(), request.uri().path(), asker, lifecycle).await) }
+        let (archive, lifecycle) = (&archive, &lifecycle);
+        async move {
+            Ok::<Page, Infallible>(page(request.method(), request.uri().path(), archive, lifecycle).await)
+        }
     };
     let mut server = http1::Builder::new();
-    server.timer(TokioTimer::new()).header_read_timeout(HEAD_MAX);
+    server.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
     let connection = server.serve_connection(TokioIo::new(stream), service_fn(answer));
-    if let Ok(Err(error)) = tokio::time::timeout(CONNECTION_MAX, connection).await {
-        tracing::debug!(%error, "a caller of the HTTP port was not understood");
+    if let Ok(Err(error)) = tokio::time::timeout(CONNECTION_TIMEOUT, connection).await {
+        tracing::debug!(%error, "connection error on the metrics port");
     }
 }
 
-async fn page(method: &Method, path: &str, asker: &Asker, lifecycle: &Lifecycle) -> Page {
+async fn page(method: &Method, path: &str, archive: &ArchiveHandle, lifecycle: &Lifecycle) -> Page {
     if path != "/metrics" {
         return health(lifecycle, method, path).unwrap_or_else(|| {
-            plain(StatusCode::NOT_FOUND, "there is /metrics, /health/live and /health/ready".to_owned())
+            plain(StatusCode::NOT_FOUND, "not found; try /metrics, /health/live or /health/ready".to_owned())
         });
     }
     if let Some(refusal) = refuse_method(method) {
         return refusal;
     }
-    match asker.ask(ArchiveInput::Exposed).await {
-        Some(text) => of(StatusCode::OK, METRICS, text),
-        None => plain(StatusCode::SERVICE_UNAVAILABLE, "its telemetry is gone".to_owned()),
+    match archive.ask(ArchiveInput::Exposed).await {
+        Some(text) => response(StatusCode::OK, METRICS, text),
+        None => plain(StatusCode::SERVICE_UNAVAILABLE, "the telemetry thread has exited".to_owned()),
     }
 }
 
@@ -149,17 +150,17 @@ pub(crate) fn health(lifecycle: &Lifecycle, method: &Method, path: &str) -> Opti
 
 fn refuse_method(method: &Method) -> Option<Page> {
     (!matches!(*method, Method::GET | Method::HEAD)).then(|| {
-        let mut refused = plain(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are answered".to_owned());
+        let mut refused = plain(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed".to_owned());
         refused.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
         refused
     })
 }
 
 fn plain(status: StatusCode, text: String) -> Page {
-    of(status, PLAIN, text + "\n")
+    response(status, PLAIN, text + "\n")
 }
 
-fn of(status: StatusCode, kind: &'static str, text: String) -> Page {
+fn response(status: StatusCode, kind: &'static str, text: String) -> Page {
     let mut page = Response::new(Full::new(Bytes::from(text)));
     *page.status_mut() = status;
     page.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(kind));

@@ -1,12 +1,6 @@
-//! Lines on their way to standard error, written by a thread of their own: whoever has something to say neither waits
-//! nor fails.
+//! Non-blocking standard error: lines go through a bounded queue to a writer thread.
 //!
-//! ```text
-//! say ─→ lines that wait, up to a limit ─→ a thread ─→ standard error
-//! ```
-//!
-//! While nobody reads, or the disk behind standard error is full, lines are dropped. They are counted, and the count is
-//! written in their place with the next line that goes through.
+//! If the reader stalls or the disk is full, lines are dropped. Their count is logged once writing resumes.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -19,16 +13,16 @@ use std::time::Duration;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
-/// Most bytes that wait: some thousand lines, for a reader that is started again.
+/// The queue's capacity: a few thousand lines, enough to cover a restart of the log collector.
 const BYTES_MAX: usize = 1024 * 1024;
 
-/// How long the last lines of a process may take.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+/// How long an exiting process waits for the queue to drain.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Before a pipe is tried again that is full and does not make its writer wait.
+/// The retry delay for a full non-blocking pipe.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// Those of this process.
+/// The process-wide queue.
 static STANDARD_ERROR: LazyLock<Arc<Lines>> = LazyLock::new(|| {
     // Not through the standard library's handle: that is locked while it waits for a reader, and others would wait too.
     match io::stderr().as_fd().try_clone_to_owned() {
@@ -37,14 +31,14 @@ static STANDARD_ERROR: LazyLock<Arc<Lines>> = LazyLock::new(|| {
     }
 });
 
-/// Says something on standard error: whole lines, each with its end.
-pub fn say(lines: &str) {
-    STANDARD_ERROR.say(lines.as_bytes());
+/// Queues one or more newline-terminated lines.
+pub fn write(lines: &str) {
+    STANDARD_ERROR.write(lines.as_bytes());
 }
 
-/// Waits until everything that was said is written, but not for a reader that stands still. To be called last of all.
+/// Waits for the queue to drain, with a timeout. Call it just before exiting.
 pub fn finish() {
-    STANDARD_ERROR.finish(LAST_WORDS);
+    STANDARD_ERROR.finish(FLUSH_TIMEOUT);
 }
 
 /// Writes to standard error, and neither waits nor fails.
@@ -53,7 +47,7 @@ pub(crate) struct StandardError;
 
 impl Write for StandardError {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        STANDARD_ERROR.say(bytes);
+        STANDARD_ERROR.write(bytes);
         Ok(bytes.len())
     }
 
@@ -65,13 +59,13 @@ impl Write for StandardError {
 /// Set once the log is written in JSON.
 pub(crate) static JSON: std::sync::Once = std::sync::Once::new();
 
-/// Says why the program ends. What other threads log after it is dropped: people read the last lines.
-pub fn say_last(text: &str) {
+/// Queues a fatal error. Later lines are dropped, so that the error is the last thing in the log.
+pub fn write_last(text: &str) {
     let line = if JSON.is_completed() { stamped("ERROR", text) } else { format!("{text}\n") };
-    STANDARD_ERROR.say_last(line.into_bytes());
+    STANDARD_ERROR.write_last(line.into_bytes());
 }
 
-/// A line as the log has them, for what cannot go through it.
+/// Formats a log line without going through `tracing`.
 pub(crate) fn stamped(level: &str, text: &str) -> String {
     let mut line = String::new();
     // A clock that cannot be told is no reason to say nothing.
@@ -105,17 +99,17 @@ enum Waiting {
 }
 
 impl Lines {
-    /// Has a thread write what is said.
+    /// Starts the writer thread.
     fn start(out: impl Write + Send + 'static) -> Arc<Self> {
         let lines = Arc::new(Self::default());
         let its = Arc::clone(&lines);
-        let outlet = Outlet { out, lost: 0, reason: String::new(), is_torn: false };
+        let sink = Sink { out, lost: 0, reason: String::new(), is_torn: false };
         // Without a thread nothing is written: a process that gets none has no way to say so that could not hold it up.
-        let _ = thread::Builder::new().name("log".into()).spawn(move || its.pass_on(outlet));
+        let _ = thread::Builder::new().name("log".into()).spawn(move || its.run(sink));
         lines
     }
 
-    fn say_last(&self, line: Vec<u8>) {
+    fn write_last(&self, line: Vec<u8>) {
         let mut queue = self.lock();
         queue.is_closed = true;
         queue.bytes += line.len();
@@ -123,7 +117,7 @@ impl Lines {
         self.changed.notify_all();
     }
 
-    fn say(&self, line: &[u8]) {
+    fn write(&self, line: &[u8]) {
         let mut queue = self.lock();
         if queue.is_closed {
             return;
@@ -145,11 +139,11 @@ impl Lines {
     }
 
     /// Until the process ends.
-    fn pass_on(&self, mut outlet: Outlet<impl Write>) {
+    fn run(&self, mut sink: Sink<impl Write>) {
         loop {
             match self.next() {
-                Waiting::Line(line) => outlet.line(&line),
-                Waiting::Gap(lines) => outlet.gap(lines),
+                Waiting::Line(line) => sink.line(&line),
+                Waiting::Gap(lines) => sink.gap(lines),
             }
         }
     }
@@ -177,7 +171,7 @@ impl Lines {
 }
 
 /// Where lines go, and what was lost on the way.
-struct Outlet<W> {
+struct Sink<W> {
     out: W,
     /// Lines that were dropped and are not told of yet.
     lost: u64,
@@ -187,9 +181,9 @@ struct Outlet<W> {
     is_torn: bool,
 }
 
-impl<W: Write> Outlet<W> {
+impl<W: Write> Sink<W> {
     fn line(&mut self, line: &[u8]) {
-        if let Err(error) = self.tell_lost().and_then(|()| self.write(line)) {
+        if let Err(error) = self.report_dropped().and_then(|()| self.write(line)) {
             self.lost += 1;
             self.reason = error.to_string();
         }
@@ -197,19 +191,14 @@ impl<W: Write> Outlet<W> {
 
     fn gap(&mut self, lines: u64) {
         self.lost += lines;
-        "they were not taken in time".clone_into(&mut self.reason);
+        "standard error was blocked".clone_into(&mut self.reason);
         // Tried again with the next line.
-        let _ = self.tell_lost();
+        let _ = self.report_dropped();
     }
 
-    fn tell_lost(&mut self) -> io::Result<()> {
+    fn report_dropped(&mut self) -> io::Result<()> {
         if self.lost > 0 {
-            let text = format!(
-                "{}: {} lines of the log are missing here: {}",
-                module_path!(),
-                self.lost,
-                self.reason
-            );
+            let text = format!("{}: {} log lines dropped: {}", module_path!(), self.lost, self.reason);
             self.write(stamped("WARN", &text).as_bytes())?;
             self.lost = 0;
         }
@@ -247,7 +236,7 @@ mod tests {
     use super::*;
 
     /// Far longer than anything here takes.
-    const PATIENCE: Duration = Duration::from_mins(1);
+    const TIMEOUT: Duration = Duration::from_mins(1);
 
     /// A reader that takes something only when it is let.
     struct Reader {
@@ -276,26 +265,22 @@ mod tests {
     fn lines_that_nobody_takes_are_dropped_and_their_count_is_told_in_their_place() {
         let (lines, gate, read) = lines();
         let long = "x".repeat(BYTES_MAX / 4 - 1) + "\n";
-        lines.say(b"first\n");
+        lines.write(b"first\n");
         // The first is on its way, and no more of those that wait.
         while !lines.lock().waiting.is_empty() {
             thread::yield_now();
         }
         for _ in 0..7 {
-            lines.say(long.as_bytes());
+            lines.write(long.as_bytes());
         }
         drop(gate);
-        lines.finish(PATIENCE);
-        lines.say(b"last\n");
-        lines.finish(PATIENCE);
+        lines.finish(TIMEOUT);
+        lines.write(b"last\n");
+        lines.finish(TIMEOUT);
         let read: Vec<String> = read.try_iter().collect();
         assert_eq!((read.len(), read[0].as_str(), read[6].as_str()), (7, "first\n", "last\n"));
         assert!(read[1..5].iter().all(|line| *line == long));
-        assert!(
-            read[5].contains("WARN") && read[5].contains(" 3 lines of the log are missing"),
-            "{}",
-            read[5]
-        );
+        assert!(read[5].contains("WARN") && read[5].contains(" 3 log lines dropped"), "{}", read[5]);
     }
 
     #[test]
@@ -306,22 +291,22 @@ mod tests {
         for answer in [Ok(2), full(), full()] {
             gate.send(answer).unwrap();
         }
-        lines.say(b"one\n");
-        lines.say(b"two\n");
-        lines.finish(PATIENCE);
+        lines.write(b"one\n");
+        lines.write(b"two\n");
+        lines.finish(TIMEOUT);
         drop(gate);
-        lines.say(b"three\n");
-        lines.finish(PATIENCE);
+        lines.write(b"three\n");
+        lines.finish(TIMEOUT);
         let read = read.try_iter().collect::<String>();
         let [torn, told, last] = read.lines().collect::<Vec<_>>()[..] else { panic!("{read}") };
         assert_eq!((torn, last), ("on", "three"));
-        assert!(told.contains(" 2 lines of the log are missing here: no storage space"), "{told}");
+        assert!(told.contains(" 2 log lines dropped: no storage space"), "{told}");
     }
 
     #[test]
     fn nobody_waits_for_a_reader_that_stands_still() {
         let (lines, _gate, read) = lines();
-        lines.say(b"one\n");
+        lines.write(b"one\n");
         lines.finish(Duration::ZERO);
         assert_eq!(read.try_iter().count(), 0);
     }
@@ -330,9 +315,9 @@ mod tests {
     fn nothing_follows_the_reason_why_the_program_ends() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let lines = Lines::start(file.reopen().unwrap());
-        lines.say(b"ready\n");
-        lines.say_last(b"error\n".to_vec());
-        lines.say(b"late\n");
+        lines.write(b"ready\n");
+        lines.write_last(b"error\n".to_vec());
+        lines.write(b"late\n");
         lines.finish(Duration::from_mins(1));
         assert_eq!(std::fs::read_to_string(file).unwrap(), "ready\nerror\n");
     }

@@ -1,4 +1,4 @@
-//! What is wrong with a configuration: the file, the line, what stands there, and what to write instead.
+//! Configuration errors, each with its file, line and a suggested fix.
 
 use std::fmt;
 use std::io;
@@ -12,7 +12,7 @@ use super::{Http, Log};
 use crate::gateway::GatewayConfig;
 use crate::store::StoreConfig;
 
-/// A configuration that no node can run with.
+/// An unreadable or invalid configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// There is no such file, or it cannot be read.
@@ -23,29 +23,29 @@ pub enum ConfigError {
         /// What the operating system said.
         source: io::Error,
     },
-    /// Something in it is wrong.
-    #[error("{}: {wrong}", Place(path, *line))]
-    Wrong {
+    /// The file's contents are invalid.
+    #[error("{}: {reason}", Place(path, *line))]
+    Invalid {
         /// Which file.
         path: PathBuf,
-        /// Which line, counted from 1; `None`: something is missing.
+        /// The line, counted from 1, or `None` if the key is absent.
         line: Option<usize>,
         /// What is wrong.
-        wrong: String,
-        /// What to write instead.
-        instead: String,
+        reason: String,
+        /// The suggested fix.
+        hint: String,
     },
 }
 
 impl ConfigError {
-    /// What to do about it.
+    /// The suggested fix.
     pub fn hint(&self) -> String {
         match self {
             Self::Unreadable { source, .. } if source.kind() == io::ErrorKind::InvalidData => {
-                "most editors have the encoding in their dialogue for saving; UTF-8 is what is wanted".into()
+                "save the file as UTF-8".into()
             }
-            Self::Unreadable { .. } => "name the file with --config FILE".into(),
-            Self::Wrong { instead, .. } => instead.clone(),
+            Self::Unreadable { .. } => "specify the configuration file with --config FILE".into(),
+            Self::Invalid { hint, .. } => hint.clone(),
         }
     }
 }
@@ -91,57 +91,58 @@ impl<'a> Document<'a> {
         Self { text, path }
     }
 
-    /// The value of a key is wrong. Where the file does not set it, no line is named.
-    pub(super) fn wrong(&self, key: &[&str], wrong: &str, instead: &str) -> ConfigError {
-        self.error(self.line_of(key), wrong.to_owned(), instead.to_owned())
+    /// An error in the value of `key`, with its line if the file sets it.
+    pub(super) fn invalid(&self, key: &[&str], reason: &str, hint: &str) -> ConfigError {
+        self.error(self.line_of(key), reason.to_owned(), hint.to_owned())
     }
 
-    /// What stands at a place is no value for this key.
-    pub(super) fn wrong_at(&self, span: &Range<usize>, key: &str, wrong: &str) -> ConfigError {
+    /// An error in the value at `span`.
+    pub(super) fn invalid_at(&self, span: &Range<usize>, key: &str, reason: &str) -> ConfigError {
         self.error(
             Some(self.line_at(span)),
-            format!("{key}: {wrong}"),
-            format!("write for example {}", example(key)),
+            format!("{key}: {reason}"),
+            format!("use a value such as {}", example(key)),
         )
     }
 
-    /// The text is no TOML, or not of the shape that is wanted.
-    pub(super) fn not_understood(&self, error: &toml::de::Error) -> ConfigError {
+    /// A TOML syntax or schema error.
+    pub(super) fn toml_error(&self, error: &toml::de::Error) -> ConfigError {
         let message = error.message().trim();
         let line = error.span().map(|span| self.line_at(&span));
         if let Some((unknown, known)) = unknown_field(message) {
-            let instead = match nearest(unknown, &known) {
+            let hint = match nearest(unknown, &known) {
                 Some(near) => format!("did you mean `{near}`?"),
-                None => format!("known here: {}", known.join(", ")),
+                None => format!("valid keys: {}", known.join(", ")),
             };
-            return self.error(line, format!("unknown key `{unknown}`"), instead);
+            return self.error(line, format!("unknown key `{unknown}`"), hint);
         }
         if let Some(missing) = message.strip_prefix("missing field `").and_then(|rest| rest.strip_suffix('`'))
         {
-            let instead = match missing {
-                "tls" => "add a table [tls] with ca, cert and key".to_owned(),
+            let hint = match missing {
+                "tls" => "add a [tls] table with ca, cert and key".to_owned(),
                 _ => format!("add a line such as {}", example(missing)),
             };
-            return self.error(None, format!("the key `{missing}` is missing"), instead);
+            return self.error(None, format!("missing required key `{missing}`"), hint);
         }
         let message = match message {
             "invalid socket address syntax" => {
-                "takes an IP address (IPv6 in brackets) and a port, no host name"
+                "expected an IP address (IPv6 in brackets) and a port, not a host name"
             }
             other => other,
         };
         let key = error.span().and_then(|span| self.key_at(&span));
-        let (wrong, instead) = match key {
-            Some(key) => (format!("{key}: {message}"), format!("write for example {}", example(&key))),
-            None => {
-                (message.to_owned(), "the file has to be TOML: lines of `key = value` under [table]s".into())
-            }
+        let (reason, hint) = match key {
+            Some(key) => (format!("{key}: {message}"), format!("use a value such as {}", example(&key))),
+            None => (
+                message.to_owned(),
+                "check the TOML syntax: `key = value` lines under [table] headers".into(),
+            ),
         };
-        self.error(line, wrong, instead)
+        self.error(line, reason, hint)
     }
 
-    fn error(&self, line: Option<usize>, wrong: String, instead: String) -> ConfigError {
-        ConfigError::Wrong { path: self.path.to_owned(), line, wrong, instead }
+    fn error(&self, line: Option<usize>, reason: String, hint: String) -> ConfigError {
+        ConfigError::Invalid { path: self.path.to_owned(), line, reason, hint }
     }
 
     fn line_at(&self, span: &Range<usize>) -> usize {
@@ -204,26 +205,11 @@ fn unknown_field(message: &str) -> Option<(&str, Vec<&str>)> {
     Some((quoted.next()?, quoted.collect()))
 }
 
-/// The known key that a mistyped one was most likely meant to be.
+/// The valid key closest to a misspelled one.
 fn nearest<'a>(typed: &str, known: &[&'a str]) -> Option<&'a str> {
-    let nearest = known.iter().map(|known| (distance(typed, known), *known)).min()?;
+    let nearest = known.iter().map(|known| (strsim::levenshtein(typed, known), *known)).min()?;
     let allowed = (typed.chars().count() / 3).max(1);
     (nearest.0 <= allowed).then_some(nearest.1)
-}
-
-/// How many letters have to be put in, taken out or changed (Levenshtein).
-fn distance(from: &str, to: &str) -> usize {
-    let to: Vec<char> = to.chars().collect();
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (above, letter) in from.chars().enumerate() {
-        let mut next = vec![above + 1];
-        for ((other, corner), over) in to.iter().zip(&row).zip(row.iter().skip(1)) {
-            let left = next.last().copied().unwrap_or(0);
-            next.push((corner + usize::from(*other != letter)).min(over + 1).min(left + 1));
-        }
-        row = next;
-    }
-    row.last().copied().unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -234,9 +220,9 @@ mod tests {
     const GOOD: &str =
         "data_dir = \"data\"\n[tls]\nca = \"ca.crt\"\ncert = \"node.crt\"\nkey = \"node.key\"\n";
 
-    fn mistake(text: &str) -> (Option<usize>, String, String) {
+    fn parse_error(text: &str) -> (Option<usize>, String, String) {
         match Config::parse(text, Path::new("/etc/dynamo/node.toml")) {
-            Err(ConfigError::Wrong { line, wrong, instead, .. }) => (line, wrong, instead),
+            Err(ConfigError::Invalid { line, reason, hint, .. }) => (line, reason, hint),
             other => panic!("{other:?}"),
         }
     }
@@ -258,34 +244,34 @@ mod tests {
 
     #[test]
     fn a_mistyped_key_is_named_with_its_line_and_with_what_was_meant() {
-        let (line, wrong, instead) = mistake(&format!("{GOOD}[core]\nping_intervall_ms = 5\n"));
+        let (line, reason, hint) = parse_error(&format!("{GOOD}[core]\nping_intervall_ms = 5\n"));
         assert_eq!(line, Some(7));
-        assert_eq!(wrong, "unknown key `ping_intervall_ms`");
-        assert_eq!(instead, "did you mean `ping_interval_ms`?");
+        assert_eq!(reason, "unknown key `ping_intervall_ms`");
+        assert_eq!(hint, "did you mean `ping_interval_ms`?");
     }
 
     #[test]
     fn a_key_like_no_other_is_answered_with_those_that_are_known() {
-        let (_, _, instead) = mistake(&format!("colour = 1\n{GOOD}"));
-        assert!(instead.starts_with("known here: listen, advertise"), "{instead}");
+        let (_, _, hint) = parse_error(&format!("colour = 1\n{GOOD}"));
+        assert!(hint.starts_with("valid keys: listen, advertise"), "{hint}");
     }
 
     #[test]
     fn a_bad_value_is_named_with_its_line_and_a_good_one() {
-        let (line, wrong, instead) = mistake(&format!("listen = \"localhost\"\n{GOOD}"));
+        let (line, reason, hint) = parse_error(&format!("listen = \"localhost\"\n{GOOD}"));
         assert_eq!(line, Some(1));
-        assert!(wrong.starts_with("listen: ") && wrong.ends_with("no host name"), "{wrong}");
-        assert_eq!(instead, "write for example `listen = \"127.0.0.1:7000\"`");
-        let (line, _, instead) = mistake(&format!("{GOOD}[core]\n\ngossip_interval_ms = \"soon\"\n"));
+        assert!(reason.starts_with("listen: ") && reason.ends_with("not a host name"), "{reason}");
+        assert_eq!(hint, "use a value such as `listen = \"127.0.0.1:7000\"`");
+        let (line, _, hint) = parse_error(&format!("{GOOD}[core]\n\ngossip_interval_ms = \"soon\"\n"));
         assert_eq!(line, Some(8));
-        assert_eq!(instead, "write for example `gossip_interval_ms = 1000`");
+        assert_eq!(hint, "use a value such as `gossip_interval_ms = 1000`");
     }
 
     #[test]
     fn every_setting_has_an_example() {
         for table in ["", "core.", "store.", "log.", "http.", "gateway."] {
-            let (_, _, known) = mistake(&format!("{table}zzzzzzzz = 1\n{GOOD}"));
-            for key in known.strip_prefix("known here: ").unwrap().split(", ") {
+            let (_, _, known) = parse_error(&format!("{table}zzzzzzzz = 1\n{GOOD}"));
+            for key in known.strip_prefix("valid keys: ").unwrap().split(", ") {
                 let is_table = ["tls", "core", "store", "log", "http", "gateway"].contains(&key);
                 let line: toml::Table = example(key).trim_matches('`').parse().unwrap();
                 assert_eq!(line[key].is_table(), is_table, "{key}");
@@ -325,29 +311,29 @@ mod tests {
         let config = Config::parse(&text, Path::new("node.toml")).unwrap();
         assert_eq!(config.core.gossip_interval_ms, 1500);
         assert_eq!((config.store.cache_bytes, config.store.hint_bytes_max), (64 << 20, 5));
-        let (line, wrong, _) = mistake(&format!("{GOOD}[core]\n\ngossip_interval_ms = \"5M\"\n"));
+        let (line, reason, _) = parse_error(&format!("{GOOD}[core]\n\ngossip_interval_ms = \"5M\"\n"));
         assert_eq!(line, Some(8));
-        assert!(wrong.starts_with("gossip_interval_ms: `5M` may mean minutes or months"), "{wrong}");
+        assert!(reason.starts_with("gossip_interval_ms: `5M` may mean minutes or months"), "{reason}");
     }
 
-    /// Only shells know that sign; a folder of that name would be made beside the configuration, and hold the data.
+    /// Only shells know that sign; a directory of that name would be made beside the configuration, and hold the data.
     #[test]
     fn a_home_folder_is_to_be_spelled_out() {
         for key in ["data_dir", "pid_file"] {
             let text = format!("{key} = \"~/x\"\n{}", GOOD.replace(&format!("{key} = \"data\"\n"), ""));
-            let (line, wrong, instead) = mistake(&text);
-            assert_eq!((line, wrong.contains("`~`")), (Some(1), true), "{wrong}");
-            assert!(instead.ends_with("/x\""), "{instead}");
+            let (line, reason, hint) = parse_error(&text);
+            assert_eq!((line, reason.contains("`~`")), (Some(1), true), "{reason}");
+            assert!(hint.ends_with("/x\""), "{hint}");
         }
     }
 
     #[test]
     fn a_seed_that_leads_nowhere_is_named_with_its_line_and_reason() {
-        let (line, wrong, instead) =
-            mistake(&format!("zone = \"a\"\nseeds = [\"10.0.0.2:7000\", \"node-3\"]\n{GOOD}"));
+        let (line, reason, hint) =
+            parse_error(&format!("zone = \"a\"\nseeds = [\"10.0.0.2:7000\", \"node-3\"]\n{GOOD}"));
         assert_eq!(line, Some(2));
-        assert_eq!(wrong, "seeds: `node-3` is not a host and a port: the port is missing");
-        assert_eq!(instead, "write for example `seeds = [\"10.0.0.2:7000\", \"10.0.0.3:7000\"]`");
+        assert_eq!(reason, "seeds: `node-3` is not a valid host:port: the port is missing");
+        assert_eq!(hint, "use a value such as `seeds = [\"10.0.0.2:7000\", \"10.0.0.3:7000\"]`");
         let seeded = format!("seeds = [\"[::1]:7000\", \"node-3.example.org:7000\"]\n{GOOD}");
         let config = Config::parse(&seeded, Path::new("node.toml")).unwrap();
         assert_eq!(config.seeds[1].to_string(), "node-3.example.org:7000");
@@ -356,50 +342,42 @@ mod tests {
 
     #[test]
     fn a_missing_key_is_named_with_a_line_to_add() {
-        let (_, wrong, instead) = mistake("[tls]\nca = \"a\"\ncert = \"b\"\nkey = \"c\"\n");
-        assert_eq!(wrong, "the key `data_dir` is missing");
-        assert_eq!(instead, "add a line such as `data_dir = \"/var/lib/dynamo\"`");
+        let (_, reason, hint) = parse_error("[tls]\nca = \"a\"\ncert = \"b\"\nkey = \"c\"\n");
+        assert_eq!(reason, "missing required key `data_dir`");
+        assert_eq!(hint, "add a line such as `data_dir = \"/var/lib/dynamo\"`");
     }
 
     #[test]
     fn every_address_of_the_machine_is_none_that_others_could_use() {
-        let (line, wrong, instead) = mistake(&format!("zone = \"a\"\nlisten = \"0.0.0.0:7001\"\n{GOOD}"));
+        let (line, reason, hint) = parse_error(&format!("zone = \"a\"\nlisten = \"0.0.0.0:7001\"\n{GOOD}"));
         assert_eq!(line, Some(2));
-        assert!(wrong.contains("every address"), "{wrong}");
-        assert!(instead.contains("advertise = \"10.0.0.1:7001\""), "{instead}");
+        assert!(reason.contains("wildcard address"), "{reason}");
+        assert!(hint.contains("advertise = \"10.0.0.1:7001\""), "{hint}");
         let advertised = format!("listen = \"0.0.0.0:7001\"\nadvertise = \"10.0.0.1:7001\"\n{GOOD}");
         assert!(Config::parse(&advertised, Path::new("node.toml")).is_ok());
     }
 
     #[test]
     fn times_that_contradict_each_other_are_refused() {
-        let (line, wrong, _) = mistake(&format!("{GOOD}[core]\nsuspect_after_ms = 100\n"));
+        let (line, reason, _) = parse_error(&format!("{GOOD}[core]\nsuspect_after_ms = 100\n"));
         assert_eq!(line, Some(7));
-        assert_eq!(wrong, "suspect_after_ms is 100, not more than ping_interval_ms, which is 250");
-        let (line, wrong, instead) = mistake(&format!("{GOOD}[core]\nreap_after_ms = 60000\n"));
+        assert_eq!(reason, "suspect_after_ms (100) must be greater than ping_interval_ms (250)");
+        let (line, reason, hint) = parse_error(&format!("{GOOD}[core]\nreap_after_ms = 60000\n"));
         assert_eq!(line, Some(7));
-        assert_eq!(wrong, "reap_after_ms is 60000, not more than request_timeout_max_ms, which is 60000");
-        assert_eq!(instead, "raise reap_after_ms above 60000");
+        assert_eq!(reason, "reap_after_ms (60000) must be greater than request_timeout_max_ms (60000)");
+        assert_eq!(hint, "raise reap_after_ms above 60000");
     }
 
     #[test]
     fn a_zero_that_would_stop_the_node_is_refused() {
-        let (line, wrong, _) = mistake(&format!("{GOOD}[core]\noperations_max = 0\n"));
-        assert_eq!((line, wrong.as_str()), (Some(7), "operations_max is 0"));
+        let (line, reason, _) = parse_error(&format!("{GOOD}[core]\noperations_max = 0\n"));
+        assert_eq!((line, reason.as_str()), (Some(7), "operations_max is 0"));
         assert!(Config::parse(&format!("{GOOD}[core]\nskew_max_ms = 0\n"), Path::new("node.toml")).is_ok());
     }
 
     #[test]
     fn a_text_that_is_no_toml_is_named_with_its_line() {
-        let (line, _, _) = mistake(&format!("{GOOD}[core\n"));
+        let (line, _, _) = parse_error(&format!("{GOOD}[core\n"));
         assert_eq!(line, Some(6));
-    }
-
-    #[test]
-    fn distances_are_counted_in_letters() {
-        assert_eq!(distance("listen", "listen"), 0);
-        assert_eq!(distance("lsten", "listen"), 1);
-        assert_eq!(distance("", "abc"), 3);
-        assert_eq!(distance("kitten", "sitting"), 3);
     }
 }

@@ -1,20 +1,17 @@
-//! Trouble: why the daemon ends other than as it was told to, in three lines and an exit code.
-//!
-//! Deliberately not here: what can go wrong. Each room has its own error; this is how a person and a service manager
-//! get to know of it.
+//! Fatal errors and exit statuses. Each module's error converts to a [`FatalError`].
 
 use std::fmt;
 use std::process::ExitCode;
 
 use crate::config::ConfigError;
-use crate::telemetry::{NotALevel, VARIABLE};
+use crate::telemetry::{InvalidLevel, VARIABLE};
 
-/// What the exit codes of `dynamo-node` mean.
+/// The exit statuses of `dynamo-node`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
-    /// It did what it was told.
+    /// Success.
     Done,
-    /// Something that has no code of its own.
+    /// Any other failure.
     Failed,
     /// The configuration, a certificate or a key cannot be used. A certificate may be good as soon as the clock is right.
     Configuration,
@@ -22,7 +19,7 @@ pub enum Exit {
     DataDirectory,
     /// The address is taken or cannot be bound.
     Address,
-    /// The store failed while it ran: start again.
+    /// The store failed at run time.
     Poisoned,
 }
 
@@ -46,21 +43,21 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// Why the daemon ends, for a person: what, why, and what to try.
+/// An error that ends the process, printed as `error`, `cause` and `hint` lines.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Trouble {
-    /// What a service manager is told.
+pub struct FatalError {
+    /// The exit status.
     pub exit: Exit,
     /// What could not be done.
     pub error: String,
-    /// What stood in the way.
+    /// Why it failed.
     pub cause: String,
     /// What to try.
     pub hint: String,
 }
 
-impl fmt::Display for Trouble {
-    /// Three lines, whatever line breaks the words carry.
+impl fmt::Display for FatalError {
+    /// Always three lines, even if a field contains line breaks.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "error: {}", one_line(&self.error))?;
         writeln!(f, "cause: {}", one_line(&self.cause))?;
@@ -72,26 +69,24 @@ fn one_line(words: &str) -> String {
     words.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-impl From<ConfigError> for Trouble {
+impl From<ConfigError> for FatalError {
     fn from(error: ConfigError) -> Self {
         Self {
             exit: Exit::Configuration,
-            error: "the configuration cannot be used".into(),
+            error: "cannot load the configuration".into(),
             cause: error.to_string(),
             hint: error.hint(),
         }
     }
 }
 
-impl From<NotALevel> for Trouble {
-    fn from(error: NotALevel) -> Self {
+impl From<InvalidLevel> for FatalError {
+    fn from(error: InvalidLevel) -> Self {
         Self {
             exit: Exit::Configuration,
-            error: "what to log cannot be understood".into(),
+            error: "cannot set up logging".into(),
             cause: error.to_string(),
-            hint: format!(
-                "give --log-level, {VARIABLE} or [log] level one of error, warn, info, debug, trace"
-            ),
+            hint: format!("set --log-level, {VARIABLE} or [log] level to error, warn, info, debug or trace"),
         }
     }
 }
@@ -102,12 +97,12 @@ mod tests {
 
     #[test]
     fn trouble_has_three_lines_whatever_its_words() {
-        let trouble = Trouble {
+        let fatal = FatalError {
             exit: Exit::Failed,
             error: "it\nbroke".into(),
             cause: "a\r\n  b".into(),
             hint: "c".into(),
         };
-        assert_eq!(trouble.to_string(), "error: it broke\ncause: a b\nhint: c");
+        assert_eq!(fatal.to_string(), "error: it broke\ncause: a b\nhint: c");
     }
 }

@@ -1,4 +1,4 @@
-//! Rehearsal: what would keep a node of this configuration from starting, found out without changing anything, beside a running node too.
+//! The checks behind `dynamo-node check`. They change nothing, and work while the node is running.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -10,10 +10,10 @@ use rustix::fs::{Access, access};
 
 use crate::config::Config;
 use crate::daemon::{StartError, advertised, credentials};
+use crate::fatal::FatalError;
 use crate::gateway::GatewayTls;
 use crate::pid_file::{ClaimError, Unclaimed};
 use crate::store::{self, OpenError};
-use crate::trouble::Trouble;
 
 /// What a node would start with.
 pub(crate) struct Checked {
@@ -22,12 +22,12 @@ pub(crate) struct Checked {
     pub(crate) advertised: SocketAddr,
 }
 
-/// Says with which credentials it would start, or why it would not, in the words of a start.
-pub(crate) fn check(config: &Config) -> Result<Checked, Trouble> {
+/// Fails with the same error as startup would.
+pub(crate) fn check(config: &Config) -> Result<Checked, FatalError> {
     let (credentials, node) = credentials(&config.tls)?;
     let gateway = GatewayTls::read(&config.gateway, &credentials).map_err(StartError::GatewayCertificate)?;
     let advertised = advertised(config.advertise.as_ref(), config.listen)?;
-    // Its own addresses are taken by the node that runs with them.
+    // A running node holds its own addresses.
     let runs = store::holder(&config.data_dir).is_some();
     let is_free = |bound: io::Result<()>| match bound {
         Err(error) if runs && error.kind() == ErrorKind::AddrInUse => Ok(()),
@@ -52,19 +52,19 @@ pub(crate) fn check(config: &Config) -> Result<Checked, Trouble> {
     may_write_below(dir).map_err(|source| StartError::Store(OpenError::Io { path: dir.clone(), source }))?;
     store::check(dir, credentials.identity().cluster, node).map_err(StartError::Store)?;
     if let Some(file) = &config.pid_file {
-        let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        access(folder, Access::WRITE_OK | Access::EXEC_OK)
+        let dir = file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        access(dir, Access::WRITE_OK | Access::EXEC_OK)
             .map_err(|error| ClaimError { path: file.clone(), why: Unclaimed::File(error.into()) })?;
     }
     Ok(Checked { credentials, gateway, advertised })
 }
 
-/// Whether a folder can be written to, or made where it is not there yet.
-fn may_write_below(folder: &Path) -> io::Result<()> {
-    match fs::metadata(folder) {
+/// Checks that a directory is writable, or can be created.
+fn may_write_below(dir: &Path) -> io::Result<()> {
+    match fs::metadata(dir) {
         Ok(found) if !found.is_dir() => Err(ErrorKind::NotADirectory.into()),
-        Ok(_) => Ok(access(folder, Access::WRITE_OK | Access::EXEC_OK)?),
-        Err(error) if error.kind() == ErrorKind::NotFound => match folder.parent() {
+        Ok(_) => Ok(access(dir, Access::WRITE_OK | Access::EXEC_OK)?),
+        Err(error) if error.kind() == ErrorKind::NotFound => match dir.parent() {
             Some(parent) if parent.as_os_str().is_empty() => may_write_below(Path::new(".")),
             Some(parent) => may_write_below(parent),
             None => Err(error),

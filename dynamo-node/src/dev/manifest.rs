@@ -1,4 +1,4 @@
-//! What a development cluster was made with, kept from one start to the next, and what its flags may still say then.
+//! `dev.toml`: the settings and ports that a development cluster was created with.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -24,10 +24,10 @@ const BASE_PORT: u16 = 7700;
 /// that is down for a while finds its own port free when it comes back.
 const FREE_PORTS: std::ops::Range<u16> = 10_240..32_000;
 
-/// What is written into the marker file.
+/// The contents of `dev.toml`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Kept {
+pub(super) struct Manifest {
     /// The cluster's name, and its profile's.
     pub(super) profile: Name,
     /// N.
@@ -38,36 +38,36 @@ pub(super) struct Kept {
     pub(super) ports: Vec<u16>,
 }
 
-impl Kept {
-    /// What was kept, if it does not contradict the arguments; else what the arguments ask for, not yet written.
-    pub(super) fn settle(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
+impl Manifest {
+    /// Loads the manifest and checks the arguments against it, or builds an unsaved one from them.
+    pub(super) fn load_or_new(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
         match Self::read(layout)? {
-            Some(kept) => kept.contradiction(layout, args).map_or(Ok(kept), Err),
-            None => Self::asked_for(layout, args),
+            Some(manifest) => manifest.contradiction(layout, args).map_or(Ok(manifest), Err),
+            None => Self::from_args(layout, args),
         }
     }
 
-    /// What was kept, if anything was.
+    /// Loads the manifest, if there is one.
     pub(super) fn read(layout: &Layout) -> Result<Option<Self>, DevError> {
-        let wrong = |reason| DevError::Kept { path: layout.marker(), reason };
+        let wrong = |reason| DevError::InvalidFile { path: layout.marker(), reason };
         match files::read_text(&layout.marker()) {
             Ok(text) => {
-                let kept: Self = toml::from_str(&text).map_err(|error| wrong(error.message().to_owned()))?;
-                kept.check().map_err(wrong)?;
-                Ok(Some(kept))
+                let manifest: Self =
+                    toml::from_str(&text).map_err(|error| wrong(error.message().to_owned()))?;
+                manifest.check().map_err(wrong)?;
+                Ok(Some(manifest))
             }
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(DevError::file("read", &layout.marker())(error)),
         }
     }
 
-    /// Writes it, which makes the folder one of ours.
+    /// Saves the manifest, which marks the directory as a development cluster.
     pub(super) fn write(&self, layout: &Layout) -> Result<(), DevError> {
         let path = layout.marker();
         let text = toml::to_string(self)
-            .map_err(|error| DevError::Kept { path: path.clone(), reason: error.to_string() })?;
-        let text =
-            format!("# Made by `dynamo-node dev`, which removes this whole folder with --clean.\n{text}");
+            .map_err(|error| DevError::InvalidFile { path: path.clone(), reason: error.to_string() })?;
+        let text = format!("# Created by `dynamo-node dev`. --clean deletes this entire directory.\n{text}");
         fs::write(&path, text).map_err(DevError::file("write", &path))
     }
 
@@ -104,12 +104,12 @@ impl Kept {
         free_ports(8)?.into_iter().find(|port| is_good(port)).ok_or(DevError::NoPorts)
     }
 
-    fn asked_for(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
+    fn from_args(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
         let nodes = args.nodes.unwrap_or(NODES);
         let replicas = args.replicas.unwrap_or_else(|| nodes.min(REPLICAS));
         if replicas > nodes {
             return Err(DevError::Usage(format!(
-                "{replicas} replicas of each key need as many nodes, and --nodes is {nodes}"
+                "--replicas {replicas} exceeds the number of nodes ({nodes})"
             )));
         }
         let ports = match args.base_port.unwrap_or(BASE_PORT) {
@@ -128,10 +128,10 @@ impl Kept {
     fn check(&self) -> Result<(), String> {
         let distinct: BTreeSet<u16> = self.ports.iter().copied().collect();
         if self.ports.is_empty() || distinct.len() != self.ports.len() || distinct.contains(&0) {
-            return Err("a port for each node is wanted, and no port twice".to_owned());
+            return Err("each node needs its own non-zero port".to_owned());
         }
         if usize::from(self.replicas) > self.ports.len() {
-            return Err(format!("{} replicas need as many nodes", self.replicas));
+            return Err(format!("replicas = {} exceeds the number of nodes", self.replicas));
         }
         Quorum::majority(self.replicas).map_err(|wrong| wrong.to_string())?;
         Partitions::new(self.partitions).map_err(|wrong| wrong.to_string())?;
@@ -139,9 +139,9 @@ impl Kept {
     }
 
     fn contradiction(&self, layout: &Layout, args: &DevArgs) -> Option<DevError> {
-        let differs = |flag, kept: String, asked: Option<String>| {
-            let asked = asked.filter(|asked| *asked != kept)?;
-            Some(DevError::Contradiction { directory: layout.directory.clone(), flag, kept, asked })
+        let differs = |flag, saved: String, asked: Option<String>| {
+            let asked = asked.filter(|asked| *asked != saved)?;
+            Some(DevError::Contradiction { directory: layout.directory.clone(), flag, saved, asked })
         };
         let base_port = self.ports.first().map(u16::to_string).unwrap_or_default();
         // Any port will do, so those that are kept will.
@@ -175,7 +175,7 @@ fn consecutive_ports(base: u16, nodes: u8) -> Result<Vec<u16>, DevError> {
     (0..u16::from(nodes))
         .map(|offset| base.checked_add(offset))
         .collect::<Option<Vec<u16>>>()
-        .ok_or_else(|| DevError::Usage(format!("{nodes} ports from {base} on go beyond 65535")))
+        .ok_or_else(|| DevError::Usage(format!("{nodes} ports starting at {base} would exceed 65535")))
 }
 
 /// Distinct free ports, drawn at random so that two starts at once do not meet.
@@ -199,7 +199,7 @@ fn free_ports(nodes: u8) -> Result<Vec<u16>, DevError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trouble::{Exit, Trouble};
+    use crate::fatal::{Exit, FatalError};
 
     fn layout(folder: &std::path::Path) -> Layout {
         let args = DevArgs { dir: Some(folder.to_owned()), name: Some("t".parse().unwrap()), ..args() };
@@ -218,10 +218,10 @@ mod tests {
     #[test]
     fn a_fresh_cluster_has_three_of_everything() {
         let folder = tempfile::tempdir().unwrap();
-        let kept = Kept::settle(&layout(folder.path()), &DevArgs::default()).unwrap();
-        assert_eq!(kept.ports, [7700, 7701, 7702]);
-        assert_eq!((kept.replicas, kept.partitions), (3, 1024));
-        assert_eq!(kept.quorum().unwrap(), Quorum::DEFAULT);
+        let manifest = Manifest::load_or_new(&layout(folder.path()), &DevArgs::default()).unwrap();
+        assert_eq!(manifest.ports, [7700, 7701, 7702]);
+        assert_eq!((manifest.replicas, manifest.partitions), (3, 1024));
+        assert_eq!(manifest.quorum().unwrap(), Quorum::DEFAULT);
     }
 
     #[test]
@@ -229,30 +229,30 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let layout = layout(folder.path());
         let one = DevArgs { nodes: Some(1), ..args() };
-        assert_eq!(Kept::settle(&layout, &one).unwrap().replicas, 1);
-        let refused = Kept::settle(&layout, &DevArgs { replicas: Some(2), ..one }).unwrap_err();
-        assert!(refused.to_string().contains("need as many nodes"), "{refused}");
+        assert_eq!(Manifest::load_or_new(&layout, &one).unwrap().replicas, 1);
+        let refused = Manifest::load_or_new(&layout, &DevArgs { replicas: Some(2), ..one }).unwrap_err();
+        assert!(refused.to_string().contains("exceeds the number of nodes"), "{refused}");
     }
 
     #[test]
     fn what_is_kept_stands_and_contradictions_are_named() {
         let folder = tempfile::tempdir().unwrap();
         let layout = layout(folder.path());
-        let kept = Kept::settle(&layout, &args()).unwrap();
-        kept.write(&layout).unwrap();
-        assert_eq!(Kept::settle(&layout, &args()).unwrap(), kept, "ports are remembered");
-        assert_eq!(Kept::settle(&layout, &DevArgs { nodes: Some(3), ..args() }).unwrap(), kept);
+        let manifest = Manifest::load_or_new(&layout, &args()).unwrap();
+        manifest.write(&layout).unwrap();
+        assert_eq!(Manifest::load_or_new(&layout, &args()).unwrap(), manifest, "ports are remembered");
+        assert_eq!(Manifest::load_or_new(&layout, &DevArgs { nodes: Some(3), ..args() }).unwrap(), manifest);
         for (asked, flag) in [
             (DevArgs { nodes: Some(4), ..args() }, "--nodes 4"),
             (DevArgs { replicas: Some(2), ..args() }, "--replicas 2"),
             (DevArgs { partitions: Some(Partitions::new(8).unwrap()), ..args() }, "--partitions 8"),
             (DevArgs { base_port: Some(9), ..args() }, "--base-port 9"),
         ] {
-            let refused = Kept::settle(&layout, &asked).unwrap_err();
+            let refused = Manifest::load_or_new(&layout, &asked).unwrap_err();
             assert!(refused.to_string().contains(flag), "{refused}");
-            let trouble = Trouble::from(refused);
-            assert!(trouble.hint.contains("--clean"), "{trouble}");
-            assert_eq!(trouble.exit, Exit::Configuration);
+            let fatal = FatalError::from(refused);
+            assert!(fatal.hint.contains("--clean"), "{fatal}");
+            assert_eq!(fatal.exit, Exit::Configuration);
         }
     }
 
@@ -268,17 +268,20 @@ mod tests {
             "profile = \"dev-t\"\nreplicas = 4\npartitions = 64\nports = [1, 2, 3]\n",
         ] {
             fs::write(layout.marker(), text).unwrap();
-            assert!(matches!(Kept::settle(&layout, &args()), Err(DevError::Kept { .. })), "{text}");
+            assert!(
+                matches!(Manifest::load_or_new(&layout, &args()), Err(DevError::InvalidFile { .. })),
+                "{text}"
+            );
         }
     }
 
     #[test]
     fn another_node_gets_a_port_that_no_node_has() {
         let ports = free_ports(2).unwrap();
-        let kept =
-            Kept { profile: "dev".parse().unwrap(), replicas: 1, partitions: 16, ports: ports.clone() };
+        let manifest =
+            Manifest { profile: "dev".parse().unwrap(), replicas: 1, partitions: 16, ports: ports.clone() };
         let known: BTreeSet<u16> = ports.iter().copied().collect();
-        let another = kept.another_port(&known).unwrap();
+        let another = manifest.another_port(&known).unwrap();
         assert!(!ports.contains(&another) && another >= 1024, "{another}");
     }
 

@@ -1,41 +1,42 @@
-//! The verbs `run` and `check`.
+//! The `run`, `check` and `version` subcommands.
 
 use std::io::Write;
 
+use clap::CommandFactory;
 use tokio::runtime::Builder;
 
-use crate::cli::{ConfigArgs, RunArgs};
+use crate::cli::{Cli, ConfigArgs, RunArgs};
+use crate::fatal::{Exit, FatalError};
 use crate::pid_file::PidFile;
-use crate::rehearsal::{self, Checked};
+use crate::preflight::{self, Checked};
 use crate::shutdown::Signals;
-use crate::trouble::{Exit, Trouble};
 use crate::{Config, Daemon, telemetry};
 
-/// Runs a node until it is told to stop.
-pub fn run(args: &RunArgs) -> Result<(), Trouble> {
+/// Runs a node until a signal stops it.
+pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     let config = Config::read_with(&args.source.config, args.source.advertise.clone())?;
     telemetry::start(args.log_level.as_deref(), &config.log)?;
     if let Some(warning) = config.memory_warning() {
         tracing::warn!("{warning}");
     }
-    // The allocator leaves much of each huge page unused. PERFORMANCE.md has what they cost.
+    // The allocator leaves much of each huge page unused.
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
-        tracing::warn!(%error, "huge pages stay on, so the node may take more memory; allow it the system call prctl");
+        tracing::warn!(%error, "cannot disable transparent huge pages, so memory use may be higher; allow the prctl system call");
     }
     // The scheduler for one thread runs tasks in the order in which they woke, so that what arrived together is handled together.
     let threads = match config.threads() {
         1 => Builder::new_current_thread().enable_all().build(),
         threads => Builder::new_multi_thread().worker_threads(threads).enable_all().build(),
     };
-    let runtime = threads.map_err(|error| Trouble {
+    let runtime = threads.map_err(|error| FatalError {
         exit: Exit::Failed,
         error: "cannot start the node's threads".into(),
         cause: error.to_string(),
-        hint: "allow this process more threads (ulimit -u)".into(),
+        hint: "raise the thread limit (ulimit -u)".into(),
     })?;
     let pid_file = config.pid_file.clone();
-    let ended = runtime.block_on(async {
+    let result = runtime.block_on(async {
         let mut signals = Signals::listen()?;
         let Some(started) = signals.unless_stopped(Box::pin(Daemon::start(config))).await else {
             return Ok(());
@@ -47,17 +48,18 @@ pub fn run(args: &RunArgs) -> Result<(), Trouble> {
     });
     // Where the disk does not answer, or the store has failed, some threads may never come back.
     runtime.shutdown_background();
-    ended
+    result
 }
 
-/// Says whether a node could start, and starts none.
-pub fn check(args: &ConfigArgs) -> Result<(), Trouble> {
+/// Runs the preflight checks and prints the result.
+pub fn check(args: &ConfigArgs) -> Result<(), FatalError> {
     let config = Config::read_with(&args.config, args.advertise.clone())?;
-    let Checked { credentials, gateway, advertised } = rehearsal::check(&config)?;
+    let Checked { credentials, gateway, advertised } = preflight::check(&config)?;
     let identity = credentials.identity();
-    let believed = credentials.authorities().iter().map(|authority| ["  believes ", authority, "\n"]);
-    let ended = credentials.ended_authorities().iter().map(|ended| ["  believes no more ", ended, "\n"]);
-    let believed: String = believed.chain(ended).flatten().collect();
+    let cas = credentials.authorities().iter().map(|authority| ["  trusted CA: ", authority, "\n"]);
+    let expired =
+        credentials.ended_authorities().iter().map(|ca| ["  expired CA, no longer trusted: ", ca, "\n"]);
+    let cas: String = cas.chain(expired).flatten().collect();
     let details = [
         config.advertise.as_ref().map(|_| format!("  advertised address: {advertised}\n")),
         gateway.certificate.map(|certificate| format!("  gateway certificate: {certificate}\n")),
@@ -67,11 +69,18 @@ pub fn check(args: &ConfigArgs) -> Result<(), Trouble> {
     // A closed pipe is a quiet end.
     let _ = write!(
         std::io::stdout(),
-        "{} is fine: {identity} of cluster {} would listen on {} and keep its data in {}\n{believed}{details}",
+        "{} is valid: {identity} of cluster {} would listen on {} and store its data in \
+         {}\n{cas}{details}",
         args.config.display(),
         identity.cluster,
         config.listen,
         config.data_dir.display(),
     );
     Ok(())
+}
+
+/// Prints the same line as `--version`.
+pub fn version() {
+    // A closed pipe is not an error.
+    let _ = write!(std::io::stdout(), "{}", Cli::command().render_version());
 }

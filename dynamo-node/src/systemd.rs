@@ -1,4 +1,4 @@
-//! Tells systemd how the node is. Without `NOTIFY_SOCKET` nothing is sent.
+//! Readiness, status and watchdog notifications for systemd. Without `NOTIFY_SOCKET` nothing is sent.
 
 use std::convert::Infallible;
 use std::ffi::OsStr;
@@ -14,15 +14,15 @@ use tokio::time::{Instant, sleep};
 
 use crate::lifecycle::Lifecycle;
 
-const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A node that needs other nodes before it can serve counts as started after this long. They may be started after it.
 const READY_WITHIN: Duration = Duration::from_secs(20);
 
-pub(crate) fn tell(states: &[NotifyState<'_>]) {
+pub(crate) fn notify(states: &[NotifyState<'_>]) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = send(&socket, states) {
-        tracing::debug!(%error, "the service manager was not told");
+        tracing::debug!(%error, "cannot notify systemd");
     }
 }
 
@@ -46,20 +46,20 @@ pub(crate) async fn report(lifecycle: Arc<Lifecycle>) -> Infallible {
     let feed_every = sd_notify::watchdog_enabled().map(|limit| limit / 4);
     let (began, mut fed, mut is_ready, mut said) = (Instant::now(), Instant::now(), false, String::new());
     loop {
-        sleep(BETWEEN_LOOKS).await;
+        sleep(POLL_INTERVAL).await;
         let unready = lifecycle.unready();
         let status = unready.as_ref().map_or_else(|| "serving".to_owned(), |why| format!("not ready: {why}"));
         if status != said {
-            tell(&[NotifyState::Status(&status)]);
+            notify(&[NotifyState::Status(&status)]);
             said = status;
         }
         if !is_ready && (unready.is_none() || !is_member || began.elapsed() >= READY_WITHIN) {
             is_ready = true;
-            tell(&[NotifyState::Ready]);
+            notify(&[NotifyState::Ready]);
         }
         if lifecycle.stalled().is_none() && feed_every.is_some_and(|every| fed.elapsed() >= every) {
             fed = Instant::now();
-            tell(&[NotifyState::Watchdog]);
+            notify(&[NotifyState::Watchdog]);
         }
     }
 }

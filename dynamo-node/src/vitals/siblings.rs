@@ -1,4 +1,4 @@
-//! Finds the keys that are nearest to their limit of siblings, by reading one page of the conflict index a second.
+//! Finds the keys closest to their sibling limit, by reading one page of the conflict index per second.
 
 use std::cmp::Reverse;
 
@@ -20,7 +20,7 @@ const REST_MS_MAX: u64 = 30_000;
 
 /// The walk through the index.
 #[derive(Debug, Default)]
-pub(crate) struct Crowding {
+pub(crate) struct SiblingScan {
     /// The result of the last whole walk.
     pub(super) crowded: Vec<Conflict>,
     found: Vec<Conflict>,
@@ -29,7 +29,7 @@ pub(crate) struct Crowding {
     rests_until: Instant,
 }
 
-impl Crowding {
+impl SiblingScan {
     /// The next page to read, if there is any reason to.
     pub(crate) fn next(
         &mut self,
@@ -76,14 +76,15 @@ mod tests {
 
     #[test]
     fn throttled_pages_are_short_and_a_slow_one_is_followed_by_a_rest() {
-        let (mut crowding, at) = (Crowding::default(), |ms| Instant::default().plus_ms(ms));
-        let limit =
-            |crowding: &mut Crowding, is_throttled, ms| Some(crowding.next(9, is_throttled, at(ms))?.limit);
-        assert_eq!(limit(&mut crowding, true, 0), Some(SHORT_PAGE));
-        crowding.read(None, at(20));
-        assert_eq!(limit(&mut crowding, true, 9_000), None);
-        assert_eq!(limit(&mut crowding, true, 11_000), Some(SHORT_PAGE));
-        crowding.read(None, at(11_020));
-        assert_eq!(limit(&mut crowding, false, 12_000), Some(CONFLICTS_PAGE_MAX));
+        let (mut sibling_scan, at) = (SiblingScan::default(), |ms| Instant::default().plus_ms(ms));
+        let limit = |sibling_scan: &mut SiblingScan, is_throttled, ms| {
+            Some(sibling_scan.next(9, is_throttled, at(ms))?.limit)
+        };
+        assert_eq!(limit(&mut sibling_scan, true, 0), Some(SHORT_PAGE));
+        sibling_scan.read(None, at(20));
+        assert_eq!(limit(&mut sibling_scan, true, 9_000), None);
+        assert_eq!(limit(&mut sibling_scan, true, 11_000), Some(SHORT_PAGE));
+        sibling_scan.read(None, at(11_020));
+        assert_eq!(limit(&mut sibling_scan, false, 12_000), Some(CONFLICTS_PAGE_MAX));
     }
 }

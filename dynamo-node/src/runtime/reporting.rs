@@ -1,4 +1,4 @@
-//! What the runtime shows of the node: answers to onlookers, the sample of each second, lines of the log.
+//! Reports the node's state: status responses, telemetry samples, readiness and log lines.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -50,7 +50,7 @@ impl Runtime {
             Query::Background => self.background.clone().map(Report::Background),
             _ => return Err(Failure::Malformed { reason: "unsupported query".to_owned() }),
         };
-        let node = self.reception.name.to_string();
+        let node = self.server.name.to_string();
         if self.node.has_left() {
             Err(Failure::Left { node })
         } else {
@@ -70,7 +70,7 @@ impl Runtime {
         let seen = self.endpoint.counters();
         status.counters.refused_connections = server::refused_connections(&seen);
         status.counters.malformed_frames = seen.malformed_frames;
-        status.counters.refused_requests += self.reception.refused_requests.load(Relaxed);
+        status.counters.refused_requests += self.server.refused_requests.load(Relaxed);
         let damaged = &mut status.counters.damaged_records;
         *damaged = self.store.damaged_records().max(*damaged);
         status.store = self.store.status();
@@ -83,14 +83,14 @@ impl Runtime {
         held.map(|(range, RangeSize { records, bytes })| StoredRange { range, records, bytes }).collect()
     }
 
-    /// Completes the last second's sample with how things stand; `None`: there is no cluster yet.
+    /// Adds the current state to the last second's sample. `status` is `None` before the node has a cluster.
     pub(super) fn observe(&mut self, status: Option<NodeStatus>) {
         self.background =
             status.as_ref().and_then(|status| self.node.sample_background(self.clocks.now(), status));
         self.archiver.set_background(self.background.clone());
         let observed = status.map(|mut status| {
             self.fill_in(&mut status);
-            self.reception.lifecycle.set_replica(&status);
+            self.server.lifecycle.set_replica(&status);
             self.monitor.observe(self.clocks.now(), &status, self.store.syncs());
             self.describe();
             Observed {
@@ -113,12 +113,12 @@ impl Runtime {
         match *notice {
             Notice::Adopted { .. } | Notice::Left | Notice::Dismissed => self.update_readiness(),
             Notice::Liveness { node, liveness } => {
-                let has_changed = self.reception.lifecycle.set_peer_down(node, liveness == Liveness::Down);
+                let has_changed = self.server.lifecycle.set_peer_down(node, liveness == Liveness::Down);
                 if has_changed {
                     self.update_readiness();
                 }
             }
-            Notice::Draining { is_draining } => self.reception.lifecycle.set_draining(is_draining),
+            Notice::Draining { is_draining } => self.server.lifecycle.set_draining(is_draining),
             _ => {}
         }
         self.log(notice);
@@ -126,7 +126,7 @@ impl Runtime {
 
     pub(crate) fn update_readiness(&self) {
         let cluster = self.node.declared().map(|declared| &declared.state);
-        self.reception.lifecycle.set_cluster(cluster, self.node.has_left());
+        self.server.lifecycle.set_cluster(cluster, self.node.has_left());
     }
 
     pub(super) fn log(&self, notice: &Notice) {
@@ -134,32 +134,35 @@ impl Runtime {
             Notice::Adopted { version } => {
                 let transition = self.node.declared().and_then(|declared| declared.state.transition.as_ref());
                 let operation = transition.map(|transition| tracing::field::display(transition.operation));
-                tracing::info!(version, operation, "a cluster state is in force");
+                tracing::info!(version, operation, "cluster metadata applied");
             }
             Notice::Forked { node } => {
-                tracing::error!(peer = %self.name_of(*node), "it has a cluster state of another line than ours");
+                tracing::error!(peer = %self.name_of(*node), "peer's cluster metadata has diverged from this node's");
             }
             Notice::Liveness { node, liveness } => {
-                tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "liveness");
+                tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "peer liveness changed");
             }
-            Notice::Compared => tracing::info!("every partition held here has been compared"),
+            Notice::Compared => tracing::info!("all local partitions have caught up"),
             Notice::HandoffDone { node } => {
-                tracing::info!(peer = %self.name_of(*node), "all hints for it are delivered");
+                tracing::info!(peer = %self.name_of(*node), "hinted handoff complete");
             }
             Notice::Left => {
-                tracing::warn!("this node is no member of its cluster any more: it serves nothing; stop it");
+                tracing::warn!("this node is no longer a cluster member and serves no requests; stop it");
             }
             Notice::Dismissed => {
-                tracing::info!("the operation that was to admit this node was taken back: it waits again");
+                tracing::info!("join cancelled; this node is waiting to join again");
             }
             Notice::Draining { is_draining: true } => {
                 tracing::info!(
-                    "this node leaves its work to others, until it is told otherwise or started again"
+                    "draining: other nodes take over requests until the drain is cancelled or this node \
+                     restarts"
                 );
             }
-            Notice::Draining { is_draining: false } => tracing::info!("this node does its share again"),
+            Notice::Draining { is_draining: false } => {
+                tracing::info!("drain cancelled; serving requests again");
+            }
             Notice::Warning(words) => tracing::warn!("{words}"),
-            Notice::Defect(words) => tracing::error!("a defect of this program, please report it: {words}"),
+            Notice::Defect(words) => tracing::error!("internal error, please report this bug: {words}"),
         }
     }
 }

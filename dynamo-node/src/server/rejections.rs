@@ -1,7 +1,6 @@
-//! Strangers: who was turned away at the door, written to the log and to the audit.
+//! Records rejected connections in the log and the audit log.
 //!
-//! Anybody who reaches the port can make such lines, so that there are only so many a minute in the log; the rest is a
-//! number, here and in the status. The audit folds them in its own way.
+//! Anyone who can reach the port can cause a rejection, so the log lines are rate-limited.
 
 use std::time::Duration;
 
@@ -15,20 +14,20 @@ const LINES_MAX: u32 = 30;
 
 const WINDOW: Duration = Duration::from_mins(1);
 
-/// How many lines were written lately.
+/// The rate limit on log lines.
 #[derive(Debug)]
-struct Lines {
+struct LogLimiter {
     since: Instant,
     written: u32,
     left_out: u64,
 }
 
-impl Lines {
+impl LogLimiter {
     fn new(now: Instant) -> Self {
         Self { since: now, written: 0, left_out: 0 }
     }
 
-    /// Whether one more may be written. With a new window comes the number of those that the last one left out.
+    /// Returns whether a line may be logged and, when a window starts, how many the last one suppressed.
     fn may_write(&mut self, now: Instant) -> (bool, u64) {
         let mut left_out_before = 0;
         if now.duration_since(self.since) >= WINDOW {
@@ -45,40 +44,40 @@ impl Lines {
     }
 }
 
-/// Who was turned away without a report: the transport reports only so many at once, and counts all.
+/// Tracks rejections that the transport counted but could not queue a report for.
 #[derive(Debug, Default)]
-struct Unheard {
-    heard: u64,
+struct Unreported {
+    reported: u64,
     counted: u64,
 }
 
-impl Unheard {
-    /// How many more there were than heard of, up to the last time this was asked: the newest may be on their way.
-    fn look(&mut self, counted: u64) -> u64 {
-        let unheard = self.counted.saturating_sub(self.heard);
-        self.heard += unheard;
+impl Unreported {
+    /// Returns the rejections unreported as of the previous call. Newer reports may still be queued.
+    fn poll(&mut self, counted: u64) -> u64 {
+        let unreported = self.counted.saturating_sub(self.reported);
+        self.reported += unreported;
         self.counted = counted;
-        unheard
+        unreported
     }
 }
 
-/// Until the endpoint is closed.
-pub(crate) async fn note(endpoint: Endpoint, auditor: Auditor) {
-    let mut unheard = Unheard::default();
-    let mut look = tokio::time::interval(WINDOW);
-    let mut lines = Lines::new(Instant::now());
+/// Records rejections until the endpoint is closed.
+pub(crate) async fn record(endpoint: Endpoint, auditor: Auditor) {
+    let mut unreported = Unreported::default();
+    let mut poll = tokio::time::interval(WINDOW);
+    let mut limiter = LogLimiter::new(Instant::now());
     loop {
-        // Whoever waits to be heard of is heard first, so that nobody is counted twice.
+        // Drain the reports first, so that no rejection is counted twice.
         tokio::select! {
             biased;
             turned = endpoint.next_turned_away() => {
                 let Some(turned) = turned else { return };
-                unheard.heard += 1;
+                unreported.reported += 1;
                 auditor.refused(refusal(&turned));
-                log(&mut lines, turned);
+                log(&mut limiter, turned);
             }
-            _ = look.tick() => {
-                let more = unheard.look(super::refused_connections(&endpoint.counters()));
+            _ = poll.tick() => {
+                let more = unreported.poll(super::refused_connections(&endpoint.counters()));
                 if more > 0 {
                     auditor.uncounted(more);
                 }
@@ -100,14 +99,14 @@ fn refusal(turned: &TurnedAway) -> Refusal {
     }
 }
 
-fn log(lines: &mut Lines, TurnedAway { remote_addr, identity, plane, reason }: TurnedAway) {
-    let (may_write, left_out) = lines.may_write(Instant::now());
+fn log(limiter: &mut LogLimiter, TurnedAway { remote_addr, identity, plane, reason }: TurnedAway) {
+    let (may_write, left_out) = limiter.may_write(Instant::now());
     if left_out > 0 {
-        tracing::warn!(left_out, "more callers were turned away than lines were written");
+        tracing::warn!(left_out, "suppressed log lines for rejected connections");
     }
     if may_write {
         let caller = identity.map_or_else(|| "unknown".to_owned(), |identity| identity.to_string());
-        tracing::warn!(remote = %remote_addr, caller, ?plane, reason, "a caller was turned away");
+        tracing::warn!(remote = %remote_addr, caller, ?plane, reason, "connection rejected");
     }
 }
 
@@ -117,21 +116,21 @@ mod tests {
 
     #[test]
     fn whoever_was_not_reported_is_known_by_number_later_and_once() {
-        let mut unheard = Unheard { heard: 3, counted: 0 };
-        assert_eq!(unheard.look(5), 0, "two may be on their way");
-        unheard.heard += 1;
-        assert_eq!(unheard.look(5), 1);
-        assert_eq!(unheard.look(5), 0);
-        assert_eq!(unheard.look(5), 0);
+        let mut unreported = Unreported { reported: 3, counted: 0 };
+        assert_eq!(unreported.poll(5), 0, "two may be on their way");
+        unreported.reported += 1;
+        assert_eq!(unreported.poll(5), 1);
+        assert_eq!(unreported.poll(5), 0);
+        assert_eq!(unreported.poll(5), 0);
     }
 
     #[test]
     fn a_flood_of_strangers_makes_so_many_lines_and_a_number() {
         let start = Instant::now();
-        let mut lines = Lines::new(start);
-        let written = (0..1000).filter(|_| lines.may_write(start).0).count();
+        let mut limiter = LogLimiter::new(start);
+        let written = (0..1000).filter(|_| limiter.may_write(start).0).count();
         assert_eq!(written, LINES_MAX as usize);
-        assert_eq!(lines.may_write(start + WINDOW), (true, 1000 - u64::from(LINES_MAX)));
-        assert_eq!(lines.may_write(start + WINDOW), (true, 0));
+        assert_eq!(limiter.may_write(start + WINDOW), (true, 1000 - u64::from(LINES_MAX)));
+        assert_eq!(limiter.may_write(start + WINDOW), (true, 0));
     }
 }

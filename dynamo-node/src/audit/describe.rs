@@ -1,4 +1,4 @@
-//! An administrator's request in words, for people, and in JSON, for programs: ids are texts there, as everywhere.
+//! Describes admin requests for the audit log, as text and as JSON. Ids are strings in JSON.
 
 use serde_json::{Map, Value, json};
 use shared::map::ClusterSettings;
@@ -7,84 +7,85 @@ use shared::wire::control::Command;
 use shared::wire::plan::Change;
 use shared::wire::repair::Scope;
 
-/// In words.
-pub(super) fn words(admin: &Admin) -> String {
+/// The request as one line of text.
+pub(super) fn text(admin: &Admin) -> String {
     match admin {
         Admin::Init(init) => {
             let members = listed(init.members.iter().map(|member| &member.name));
             let (name, quorum, partitions) = (&init.name, init.quorum, init.partitions.count());
-            format!("create the cluster {name} of {members}: {quorum}, {partitions} partitions")
+            format!("create cluster {name} with {members}: {quorum}, {partitions} partitions")
         }
         Admin::Stage { changes } => format!("stage: {}", listed(changes)),
-        Admin::Clear { numbers } if numbers.is_empty() => "clear everything that is staged".to_owned(),
-        Admin::Clear { numbers } => format!("clear what is staged as {}", listed(numbers)),
-        Admin::Commit(commit) => commit_in_words(commit),
-        Admin::Cancel { operation } => format!("cancel the operation {operation}"),
+        Admin::Clear { numbers } if numbers.is_empty() => "clear all staged changes".to_owned(),
+        Admin::Clear { numbers } => format!("clear staged changes {}", listed(numbers)),
+        Admin::Commit(commit) => commit_text(commit),
+        Admin::Cancel { operation } => format!("cancel operation {operation}"),
         Admin::Limit { bytes_per_second, partitions_at_once } => {
             let bytes = bytes_per_second.map(|bytes| match bytes {
-                0 => "no limit of bytes a second".to_owned(),
-                bytes => format!("{bytes} bytes a second"),
+                0 => "unlimited bandwidth".to_owned(),
+                bytes => format!("{bytes} bytes per second"),
             });
-            let partitions = partitions_at_once.map(|partitions| format!("{partitions} partitions at once"));
+            let partitions =
+                partitions_at_once.map(|partitions| format!("{partitions} concurrent partitions"));
             format!("limit transfers: {}", listed(bytes.into_iter().chain(partitions)))
         }
         Admin::Pause { pause: true } => "pause transfers".to_owned(),
-        Admin::Pause { pause: false } => "let transfers go on".to_owned(),
+        Admin::Pause { pause: false } => "resume transfers".to_owned(),
         Admin::SetBucket { name, expects, patch } => {
             let verb = match expects {
                 BucketExpects::Absent => "create",
                 BucketExpects::Present => "change",
                 BucketExpects::Either => "create or change",
             };
-            let settings = settings_in_json(patch);
+            let settings = settings_json(patch);
             let settings = listed(settings.iter().map(|(setting, value)| match value {
-                Value::Null => format!("{setting} as by default"),
+                Value::Null => format!("{setting} reset to default"),
                 Value::String(word) => format!("{setting} {word}"),
                 value => format!("{setting} {value}"),
             }));
             let settings = if settings.is_empty() { settings } else { format!(": {settings}") };
-            format!("{verb} the bucket {name}{settings}")
+            format!("{verb} bucket {name}{settings}")
         }
-        Admin::DeleteBucket { bucket } => format!("delete the bucket {bucket} with everything in it"),
-        Admin::Repair(scope) => format!("compare {}", scope_in_words(scope)),
-        Admin::Verify(scope) => format!("read back {}", scope_in_words(scope)),
+        Admin::DeleteBucket { bucket } => format!("delete bucket {bucket} and all its data"),
+        Admin::Repair(scope) => format!("repair {}", scope_text(scope)),
+        Admin::Verify(scope) => format!("verify {}", scope_text(scope)),
         Admin::DropQuarantined { keys } => {
-            let keys = keys.iter().map(|(bucket, key)| format!("{key} of the bucket {bucket}"));
-            format!("forget what was set aside: {}", listed(keys))
+            let keys = keys.iter().map(|(bucket, key)| format!("{key} in bucket {bucket}"));
+            format!("drop quarantined records: {}", listed(keys))
         }
         Admin::SendHints { owner: None } => "hand off all hints".to_owned(),
-        Admin::SendHints { owner: Some(owner) } => format!("hand off the hints for the node {owner}"),
+        Admin::SendHints { owner: Some(owner) } => format!("hand off hints for node {owner}"),
         Admin::DropHints { owner, accepts_loss: false } => {
-            format!("give up the hints for the node {owner} that other owners confirm")
+            format!("drop hints for node {owner} that other replicas confirm")
         }
         Admin::DropHints { owner, accepts_loss: true } => {
-            format!("forget the hints for the node {owner}, accepting that writes are lost")
+            format!("drop hints for node {owner}, accepting data loss")
         }
         Admin::SetCluster { before, version, after } => {
-            settings_change(&cluster_in_json(*before), *version, &cluster_in_json(*after))
+            settings_change(&cluster_json(*before), *version, &cluster_json(*after))
         }
         Admin::Revoke { certificates } => {
             let certificate = |revoked: &RevokedCertificate| match &revoked.holder {
                 Some(holder) => format!("{} of {holder}", revoked.serial),
                 None => revoked.serial.clone(),
             };
-            format!("revoke the certificates {}", listed(certificates.iter().map(certificate)))
+            format!("revoke certificates {}", listed(certificates.iter().map(certificate)))
         }
         Admin::FinishUpgrade(protocol) => format!("finish the upgrade to protocol {protocol}"),
-        Admin::IssueToken((_, grant)) => format!("issue the access token {}", grant.name),
-        Admin::RevokeToken(name) => format!("revoke the access token {name}"),
-        Admin::Drain { drain: true } => "have this node leave its work to others".to_owned(),
-        Admin::Drain { drain: false } => "have this node do its share again".to_owned(),
+        Admin::IssueToken((_, grant)) => format!("issue access token {}", grant.name),
+        Admin::RevokeToken(name) => format!("revoke access token {name}"),
+        Admin::Drain { drain: true } => "drain this node".to_owned(),
+        Admin::Drain { drain: false } => "stop draining this node".to_owned(),
     }
 }
 
-/// A command in words and in JSON.
+/// The command as text and as JSON.
 pub(super) fn command(command: &Command) -> (String, Value) {
     let &Command::Configure { version, before, after } = command else {
         return (format!("{command:?}"), json!(command));
     };
     let [before, after] = [before, after].map(|(settings, tuning)| {
-        let (mut all, background) = (cluster_in_json(settings), tuning.background);
+        let (mut all, background) = (cluster_json(settings), tuning.background);
         all.insert("latency_objective_ms".into(), background.latency_objective_ms.into());
         all.insert("background_min_percent".into(), background.min_percent.into());
         all.insert("background_max_percent".into(), background.max_percent.into());
@@ -97,45 +98,45 @@ pub(super) fn command(command: &Command) -> (String, Value) {
 fn settings_change(before: &Map<String, Value>, version: Option<u64>, after: &Map<String, Value>) -> String {
     let changed = after.iter().filter(|(name, value)| before.get(*name) != Some(*value));
     let changed = listed(changed.map(|(name, value)| format!("{name} {value}")));
-    let read = version.map_or_else(String::new, |version| format!(", of version {version}"));
-    format!("change the cluster's settings{read}: {changed}")
+    let read = version.map_or_else(String::new, |version| format!(" (based on version {version})"));
+    format!("change cluster settings{read}: {changed}")
 }
 
-fn scope_in_words(scope: &Scope) -> String {
+fn scope_text(scope: &Scope) -> String {
     let Scope { bucket, partition, peer } = scope;
     let partition = match partition {
-        Some(partition) => format!("the partition {partition}"),
+        Some(partition) => format!("partition {partition}"),
         None => "all partitions".to_owned(),
     };
-    let bucket = bucket.map(|bucket| format!("of the bucket {bucket}"));
-    let peer = peer.map(|peer| format!("with the node {peer}"));
+    let bucket = bucket.map(|bucket| format!("of bucket {bucket}"));
+    let peer = peer.map(|peer| format!("with node {peer}"));
     let words: Vec<String> = [Some(partition), bucket, peer].into_iter().flatten().collect();
     words.join(" ")
 }
 
-fn commit_in_words(commit: &Commit) -> String {
+fn commit_text(commit: &Commit) -> String {
     let insisting = if commit.insist { ", overriding blockers" } else { "" };
     let alone = match &commit.without_majority {
         Some(changes) => format!(", without a majority: {}", listed(changes)),
         None => String::new(),
     };
-    format!("commit the plan {}{insisting}{alone}", commit.plan)
+    format!("commit plan {}{insisting}{alone}", commit.plan)
 }
 
 fn listed<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
-/// In JSON.
+/// The request as JSON.
 pub(super) fn json(admin: &Admin) -> Value {
     match admin {
-        Admin::Init(init) => json!({ "init": init_in_json(init) }),
-        Admin::Stage { changes } => json!({ "stage": { "changes": changes_in_json(changes) } }),
+        Admin::Init(init) => json!({ "init": init_json(init) }),
+        Admin::Stage { changes } => json!({ "stage": { "changes": changes_json(changes) } }),
         Admin::Clear { numbers } => json!({ "clear": { "numbers": numbers } }),
         Admin::Commit(Commit { plan, insist, without_majority }) => json!({ "commit": {
             "plan": plan.to_string(),
             "insist": insist,
-            "without_majority": without_majority.as_deref().map(changes_in_json),
+            "without_majority": without_majority.as_deref().map(changes_json),
         } }),
         Admin::Cancel { operation } => json!({ "cancel": { "operation": operation.to_string() } }),
         Admin::Limit { bytes_per_second, partitions_at_once } => json!({ "limit": {
@@ -149,11 +150,11 @@ pub(super) fn json(admin: &Admin) -> Value {
                 BucketExpects::Present => "present",
                 BucketExpects::Either => "either",
             };
-            json!({ "set_bucket": { "name": name, "expects": expects, "settings": settings_in_json(patch) } })
+            json!({ "set_bucket": { "name": name, "expects": expects, "settings": settings_json(patch) } })
         }
         Admin::DeleteBucket { bucket } => json!({ "delete_bucket": { "bucket": bucket.to_string() } }),
-        Admin::Repair(scope) => json!({ "repair": scope_in_json(scope) }),
-        Admin::Verify(scope) => json!({ "verify": scope_in_json(scope) }),
+        Admin::Repair(scope) => json!({ "repair": scope_json(scope) }),
+        Admin::Verify(scope) => json!({ "verify": scope_json(scope) }),
         Admin::DropQuarantined { keys } => {
             let keys = keys
                 .iter()
@@ -167,9 +168,9 @@ pub(super) fn json(admin: &Admin) -> Value {
             json!({ "drop_hints": { "owner": owner.to_string(), "accepts_loss": accepts_loss } })
         }
         Admin::SetCluster { before, version, after } => json!({ "set_cluster": {
-            "before": cluster_in_json(*before),
+            "before": cluster_json(*before),
             "version": version,
-            "after": cluster_in_json(*after),
+            "after": cluster_json(*after),
         } }),
         Admin::Revoke { certificates } => {
             let certificate =
@@ -185,7 +186,7 @@ pub(super) fn json(admin: &Admin) -> Value {
     }
 }
 
-fn scope_in_json(scope: &Scope) -> Value {
+fn scope_json(scope: &Scope) -> Value {
     let Scope { bucket, partition, peer } = scope;
     json!({
         "bucket": bucket.map(|bucket| bucket.to_string()),
@@ -194,7 +195,7 @@ fn scope_in_json(scope: &Scope) -> Value {
     })
 }
 
-fn cluster_in_json(settings: ClusterSettings) -> Map<String, Value> {
+fn cluster_json(settings: ClusterSettings) -> Map<String, Value> {
     let ClusterSettings { r, w, strict, durability, value_bytes_max, siblings_max } = settings;
     let settings = [
         ("r", json!(r)),
@@ -207,8 +208,8 @@ fn cluster_in_json(settings: ClusterSettings) -> Map<String, Value> {
     settings.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-/// The settings that are to change; null: what the cluster says.
-fn settings_in_json(patch: &BucketPatch) -> Map<String, Value> {
+/// The settings that change. Null restores the cluster default.
+fn settings_json(patch: &BucketPatch) -> Map<String, Value> {
     let BucketPatch {
         r,
         w,
@@ -233,11 +234,11 @@ fn settings_in_json(patch: &BucketPatch) -> Map<String, Value> {
     given.collect()
 }
 
-fn changes_in_json(changes: &[Change]) -> Value {
+fn changes_json(changes: &[Change]) -> Value {
     json!(changes)
 }
 
-fn init_in_json(init: &Init) -> Value {
+fn init_json(init: &Init) -> Value {
     let members = init.members.iter().map(|member| {
         json!({
             "node": member.node.to_string(),
@@ -274,20 +275,20 @@ mod tests {
         let join = Change::Join { node: "node-4".parse().unwrap(), weight: 2, zone: None };
         let leave = Change::Leave { node: "node-1".parse().unwrap() };
         let stage = Admin::Stage { changes: vec![join.clone(), leave] };
-        assert_eq!(words(&stage), "stage: join node-4 (weight 2), leave node-1");
+        assert_eq!(text(&stage), "stage: join node-4 (weight 2), leave node-1");
         assert_eq!(json(&stage)["stage"]["changes"][1], json!({ "leave": { "node": "node-1" } }));
         let commit =
             Admin::Commit(Commit { plan: PlanId(0xab), insist: true, without_majority: Some(vec![join]) });
         assert_eq!(
-            words(&commit),
-            "commit the plan 00000000000000ab, overriding blockers, without a majority: join node-4 (weight 2)"
+            text(&commit),
+            "commit plan 00000000000000ab, overriding blockers, without a majority: join node-4 (weight 2)"
         );
         assert_eq!(json(&commit)["commit"]["plan"], "00000000000000ab");
         let cancel = Admin::Cancel { operation: OperationId(1) };
         assert_eq!(json(&cancel)["cancel"]["operation"], "0000000000000001");
         let limit = Admin::Limit { bytes_per_second: Some(0), partitions_at_once: Some(4) };
-        assert_eq!(words(&limit), "limit transfers: no limit of bytes a second, 4 partitions at once");
-        assert_eq!(words(&Admin::Clear { numbers: vec![1, 2] }), "clear what is staged as 1, 2");
+        assert_eq!(text(&limit), "limit transfers: unlimited bandwidth, 4 concurrent partitions");
+        assert_eq!(text(&Admin::Clear { numbers: vec![1, 2] }), "clear staged changes 1, 2");
     }
 
     #[test]
@@ -295,31 +296,28 @@ mod tests {
         let name = "carts".parse().unwrap();
         let patch = BucketPatch { r: Some(Some(2)), time_to_live_ms: Some(None), ..BucketPatch::default() };
         let set = Admin::SetBucket { name, expects: BucketExpects::Either, patch: Box::new(patch) };
-        assert_eq!(words(&set), "create or change the bucket carts: r 2, time_to_live_ms as by default");
+        assert_eq!(text(&set), "create or change bucket carts: r 2, time_to_live_ms reset to default");
         assert_eq!(json(&set)["set_bucket"]["settings"], json!({ "r": 2, "time_to_live_ms": null }));
         let (name, patch) = ("carts".parse().unwrap(), Box::default());
         let plain = Admin::SetBucket { name, expects: BucketExpects::Absent, patch };
-        assert_eq!(words(&plain), "create the bucket carts");
+        assert_eq!(text(&plain), "create bucket carts");
         let delete = Admin::DeleteBucket { bucket: BucketId(7) };
-        assert_eq!(words(&delete), "delete the bucket 0000000000000007 with everything in it");
+        assert_eq!(text(&delete), "delete bucket 0000000000000007 and all its data");
         let scope =
             Scope { bucket: Some(BucketId(7)), partition: Some(PartitionId(3)), peer: Some(NodeId(1)) };
         assert_eq!(
-            words(&Admin::Repair(scope)),
-            "compare the partition 3 of the bucket 0000000000000007 with the node 0000000000000001"
+            text(&Admin::Repair(scope)),
+            "repair partition 3 of bucket 0000000000000007 with node 0000000000000001"
         );
-        assert_eq!(words(&Admin::Verify(Scope::default())), "read back all partitions");
+        assert_eq!(text(&Admin::Verify(Scope::default())), "verify all partitions");
         assert_eq!(json(&Admin::Verify(scope))["verify"]["partition"], 3);
         let key = Key::new("a\n").unwrap();
         let drop = Admin::DropQuarantined { keys: vec![(BucketId(7), key)] };
-        assert_eq!(words(&drop), "forget what was set aside: a\\n of the bucket 0000000000000007");
+        assert_eq!(text(&drop), "drop quarantined records: a\\n in bucket 0000000000000007");
         assert_eq!(json(&drop)["drop_quarantined"]["keys"][0]["key"], "a\\n");
         let lossy = Admin::DropHints { owner: NodeId(3), accepts_loss: true };
-        assert_eq!(
-            words(&lossy),
-            "forget the hints for the node 0000000000000003, accepting that writes are lost"
-        );
+        assert_eq!(text(&lossy), "drop hints for node 0000000000000003, accepting data loss");
         assert_eq!(json(&lossy)["drop_hints"]["accepts_loss"], true);
-        assert_eq!(words(&Admin::SendHints { owner: None }), "hand off all hints");
+        assert_eq!(text(&Admin::SendHints { owner: None }), "hand off all hints");
     }
 }
