@@ -77,7 +77,7 @@ fn malformed_records_are_refused_and_wrong_hashes_detected() {
     for bytes in [&row[..40], &row[..5], &[], &[&[2], &row[1..]].concat()] {
         let ticket = submit(&mut fixture, wire::decode("encoded", &wire::encode(&bytes)).unwrap());
         let refusal = fixture.outcome(ticket).unwrap_err().to_string();
-        assert!(refusal.contains("cart must not be stored: malformed record"), "{refusal}");
+        assert!(refusal.contains("invalid record for cart: malformed record"), "{refusal}");
         assert_eq!(held(&mut fixture), Ok(None));
     }
 
