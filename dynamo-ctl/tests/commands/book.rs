@@ -1,7 +1,7 @@
-//! The book of shapes: every field of every command's machine output, and its type.
+//! Checks the fields and types of every command's JSON output against `shapes.json`.
 //!
-//! What is in the book and is not seen any more, or has another type, fails; what is new is written down with `UPDATE=1`. A
-//! field that is null, or in a list that is empty, is known by what it is elsewhere. Deliberately absent: what the values are.
+//! A missing or retyped field fails, and `UPDATE=1` records new ones. A null field or an empty list takes its
+//! type from other samples. Values are not compared.
 
 use std::collections::BTreeMap;
 use std::fs;

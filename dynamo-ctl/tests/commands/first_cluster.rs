@@ -1,18 +1,17 @@
-//! `dynamo-first-cluster(7)` and `dynamo-operations(7)`, followed word for word: every command shown is typed, in its order, on the machine
-//! that its prompt names.
+//! Runs every command of the first-cluster, operations and backup pages in order, on the machine in its prompt.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use crate::site::{PACKAGING, Site, own_network};
-use dynamo_ctl::packaging::{FIRST_CLUSTER, OPERATIONS};
+use dynamo_ctl::manual::{BACKUP, FIRST_CLUSTER, OPERATIONS};
 use dynamo_testkit::transcript::steps;
 use dynamo_testkit::{Lab, await_until, patience::PATIENCE};
 
 #[test]
 fn the_pages_lead_through_the_life_of_a_cluster() {
     let site = Site::new();
-    let (first, later) = (steps(FIRST_CLUSTER), steps(OPERATIONS));
+    let (first, later) = (steps(FIRST_CLUSTER), [steps(BACKUP), steps(OPERATIONS)].concat());
     assert!(first.len() > 30 && later.len() > 30, "a page has lost its commands");
     first.iter().for_each(|step| site.follow(step));
     let key = fs::read_to_string(site.lab.path().join("admin/authority/ca.key")).unwrap();

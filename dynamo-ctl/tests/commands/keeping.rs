@@ -1,5 +1,4 @@
-//! Keeping a real cluster well: hints are listed, given up or sent home, a node is drained and restarted, settings are changed,
-//! and a certificate is revoked.
+//! Routine maintenance on a real cluster: hints, draining, cluster settings and certificate revocation.
 
 use dynamo_testkit::{Lab, Output, await_until, patience::PATIENCE};
 use serde_json::Value;
@@ -16,10 +15,10 @@ fn json(lab: &Lab, line: &[&str]) -> Value {
 }
 
 #[test]
-fn what_is_kept_for_a_dead_node_is_listed_given_up_or_goes_home() {
+fn hints_drains_settings_and_revocation_work() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
-    assert!(expect(&lab, 0, &["hint", "list"]).stderr.contains("nothing is kept for others"));
+    assert!(expect(&lab, 0, &["hint", "list"]).stderr.contains("no pending hints"));
     cluster.kill9(3);
     for number in 0..10 {
         expect(&lab, 0, &["put", &format!("cart:{number}"), "milk"]);
@@ -45,7 +44,7 @@ fn what_is_kept_for_a_dead_node_is_listed_given_up_or_goes_home() {
     assert_eq!(of_node_3(&left), 0, "{left}");
     // What the dead node knows is missing.
     let audit = expect(&lab, 3, &["audit", "list", "-o", "jsonl"]);
-    assert!(audit.text().contains("give up the hints for the node"), "{audit:?}");
+    assert!(audit.text().contains("drop hints for node"), "{audit:?}");
 
     cluster.restart(3);
     let is_home = || of_node_3(&json(&lab, &["hint", "list"])) == 0;
@@ -69,7 +68,7 @@ fn drain(lab: &Lab) {
     expect(lab, 0, &["put", "drained", "yes", "--w", "3"]);
     assert_eq!(expect(lab, 0, &["get", "drained", "--r", "3"]).text(), "yes");
     let undone = expect(lab, 0, &["node", "drain", "node-2", "--undo"]);
-    assert!(undone.text().contains("does its share again"), "{undone:?}");
+    assert!(undone.text().contains("is back in service"), "{undone:?}");
     expect(lab, 4, &["node", "drain", "node-22"]);
 }
 
@@ -92,10 +91,10 @@ fn revoke(lab: &Lab, cluster: &dynamo_testkit::Cluster) {
         .find_map(|line| line.split_whitespace().find(|word| word.ends_with("admin.pem")).map(str::to_owned));
     if let Some(admin) = admin {
         let refused = expect(lab, 9, &["cert", "revoke", "--cert", &admin, "--dry-run"]);
-        assert!(refused.stderr.contains("the certificate that you use yourself"), "{refused:?}");
+        assert!(refused.stderr.contains("the certificate that this profile uses"), "{refused:?}");
     }
     let dry = expect(lab, 0, &["cert", "revoke", "node-3", "--dry-run"]);
-    assert!(dry.text().contains("node-3 shows it now"), "{dry:?}");
+    assert!(dry.text().contains("in use by node-3"), "{dry:?}");
     expect(lab, 0, &["cert", "revoke", "node-3", "--confirm=node-3"]);
     let revoked = json(lab, &["cert", "list-revoked"]);
     assert_eq!(revoked["items"][0]["holder"], "node node-3", "{revoked}");

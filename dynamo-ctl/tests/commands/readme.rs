@@ -1,4 +1,4 @@
-//! The README works from top to bottom on a new cluster. `examples.txt` names the commands that are not run.
+//! Runs the README and then the tutorial on a new cluster. `examples.txt` names the commands that are skipped.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 

@@ -1,130 +1,166 @@
-//! A manual page out of running text, in a small part of Markdown, and the commands that stand in it.
+//! Renders Markdown as a man page.
 //!
-//! ```text
-//! # dynamo - what it is            the name, and what it is: the section NAME
-//! ## Title                         a section          ### Title     a part of one
-//! word                             a term, and behind it
-//! : what it means                  what it means
-//! - a point                        a list
-//! ```console                       lines that are shown as they are, up to the next ```
-//! ```
-//!
-//! Paragraphs are separated by an empty line. Everything else is text.
+//! The title, `# name - summary`, becomes the NAME section. Each table row becomes a tagged paragraph, which
+//! fits any terminal width. Lists are not nested.
 
-use roff::{Roff, bold, roman};
+use std::mem::take;
 
-use crate::inline;
+use pulldown_cmark::{CodeBlockKind, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
+use roff::{Inline, Roff, bold, italic, roman};
+
 use crate::manual::verbatim;
 use crate::page::Page;
 
-/// A part of a text.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Block {
-    /// The name of the page, and what it is.
-    Title(String),
-    /// The title of a section.
-    Section(String),
-    /// The title of a part of one.
-    Part(String),
-    /// A paragraph, on one line.
-    Paragraph(String),
-    /// A term and what it means.
-    Term(String, String),
-    /// A point of a list.
-    Point(String),
-    /// Lines that are shown as they are, and what they are: `console`, `toml`.
-    Lines(String, String),
-}
-
-/// The page of this name in this section of the manual.
+/// Renders a man page. A link is shown as the name of its file.
 pub fn page(name: &str, section: &str, text: &str) -> Page {
-    let mut roff = Roff::new();
-    let mut is_first = true;
-    for block in blocks(text) {
-        let is_heading = matches!(block, Block::Title(_) | Block::Section(_) | Block::Part(_));
-        write(&mut roff, block, is_first);
-        is_first = is_heading;
-    }
-    Page::of_manual(name, section, roff)
+    linked_page(name, section, text, str::to_owned)
 }
 
-/// The parts of a text, in their order.
-pub fn blocks(text: &str) -> Vec<Block> {
-    let mut blocks = Vec::new();
-    let mut lines = text.lines().peekable();
-    while let Some(line) = lines.next() {
-        if line.trim().is_empty() {
-            continue;
-        }
-        if let Some(kind) = line.strip_prefix("```") {
-            let shown: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
-            blocks.push(Block::Lines(kind.to_owned(), shown.join("\n")));
-            continue;
-        }
-        if let Some(heading) = heading(line) {
-            blocks.push(heading);
-            continue;
-        }
-        let mut whole = line.trim().to_owned();
-        while let Some(more) = lines.next_if(|more| continues(more)) {
-            whole = format!("{whole} {}", more.trim());
-        }
-        let before = blocks.pop();
-        let block = match (whole.strip_prefix("- "), whole.strip_prefix(": "), before) {
-            (None, Some(meaning), Some(Block::Paragraph(term))) => Block::Term(term, meaning.to_owned()),
-            (point, _, before) => {
-                blocks.extend(before);
-                point.map_or_else(|| Block::Paragraph(whole.clone()), |point| Block::Point(point.to_owned()))
+/// Renders a man page. `reference` returns the Markdown that stands for a linked file.
+pub fn linked_page(name: &str, section: &str, text: &str, reference: fn(&str) -> String) -> Page {
+    let mut writer = Writer::default();
+    let mut events = parser(text);
+    while let Some(event) = events.next() {
+        match event {
+            Event::Start(Tag::Link { dest_url, .. }) => {
+                let label = plain_text(&mut events, TagEnd::Link);
+                let shown = match dest_url.split_once('#') {
+                    _ if dest_url.contains("://") => format!("{label} ({dest_url})"),
+                    Some(("", _)) => format!("*{label}*"),
+                    Some((file, _)) => format!("*{label}* in {}", reference(file)),
+                    None => reference(&dest_url),
+                };
+                parser(&shown).for_each(|event| writer.inline(&event));
             }
-        };
-        blocks.push(block);
+            Event::Start(tag) => writer.start(tag, &mut events),
+            event => writer.inline(&event),
+        }
+    }
+    writer.flush();
+    Page::of_manual(name, section, writer.roff)
+}
+
+/// The contents of the fenced code blocks in `language`.
+pub fn code_blocks(text: &str, language: &str) -> Vec<String> {
+    let mut blocks = Vec::new();
+    let mut events = parser(text);
+    while let Some(event) = events.next() {
+        if matches!(event, Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(kind))) if &*kind == language) {
+            blocks.push(plain_text(&mut events, TagEnd::CodeBlock));
+        }
     }
     blocks
 }
 
-fn heading(line: &str) -> Option<Block> {
-    if let Some(title) = line.strip_prefix("### ") {
-        return Some(Block::Part(title.to_owned()));
-    }
-    if let Some(title) = line.strip_prefix("## ") {
-        return Some(Block::Section(title.to_owned()));
-    }
-    line.strip_prefix("# ").map(|title| Block::Title(title.to_owned()))
+fn parser(text: &str) -> Parser<'_> {
+    Parser::new_ext(text, Options::ENABLE_TABLES | Options::ENABLE_DEFINITION_LIST)
 }
 
-/// Whether a line goes on with what the one before it began.
-fn continues(line: &str) -> bool {
-    !line.trim().is_empty() && !["#", "```", "- ", ": "].iter().any(|mark| line.starts_with(mark))
+/// Consumes the rest of an element and returns its text without markup.
+fn plain_text(events: &mut Parser<'_>, end: TagEnd) -> String {
+    let mut plain = String::new();
+    for event in events.take_while(|event| *event != Event::End(end)) {
+        match event {
+            Event::Text(text) | Event::Code(text) | Event::InlineHtml(text) => plain.push_str(&text),
+            Event::SoftBreak => plain.push(' '),
+            _ => {}
+        }
+    }
+    plain
 }
 
-fn write(roff: &mut Roff, block: Block, is_first: bool) {
-    match block {
-        Block::Title(title) => {
-            roff.control("SH", ["NAME"]).text([roman(title)]);
+#[derive(Default)]
+struct Writer {
+    roff: Roff,
+    /// Text since the last control line.
+    line: Vec<Inline>,
+    font: Option<fn(String) -> Inline>,
+    /// Whether the current paragraph has text. Headings and list items start an empty one.
+    has_text: bool,
+    /// The next number of an ordered list.
+    number: Option<u64>,
+    headings: Vec<String>,
+    column: usize,
+}
+
+impl Writer {
+    fn flush(&mut self) {
+        if !self.line.is_empty() {
+            self.roff.text(take(&mut self.line));
+            self.has_text = true;
         }
-        Block::Section(title) => {
-            roff.control("SH", [title.to_uppercase().as_str()]);
+    }
+
+    fn control(&mut self, name: &str, arguments: &[&str]) -> &mut Roff {
+        self.flush();
+        self.has_text = false;
+        self.roff.control(name, arguments.iter().copied())
+    }
+
+    fn paragraph(&mut self) {
+        self.flush();
+        if self.has_text {
+            self.control("PP", &[]);
         }
-        Block::Part(title) => {
-            roff.control("SS", [title.as_str()]);
-        }
-        Block::Paragraph(text) => {
-            if !is_first {
-                roff.control("PP", []);
+    }
+
+    fn start(&mut self, tag: Tag<'_>, events: &mut Parser<'_>) {
+        let end = tag.to_end();
+        match tag {
+            Tag::Heading { level, .. } => {
+                let title = plain_text(events, end);
+                match level {
+                    HeadingLevel::H1 => self.control("SH", &["NAME"]).text([roman(title)]),
+                    HeadingLevel::H2 => self.control("SH", &[&title.to_uppercase()]),
+                    _ => self.control("SS", &[&title]),
+                };
             }
-            roff.text(inline::of_prose(&text));
-        }
-        Block::Term(term, meaning) => {
-            roff.control("TP", []).text([bold(term.replace('`', ""))]).text(inline::of_prose(&meaning));
-        }
-        Block::Point(text) => {
-            roff.control("IP", ["\\(bu", "2"]).text(inline::of_prose(&text));
-        }
-        Block::Lines(_, lines) => {
-            if !is_first {
-                roff.control("PP", []);
+            Tag::Paragraph => self.paragraph(),
+            Tag::CodeBlock(_) => {
+                self.paragraph();
+                verbatim(&mut self.roff, &plain_text(events, end));
+                self.has_text = true;
             }
-            verbatim(roff, &lines);
+            Tag::List(first) => self.number = first,
+            Tag::Item => {
+                match self.number {
+                    Some(number) => self.control("IP", &[&format!("{number}."), "4"]),
+                    None => self.control("IP", &["\\(bu", "2"]),
+                };
+                self.number = self.number.map(|number| number + 1);
+            }
+            Tag::Table(columns) => {
+                self.headings = columns.iter().map(|_| plain_text(events, TagEnd::TableCell)).collect();
+            }
+            Tag::TableRow => {
+                self.control("TP", &[]).text([bold(plain_text(events, TagEnd::TableCell))]);
+                self.column = 0;
+            }
+            Tag::TableCell if self.headings.len() > 2 => {
+                self.column += 1;
+                if self.column > 1 {
+                    self.control("br", &[]);
+                }
+                self.line.extend(self.headings.get(self.column).map(|heading| roman(format!("{heading}: "))));
+            }
+            Tag::DefinitionListTitle => {
+                self.control("TP", &[]).text([bold(plain_text(events, end))]);
+            }
+            tag => self.inline(&Event::Start(tag)),
+        }
+    }
+
+    fn inline(&mut self, event: &Event<'_>) {
+        match event {
+            Event::Text(text) | Event::InlineHtml(text) => {
+                self.line.push(self.font.unwrap_or(Inline::Roman)(text.to_string()));
+            }
+            Event::Code(text) => self.line.push(bold(text.to_string())),
+            Event::SoftBreak | Event::HardBreak => self.line.push(roman(" ")),
+            Event::Start(Tag::Emphasis) => self.font = Some(italic),
+            Event::Start(Tag::Strong) => self.font = Some(bold),
+            Event::End(TagEnd::Emphasis | TagEnd::Strong) => self.font = None,
+            _ => {}
         }
     }
 }
@@ -133,33 +169,30 @@ fn write(roff: &mut Roff, block: Block, is_first: bool) {
 mod tests {
     use super::*;
 
-    const TEXT: &str = "# tool - a tool\n\n## Use\n\nOne `x`\nand two.\n\nword\n: what it\nmeans\n\n- a point\n- another\n\n```console\n$ tool -x\n\n$ tool\n```\n";
-
     #[test]
-    fn a_text_is_read_in_parts() {
-        let wanted = [
-            Block::Title("tool - a tool".into()),
-            Block::Section("Use".into()),
-            Block::Paragraph("One `x` and two.".into()),
-            Block::Term("word".into(), "what it means".into()),
-            Block::Point("a point".into()),
-            Block::Point("another".into()),
-            Block::Lines("console".into(), "$ tool -x\n\n$ tool".into()),
-        ];
-        assert_eq!(blocks(TEXT), wanted);
+    fn markdown_is_rendered_as_roff() {
+        for (markdown, roff) in [
+            (
+                "# t - a tool\n## Use\nOne `x`\nand two.",
+                "NAME\nt \\- a tool\n.SH USE\nOne \\fBx\\fR and two.\n",
+            ),
+            ("*a* **b** `*c*` 2 * 3 <n>", "\\fIa\\fR \\fBb\\fR \\fB*c*\\fR 2 * 3 <n>\n"),
+            ("a\n: one\ntwo\n\n`b`\n: three", ".TP\n\\fBa\\fR\none two\n.TP\n\\fBb\\fR\nthree\n"),
+            ("- a\n- b\n\nc", ".IP \\(bu 2\na\n.IP \\(bu 2\nb\n.PP\nc\n"),
+            ("1. a\n\n2. b", ".IP 1. 4\na\n.IP 2. 4\nb\n"),
+            ("```sh\nt -x\n\nt\n```\na", ".nf\nt \\-x\n\nt\n.fi\n.RE\n.PP\na\n"),
+            ("|K|V|\n|-|-|\n|`a`|b|\n\nc", ".TP\n\\fBa\\fR\nb\n.PP\nc\n"),
+            ("|K|V|W|\n|-|-|-|\n|a|b|c|", ".TP\n\\fBa\\fR\nV: b\n.br\nW: c\n"),
+            ("[A](a), [B](a#b), [C](#c)", "\\fBa\\fR(7), \\fIB\\fR in \\fBa\\fR(7), \\fIC\\fR\n"),
+            ("[A](https://a.example/#b)", "A (https://a.example/#b)\n"),
+        ] {
+            let page = linked_page("t", "7", markdown, |file| format!("`{file}`(7)"));
+            assert!(page.contents.ends_with(roff), "{markdown}\n{}", page.contents);
+        }
     }
 
     #[test]
-    fn a_text_becomes_a_page() {
-        let page = page("tool", "7", TEXT);
-        assert_eq!((page.name.as_str(), page.section()), ("tool.7", Some("7")));
-        for wanted in [
-            ".SH NAME\ntool \\- a tool\n.SH USE\nOne \\fBx\\fR and two.\n",
-            ".TP\n\\fBword\\fR\nwhat it means\n",
-            ".IP \\(bu 2\na point\n",
-            ".nf\n$ tool \\-x\n\n$ tool\n.fi\n",
-        ] {
-            assert!(page.contents.contains(wanted), "no {wanted} in\n{}", page.contents);
-        }
+    fn code_blocks_are_selected_by_language() {
+        assert_eq!(code_blocks("```sh\na\n```\n```console\n$ b\n\nc\n```", "console"), ["$ b\n\nc\n"]);
     }
 }

@@ -1,89 +1,60 @@
-//! Generates the completions and the manual pages, from the command tree and from Markdown.
+//! Generates shell completions and man pages from the command tree and `shared/docs`.
 //!
-//! The same contents stand in the repository, under `completions/` and `man/`; a test keeps them the same. What the other
-//! two programs hand out is carried along as it stands there, so that one command installs all of it.
+//! A test keeps the copies in `completions/` and `man/` current. The files of the other two programs are
+//! embedded from there, so that one command installs everything.
 
+mod guides;
 mod others;
 mod recipes;
 
 use clap::Command;
 use dynamo_client::findings::Code;
 use dynamo_client::findings::thresholds::KNOBS;
-use dynamo_handouts::{Manual, Page, Section, Shell, prose};
+use dynamo_handouts::{Manual, Page, Section, Shell};
 
-use crate::exit::TABLE;
+use crate::exit;
 
+pub use self::guides::{APPLICATIONS, AUTHORITY, BACKUP, FIRST_CLUSTER, OPERATIONS};
 pub use self::recipes::RECIPES;
 
-/// The page that tells what can be found.
-const DOCTOR: &str = "dynamo-ctl-doctor";
-
-/// The page that tells how data of other stores comes in.
-const IMPORT: &str = "dynamo-ctl-import";
-
-/// This program.
+/// The name of this program.
 pub const PROGRAM: &str = "dynamo-ctl";
 
-/// The concepts, the promise, and when not to use it: `dynamo(7)`.
-pub const CONCEPTS: &str = include_str!("dynamo.md");
-
-/// From empty machines to a first put: `dynamo-first-cluster(7)`.
-pub const FIRST_CLUSTER: &str = include_str!("first_cluster.md");
-
-/// The handbook: `dynamo-operations(7)`.
-pub const OPERATIONS: &str = include_str!("operations.md");
-
-/// HTTP and the Redis protocol: `dynamo-applications(7)`.
-pub const APPLICATIONS: &str = include_str!("applications.md");
-
-/// From one release to the next, and back: `dynamo-upgrade(7)`.
-pub const UPGRADE: &str = include_str!("upgrade.md");
-
-/// From one certificate authority to the next: `dynamo-authority(7)`.
-pub const AUTHORITY: &str = include_str!("authority.md");
-
 const ENVIRONMENT: &[(&str, &str)] = &[
-    ("DYNAMO_PROFILE", "The profile, where `--profile` names none."),
-    ("DYNAMO_CONFIG", "The file of profiles, where `--config` names none."),
-    (
-        "DYNAMO_TIMEOUT",
-        "How long anything that crosses the network may take, where `--timeout` says nothing.",
-    ),
-    ("DYNAMO_OUTPUT", "How results are written, where `--output` says nothing."),
-    ("DYNAMO_BUCKET", "The bucket of verbs that work with keys, where `--bucket` names none."),
-    ("NO_COLOR, CLICOLOR_FORCE, TERM", "Whether there is colour, where `--color` says nothing."),
+    ("DYNAMO_PROFILE", "Default for `--profile`."),
+    ("DYNAMO_CONFIG", "Default for `--config`."),
+    ("DYNAMO_TIMEOUT", "Default for `--timeout`."),
+    ("DYNAMO_OUTPUT", "Default for `--output`."),
+    ("DYNAMO_BUCKET", "Default for `--bucket` in commands that work with keys."),
+    ("NO_COLOR, CLICOLOR_FORCE, TERM", "Control colour unless `--color` is given."),
 ];
 
-/// How values are written, wherever one is wanted.
+/// The syntax of option values.
 const VALUES: &[(&str, &str)] = &[
     (
         "DURATION",
-        "A length of time: `500ms`, `10s`, `5m`, `1h30m`, `1.5h`, `7d`, `2 weeks`. `5M` is refused: it may mean minutes or months.",
+        "For example `500ms`, `10s`, `5m`, `1h30m`, `1.5h`, `7d` or `2 weeks`. `5M` is rejected because it \
+         could mean minutes or months.",
     ),
     (
         "SIZE",
-        "A number of bytes: `1048576`, `512KiB`, `1.5 GiB`, `64MB`. `K`, `M`, `G` and `T` alone count in steps of 1024, `kB`, `MB`, `GB` and `TB` in steps of 1000.",
+        "Bytes, for example `1048576`, `512KiB`, `1.5 GiB` or `64MB`. `K`, `M`, `G` and `T` are powers of \
+         1024; `kB`, `MB`, `GB` and `TB` are powers of 1000.",
     ),
-    (
-        "FILE",
-        "Text may be in UTF-8 or UTF-16, with a byte order mark or without one, and its lines may end as on any system.",
-    ),
+    ("FILE", "Text files may be UTF-8 or UTF-16, with an optional byte order mark and any line endings."),
 ];
 
 const FILES: &[(&str, &str)] = &[
     (
         "$XDG_CONFIG_HOME/dynamo/config.toml",
-        "The profiles: which cluster, as whom. Without the variable, `~/.config`.",
+        "Profiles: cluster addresses and credentials. The variable defaults to `~/.config`.",
     ),
     (
         "$XDG_CACHE_HOME/dynamo/members/",
-        "Addresses of members that were met, by cluster: they are asked too when a profile's are gone. May be removed at any time. Without the \
-         variable, `~/.cache`.",
+        "Cached node addresses, tried when those in the profile are unreachable. Safe to delete. The variable \
+         defaults to `~/.cache`.",
     ),
-    (
-        "$XDG_CACHE_HOME/dynamo/completion/",
-        "Names that were completed last, for some seconds. May be removed at any time. Without the variable, `~/.cache`.",
-    ),
+    ("$XDG_CACHE_HOME/dynamo/completion/", "Names cached briefly for shell completion. Safe to delete."),
 ];
 
 /// The completion script for a shell.
@@ -101,31 +72,24 @@ pub fn all_completions() -> Vec<Page> {
     completions().into_iter().chain(others::COMPLETIONS.iter().map(others::page)).collect()
 }
 
-/// A manual page for every command of this program, `dynamo-ctl.1` first, and what is told of the whole in section 7.
+/// The man page of every command, `dynamo-ctl.1` first, followed by the guides.
 pub fn manual(command: Command) -> Vec<Page> {
-    let mut pages = Manual { command, sections: &sections }.pages();
-    pages.push(prose::page("dynamo", "7", CONCEPTS));
-    pages.push(prose::page("dynamo-first-cluster", "7", FIRST_CLUSTER));
-    pages.push(prose::page("dynamo-operations", "7", OPERATIONS));
-    pages.push(prose::page("dynamo-applications", "7", APPLICATIONS));
-    pages.push(prose::page("dynamo-upgrade", "7", UPGRADE));
-    pages.push(prose::page("dynamo-authority", "7", AUTHORITY));
-    pages
+    Manual { command, sections: &sections }.pages().into_iter().chain(guides::pages()).collect()
 }
 
-/// The same with the pages of the other two programs.
+/// The man pages of all three programs.
 pub fn whole_manual(command: Command) -> Vec<Page> {
     manual(command).into_iter().chain(others::MANUAL.iter().map(others::page)).collect()
 }
 
 fn sections(page: &str) -> Vec<Section> {
-    let codes = TABLE.iter().map(|(exit, text)| (exit.code().to_string(), (*text).to_owned()));
     let others: &[&str] = match page {
         PROGRAM => &[
             "dynamo(7)",
             "dynamo-first-cluster(7)",
             "dynamo-applications(7)",
             "dynamo-operations(7)",
+            "dynamo-backup(7)",
             "dynamo-upgrade(7)",
             "dynamo-authority(7)",
             "dynamo-node",
@@ -143,27 +107,26 @@ fn sections(page: &str) -> Vec<Section> {
         "dynamo-ctl-get" => {
             &["dynamo-ctl-put", "dynamo-ctl-conflict-show", PROGRAM, "dynamo-ctl-explain", "dynamo(7)"]
         }
+        "dynamo-ctl-backup" | "dynamo-ctl-restore" => &[PROGRAM, "dynamo-ctl-explain", "dynamo-backup(7)"],
         _ => &[PROGRAM, "dynamo-ctl-explain", "dynamo(7)"],
     };
     let mut sections = match page {
         PROGRAM => vec![Section::Terms("VALUES", VALUES)],
-        DOCTOR => of_doctor(),
-        IMPORT => {
+        "dynamo-ctl-doctor" => doctor_sections(),
+        "dynamo-ctl-import" => {
             let lines = RECIPES.iter().map(|(store, line)| ((*store).to_owned(), format!("`{line}`")));
-            vec![Section::List("DATA OF OTHER STORES", lines.collect())]
+            vec![Section::List("IMPORTING FROM OTHER STORES", lines.collect())]
         }
         _ => Vec::new(),
     };
-    // The lists that hold for every command stand in one page only.
+    let statuses =
+        exit::statuses(page).into_iter().map(|(exit, text)| (exit.code().to_string(), text.to_owned()));
+    sections.push(Section::List("EXIT STATUS", statuses.collect()));
+    // Lists common to all commands appear only in the main page.
     sections.extend(if page == PROGRAM {
-        [
-            Section::List("EXIT STATUS", codes.collect()),
-            Section::Terms("ENVIRONMENT", ENVIRONMENT),
-            Section::Terms("FILES", FILES),
-        ]
+        [Section::Terms("ENVIRONMENT", ENVIRONMENT), Section::Terms("FILES", FILES)]
     } else {
         [
-            Section::Terms("EXIT STATUS", &[("0", "Success. `dynamo-ctl`(1) lists all other codes.")]),
             Section::Terms("ENVIRONMENT", &[("DYNAMO_*", "Defaults for options: see `dynamo-ctl`(1).")]),
             Section::Terms("FILES", &[("config.toml", "The profiles: see `dynamo-ctl`(1).")]),
         ]
@@ -172,8 +135,8 @@ fn sections(page: &str) -> Vec<Section> {
     sections
 }
 
-/// What can be found, and from where on.
-fn of_doctor() -> Vec<Section> {
+/// Every finding and threshold.
+fn doctor_sections() -> Vec<Section> {
     let found =
         Code::ALL.iter().map(|code| (code.to_string(), format!("{} {}", code.meaning(), code.mend())));
     let thresholds = KNOBS.iter().map(|knob| {
@@ -229,6 +192,17 @@ mod tests {
                 assert!(pages.iter().any(|page| page.name == file), "{} names {name}", page.name);
             }
         }
+    }
+
+    #[test]
+    fn a_page_lists_the_exit_statuses_of_its_own_command() {
+        let pages = manual(cli::command());
+        let lists_not_found = |name: &str| {
+            let page = pages.iter().find(|page| page.name == name).unwrap();
+            page.contents.split_once("EXIT STATUS").unwrap().1.contains(".TP\n\\fB4\\fR\n")
+        };
+        assert!(lists_not_found("dynamo-ctl-get.1"));
+        assert!(!lists_not_found("dynamo-ctl-cert-inspect.1"));
     }
 
     #[test]

@@ -1,8 +1,8 @@
-//! How data of other stores comes in: a line of the shell for each.
+//! Shell pipelines that import data from other stores.
 //!
 //! Each sets `pipefail`: `import` cannot tell a source that failed halfway from one that ended.
 
-/// The store, and the line that brings its data here.
+/// The name of each store, and its pipeline.
 pub const RECIPES: &[(&str, &str)] = &[
     (
         "Consul",

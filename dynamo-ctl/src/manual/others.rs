@@ -2,7 +2,7 @@
 
 use dynamo_handouts::Page;
 
-/// A file, by its name and what is in it.
+/// A file's name and contents.
 type File = (&'static str, &'static str);
 
 macro_rules! files {
@@ -33,7 +33,6 @@ pub(super) const COMPLETIONS: &[File] = files![
     "dynamo-top.fish",
 ];
 
-/// As one of the pages that are made here.
 pub(super) fn page((name, contents): &File) -> Page {
     Page { name: (*name).to_owned(), contents: (*contents).to_owned() }
 }
