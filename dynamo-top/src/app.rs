@@ -1,5 +1,7 @@
-//! App: everything that is known, which moment of it is shown, and how an event changes that. Pure: it is told the time
-//! with every event.
+//! The application state and the events that update it. Events carry the time, so no clock is read.
+
+pub mod time_input;
+pub mod ui;
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -7,17 +9,17 @@ use std::time::Duration;
 use dynamo_client::findings::{Thresholds, Viewpoint};
 use jiff::tz::TimeZone;
 
-use crate::baseline::Baseline;
-use crate::clock::Clock;
-use crate::cost::Cost;
-use crate::demo::Demo;
-use crate::feed::{Heard, Wanted};
-use crate::freshness::DOWN_AFTER_MS;
-use crate::judge::Judge;
-use crate::scale::Scale;
-use crate::ui::Ui;
-use crate::widget::Skin;
-use crate::world::World;
+use crate::app::ui::Ui;
+use crate::input::demo::Demo;
+use crate::input::poller::{PollTargets, Response};
+use crate::state::baseline::Baseline;
+use crate::state::clock::Clock;
+use crate::state::cluster::ClusterState;
+use crate::state::diagnostics::Diagnostics;
+use crate::state::scale::Scale;
+use crate::stats::freshness::DOWN_AFTER_MS;
+use crate::stats::usage::ResourceUsage;
+use crate::tui::widget::Skin;
 
 /// What does not change while the program runs.
 #[derive(Debug, Clone)]
@@ -26,7 +28,7 @@ pub struct Settings {
     pub profile: String,
     /// How a `dynamo-ctl` command for this cluster begins.
     pub ctl: String,
-    /// The time between two looks.
+    /// The time between polls.
     pub delay: Duration,
     /// What no operation should take longer than, microseconds.
     pub objective_us: u64,
@@ -47,35 +49,35 @@ pub struct Settings {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
     /// A node answered, or did not.
-    Heard(Heard),
-    /// Time passed: it is so late, milliseconds since 1970.
+    Response(Response),
+    /// Time passed: it is so late, Unix milliseconds.
     Ticked {
         /// When it is.
         now_ms: u64,
     },
-    /// What looking costs.
-    Costs(Cost),
+    /// This process's resource usage.
+    Usage(ResourceUsage),
     /// Something that whoever looks should know of this program itself.
     Noticed(String),
 }
 
-/// Everything.
+/// The whole application state.
 #[derive(Debug, Clone)]
 pub struct App {
     /// What does not change.
     pub settings: Settings,
-    /// Everything that was heard.
-    pub world: World,
-    /// What is amiss.
-    pub judge: Judge,
+    /// The observed cluster state.
+    pub state: ClusterState,
+    /// Current and past findings.
+    pub diagnostics: Diagnostics,
     /// Which moment is shown.
     pub clock: Clock,
     /// What it is compared with.
     pub baseline: Option<Baseline>,
     /// Which durations were shown last, of reads and of writes.
     pub scales: [Option<Scale>; 2],
-    /// What looking costs; `None`: nobody wants to know.
-    pub cost: Option<Cost>,
+    /// This process's resource usage; `None`: nobody wants to know.
+    pub cost: Option<ResourceUsage>,
     /// What whoever looks should know of this program itself.
     pub notices: Vec<String>,
     /// What has been chosen.
@@ -86,9 +88,9 @@ impl App {
     /// Nothing is known but whom to ask.
     pub fn new(settings: Settings, addresses: &[SocketAddr], skin: Skin) -> Self {
         Self {
-            judge: Judge::new(settings.thresholds.clone(), settings.viewpoint.clone()),
+            diagnostics: Diagnostics::new(settings.thresholds.clone(), settings.viewpoint.clone()),
             settings,
-            world: World::new(addresses),
+            state: ClusterState::new(addresses),
             clock: Clock::default(),
             baseline: None,
             scales: [None, None],
@@ -98,63 +100,64 @@ impl App {
         }
     }
 
-    /// Takes in what happened.
+    /// Ingests what happened.
     pub fn update(&mut self, event: Event) {
         match event {
-            Event::Heard(heard) => {
-                self.judge.hear(&heard);
-                self.world.background.hear(&heard, |address| self.world.sources.contains_key(address));
-                self.world.hear(heard.at_ms, heard.from, heard.answer);
+            Event::Response(response) => {
+                self.diagnostics.ingest(&response);
+                self.state.background.ingest(&response, |address| self.state.sources.contains_key(address));
+                self.state.ingest(response.at_ms, response.from, response.answer);
                 // What is declared is often told before the first samples are.
-                if self.world.newest_ms > 0 {
-                    self.clock.note(self.world.newest_ms);
+                if self.state.newest_ms > 0 {
+                    self.clock.note(self.state.newest_ms);
                 }
-                if let Some(oldest_ms) = self.world.history.oldest_ms() {
+                if let Some(oldest_ms) = self.state.history.oldest_ms() {
                     self.clock.note(oldest_ms);
                 }
             }
-            Event::Ticked { now_ms } => self.world.now_ms = self.world.now_ms.max(now_ms),
-            Event::Costs(cost) => self.cost = Some(cost),
+            Event::Ticked { now_ms } => self.state.now_ms = self.state.now_ms.max(now_ms),
+            Event::Usage(cost) => self.cost = Some(cost),
             Event::Noticed(notice) => self.notices.push(notice),
         }
     }
 
     /// Forgets everything that was heard, as a recording begins again; what was chosen stays.
-    pub fn begin_again(&mut self, addresses: &[SocketAddr]) {
-        self.world = World::new(addresses);
-        self.judge = Judge::new(self.settings.thresholds.clone(), self.settings.viewpoint.clone());
-        self.clock.begin_again();
+    pub fn reset(&mut self, addresses: &[SocketAddr]) {
+        self.state = ClusterState::new(addresses);
+        self.diagnostics =
+            Diagnostics::new(self.settings.thresholds.clone(), self.settings.viewpoint.clone());
+        self.clock.reset();
         self.baseline = None;
     }
 
     /// What is to be asked.
-    pub fn wanted(&self) -> Wanted {
-        let world = &self.world;
-        let known = world.map.as_ref().map(|map| map.version);
-        let newest = world.newest_state().map(|(version, _)| version);
-        let moves = world
+    pub fn wanted(&self) -> PollTargets {
+        let state = &self.state;
+        let known = state.map.as_ref().map(|map| map.version);
+        let newest = state.newest_state().map(|(version, _)| version);
+        let moves = state
             .cluster
             .as_ref()
             .is_some_and(|view| view.operations.iter().any(|operation| !operation.state.is_over()));
-        let ring = world.ring.as_ref().map(|ring| ring.ring_version);
-        Wanted {
-            addresses: world.addresses(),
+        let ring = state.ring.as_ref().map(|ring| ring.ring_version);
+        PollTargets {
+            addresses: state.addresses(),
             conflicts: self.with_conflicts(),
             up: self.up(),
             map: known.is_none() || newest > known,
-            ring: moves || ring < world.cluster.as_ref().map(|view| view.ring_version),
+            ring: moves || ring < state.cluster.as_ref().map(|view| view.ring_version),
         }
     }
 
     /// Who answers, the one with the newest state first.
     fn up(&self) -> Vec<SocketAddr> {
-        let world = &self.world;
-        let mut up: Vec<(u64, SocketAddr)> = world
+        let state = &self.state;
+        let mut up: Vec<(u64, SocketAddr)> = state
             .sources
             .iter()
             .filter(|(_, source)| {
                 source.trouble.is_none()
-                    && source.age_ms(world.now_ms).is_some_and(|age_ms| age_ms < DOWN_AFTER_MS)
+                    && source.age_ms(state.now_ms).is_some_and(|age_ms| age_ms < DOWN_AFTER_MS)
             })
             .map(|(address, source)| {
                 let status = source.status.as_ref();
@@ -166,7 +169,7 @@ impl App {
     }
 
     fn with_conflicts(&self) -> Vec<SocketAddr> {
-        let has = self.world.sources.iter().filter(|(_, source)| source.conflicts() > 0);
+        let has = self.state.sources.iter().filter(|(_, source)| source.conflicts() > 0);
         has.map(|(address, _)| *address).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! The command line: the only source of the man page and of the completions.
+//! The command line. The man page and shell completions are generated from it.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,107 +7,109 @@ use clap::{Parser, ValueEnum};
 use shared::id::Name;
 use shared::quantity;
 
-use crate::glyphs::Glyphs;
-use crate::pane::Pane;
-use crate::theme::{Depth, Scheme};
+use crate::tui::glyphs::Glyphs;
+use crate::tui::pane::Pane;
+use crate::tui::theme::{Depth, Scheme};
 
-/// Live ring load and quorum latency of a Dynamo cluster, in the terminal.
+/// Live ring load and quorum latency of a Dynamo cluster, in the terminal
 ///
-/// dynamo-top is read-only. It starts even if the cluster is down, and keeps running when nodes die. It loads earlier history
-/// from the nodes: 15 minutes in steps of a second, 6 hours in steps of ten. Without a terminal it prints text, as with --batch.
+/// dynamo-top is read-only. It starts even if the cluster is down and keeps running when nodes fail. It loads
+/// history from the nodes: 15 minutes at 1-second resolution and 6 hours at 10-second resolution. Without a
+/// terminal it runs in batch mode.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "dynamo-top", version)]
 pub struct Cli {
-    /// The profile to use [default: the current one]
+    /// Profile to use [default: the current profile]
     #[arg(short, long, value_name = "NAME", env = "DYNAMO_PROFILE")]
     pub profile: Option<Name>,
 
-    /// The file of profiles [default: dynamo/config.toml in the XDG configuration folder]
+    /// Profiles file [default: dynamo/config.toml in the XDG configuration directory]
     #[arg(long, value_name = "FILE", env = "DYNAMO_CONFIG")]
     pub config: Option<PathBuf>,
 
-    /// Seconds between two updates, at least 0.1
+    /// Seconds between updates, at least 0.1
     #[arg(short, long, value_name = "SECS", default_value = "1", value_parser = interval)]
     pub delay: Duration,
 
-    /// The latency objective, in milliseconds. If given, it is also the threshold of the finding `objective` [default: 20]
+    /// Latency objective in milliseconds; if given, also the threshold of the `objective` finding [default:
+    /// 20]
     #[arg(long, value_name = "MS", value_parser = milliseconds)]
     pub objective: Option<Duration>,
 
-    /// The pane to begin with; with --batch: the pane that is written
-    #[arg(long, value_name = "PANE", default_value = "overview", value_parser = pane)]
+    /// Pane to open, or to print with --batch
+    #[arg(long, value_name = "PANE", default_value = "overview")]
     pub pane: Pane,
 
-    /// Record the nodes' answers in this file, which must not exist yet; compressed if its name ends in .gz
+    /// Record node responses to a new file, compressed if its name ends in .gz
     #[arg(long, value_name = "FILE", conflicts_with = "replay")]
     pub record: Option<PathBuf>,
 
-    /// Play a recording instead of asking a cluster
+    /// Replay a recording instead of connecting to a cluster
     #[arg(long, value_name = "FILE", group = "played", conflicts_with_all = ["profile", "config"])]
     pub replay: Option<PathBuf>,
 
-    /// Play a built-in recording over and over: a tour, or one of ten incidents to practise on. Times are shown in UTC
+    /// Loop a built-in recording, with times in UTC: a tour, or one of ten incidents to practise on
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "tour")]
     #[arg(group = "played", conflicts_with_all = ["profile", "config", "record"])]
-    pub demo: Option<crate::demo::Demo>,
+    pub demo: Option<crate::input::demo::Demo>,
 
-    /// With --replay or --demo: how many times as fast as it was recorded [default: 1; with --batch as fast as it can be read]
+    /// Playback speed multiplier for --replay and --demo [default: 1; unlimited with --batch]
     #[arg(long, value_name = "TIMES", requires = "played", value_parser = speed)]
     pub speed: Option<f64>,
 
-    /// Print text instead of drawing the screen
+    /// Print updates as text instead of running interactively
     #[arg(short, long)]
     pub batch: bool,
 
-    /// With --batch: stop after this many updates
+    /// Exit after this many updates in batch mode
     #[arg(short = 'n', long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub iterations: Option<u64>,
 
-    /// With --batch: the output format
+    /// Output format in batch mode
     #[arg(short, long, value_name = "FORMAT", default_value = "table")]
     pub output: Output,
 
-    /// The colour theme
+    /// Colour theme
     #[arg(long, value_name = "THEME", default_value = "dark")]
     pub theme: Scheme,
 
-    /// How many colours are used [default: what the terminal has]
+    /// Colour depth [default: detected from the terminal]
     #[arg(long, value_name = "COLORS")]
     pub colors: Option<Depth>,
 
-    /// The character set to draw with [default: what the terminal can show]
+    /// Character set for charts [default: detected from the terminal]
     #[arg(long, value_name = "GLYPHS")]
     pub glyphs: Option<Glyphs>,
 
-    /// The file of key bindings [default: dynamo/top.toml in the XDG configuration folder]
+    /// Key bindings file [default: dynamo/top.toml in the XDG configuration directory]
     #[arg(long, value_name = "FILE")]
     pub keys: Option<PathBuf>,
 
-    /// Leave the mouse to the terminal
+    /// Disable mouse capture
     #[arg(long)]
     pub no_mouse: bool,
 
-    /// Show times in UTC, not in the zone of this machine
+    /// Show times in UTC instead of local time
     #[arg(long)]
     pub utc: bool,
 }
 
-/// How a batch is written.
+/// The output format of batch mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Output {
-    /// For people.
+    /// Human-readable table.
     Table,
-    /// One JSON object a line for each update.
+    /// One line of JSON per update.
     #[value(alias = "jsonl")]
     Json,
-    /// One line for each row of the pane, with the time first.
+    /// One line per row of the pane, starting with a timestamp.
     Csv,
 }
 
 fn interval(text: &str) -> Result<Duration, String> {
     let delay = counted(text, 1.0)?;
     if !(Duration::from_millis(100)..=Duration::from_hours(1)).contains(&delay) {
-        return Err("between 0.1 and 3600 seconds are wanted".to_owned());
+        return Err("must be between 0.1 and 3600 seconds".to_owned());
     }
     Ok(delay)
 }
@@ -115,7 +117,7 @@ fn interval(text: &str) -> Result<Duration, String> {
 fn milliseconds(text: &str) -> Result<Duration, String> {
     let objective = counted(text, 0.001)?;
     if !(Duration::from_micros(1)..=Duration::from_mins(1)).contains(&objective) {
-        return Err("between 0.001 and 60000 milliseconds are wanted".to_owned());
+        return Err("must be between 0.001 and 60000 milliseconds".to_owned());
     }
     Ok(objective)
 }
@@ -129,18 +131,8 @@ fn counted(text: &str, seconds: f64) -> Result<Duration, String> {
 }
 
 fn speed(text: &str) -> Result<f64, String> {
-    let times: f64 = text.parse().map_err(|_| "a number is wanted".to_owned())?;
-    if (0.1..=1_000.0).contains(&times) {
-        Ok(times)
-    } else {
-        Err("between 0.1 and 1000 is wanted".to_owned())
-    }
-}
-
-fn pane(text: &str) -> Result<Pane, String> {
-    let known = || Pane::ALL.map(Pane::name).join(", ");
-    let found = Pane::ALL.into_iter().find(|pane| pane.name() == text);
-    found.ok_or_else(|| format!("there is no such pane; there are {}", known()))
+    let times: f64 = text.parse().map_err(|_| "expected a number".to_owned())?;
+    if (0.1..=1_000.0).contains(&times) { Ok(times) } else { Err("must be between 0.1 and 1000".to_owned()) }
 }
 
 #[cfg(test)]
@@ -169,7 +161,14 @@ mod tests {
 
     #[test]
     fn panes_have_the_names_of_the_palette() {
-        assert_eq!(pane("latency"), Ok(Pane::Latency));
+        let pane = |name| {
+            let parsed = Cli::try_parse_from(["dynamo-top", "--pane", name]);
+            parsed.map(|cli| cli.pane).map_err(|error| error.to_string())
+        };
+        for known in Pane::ALL {
+            assert_eq!(pane(known.name()), Ok(known));
+            assert_eq!(pane(known.id()), Ok(known));
+        }
         assert!(pane("laten").is_err_and(|error| error.contains("latency")));
     }
 }

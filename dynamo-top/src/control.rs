@@ -1,20 +1,20 @@
-//! Applies keys, clicks and typed commands to the [`App`]. Pure.
+//! Applies keys, clicks and commands to the [`App`]. Terminal I/O is returned as an [`Effect`].
 
 use crossterm::event::KeyEvent;
 
 use crate::app::App;
-use crate::clock::Mode;
-use crate::keymap::{Action, Keymap};
+use crate::app::time_input::{self, TimeBounds};
+use crate::app::ui::Ui;
 use crate::model::Model;
-use crate::model::axis::told;
-use crate::mouse::{Hits, Target};
-use crate::op_kind::OpKind;
-use crate::pane::Pane;
-use crate::prompt::{Ask, Candidate, Outcome, Prompt};
-use crate::theme::Scheme;
-use crate::ui::Ui;
-use crate::when::{self, Known};
-use crate::widget::table::Sort;
+use crate::model::axis::describe;
+use crate::state::clock::Mode;
+use crate::stats::op_kind::OpKind;
+use crate::tui::keymap::{Action, Keymap};
+use crate::tui::mouse::{Hits, Target};
+use crate::tui::pane::Pane;
+use crate::tui::prompt::{Candidate, Outcome, Prompt, PromptKind};
+use crate::tui::theme::Scheme;
+use crate::tui::widget::table::Sort;
 use crate::{text, view};
 
 /// How many columns a jump in time is.
@@ -33,9 +33,9 @@ pub enum Effect {
     Quit,
     /// This is copied.
     Copy(String),
-    /// The recording that is played goes on from this moment, milliseconds since 1970.
+    /// The recording that is played goes on from this moment, Unix milliseconds.
     Seek(u64),
-    /// Everything is drawn anew.
+    /// Everything is drawn again.
     Redraw,
     /// The program stops until the shell continues it.
     Suspend,
@@ -80,7 +80,7 @@ impl Ui {
     /// This lies on the screen now.
     pub fn drew(&mut self, hits: &Hits<Target>) {
         let strip = hits.targets().find_map(|target| match target {
-            Target::Strip(unrolled) => Some(unrolled.step()),
+            Target::Strip(layout) => Some(layout.step()),
             _ => None,
         });
         self.strip_step = strip.unwrap_or(self.strip_step);
@@ -202,7 +202,7 @@ impl App {
     /// Takes what is shown for what it is compared with from now on; or compares with nothing again.
     pub fn toggle_baseline(&mut self, model: &Model) {
         if self.clock.newest_ms() == 0 {
-            self.ui.message = Some("nothing has been measured yet that could be compared with".to_owned());
+            self.ui.message = Some("cannot set a baseline: no data yet".to_owned());
             return;
         }
         self.baseline = match self.baseline {
@@ -216,16 +216,19 @@ impl App {
         self.scales = [model.reads.scale, model.writes.scale];
     }
 
-    /// Does what a key, a click or a command means; what it asks of the terminal is handed back. `model` is what is shown.
+    /// Does what a key, a click or a command means; what it asks of the terminal is handed back. `model` is
+    /// what is shown.
     pub fn act(&mut self, action: Action, model: &Model) -> Option<Effect> {
         self.ui.message = None;
         match action {
             Action::Quit => return Some(Effect::Quit),
             Action::Suspend => return Some(Effect::Suspend),
             Action::Redraw => return Some(Effect::Redraw),
-            Action::Filter => self.ui.prompt = Some(Prompt::open(Ask::Filter, &self.ui.filter, Vec::new())),
-            Action::Palette => self.ui.prompt = Some(Prompt::open(Ask::Command, "", commands())),
-            Action::At => self.ui.prompt = Some(Prompt::open(Ask::Time, "", Vec::new())),
+            Action::Filter => {
+                self.ui.prompt = Some(Prompt::open(PromptKind::Filter, &self.ui.filter, Vec::new()));
+            }
+            Action::Palette => self.ui.prompt = Some(Prompt::open(PromptKind::Command, "", commands())),
+            Action::At => self.ui.prompt = Some(Prompt::open(PromptKind::Time, "", Vec::new())),
             Action::StepForward if self.can_seek() => return Some(self.seek(1)),
             Action::JumpForward if self.can_seek() => return Some(self.seek(JUMP_COLUMNS.unsigned_abs())),
             Action::Copy => {
@@ -254,7 +257,8 @@ impl App {
         self.typed(ask, outcome, model)
     }
 
-    /// Something on the screen was clicked, so many columns and rows from its corner; what that asks of the terminal is handed back.
+    /// Something on the screen was clicked, so many columns and rows from its corner; what that asks of the
+    /// terminal is handed back.
     pub fn click(
         &mut self,
         target: &Target,
@@ -274,9 +278,9 @@ impl App {
             }
             Target::Heading(column) => self.ui.sort_by(*column),
             Target::Key(action) => return self.act(*action, model),
-            Target::Strip(unrolled) => {
+            Target::Strip(layout) => {
                 self.ui.focus = Pane::Ring;
-                if let Some(ranges) = unrolled.at(at.0, at.1) {
+                if let Some(ranges) = layout.at(at.0, at.1) {
                     self.ui.range = ranges.start.min(model.ring.ranges.len().saturating_sub(1));
                 }
             }
@@ -294,18 +298,20 @@ impl App {
         None
     }
 
-    fn typed(&mut self, ask: Ask, outcome: Outcome, model: &Model) -> Option<Effect> {
+    fn typed(&mut self, ask: PromptKind, outcome: Outcome, model: &Model) -> Option<Effect> {
         match (ask, outcome) {
-            (_, Outcome::Same) | (Ask::Command | Ask::Time, Outcome::Changed(_)) => {}
-            (Ask::Filter, Outcome::Changed(text)) => (self.ui.filter, self.ui.line) = (text, 0),
-            (Ask::Filter, Outcome::Entered(text)) => (self.ui.filter, self.ui.prompt) = (text, None),
-            (Ask::Filter, Outcome::Cancelled) => (self.ui.filter, self.ui.prompt) = (String::new(), None),
-            (Ask::Command | Ask::Time, Outcome::Cancelled) => self.ui.prompt = None,
-            (Ask::Time, Outcome::Entered(text)) => {
+            (_, Outcome::Same) | (PromptKind::Command | PromptKind::Time, Outcome::Changed(_)) => {}
+            (PromptKind::Filter, Outcome::Changed(text)) => (self.ui.filter, self.ui.line) = (text, 0),
+            (PromptKind::Filter, Outcome::Entered(text)) => (self.ui.filter, self.ui.prompt) = (text, None),
+            (PromptKind::Filter, Outcome::Cancelled) => {
+                (self.ui.filter, self.ui.prompt) = (String::new(), None);
+            }
+            (PromptKind::Command | PromptKind::Time, Outcome::Cancelled) => self.ui.prompt = None,
+            (PromptKind::Time, Outcome::Entered(text)) => {
                 self.ui.prompt = None;
                 return self.go_to(&text);
             }
-            (Ask::Command, Outcome::Entered(text)) => {
+            (PromptKind::Command, Outcome::Entered(text)) => {
                 self.ui.prompt = None;
                 return self.command(&text, model);
             }
@@ -320,7 +326,9 @@ impl App {
         match Action::named(text) {
             Some(action) => return self.act(action, model),
             None if text.is_empty() => {}
-            None => self.ui.message = Some(format!("there is no command `{text}`; Tab shows what there is")),
+            None => {
+                self.ui.message = Some(format!("unknown command `{text}`; press : and Tab to list commands"));
+            }
         }
         None
     }
@@ -332,9 +340,9 @@ impl App {
             return None;
         }
         let (can_come, zone) = (self.settings.is_replay, &self.settings.zone);
-        let known = Known { oldest_ms: self.clock.oldest_ms(), newest_ms, can_come };
-        let Some(to_ms) = when::read(text, known, zone) else {
-            self.ui.message = Some(format!("`{text}` is no time; there are {}", when::FORMS));
+        let known = TimeBounds { oldest_ms: self.clock.oldest_ms(), newest_ms, can_come };
+        let Some(to_ms) = time_input::read(text, known, zone) else {
+            self.ui.message = Some(format!("invalid time `{text}`; try {}", time_input::FORMS));
             return None;
         };
         if to_ms > newest_ms && can_come {
@@ -344,10 +352,10 @@ impl App {
         self.clock.jump(to_ms);
         let at_ms = self.clock.at_ms();
         self.ui.message = match at_ms {
-            _ if to_ms > newest_ms => Some("that is still to come: this is now".to_owned()),
+            _ if to_ms > newest_ms => Some("that time is in the future; showing live data".to_owned()),
             at_ms if at_ms > to_ms => {
                 let oldest = text::day_and_time(at_ms, zone);
-                Some(format!("nothing is known of that: the oldest is {oldest}"))
+                Some(format!("no data for that time; history starts at {oldest}"))
             }
             _ => None,
         };
@@ -361,7 +369,7 @@ impl App {
 
     fn seek(&self, columns: u64) -> Effect {
         let by_ms = columns.saturating_mul(self.clock.step_ms());
-        Effect::Seek(self.world.now_ms.saturating_add(by_ms))
+        Effect::Seek(self.state.now_ms.saturating_add(by_ms))
     }
 
     fn back(&mut self) {
@@ -393,7 +401,7 @@ impl App {
     fn jump_to_mark(&mut self, model: &Model, forward: bool) {
         let at_ms = model.head.at_ms;
         let marked = |from_ms, to_ms| {
-            self.world.event_log.between(from_ms, to_ms).filter(|entry| entry.kind.marker().is_some())
+            self.state.event_log.between(from_ms, to_ms).filter(|entry| entry.kind.marker().is_some())
         };
         // The moment that a mark was jumped to lies a column behind the mark.
         let found = if forward {
@@ -401,20 +409,22 @@ impl App {
         } else {
             marked(0, at_ms.saturating_sub(self.clock.step_ms())).next_back()
         };
-        match found.map(|entry| (entry.at_ms, told(&self.world, entry))) {
+        match found.map(|entry| (entry.at_ms, describe(&self.state, entry))) {
             Some((mark_ms, text)) => {
                 self.clock.jump(mark_ms.saturating_add(self.clock.step_ms()));
                 self.ui.message = Some(text);
             }
-            None => self.ui.message = Some("there is no mark".to_owned()),
+            None => self.ui.message = Some("no more events in that direction".to_owned()),
         }
     }
 }
 
 /// Everything that can be typed as a command.
 fn commands() -> Vec<Candidate> {
-    let candidate =
-        |action: Action| Candidate { text: action.name().to_owned(), says: action.says().to_owned() };
+    let candidate = |action: Action| Candidate {
+        text: action.name().to_owned(),
+        description: action.description().to_owned(),
+    };
     Action::all().map(candidate).collect()
 }
 

@@ -1,32 +1,38 @@
-//! Input: where answers come from, the nodes or a recording, and what time it is there.
+//! The source of node responses and of the current time: a live cluster or a recording.
+
+pub mod demo;
+pub mod poller;
+pub mod recorder;
+pub mod recording;
+pub mod replay;
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::feed::{Feed, Heard, Wanted};
-use crate::replay::{CannotReplay, Replay};
+use crate::input::poller::{PollTargets, Poller, Response};
+use crate::input::replay::{Replay, ReplayError};
 
 /// Where answers come from.
 #[derive(Debug)]
 pub enum Input {
     /// The nodes.
-    Live(Box<Feed>),
+    Live(Box<Poller>),
     /// A recording.
     Replay(Box<Player>),
 }
 
-/// How much of a recording is handed over at once in the beginning, and behind a gap: by then every node has been asked, and the
-/// picture shows all that answered.
+/// How much of a recording is handed over at once in the beginning, and behind a gap: by then every node has
+/// been asked, and the picture shows all that answered.
 const FIRST_MS: u64 = 1_000;
 
-/// So long after an answer time goes on without another: whoever asks every second hears of each node within that, if only that it is
-/// silent. Where there is more between two answers nobody was asked.
+/// So long after an answer time goes on without another: whoever asks every second hears of each node within
+/// that, if only that it is silent. Where there is more between two answers nobody was asked.
 const QUIET_MAX_MS: u64 = 2_500;
 
-/// A recording that is played at its own pace, or faster. Its time never passes an answer that was not handed over yet, and stands
-/// while nobody was asked: it would look as if nobody had answered since.
+/// A recording that is played at its own pace, or faster. Its time never passes an answer that was not handed
+/// over yet, and stands while nobody was asked: it would look as if nobody had answered since.
 #[derive(Debug)]
 pub struct Player {
     replay: Replay,
@@ -45,8 +51,8 @@ impl Player {
         Self { replay, began: Instant::now(), began_ms, speed, last_ms: first_ms, over: None }
     }
 
-    /// Goes on from that moment, milliseconds since 1970, if it is still to come; what lies before it is handed over at once. Where
-    /// nobody was asked by then it goes on from the next answers.
+    /// Goes on from that moment, Unix milliseconds, if it is still to come; what lies before it is handed
+    /// over at once. Where nobody was asked by then it goes on from the next answers.
     pub fn seek(&mut self, to_ms: u64) {
         if let Some(next_ms) = self.replay.next_ms().filter(|_| to_ms > self.now_ms()) {
             let to_ms = if next_ms > to_ms { next_ms.saturating_add(FIRST_MS) } else { to_ms };
@@ -72,15 +78,15 @@ impl Player {
         &self.replay
     }
 
-    /// Everything up to that moment, milliseconds since 1970, without waiting for it.
-    pub fn skip(&mut self, until_ms: u64, mut take: impl FnMut(Heard)) {
-        while let Some(heard) = self.replay.take_until(until_ms) {
-            self.last_ms = self.last_ms.max(heard.at_ms);
-            take(heard);
+    /// Everything up to that moment, Unix milliseconds, without waiting for it.
+    pub fn skip(&mut self, until_ms: u64, mut take: impl FnMut(Response)) {
+        while let Some(response) = self.replay.take_until(until_ms) {
+            self.last_ms = self.last_ms.max(response.at_ms);
+            take(response);
         }
     }
 
-    /// What time it is there, milliseconds since 1970. When it is over, its time stands.
+    /// What time it is there, Unix milliseconds. When it is over, its time stands.
     pub fn now_ms(&self) -> u64 {
         let Some(next_ms) = self.replay.next_ms() else { return self.last_ms };
         let end_ms = next_ms.min(self.last_ms.saturating_add(QUIET_MAX_MS));
@@ -98,13 +104,13 @@ impl Player {
         self.began_ms.saturating_add(u64::try_from(ran.as_millis()).unwrap_or(u64::MAX))
     }
 
-    async fn next(&mut self) -> Option<Heard> {
+    async fn next(&mut self) -> Option<Response> {
         let next_ms = self.replay.next_ms()?;
         let after = Duration::from_millis(next_ms.saturating_sub(self.began_ms)).div_f64(self.speed);
         sleep_until(self.began + after).await;
-        let heard = self.replay.take_until(next_ms);
+        let response = self.replay.take_until(next_ms);
         self.last_ms = self.last_ms.max(next_ms);
-        heard
+        response
     }
 }
 
@@ -112,43 +118,43 @@ impl Input {
     /// Whom to begin with.
     pub fn addresses(&self) -> Vec<SocketAddr> {
         match self {
-            Self::Live(feed) => feed.addresses().to_vec(),
+            Self::Live(poller) => poller.addresses().to_vec(),
             Self::Replay(player) => player.replay.header().addresses.clone(),
         }
     }
 
-    /// What time it is, milliseconds since 1970.
+    /// What time it is, Unix milliseconds.
     pub fn now_ms(&self) -> u64 {
         match self {
-            Self::Live(feed) => feed.now_ms(),
+            Self::Live(poller) => poller.now_ms(),
             Self::Replay(player) => player.now_ms(),
         }
     }
 
     /// Asks everything that is due.
-    pub fn ask(&mut self, wanted: &Wanted) {
-        if let Self::Live(feed) = self {
-            feed.ask(wanted);
+    pub fn ask(&mut self, wanted: &PollTargets) {
+        if let Self::Live(poller) = self {
+            poller.ask(wanted);
         }
     }
 
-    /// Who has still to say what is newest.
-    pub fn owing(&self) -> Vec<SocketAddr> {
+    /// The nodes whose latest samples or status are pending.
+    pub fn pending(&self) -> Vec<SocketAddr> {
         match self {
-            Self::Live(feed) => feed.owing(),
+            Self::Live(poller) => poller.pending(),
             Self::Replay(_) => Vec::new(),
         }
     }
 
-    /// Whether somebody has still to say what happened before.
-    pub fn owes_past(&self) -> bool {
-        matches!(self, Self::Live(feed) if feed.owes_past())
+    /// Whether a request for history is in flight.
+    pub fn is_backfilling(&self) -> bool {
+        matches!(self, Self::Live(poller) if poller.is_backfilling())
     }
 
     /// Whether everybody has said what is newest.
     pub fn is_settled(&self) -> bool {
         match self {
-            Self::Live(_) => self.owing().is_empty(),
+            Self::Live(_) => self.pending().is_empty(),
             Self::Replay(_) => !self.is_behind(),
         }
     }
@@ -158,26 +164,26 @@ impl Input {
         matches!(self, Self::Replay(player) if player.is_behind())
     }
 
-    /// The next answer; `None`: there is none at this time. Safe to give up and to call again.
-    pub async fn next(&mut self) -> Option<Heard> {
+    /// The next answer; `None`: there is none at this time. Cancel safe.
+    pub async fn next(&mut self) -> Option<Response> {
         match self {
-            Self::Live(feed) => feed.next().await,
+            Self::Live(poller) => poller.next().await,
             Self::Replay(player) => player.next().await,
         }
     }
 
     /// What ended it before its time; `None`: nothing.
-    pub fn broken(&self) -> Option<&CannotReplay> {
+    pub fn broken(&self) -> Option<&ReplayError> {
         match self {
             Self::Live(_) => None,
             Self::Replay(player) => player.replay.broken(),
         }
     }
 
-    /// Says goodbye to the nodes.
+    /// Closes the connections.
     pub async fn close(&mut self) {
-        if let Self::Live(feed) = self {
-            feed.close().await;
+        if let Self::Live(poller) = self {
+            poller.close().await;
         }
     }
 }
@@ -188,14 +194,14 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::tape::{self, Header};
+    use crate::input::recording::{self, Header};
 
     /// One node that is asked in these seconds; played so slowly that its time stands.
     fn player(seconds: impl Iterator<Item = u64>) -> Player {
         let from = "127.0.0.1:1".parse().unwrap();
         let mut text = Header::new("prod".into(), 10_000, vec![from]).write() + "\n";
         for second in seconds {
-            text += &tape::write(&Heard::new(second * 1_000, from, Err("gone".into())));
+            text += &recording::write(&Response::new(second * 1_000, from, Err("gone".into())));
             text.push('\n');
         }
         Player::new(Replay::read(Path::new("some.jsonl"), Cursor::new(text.into_bytes())).unwrap(), 1e-9)

@@ -1,5 +1,4 @@
-//! Parses the command line, shows or writes, and ends with the exit code that says how it went: 0 done, 1 anything
-//! else, 2 command line, profile, keys or recording, 12 no node reachable.
+//! Entry point: opens the input, runs interactive or batch mode, and maps errors to exit statuses.
 
 use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
@@ -11,20 +10,20 @@ use dynamo_client::shell::quoted;
 use dynamo_client::{ClientError, Profiles};
 use dynamo_handouts::{Candidate, Wanted, environment, script};
 use dynamo_top::app::{App, Settings};
-use dynamo_top::batch::{Batch, Order};
+use dynamo_top::batch::{Batch, Options};
 use dynamo_top::cli::Cli;
-use dynamo_top::demo::Demo;
-use dynamo_top::feed::Feed;
-use dynamo_top::glyphs::Glyphs;
+use dynamo_top::input::demo::Demo;
+use dynamo_top::input::poller::Poller;
+use dynamo_top::input::recorder::{RecordError, Recorder};
+use dynamo_top::input::recording::Header;
+use dynamo_top::input::replay::{Replay, ReplayError};
 use dynamo_top::input::{Input, Player};
-use dynamo_top::keymap::{BadKeymap, Keymap};
-use dynamo_top::record::{CannotRecord, Recorder};
-use dynamo_top::replay::{CannotReplay, Replay};
-use dynamo_top::screen::Show;
-use dynamo_top::tape::Header;
-use dynamo_top::terminal::is_drawable;
-use dynamo_top::theme::{Depth, Theme};
-use dynamo_top::widget::Skin;
+use dynamo_top::screen::Dashboard;
+use dynamo_top::tui::glyphs::Glyphs;
+use dynamo_top::tui::keymap::{Keymap, KeymapLoadError};
+use dynamo_top::tui::terminal::is_drawable;
+use dynamo_top::tui::theme::{Depth, Theme};
+use dynamo_top::tui::widget::Skin;
 use jiff::tz::TimeZone;
 use shared::wire::Plane;
 
@@ -32,7 +31,7 @@ const FAILED: u8 = 1;
 const USAGE: u8 = 2;
 const NO_NODE_REACHABLE: u8 = 12;
 
-/// What, why, what to try, and the exit code.
+/// A fatal error with its cause, hint and exit status.
 struct Fatal {
     code: u8,
     error: String,
@@ -62,40 +61,40 @@ impl From<ClientError> for Fatal {
     }
 }
 
-impl From<BadKeymap> for Fatal {
-    fn from(error: BadKeymap) -> Self {
-        let cause = error.cause();
-        let trouble = Self::new(USAGE, error.to_string());
-        cause.map_or(Self::new(USAGE, error.to_string()), |cause| trouble.because(cause))
+impl From<KeymapLoadError> for Fatal {
+    fn from(error: KeymapLoadError) -> Self {
+        Self { cause: error.cause(), ..Self::new(USAGE, error.to_string()) }
     }
 }
 
-impl From<CannotRecord> for Fatal {
-    fn from(error: CannotRecord) -> Self {
+impl From<RecordError> for Fatal {
+    fn from(error: RecordError) -> Self {
         let hint = match error.source.kind() {
-            io::ErrorKind::AlreadyExists => Some("name a file that is not there yet"),
-            io::ErrorKind::NotFound => Some("make its folder first, or name another one"),
+            io::ErrorKind::AlreadyExists => {
+                Some("choose another file name; recordings never overwrite a file")
+            }
+            io::ErrorKind::NotFound => Some("create the directory first, or choose another path"),
             _ => None,
         };
-        let trouble = Self::new(USAGE, format!("cannot record to {}", error.path.display()));
-        Self { hint: hint.map(str::to_owned), ..trouble.because(error.source.to_string()) }
+        let fatal = Self::new(USAGE, format!("cannot record to {}", error.path.display()));
+        Self { hint: hint.map(str::to_owned), ..fatal.because(error.source.to_string()) }
     }
 }
 
-impl From<CannotReplay> for Fatal {
-    fn from(error: CannotReplay) -> Self {
+impl From<ReplayError> for Fatal {
+    fn from(error: ReplayError) -> Self {
         let (path, cause) = match &error {
-            CannotReplay::File { path, source } => (path, source.to_string()),
-            CannotReplay::Damaged { path, line, source } => (path, format!("line {line}: {source}")),
+            ReplayError::File { path, source } => (path, source.to_string()),
+            ReplayError::Corrupt { path, line, source } => (path, format!("line {line}: {source}")),
         };
-        let trouble = Self::new(USAGE, format!("cannot play {}", path.display()));
-        trouble.because(cause).hint("recordings are made with `dynamo-top --record FILE`")
+        let fatal = Self::new(USAGE, format!("cannot replay {}", path.display()));
+        fatal.because(cause).hint("create a recording with `dynamo-top --record FILE`")
     }
 }
 
 impl From<io::Error> for Fatal {
     fn from(error: io::Error) -> Self {
-        Self::new(FAILED, "the terminal or the pipe cannot be used").because(error.to_string())
+        Self::new(FAILED, "I/O error on the terminal or standard output").because(error.to_string())
     }
 }
 
@@ -104,26 +103,27 @@ fn main() -> ExitCode {
     if let Some(answered) = script::serve(&arguments, Cli::command, &mut profiles) {
         return answered;
     }
-    let cli =
-        match environment::matches(Cli::command, &arguments).and_then(|told| Cli::from_arg_matches(&told)) {
-            Ok(cli) => cli,
-            Err(error) => error.exit(),
-        };
-    // One thread is enough for a look a second, and for keys another one.
+    let cli = match environment::matches(Cli::command, &arguments)
+        .and_then(|matches| Cli::from_arg_matches(&matches))
+    {
+        Ok(cli) => cli,
+        Err(error) => error.exit(),
+    };
+    // One thread is enough for a poll a second, and for keys another one.
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return tell(&Fatal::from(error)),
+        Err(error) => return report(&Fatal::from(error)),
     };
     let ran = runtime.block_on(run(&cli));
     // A thread that waits for a key would never come back.
     runtime.shutdown_background();
     match ran {
         Ok(()) => ExitCode::SUCCESS,
-        Err(trouble) => tell(&trouble),
+        Err(fatal) => report(&fatal),
     }
 }
 
-/// Whom to ask, and what that is called.
+/// The input and the settings derived from it.
 struct Origin {
     input: Input,
     name: String,
@@ -145,22 +145,23 @@ async fn run(cli: &Cli) -> Result<(), Fatal> {
     header.authority = origin.viewpoint.authority_dir.as_ref().map(|dir| dir.display().to_string());
     let recorder = cli.record.as_deref().map(|path| Recorder::create(path, &header)).transpose()?;
     if is_drawn {
-        let show = Show { input: origin.input, app, keymap, recorder, has_mouse: !cli.no_mouse };
-        let shown = show.run().await?;
-        return told(&shown.app.notices);
+        let dashboard = Dashboard { input: origin.input, app, keymap, recorder, has_mouse: !cli.no_mouse };
+        let shown = dashboard.run().await?;
+        return check_notices(&shown.app.notices);
     }
-    let order = Order { pane: cli.pane, output: cli.output, looks: cli.iterations, speed: cli.speed };
-    let mut batch = Batch::new(origin.input, app, order, recorder);
+    let options =
+        Options { pane: cli.pane, output: cli.output, iterations: cli.iterations, speed: cli.speed };
+    let mut batch = Batch::new(origin.input, app, options, recorder);
     let has_answered = batch.run(&mut io::stdout()).await?;
-    told(&batch.app.notices)?;
+    check_notices(&batch.app.notices)?;
     if has_answered || cli.replay.is_some() || cli.demo.is_some() {
         return Ok(());
     }
     let tried =
-        format!("none of the profile `{}` has answered: {}", origin.name, origin.addresses.join(", "));
-    Err(Fatal::new(NO_NODE_REACHABLE, "no node can be reached")
-        .because(tried)
-        .hint("is a node running there? `dynamo-ctl profile show` tells which addresses are tried"))
+        format!("no response from any address of profile `{}`: {}", origin.name, origin.addresses.join(", "));
+    Err(Fatal::new(NO_NODE_REACHABLE, "no node is reachable").because(tried).hint(
+        "check that the nodes are running and that the addresses in `dynamo-ctl profile show` are correct",
+    ))
 }
 
 async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
@@ -176,16 +177,16 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     }
     let profiles = Profiles::load(cli.config.as_deref()).map_err(ClientError::from)?;
     let (name, profile) = profiles.choose(cli.profile.as_ref()).map_err(ClientError::from)?;
-    let feed = Feed::open(&profile).await?;
+    let poller = Poller::open(&profile).await?;
     let last_seen =
         Acquaintances::of(profile.credentials(Plane::Look).map_err(ClientError::from)?.identity().cluster)
             .last_seen();
-    // What is copied is to work as it stands, in any folder.
+    // What is copied is to work as it stands, in any directory.
     let file = cli.config.as_deref().map(|path| std::path::absolute(path).unwrap_or(path.to_owned()));
     let file = file.map(|path| format!(" --config {}", quoted(&path.to_string_lossy()))).unwrap_or_default();
     let chosen = cli.profile.as_ref().map(|name| format!(" --profile {name}")).unwrap_or_default();
     Ok(Origin {
-        input: Input::Live(Box::new(feed)),
+        input: Input::Live(Box::new(poller)),
         ctl: format!("dynamo-ctl{file}{chosen}"),
         thresholds: Thresholds::default().with(profiles.thresholds()),
         viewpoint: Viewpoint { last_seen, ..Viewpoint::read(&name, &profile, 0) },
@@ -219,7 +220,7 @@ fn skin(cli: &Cli) -> Skin {
     }
 }
 
-fn keymap(cli: &Cli) -> Result<Keymap, BadKeymap> {
+fn keymap(cli: &Cli) -> Result<Keymap, KeymapLoadError> {
     match &cli.keys {
         Some(path) => Keymap::read(path, false),
         None => Keymap::load(None),
@@ -231,7 +232,7 @@ fn variable(name: &str) -> Option<String> {
 }
 
 /// What did not work although everything else did.
-fn told(notices: &[String]) -> Result<(), Fatal> {
+fn check_notices(notices: &[String]) -> Result<(), Fatal> {
     match notices {
         [] => Ok(()),
         notices => Err(Fatal::new(FAILED, notices.join("; "))),
@@ -250,14 +251,14 @@ fn profiles(wanted: &Wanted<'_>) -> Option<Vec<Candidate>> {
     )
 }
 
-fn tell(trouble: &Fatal) -> ExitCode {
-    let mut text = format!("error: {}\n", trouble.error);
-    for (label, words) in [("cause", &trouble.cause), ("hint", &trouble.hint)] {
+fn report(fatal: &Fatal) -> ExitCode {
+    let mut text = format!("error: {}\n", fatal.error);
+    for (label, words) in [("cause", &fatal.cause), ("hint", &fatal.hint)] {
         if let Some(words) = words {
             text.extend([label, ": ", words, "\n"]);
         }
     }
     // Standard error is gone: there is nobody to tell.
     let _ = io::stderr().write_all(text.as_bytes());
-    trouble.code.into()
+    fatal.code.into()
 }

@@ -1,50 +1,38 @@
-//! What is shown of everything that is known at one moment: pure, and the same for the screen and for pipes. What is not
-//! known is `None`, never zero.
+//! The data of all panes at one point in time, shared by interactive and batch mode. Unknown values are
+//! `None`, never zero. Field names are the JSON output and must stay stable.
 //!
-//! | room | pane |
-//! |---|---|
-//! | [`head`] | the headline |
-//! | [`findings`] | what somebody should know, and the command for it |
-//! | [`ring`] | 256 ranges: load, owners, marks |
-//! | [`nodes`] | a row a node; who sees whom |
-//! | [`latency`] | gets or puts over time, by rank, by replica |
-//! | [`matrix`] | coordinator by replica |
-//! | [`moves`] | staged changes, operations, transfers |
-//! | [`upkeep`] | hints, comparisons, siblings, reaping |
-//! | [`events`] | what happened |
-//! | [`axis`] | the range of time of all of them, and its markers |
-//! | [`scene`] | what they are all made of |
+//! There is one submodule per pane. All are computed from a [`Scene`] and share one time [`Axis`].
 
 pub mod axis;
 pub mod events;
 pub mod findings;
 pub mod head;
 pub mod latency;
+pub mod maintenance;
 pub mod matrix;
 pub mod moves;
 pub mod nodes;
 pub mod ring;
 pub mod scene;
-pub mod upkeep;
 
 use serde::Serialize;
 
 use crate::app::App;
-use crate::baseline::Baseline;
-use crate::op_kind::OpKind;
-use crate::pane::Pane;
+use crate::state::baseline::Baseline;
+use crate::stats::op_kind::OpKind;
+use crate::tui::pane::Pane;
 
 pub use axis::Axis;
 pub use events::EventRow;
 pub use findings::{Finding, Severity};
 pub use head::Headline;
 pub use latency::Latency;
+pub use maintenance::Maintenance;
 pub use matrix::Matrix;
 pub use moves::Moves;
 pub use nodes::Nodes;
 pub use ring::Ring;
 pub use scene::Scene;
-pub use upkeep::Upkeep;
 
 /// Everything that is shown at one moment.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -69,8 +57,9 @@ pub struct Model {
     pub matrix: Matrix,
     /// Changes of the ring.
     pub moves: Moves,
-    /// How the cluster mends itself.
-    pub upkeep: Upkeep,
+    /// Hinted handoff, repair and tombstone collection.
+    #[serde(rename = "upkeep")]
+    pub maintenance: Maintenance,
     /// What happened, the newest first.
     pub events: Vec<EventRow>,
 }
@@ -81,7 +70,8 @@ impl Model {
         Self::made(&Scene::of(app, columns, None))
     }
 
-    /// The same for the screen: what takes long to work out, and only panes show that are not drawn, is left out.
+    /// The same for the screen: what takes long to work out, and only panes show that are not drawn, is left
+    /// out.
     pub fn drawn(app: &App, columns: usize) -> Self {
         Self::made(&Scene::of(app, columns, Some(app.ui.pane)))
     }
@@ -99,7 +89,7 @@ impl Model {
             writes: Latency::of(scene, OpKind::Writes),
             matrix: if scene.shows(Pane::Matrix) { Matrix::of(scene) } else { Matrix::default() },
             moves: Moves::of(scene),
-            upkeep: Upkeep::of(scene),
+            maintenance: Maintenance::of(scene),
             events: events::of(scene),
             axis: scene.axis.clone(),
         }

@@ -1,37 +1,39 @@
-//! Screen: asks at every tick, and draws when there is something new: answers, a key, another size.
+//! The interactive main loop: polls on a timer and redraws on new data, input or a resize.
 
 use std::io;
 use std::time::Duration;
 
-use crossterm::event::{self, Event as Pressed, KeyEventKind, MouseButton, MouseEvent, MouseEventKind};
+use crossterm::event::{self, Event as TerminalEvent, KeyEventKind, MouseButton, MouseEvent, MouseEventKind};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep_until};
 
 use crate::app::{App, Event};
-use crate::clock::Mode;
 use crate::control::Effect;
-use crate::cost::Meter;
-use crate::feed::Heard;
 use crate::input::Input;
-use crate::keymap::{Action, Keymap};
+use crate::input::demo;
+use crate::input::poller::Response;
+use crate::input::recorder::Recorder;
 use crate::model::Model;
-use crate::mouse::{Hits, Target};
-use crate::record::Recorder;
-use crate::terminal::{Interruption, Screen, Signals};
-use crate::{demo, view};
+use crate::state::clock::Mode;
+use crate::stats::usage::Meter;
+use crate::tui::keymap::{Action, Keymap};
+use crate::tui::mouse::{Hits, Target};
+use crate::tui::terminal::{Interruption, Screen, Signals};
+use crate::view;
 
 /// How long is waited for answers after they were asked for, before what there is is drawn.
 const ANSWERS: Duration = Duration::from_millis(250);
 
-/// Samples are asked for at least so often, however seldom they are drawn: a node is stale after three seconds.
+/// Samples are asked for at least so often, however seldom they are drawn: a node is stale after three
+/// seconds.
 const ASK_MAX: Duration = Duration::from_secs(1);
 
-/// What is shown, and with what.
+/// An interactive session.
 #[derive(Debug)]
-pub struct Show {
+pub struct Dashboard {
     /// Where answers come from.
     pub input: Input,
-    /// Everything.
+    /// The application state.
     pub app: App,
     /// What keys mean.
     pub keymap: Keymap,
@@ -47,7 +49,7 @@ struct Drawn {
     hits: Hits<Target>,
 }
 
-impl Show {
+impl Dashboard {
     /// Shows what comes until the user or a signal ends it.
     pub async fn run(mut self) -> io::Result<Self> {
         let mut screen = Screen::take(self.has_mouse)?;
@@ -68,8 +70,8 @@ impl Show {
         let mut due: Option<Instant> = None;
         loop {
             tokio::select! {
-                Some(heard) = self.input.next() => {
-                    self.hear(heard);
+                Some(response) = self.input.next() => {
+                    self.ingest(response);
                     if due.is_some() && self.input.is_settled() {
                         (due, drawn) = (None, self.draw(screen)?);
                     }
@@ -103,22 +105,24 @@ impl Show {
         }
     }
 
-    /// When a recording that has leapt ahead is drawn next, at the latest; `None`: it has not, or everything up to there was heard.
+    /// When a recording that has leapt ahead is drawn next, at the latest; `None`: it has not, or everything
+    /// up to there was heard.
     fn catches_up(&self) -> Option<Instant> {
         self.input.is_behind().then(|| Instant::now() + ANSWERS)
     }
 
-    /// The demo begins again when its end was shown for a while, unless somebody is looking at a moment of it.
+    /// The demo begins again when its end was shown for a while, unless somebody is looking at a moment of
+    /// it.
     fn repeat(&mut self) {
         let Input::Replay(player) = &mut self.input else { return };
         if self.app.clock.mode() == Mode::Frozen {
             return;
         }
-        if player.over_for().is_some_and(|over| over >= demo::REST)
+        if player.over_for().is_some_and(|over| over >= demo::LOOP_DELAY)
             && let Some(Ok(replay)) = self.app.settings.demo.map(demo::Demo::open)
         {
             player.play(replay);
-            self.app.begin_again(&self.input.addresses());
+            self.app.reset(&self.input.addresses());
         }
     }
 
@@ -129,7 +133,7 @@ impl Show {
         self.input.ask(&self.app.wanted());
         // Time of the machine, and not of a recording.
         if let Some(cost) = meter.read() {
-            self.app.update(Event::Costs(cost));
+            self.app.update(Event::Usage(cost));
         }
         let broken = self.recorder.as_mut().and_then(|recorder| recorder.flush().err());
         if let Some(error) = broken {
@@ -142,12 +146,12 @@ impl Show {
         }
     }
 
-    fn hear(&mut self, heard: Heard) {
-        let broken = self.recorder.as_mut().and_then(|recorder| recorder.write(&heard).err());
+    fn ingest(&mut self, response: Response) {
+        let broken = self.recorder.as_mut().and_then(|recorder| recorder.write(&response).err());
         if let Some(error) = broken {
             self.stop_recording(error.to_string());
         }
-        self.app.update(Event::Heard(heard));
+        self.app.update(Event::Response(response));
     }
 
     fn stop_recording(&mut self, why: String) {
@@ -172,14 +176,14 @@ impl Show {
     }
 
     /// Whether it is over.
-    fn press(&mut self, input: Pressed, drawn: &Drawn, screen: &mut Screen) -> io::Result<bool> {
+    fn press(&mut self, input: TerminalEvent, drawn: &Drawn, screen: &mut Screen) -> io::Result<bool> {
         let model = &drawn.model;
         let effect = match input {
-            Pressed::Key(key) if key.kind != KeyEventKind::Release => {
+            TerminalEvent::Key(key) if key.kind != KeyEventKind::Release => {
                 self.app.press(key, &self.keymap, model)
             }
-            Pressed::Paste(text) => self.app.paste(&text, model),
-            Pressed::Mouse(mouse) => self.mouse(mouse, drawn),
+            TerminalEvent::Paste(text) => self.app.paste(&text, model),
+            TerminalEvent::Mouse(mouse) => self.mouse(mouse, drawn),
             _ => None,
         };
         match effect {
@@ -233,7 +237,7 @@ async fn until(due: Option<Instant>) {
 }
 
 /// What is pressed, clicked or pasted, read by a thread of its own, as a terminal can only be waited for.
-fn pressed() -> UnboundedReceiver<Pressed> {
+fn pressed() -> UnboundedReceiver<TerminalEvent> {
     let (tell, pressed) = mpsc::unbounded_channel();
     std::thread::spawn(move || {
         while let Ok(input) = event::read() {

@@ -1,4 +1,4 @@
-//! Text: amounts, durations and times as people read them, short enough for a column. `...` is what is not known (yet).
+//! Formats numbers, durations and times to fit narrow columns. Unknown values appear as `...`.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -85,7 +85,8 @@ fn timestamp(at_ms: u64) -> Timestamp {
     i64::try_from(at_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).unwrap_or(Timestamp::MAX)
 }
 
-/// A duration in milliseconds, at most five columns: `0.25`, `3.1`, `22`, `1.5s`, `2m`. Input in microseconds.
+/// A duration in milliseconds, at most five columns: `0.25`, `3.1`, `22`, `1.5s`, `2m`. Input in
+/// microseconds.
 pub fn short_millis(duration_us: f64) -> String {
     let ms = duration_us / 1000.0;
     if !ms.is_finite() || ms < 0.0 {

@@ -1,12 +1,6 @@
-//! How the model looks in so many columns and rows. Pure: it draws into whatever it is given, from 20 columns and 5 rows up
-//! so that it says something, and below that so that it does no harm.
+//! Renders the model into a buffer. Output is useful from 20x5 cells upwards; smaller sizes do not panic.
 //!
-//! | room | what it draws |
-//! |---|---|
-//! | [`canvas`] | what all of them draw on: titles, tables, places for the mouse |
-//! | [`head`] | the first line, and the findings below it |
-//! | [`overview`] | everything at a glance |
-//! | the others | a pane each |
+//! There is one submodule per pane. All draw on a [`Canvas`], below the header drawn by [`head`].
 
 pub mod canvas;
 pub mod events;
@@ -14,27 +8,27 @@ pub mod findings;
 pub mod head;
 pub mod help;
 pub mod latency;
+pub mod maintenance;
 pub mod matrix;
 pub mod moves;
 pub mod nodes;
 pub mod overview;
 pub mod ring;
-pub mod upkeep;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
 use crate::app::Settings;
-use crate::keymap::{Action, Keymap};
+use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::nodes::NodeRow;
-use crate::mouse::{Hits, Target};
-use crate::pane::Pane;
-use crate::ui::Ui;
+use crate::tui::keymap::{Action, Keymap};
+use crate::tui::mouse::{Hits, Target};
+use crate::tui::pane::Pane;
+use crate::tui::widget::footer::{Footer, Hint};
+use crate::tui::widget::paint::put;
 use crate::view::canvas::Canvas;
-use crate::widget::footer::{Footer, Hint};
-use crate::widget::paint::put;
 
 /// Lower than this there is no footer.
 const HEIGHT_WITH_FOOTER: u16 = 6;
@@ -92,7 +86,7 @@ pub fn draw(
 pub fn lines(model: &Model, ui: &Ui, pane: Pane) -> usize {
     match pane {
         Pane::Moves => moves::shown(model, ui).count(),
-        Pane::Upkeep => upkeep::shown(model, ui).count(),
+        Pane::Maintenance => maintenance::shown(model, ui).count(),
         Pane::Events => events::shown(model, ui).count(),
         Pane::Findings => findings::shown(model, ui).count(),
         _ => 0,
@@ -110,8 +104,8 @@ pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
         Pane::Latency => "latency".to_owned(),
         Pane::Matrix => "status --from all".to_owned(),
         Pane::Moves => moves::command(model),
-        Pane::Upkeep if !model.upkeep.hints.is_empty() => "hint list".to_owned(),
-        Pane::Upkeep => "repair status".to_owned(),
+        Pane::Maintenance if !model.maintenance.hints.is_empty() => "hint list".to_owned(),
+        Pane::Maintenance => "repair status".to_owned(),
         Pane::Events => "audit list".to_owned(),
         Pane::Findings => {
             let found = findings::shown(model, ui).nth(ui.line);
@@ -129,7 +123,7 @@ fn pane(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
         Pane::Latency => latency::draw(canvas, area),
         Pane::Matrix => matrix::draw(canvas, area),
         Pane::Moves => moves::draw(canvas, area),
-        Pane::Upkeep => upkeep::draw(canvas, area),
+        Pane::Maintenance => maintenance::draw(canvas, area),
         Pane::Events => events::draw(canvas, area),
         Pane::Findings => findings::draw(canvas, area),
     }
@@ -140,7 +134,7 @@ fn foot(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
         return prompt.line(canvas.skin).render(area, canvas.buf);
     }
     if let Some(message) = &canvas.ui.message {
-        put(canvas.buf, area, (1, 0), message, canvas.skin.style(crate::theme::Role::Accent));
+        put(canvas.buf, area, (1, 0), message, canvas.skin.style(crate::tui::theme::Role::Accent));
         return;
     }
     let hints = keymap.hints(canvas.ui.context(), canvas.skin.glyphs);

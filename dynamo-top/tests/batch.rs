@@ -8,23 +8,23 @@ use std::io::Cursor;
 use std::path::Path;
 use std::time::Duration;
 
-use dynamo_top::batch::{Batch, Order};
+use dynamo_top::batch::{Batch, Options};
 use dynamo_top::cli::Output;
-use dynamo_top::feed::Heard;
+use dynamo_top::input::poller::Response;
+use dynamo_top::input::recording::{self, Header};
+use dynamo_top::input::replay::Replay;
 use dynamo_top::input::{Input, Player};
-use dynamo_top::pane::Pane;
-use dynamo_top::replay::Replay;
-use dynamo_top::tape::{self, Header};
+use dynamo_top::tui::pane::Pane;
 
 /// The time and the freshness of each row that is written of what was heard, looked at every so many seconds.
-async fn rows(heard: impl Iterator<Item = Heard>, delay_s: u64) -> Vec<(u64, String)> {
+async fn rows(response: impl Iterator<Item = Response>, delay_s: u64) -> Vec<(u64, String)> {
     let addresses = (1..=3).map(fixture::address).collect();
     let mut text = Header::new("prod".into(), fixture::BEGAN_MS, addresses).write() + "\n";
-    heard.for_each(|heard| text += &(tape::write(&heard) + "\n"));
+    response.for_each(|response| text += &(recording::write(&response) + "\n"));
     let replay = Replay::read(Path::new("some.jsonl"), Cursor::new(text.into_bytes())).unwrap();
     let mut app = fixture::empty();
     (app.settings.is_replay, app.settings.delay) = (true, Duration::from_secs(delay_s));
-    let order = Order { pane: Pane::Overview, output: Output::Csv, looks: None, speed: None };
+    let order = Options { pane: Pane::Overview, output: Output::Csv, iterations: None, speed: None };
     let mut written = Vec::new();
     let input = Input::Replay(Box::new(Player::new(replay, 1.0)));
     assert!(Batch::new(input, app, order, None).run(&mut written).await.unwrap());
@@ -42,21 +42,38 @@ async fn nobody_is_silent_behind_the_end_of_a_recording() {
         assert!(rows.iter().all(|(_, freshness)| freshness == "LIVE"), "{rows:?}");
         rows.into_iter().map(|(at_s, _)| at_s).collect::<Vec<_>>()
     };
-    assert_eq!(ends(rows((0..30).flat_map(fixture::heard), 12).await), [13, 25, 30]);
-    assert_eq!(ends(rows((0..30).flat_map(fixture::heard), 100).await), [30]);
+    assert_eq!(ends(rows((0..30).flat_map(fixture::response), 12).await), [13, 25, 30]);
+    assert_eq!(ends(rows((0..30).flat_map(fixture::response), 100).await), [30]);
+}
+
+#[test]
+fn the_maintenance_pane_keeps_its_released_names_in_json_and_csv() {
+    for pane in ["upkeep", "maintenance"] {
+        let print = |format| {
+            let mut top = std::process::Command::new(env!("CARGO_BIN_EXE_dynamo-top"));
+            top.env_clear().args(["--demo", "--batch", "-n", "1", "--pane", pane, "-o", format]);
+            String::from_utf8(top.output().unwrap().stdout).unwrap()
+        };
+        let json: serde_json::Value = serde_json::from_str(&print("json")).unwrap();
+        assert_eq!(json["pane"], "upkeep");
+        assert_eq!(json["upkeep"]["rates"][8][0], "records reaped");
+        assert!(print("csv").contains(",records reaped,"));
+        assert!(print("table").contains("\ntombstones purged "));
+    }
 }
 
 #[tokio::test]
 async fn time_goes_on_while_nobody_answers() {
-    let silent =
-        (10..40).flat_map(fixture::heard).map(|heard| Heard { answer: Err("no answer".into()), ..heard });
-    let rows = rows((0..10).flat_map(fixture::heard).chain(silent), 10).await;
+    let silent = (10..40)
+        .flat_map(fixture::response)
+        .map(|response| Response { answer: Err("no answer".into()), ..response });
+    let rows = rows((0..10).flat_map(fixture::response).chain(silent), 10).await;
     let told: Vec<(u64, &str)> = rows.iter().map(|(at_s, freshness)| (*at_s, freshness.as_str())).collect();
     assert_eq!(told, [(11, "LIVE"), (21, "DOWN"), (31, "DOWN"), (40, "DOWN")]);
 }
 
 #[tokio::test]
 async fn nobody_is_silent_who_was_not_asked() {
-    let rows = rows((0..40).step_by(15).flat_map(fixture::heard), 4).await;
+    let rows = rows((0..40).step_by(15).flat_map(fixture::response), 4).await;
     assert_eq!(rows, [1, 16, 31].map(|at_s| (at_s, "LIVE".to_owned())));
 }

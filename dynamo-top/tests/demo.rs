@@ -8,13 +8,13 @@ mod fixture;
 use std::fs;
 
 use dynamo_top::app::{App, Event};
-use dynamo_top::demo::Demo;
-use dynamo_top::event_log::EntryKind;
-use dynamo_top::freshness::Freshness;
+use dynamo_top::input::demo::Demo;
+use dynamo_top::input::replay::Replay;
 use dynamo_top::model::Model;
 use dynamo_top::model::ring::Mark;
-use dynamo_top::pane::Pane;
-use dynamo_top::replay::Replay;
+use dynamo_top::state::event_log::EntryKind;
+use dynamo_top::stats::freshness::Freshness;
+use dynamo_top::tui::pane::Pane;
 use fixture::screen_of;
 
 /// The demo, second by second: what is shown at each of its seconds.
@@ -34,7 +34,7 @@ impl Play {
         let mut app = fixture::empty();
         app.settings.viewpoint = replay.header().viewpoint();
         (app.settings.is_replay, app.settings.demo) = (true, Some(demo));
-        app.begin_again(&replay.header().addresses);
+        app.reset(&replay.header().addresses);
         let now_ms = replay.next_ms().unwrap();
         Self { replay, app, now_ms }
     }
@@ -43,8 +43,8 @@ impl Play {
     fn until(&mut self, mut is_there: impl FnMut(&App, &Model) -> bool) -> bool {
         while self.replay.next_ms().is_some() {
             self.now_ms += 1_000;
-            while let Some(heard) = self.replay.take_until(self.now_ms) {
-                self.app.update(Event::Heard(heard));
+            while let Some(response) = self.replay.take_until(self.now_ms) {
+                self.app.update(Event::Response(response));
             }
             self.app.update(Event::Ticked { now_ms: self.now_ms });
             let model = Model::of(&self.app, 60);
@@ -57,7 +57,7 @@ impl Play {
 }
 
 fn happened(app: &App, kind: EntryKind) -> bool {
-    app.world.event_log.between(0, u64::MAX).any(|entry| entry.kind == kind)
+    app.state.event_log.between(0, u64::MAX).any(|entry| entry.kind == kind)
 }
 
 fn pictures(play: &mut Play, name: &str, sizes: &[(u16, u16)], panes: &[Pane]) {
@@ -108,27 +108,28 @@ fn a_node_joins_a_key_is_hot_a_node_dies_and_comes_back() {
 #[test]
 fn it_is_small_and_names_no_place_of_the_machine_that_recorded_it() {
     let mut replay = Demo::Tour.open().unwrap();
-    let mut heard = Vec::new();
+    let mut response = Vec::new();
     while let Some(one) = replay.take_until(u64::MAX) {
-        heard.push(format!("{one:?}"));
+        response.push(format!("{one:?}"));
     }
-    assert!(heard.len() > 100);
+    assert!(response.len() > 100);
     for place in ["/home", "/root", "/tmp", "/work", "/var"] {
-        assert_eq!(heard.iter().find(|one| one.contains(place)), None);
+        assert_eq!(response.iter().find(|one| one.contains(place)), None);
     }
 }
 
 /// `UPDATE=1` draws the picture again.
 #[test]
-fn the_readme_opens_with_a_screen_of_the_demo() {
+fn the_readme_shows_a_screen_of_the_demo() {
     let mut play = Play::new();
     play.until(|_, _| false);
     let screen = screen_of(&play.app, 100, 24);
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md");
     let readme = fs::read_to_string(path).unwrap();
-    let (before, rest) = readme.split_once("```text\n").unwrap();
+    let (before, rest) = readme.split_at(readme.find("```text\n DEMO").unwrap());
+    let rest = rest.strip_prefix("```text\n").unwrap();
     let (picture, after) = rest.split_once("\n```\n").unwrap();
-    assert!(!before.contains("\n## "), "the picture stands before the first section");
+
     if std::env::var_os("UPDATE").is_some() {
         fs::write(path, format!("{before}```text\n{}\n```\n{after}", screen.trim_end())).unwrap();
     } else {
@@ -140,24 +141,24 @@ fn the_readme_opens_with_a_screen_of_the_demo() {
 const DRILLS: [(Demo, &[&str], &str); 10] = [
     (
         Demo::Killed,
-        &["node-4 has not answered", "node-4 is down", "was restarted at"],
+        &["node-4 has not responded", "node-4 is down", "was restarted at"],
         "down restarts uncompared",
     ),
-    (Demo::Frozen, &["node-3 has not answered", "node-3 stood still from"], "down late"),
-    (Demo::Cut, &["node-3 does not hear node-1"], "cut-off"),
-    (Demo::FullDisk, &["MiB are free, it wants 1.0GiB", "node-2 refused writes from"], "refuses"),
-    (Demo::HotKey, &["`hot:cart:0` in default has "], "hot-key"),
+    (Demo::Frozen, &["node-3 has not responded", "node-3 stalled from"], "down late"),
+    (Demo::Cut, &["node-3 has received nothing from node-1"], "cut-off"),
+    (Demo::FullDisk, &["MiB free, 1.0GiB required", "node-2 rejected writes from"], "refuses"),
+    (Demo::HotKey, &["`hot:cart:0` in default receives "], "hot-key"),
     (Demo::SlowDisk, &["the disk of node-1 is slow", "the disk of node-1 was slow"], "slow-replica"),
-    (Demo::Certificate, &["node-4 expires in", "node-4 has expired"], "certificate-ends restarts uncompared"),
+    (Demo::Certificate, &["node-4 expires in", "node-4 expired"], "certificate-ends restarts uncompared"),
     (
         Demo::StuckTransfer,
         &["node-5 is down", "is running", "node-2 is down"],
         "not-admitted staged operation down late",
     ),
-    (Demo::Siblings, &["has 32 siblings of 64", "has 64 siblings of 64"], "sibling-limit"),
+    (Demo::Siblings, &["has 32 siblings (limit 64)", "has 64 siblings (limit 64)"], "sibling-limit"),
     (
         Demo::OldCopy,
-        &["stopped on purpose", "with an old copy", "with an empty store"],
+        &["shut down cleanly", "with an old copy", "with an empty store"],
         "down restarts uncompared refill",
     ),
 ];

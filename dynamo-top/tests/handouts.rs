@@ -1,4 +1,4 @@
-//! What is handed out beside `dynamo-top` is what its command line says. `UPDATE=1` writes it anew.
+//! The man page and completions of `dynamo-top` match its command line. `UPDATE=1` regenerates them.
 
 use std::path::Path;
 
@@ -8,60 +8,66 @@ use dynamo_top::cli::Cli;
 
 const SECTIONS: &[Section] = &[
     Section::Examples(&[
-        ("Look at the current cluster:", "dynamo-top"),
-        ("Look at it without a cluster:", "dynamo-top --demo"),
-        ("Ten looks, two seconds apart, as JSON lines:", "dynamo-top --batch -n 10 -d 2 -o json"),
-        ("The nodes as CSV, for a spreadsheet:", "dynamo-top --batch --pane nodes -o csv > nodes.csv"),
-        ("Keep what happens tonight, and look at it tomorrow:", "dynamo-top --record night.jsonl"),
-        ("Ten times as fast as it was:", "dynamo-top --replay night.jsonl --speed 10"),
+        ("Monitor the cluster of the current profile:", "dynamo-top"),
+        ("Try the dashboard without a cluster:", "dynamo-top --demo"),
+        ("Print ten updates, two seconds apart, as JSON lines:", "dynamo-top --batch -n 10 -d 2 -o json"),
+        ("Export node statistics as CSV:", "dynamo-top --batch --pane nodes -o csv > nodes.csv"),
+        ("Record a session:", "dynamo-top --record night.jsonl"),
+        ("Replay it at ten times the speed:", "dynamo-top --replay night.jsonl --speed 10"),
     ]),
     Section::Terms(
         "PANES",
         &[
-            ("overview", "Ring, nodes and latency at a glance."),
+            ("overview", "Ring load, nodes and latency on one screen."),
             (
                 "ring",
-                "The token space unrolled in 256 ranges, shaded by load (a shade for each doubling of the median, the darkest from three times the median on), with marks and a cursor; the hottest keys.",
+                "Load across 256 token ranges, and the hottest keys. Each shade doubles the load; the darkest starts at three times the median. Markers show quorum problems, transfers and siblings.",
             ),
             (
                 "nodes",
-                "A row a node, who is down first: what it owns (OWN% is OWNED in dynamo-ctl status), carries and should own, its rates, percentiles and hints.",
+                "State, ownership, load, request rates, latency and hints of each node, with down nodes first. OWN% is the share of partitions with a replica on the node, as in dynamo-ctl status. DECIDED (decides in batch output) is the share of quorums that its response completed.",
             ),
             (
                 "latency",
-                "Heat maps of reads and writes; over the same time how late each acknowledgement came, and who decided the quorum.",
+                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum.",
             ),
-            ("matrix", "Coordinator by replica; who sees whom."),
-            ("moves", "What is staged, the operation under way, its transfers."),
-            ("upkeep", "Hints, comparing, siblings, reaping."),
-            ("events", "Nodes that went down and came back, starts, plans, operations, the audit."),
+            (
+                "matrix",
+                "Latency from each coordinator (row) to each replica (column), and each node's view of its peers.",
+            ),
+            ("moves", "Staged ring changes, operations, partition transfers and other background work."),
+            (
+                "maintenance",
+                "Hinted handoff, anti-entropy repair, siblings and tombstone collection. Its alias upkeep is the name used in JSON output.",
+            ),
+            ("events", "Node starts and outages, ring changes and audit log entries."),
             (
                 "findings",
-                "What dynamo-ctl doctor finds, in the same order: each cause with its symptoms, and the command that mends it.",
+                "The findings of dynamo-ctl doctor, in the same order: each cause, its symptoms and the command that fixes it.",
             ),
         ],
     ),
     Section::Terms(
         "KEYS",
         &[
-            ("?", "Every key that works, made from what is bound."),
+            ("?", "Show all current key bindings."),
             ("q, Ctrl-C", "Quit."),
             (
                 "1 to 9, Tab, Enter",
-                "A pane by its digit; the next one; the pane that has the keys alone, and back.",
+                "Open a pane by number; go to the next pane; toggle zoom on the focused pane.",
             ),
             (
                 "Space, Left, Right, Home, End",
-                "Freeze; a step back or on in time; the oldest; back to now. All panes show the same moment.",
+                "Freeze or resume; step back or forward in time; go to the oldest data; return to live data. All panes show the same point in time.",
             ),
-            ("+, -, [, ]", "Shorter or longer columns of time; to the mark before or behind."),
+            ("+, -, [, ]", "Zoom the time axis in or out; go to the previous or next event."),
             (
                 "@",
-                "To a time that is typed: 10:42:07, 11-23 10:42, 5m ago. In a recording also to what is still to come.",
+                "Go to a time, such as 10:42:07, 11-23 10:42 or 5m ago. In a recording this can also skip ahead.",
             ),
-            ("b", "Compare with what is shown now, or stop that."),
-            ("/, s, o", "Filter, sort, reads or writes."),
-            ("y", "Copy the dynamo-ctl command for what is shown."),
+            ("b", "Set or clear a baseline for comparison."),
+            ("/, s, o", "Filter; sort; switch between reads and writes."),
+            ("y", "Copy the displayed dynamo-ctl command."),
         ],
     ),
     Section::Terms(
@@ -69,11 +75,11 @@ const SECTIONS: &[Section] = &[
         &[
             (
                 "U, S, D, ?",
-                "The first letter: the node is up, its numbers are stale (3 seconds), it is down (10 seconds, or a finding says so), it was only just asked.",
+                "First letter of the ST column: up; stale (no data for 3 seconds); down (no data for 10 seconds, or reported down by a finding); awaiting its first response.",
             ),
             (
                 "N, C, J, L, X, W, ?",
-                "The second letter: normal, comparing what it holds with other owners, joining, leaving, given up, waiting for a cluster, not known.",
+                "Second letter: normal; catching up (anti-entropy repair has not checked all its partitions since startup); joining; leaving; removed; waiting to join; unknown.",
             ),
         ],
     ),
@@ -82,44 +88,54 @@ const SECTIONS: &[Section] = &[
         &[
             (
                 "first line",
-                "A JSON object with \"format\":\"dynamo-recording\", \"version\":1, \"wire\" (the protocol of the answers), \"profile\", \"began_ms\" and \"addresses\".",
+                "A JSON object with \"format\":\"dynamo-recording\", \"version\":1, \"wire\" (the protocol version of the responses), \"profile\", \"began_ms\" and \"addresses\".",
             ),
             (
-                "every other line",
-                "A JSON object with \"at_ms\" (milliseconds since 1970), \"from\" (the node's address) and either \"seen\" (its answer on the look plane, encoded as it travels, in base64) or \"silent\" (why it did not answer).",
+                "following lines",
+                "A JSON object with \"at_ms\" (Unix time in milliseconds), \"from\" (the node's address) and either \"seen\" (its response in wire encoding, as base64) or \"silent\" (the error, if the request failed).",
             ),
             (
                 "--demo",
-                "A recording that is built in. Its cluster is real: three nodes under load, one that joins, one that dies and comes back, a hot key. With a name it plays one of ten incidents instead.",
+                "Plays a built-in recording of a real three-node cluster under load: a node joins, a key becomes hot, and a node crashes and recovers. With a name, plays one of ten incidents instead.",
             ),
-            ("a cut-off end", "What comes before it is played; the line is named, and the exit status is 1."),
+            (
+                "truncated files",
+                "Playback stops at the last complete line. dynamo-top reports the line number and exits with status 1.",
+            ),
         ],
     ),
     Section::Terms(
         "EXIT STATUS",
         &[
-            ("0", "It showed what there was to see."),
-            ("1", "The terminal, the pipe or the recording cannot be used any more."),
-            ("2", "The command line, the profile, the keys or the recording is wrong."),
-            ("12", "With --batch: no node has ever answered."),
+            ("0", "Success, even if the cluster has problems or the output pipe was closed."),
+            (
+                "1",
+                "An I/O error on the terminal, standard output or a recording, or a recording that is corrupt or truncated after its header.",
+            ),
+            (
+                "2",
+                "Invalid arguments, profile, credentials or key bindings, or a recording that cannot be opened or created.",
+            ),
+            ("12", "In batch mode, no node responded during the whole run."),
+            ("101", "Internal error (panic)."),
         ],
     ),
     Section::Terms(
         "ENVIRONMENT",
         &[
-            ("DYNAMO_PROFILE, DYNAMO_CONFIG", "What --profile and --config say, where they are not given."),
-            ("NO_COLOR", "If it is set, no colours are used."),
-            ("TERM, COLORTERM, LC_ALL, LC_CTYPE, LANG", "How many colours are used, and which characters."),
-            ("TZ", "The zone in which times are told."),
+            ("DYNAMO_PROFILE, DYNAMO_CONFIG", "Defaults for --profile and --config."),
+            ("NO_COLOR", "Disables colour if set and not empty."),
+            ("TERM, COLORTERM, LC_ALL, LC_CTYPE, LANG", "Used to detect the colour depth and character set."),
+            ("TZ", "The time zone of displayed times."),
         ],
     ),
     Section::Terms(
         "FILES",
         &[
-            ("$XDG_CONFIG_HOME/dynamo/config.toml", "The profiles."),
+            ("$XDG_CONFIG_HOME/dynamo/config.toml", "Connection profiles."),
             (
                 "$XDG_CONFIG_HOME/dynamo/top.toml",
-                "Keys that are bound otherwise, by context and action: [everywhere] quit = \"x\". Ctrl-C always quits.",
+                "Custom key bindings, in sections named everywhere, help or after a pane. For example: [everywhere] quit = \"x\". Ctrl-C always quits.",
             ),
         ],
     ),

@@ -7,7 +7,7 @@ use std::fs;
 use dynamo_testkit::Lab;
 use serde_json::Value;
 
-fn looks(text: &str) -> Vec<Value> {
+fn updates(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
@@ -19,32 +19,32 @@ fn states(sample: &Value) -> Vec<&str> {
 fn a_cluster_is_looked_at_and_a_dead_node_is_named() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&[]);
-    let tape = lab.config_home().join("tape.jsonl");
-    let tape = tape.to_str().unwrap();
+    let recording = lab.config_home().join("recording.jsonl");
+    let recording = recording.to_str().unwrap();
     let all = lab
-        .run("dynamo-top", &["--batch", "-n", "2", "-d", "1.5", "-o", "json", "--record", tape])
+        .run("dynamo-top", &["--batch", "-n", "2", "-d", "1.5", "-o", "json", "--record", recording])
         .expect_code(0);
-    let looks = looks(all.text());
-    assert_eq!(looks.len(), 2);
-    assert_eq!(states(&looks[1]), ["UN", "UN", "UN"]);
-    assert_eq!(looks[1]["head"]["cluster"], "dev");
-    assert_eq!(looks[1]["head"]["quorum"], serde_json::json!([3, 2, 2]));
-    assert_eq!(looks[1]["schema"], 1);
-    assert!(looks[1]["nodes"]["rows"][0]["gets_per_s"].is_number());
+    let updates = updates(all.text());
+    assert_eq!(updates.len(), 2);
+    assert_eq!(states(&updates[1]), ["UN", "UN", "UN"]);
+    assert_eq!(updates[1]["head"]["cluster"], "dev");
+    assert_eq!(updates[1]["head"]["quorum"], serde_json::json!([3, 2, 2]));
+    assert_eq!(updates[1]["schema"], 1);
+    assert!(updates[1]["nodes"]["rows"][0]["gets_per_s"].is_number());
 
-    let again = lab.run("dynamo-top", &["--replay", tape, "--batch", "-o", "csv", "--pane", "nodes"]);
+    let again = lab.run("dynamo-top", &["--replay", recording, "--batch", "-o", "csv", "--pane", "nodes"]);
     let again = again.expect_code(0);
     let rows: Vec<&str> = again.text().lines().collect();
     assert!(rows[0].starts_with("at_ms,node,st,own,"), "{}", again.text());
     assert!(rows.last().unwrap().contains(",node-3,UN,1,"), "{}", again.text());
-    let twice = lab.run("dynamo-top", &["--batch", "-n", "1", "--record", tape]).expect_code(2);
+    let twice = lab.run("dynamo-top", &["--batch", "-n", "1", "--record", recording]).expect_code(2);
     assert!(twice.stderr.starts_with("error: cannot record to "), "{}", twice.stderr);
 
-    let whole = fs::read(tape).unwrap();
-    fs::write(tape, &whole[..whole.len() - 10]).unwrap();
-    let cut = lab.run("dynamo-top", &["--replay", tape, "--batch"]).expect_code(1);
+    let whole = fs::read(recording).unwrap();
+    fs::write(recording, &whole[..whole.len() - 10]).unwrap();
+    let cut = lab.run("dynamo-top", &["--replay", recording, "--batch"]).expect_code(1);
     assert!(cut.text().contains("node-3"), "what there is is played: {}", cut.text());
-    assert!(cut.stderr.contains("is damaged, or cut off, at line"), "{}", cut.stderr);
+    assert!(cut.stderr.contains("is corrupt or truncated at line"), "{}", cut.stderr);
 
     cluster.kill9(3);
     let profiles = lab.config_home().join("dynamo/config.toml");
@@ -66,18 +66,18 @@ fn it_starts_while_nobody_is_there_and_says_so_in_the_end() {
     // Not a terminal, so that it writes as with --batch.
     let nobody = lab.run("dynamo-top", &["-n", "1"]).expect_code(12);
     assert!(nobody.text().contains("0 of 1 nodes up"), "{}", nobody.text());
-    assert!(nobody.stderr.starts_with("error: no node can be reached\ncause: "), "{}", nobody.stderr);
+    assert!(nobody.stderr.starts_with("error: no node is reachable\ncause: "), "{}", nobody.stderr);
 }
 
 #[test]
 fn a_wrong_profile_is_a_wrong_command_line() {
     let lab = Lab::new();
     let none = lab.run("dynamo-top", &["--batch", "-n", "1"]).expect_code(2);
-    assert!(none.stderr.contains("no profile is current"), "{}", none.stderr);
+    assert!(none.stderr.contains("no current profile"), "{}", none.stderr);
     let folder = lab.config_home().join("dynamo");
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join("config.toml"), "[profile.prod]\naddresses = [\"127.0.0.1:1\"]\nca = \"ca.pem\"\n")
         .unwrap();
     let unknown = lab.run("dynamo-top", &["--profile", "dev", "--batch", "-n", "1"]).expect_code(2);
-    assert!(unknown.stderr.contains("there is no profile `dev`"), "{}", unknown.stderr);
+    assert!(unknown.stderr.contains("profile `dev` not found"), "{}", unknown.stderr);
 }

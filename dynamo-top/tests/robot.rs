@@ -7,10 +7,10 @@ mod fixture;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use dynamo_top::app::App;
-use dynamo_top::clock::Mode;
-use dynamo_top::keymap::{Action, Keymap};
 use dynamo_top::model::Model;
-use dynamo_top::mouse::{Hits, Target};
+use dynamo_top::state::clock::Mode;
+use dynamo_top::tui::keymap::{Action, Keymap};
+use dynamo_top::tui::mouse::{Hits, Target};
 use dynamo_top::view;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -112,13 +112,18 @@ fn typing_filters_commands_and_leaves() {
     let filtered = type_in(&mut app, "/node-2\n");
     assert!(filtered.contains("node-2 UN") && !filtered.contains("node-1 UN"), "{filtered}");
     assert!(type_in(&mut app, "\u{1b}").contains("node-1 UN"));
-    assert!(type_in(&mut app, ":matrix\n").contains("COORDINATOR BY REPLICA"));
-    assert!(type_in(&mut app, ":nonsense\n").contains("there is no command `nonsense`"));
+    assert!(type_in(&mut app, ":matrix\n").contains("REPLICA WRITES"));
+    for name in ["maintenance", "upkeep"] {
+        assert!(type_in(&mut app, &format!("1:{name}\n")).contains("HINTED HANDOFF"));
+    }
+    assert!(type_in(&mut app, ":nonsense\n").contains("unknown command `nonsense`"));
     assert!(type_in(&mut app, "1").contains("RING LOAD"));
     assert!(type_in(&mut app, ":at 10:00:30\n").contains("FROZEN 10:00:30"));
     assert!(type_in(&mut app, "@20s ago\n").contains("FROZEN 10:00:40"));
-    assert!(type_in(&mut app, "@09:00\n").contains("nothing is known of that: the oldest is 11-23 10:00:01"));
-    assert!(type_in(&mut app, "@soon\n").contains("`soon` is no time"));
+    assert!(
+        type_in(&mut app, "@09:00\n").contains("no data for that time; history starts at 11-23 10:00:01")
+    );
+    assert!(type_in(&mut app, "@soon\n").contains("invalid time `soon`"));
     assert!(type_in(&mut app, "\u{1b}").contains("LIVE"));
 }
 
@@ -126,7 +131,7 @@ fn typing_filters_commands_and_leaves() {
 fn what_the_footer_says_can_be_clicked_and_hidden_columns_are_passed_over() {
     let mut app = fixture::one_died();
     let (model, hits, _) = draw(&mut app, (80, 24));
-    assert!(app.ui.columns.len() > 5 && app.ui.columns.len() < dynamo_top::pane::NODE_COLUMNS.len());
+    assert!(app.ui.columns.len() > 5 && app.ui.columns.len() < dynamo_top::tui::pane::NODE_COLUMNS.len());
     let help = (0..80).find(|x| matches!(hits.at(*x, 23), Some((Target::Key(Action::Help), _)))).unwrap();
     let (target, within) = hits.at(help, 23).unwrap();
     assert_eq!(app.click(target, within, (help, 23), &model), None);

@@ -5,15 +5,15 @@
 mod fixture;
 
 use dynamo_top::app::{App, Event};
-use dynamo_top::feed::Heard;
-use dynamo_top::freshness::Freshness;
-use dynamo_top::glyphs::Glyphs;
-use dynamo_top::keymap::Action;
+use dynamo_top::input::poller::Response;
 use dynamo_top::model::ring::Mark;
 use dynamo_top::model::{EventRow, Latency, Model, Severity};
-use dynamo_top::op_kind::OpKind;
-use dynamo_top::pane::Pane;
-use dynamo_top::theme::Depth;
+use dynamo_top::stats::freshness::Freshness;
+use dynamo_top::stats::op_kind::OpKind;
+use dynamo_top::tui::glyphs::Glyphs;
+use dynamo_top::tui::keymap::Action;
+use dynamo_top::tui::pane::Pane;
+use dynamo_top::tui::theme::Depth;
 use dynamo_top::view;
 use fixture::{BEGAN_MS, DEATH_S, SECOND_DEATH_S, address, empty, one_died, screen_of, until};
 use shared::id::{Boot, BucketId, NodeId};
@@ -102,7 +102,7 @@ fn a_cluster_that_is_down_is_shown_as_down() {
     let mut app = empty();
     for n in 1..=3 {
         let answer = Err("connection refused".to_owned());
-        app.update(Event::Heard(Heard::new(BEGAN_MS, address(n), answer)));
+        app.update(Event::Response(Response::new(BEGAN_MS, address(n), answer)));
     }
     let screen = screen_of(&app, 80, 24);
     assert!(screen.contains("DOWN") && screen.contains("3 down"), "{screen}");
@@ -119,7 +119,7 @@ fn help_lies_over_everything_and_goes_again() {
     let mut app = one_died();
     let before = screen_of(&app, 80, 24);
     act(&mut app, &[Action::Help]);
-    assert!(screen_of(&app, 80, 24).contains("a step back"), "{}", screen_of(&app, 80, 24));
+    assert!(screen_of(&app, 80, 24).contains("Toggle help"), "{}", screen_of(&app, 80, 24));
     let whole = screen_of(&app, 80, 100);
     assert!(whole.contains("W waiting") && whole.contains("● no quorum"), "{whole}");
     act(&mut app, &[Action::Back]);
@@ -168,21 +168,18 @@ fn a_lost_quorum_is_said_under_the_nodes_that_it_was_lost_with() {
     let codes: Vec<&str> = model(&app).findings.iter().map(|finding| finding.code).collect();
     assert_eq!(codes[..4], ["down", "no-quorum", "failures", "down"]);
     let screen = screen_of(&app, 80, 24);
-    assert!(
-        screen.contains("   ! 64 partitions of 64 have no quorum: reads and writes fail there"),
-        "{screen}"
-    );
+    assert!(screen.contains("   ! 64 of 64 partitions have no quorum: reads and writes fail"), "{screen}");
 }
 
 #[test]
 fn who_does_not_answer_here_but_others_is_not_missed_in_a_quorum() {
     let mut app = empty();
     for second in 0..12 {
-        for mut heard in fixture::heard(second) {
-            if heard.from == address(3) {
-                heard.answer = Err("no answer within 2 s".to_owned());
+        for mut response in fixture::response(second) {
+            if response.from == address(3) {
+                response.answer = Err("no response within 2 s".to_owned());
             }
-            app.update(Event::Heard(heard));
+            app.update(Event::Response(response));
         }
     }
     let codes: Vec<&str> = model(&app).findings.iter().map(|finding| finding.code).collect();
@@ -192,9 +189,9 @@ fn who_does_not_answer_here_but_others_is_not_missed_in_a_quorum() {
 #[test]
 fn where_all_clocks_seem_wrong_it_is_this_machine_s() {
     let mut app = empty();
-    for mut heard in (0..3).flat_map(fixture::heard) {
-        heard.at_ms += 40_000;
-        app.update(Event::Heard(heard));
+    for mut response in (0..3).flat_map(fixture::response) {
+        response.at_ms += 40_000;
+        app.update(Event::Response(response));
     }
     let model = model(&app);
     let of_clocks = model.findings.iter().filter(|finding| finding.code.ends_with("clock"));
@@ -211,7 +208,7 @@ fn nothing_is_said_before_something_is_known() {
     assert!(screen_of(&app, 80, 24).contains("..."));
     // The declared state comes before the first samples, and is of no moment.
     let answer = Ok(Seen::Map(Box::new(fixture::map())));
-    app.update(Event::Heard(Heard::new(BEGAN_MS, address(1), answer)));
+    app.update(Event::Response(Response::new(BEGAN_MS, address(1), answer)));
     act(&mut app, &[Action::Baseline]);
     assert!(app.baseline.is_none() && app.ui.message.is_some());
     fixture::play(&mut app, 0);
@@ -322,8 +319,8 @@ fn the_command_is_that_of_what_is_chosen() {
 /// In these seconds everybody answers here, and each of these observers has given up node 3.
 fn without_hearing_node_3(app: &mut App, observers: &[u64]) {
     for second in 10..16 {
-        for mut heard in fixture::heard(second) {
-            if let Ok(Seen::Telemetry(page)) = &mut heard.answer
+        for mut response in fixture::response(second) {
+            if let Ok(Seen::Telemetry(page)) = &mut response.answer
                 && observers.contains(&page.node.0)
             {
                 let mut sample = fixture::sample(page.node.0, second);
@@ -338,7 +335,7 @@ fn without_hearing_node_3(app: &mut App, observers: &[u64]) {
                 sample.state.as_mut().unwrap().noted = vec![unheard];
                 page.samples = vec![Packed::new(&sample)];
             }
-            app.update(Event::Heard(heard));
+            app.update(Event::Response(response));
         }
         app.update(Event::Ticked { now_ms: BEGAN_MS + (second + 1) * 1_000 + 50 });
     }
@@ -352,13 +349,13 @@ fn who_answers_here_and_not_to_the_other_members_is_down() {
     assert_eq!((alone.head.up, alone.head.down, alone.nodes.rows[2].state.as_str()), (2, 1, "DN"));
     let worst = &alone.findings[0];
     assert_eq!((worst.severity, worst.code), (Severity::Critical, "cut-off"));
-    assert_eq!(worst.text, "node-3 answers here, and the others do not hear it");
+    assert_eq!(worst.text, "node-3 responds to this host, but is cut off from its peers");
 
     let mut app = until(10);
     without_hearing_node_3(&mut app, &[1]);
     let by_one = model(&app);
     assert_eq!((by_one.head.up, by_one.findings[0].severity), (3, Severity::Warning));
-    assert_eq!(by_one.findings[0].text, "node-1 does not hear node-3; the other direction works");
+    assert_eq!(by_one.findings[0].text, "node-1 has received nothing from node-3; the other direction works");
 }
 
 #[test]
@@ -367,7 +364,7 @@ fn a_filter_leaves_what_has_it_in_its_name() {
     app.ui.filter = "NODE-2".into();
     assert_eq!(names(&app), ["node-2"]);
     assert!(screen_of(&app, 80, 24).contains("/NODE-2"));
-    act(&mut app, &[Action::Show(Pane::Upkeep)]);
+    act(&mut app, &[Action::Show(Pane::Maintenance)]);
     let screen = screen_of(&app, 80, 24);
     assert!(screen.contains("  node-2") && !screen.contains("  node-1"), "{screen}");
     act(&mut app, &[Action::Show(Pane::Matrix)]);
@@ -385,12 +382,12 @@ fn the_past_knows_who_was_down_and_not_who_owned() {
     let mut view = fixture::cluster();
     (view.version, view.ring_version) = (9, 6);
     let answer = Ok(Seen::Cluster(Box::new(view)));
-    app.update(Event::Heard(Heard::new(BEGAN_MS + 60_100, address(1), answer)));
+    app.update(Event::Response(Response::new(BEGAN_MS + 60_100, address(1), answer)));
     act(&mut app, &[Action::StepBack]);
     let past = model(&app);
     assert_eq!(past.nodes.rows[2].state, "D?");
     assert!(!past.ring.is_known && past.ring.ranges.iter().all(|range| range.mark.is_none()));
-    assert!(screen_of(&app, 120, 30).contains("owners of now"));
+    assert!(screen_of(&app, 120, 30).contains("current replicas"));
     act(&mut app, &[Action::Live]);
     assert!(model(&app).ring.is_known);
 }
@@ -409,7 +406,7 @@ fn what_was_under_way_stands_with_everything_else() {
         let ring = RingView { ring_version: 5, partitions: vec![partition; 64] };
         for seen in [Seen::Cluster(Box::new(view)), Seen::Ring(Box::new(ring))] {
             let at_ms = BEGAN_MS + second * 1_000 + 50;
-            app.update(Event::Heard(Heard::new(at_ms, address(1), Ok(seen))));
+            app.update(Event::Response(Response::new(at_ms, address(1), Ok(seen))));
         }
     };
     tell(&mut app, 40, true, Some(1));
@@ -440,7 +437,7 @@ fn nodes_are_sorted_by_what_is_shown_and_the_worst_comes_first() {
 /// What one node says of the cluster in a second.
 fn tell(app: &mut App, second: u64, seen: Seen) {
     let at_ms = BEGAN_MS + second * 1_000 + 50;
-    app.update(Event::Heard(Heard::new(at_ms, address(1), Ok(seen))));
+    app.update(Event::Response(Response::new(at_ms, address(1), Ok(seen))));
 }
 
 #[test]
@@ -511,9 +508,9 @@ fn an_outage_has_the_ring_that_was_known_then_and_is_a_gap_to_its_end() {
     act(&mut app, &[Action::JumpBack, Action::StepBack]);
     let past = model(&app);
     assert_eq!((past.head.up, past.head.ring_version, past.head.state_version), (0, Some(5), Some(7)));
-    assert_eq!(past.upkeep.hints_total, None);
-    act(&mut app, &[Action::Show(Pane::Upkeep)]);
-    assert!(!screen_of(&app, 80, 24).contains("nobody keeps any"));
+    assert_eq!(past.maintenance.hints_total, None);
+    act(&mut app, &[Action::Show(Pane::Maintenance)]);
+    assert!(screen_of(&app, 80, 24).contains("unknown: no node is reachable"));
 
     // Narrow enough that the last good column before the outage is not shown any more.
     act(&mut app, &[Action::Live, Action::Show(Pane::Latency)]);
@@ -526,8 +523,8 @@ fn an_outage_has_the_ring_that_was_known_then_and_is_a_gap_to_its_end() {
 fn a_node_that_starts_over_and_over_has_an_event_each_time() {
     let mut app = empty();
     for second in 0..24 {
-        for mut heard in fixture::heard(second) {
-            if let (Ok(Seen::Telemetry(page)), true) = (&mut heard.answer, heard.from == address(2)) {
+        for mut response in fixture::response(second) {
+            if let (Ok(Seen::Telemetry(page)), true) = (&mut response.answer, response.from == address(2)) {
                 // A life of six seconds, in the first of which it has nothing to say yet.
                 page.boot = Boot(second / 6 + 1);
                 let sequence = second % 6;
@@ -535,7 +532,7 @@ fn a_node_that_starts_over_and_over_has_an_event_each_time() {
                 let sample = Sample { sequence, ..fixture::sample(2, second) };
                 page.samples = if sequence == 0 { Vec::new() } else { vec![Packed::new(&sample)] };
             }
-            app.update(Event::Heard(heard));
+            app.update(Event::Response(response));
         }
     }
     let model = model(&app);
@@ -564,12 +561,12 @@ fn what_happened_is_told_with_the_node_however_narrow() {
 #[test]
 fn slow_writes_miss_the_objective() {
     let mut app = one_died();
-    for heard in fixture::heard(60) {
-        let Heard { at_ms, from, answer: Ok(Seen::Telemetry(mut page)), .. } = heard else { continue };
+    for response in fixture::response(60) {
+        let Response { at_ms, from, answer: Ok(Seen::Telemetry(mut page)), .. } = response else { continue };
         let mut sample = page.unpack().unwrap().remove(0);
         sample.puts.latencies = Histogram::new(vec![(2_100_000, 1_000)]).unwrap();
         page.samples = vec![Packed::new(&sample)];
-        app.update(Event::Heard(Heard::new(at_ms, from, Ok(Seen::Telemetry(page)))));
+        app.update(Event::Response(Response::new(at_ms, from, Ok(Seen::Telemetry(page)))));
     }
     let texts: Vec<String> = model(&app).findings.into_iter().map(|finding| finding.text).collect();
     assert!(texts.contains(&"writes p99 2100.0ms, objective 1000ms".to_owned()), "{texts:?}");
@@ -584,15 +581,17 @@ fn a_recorded_rebuild_shows_its_rate_and_limit_until_the_node_is_silent() {
     job.limit = Limit::Maximum { percent: 40 };
     let mut status = BackgroundStatus::new(NodeId(1), "node-1".parse().unwrap());
     status.jobs.push(job);
-    let mut heard = fixture::heard(0).remove(0);
-    heard.reports.push(shared::wire::control::Report::Background(status));
+    let mut response = fixture::response(0).remove(0);
+    response.reports.push(shared::wire::control::Report::Background(status));
     let mut app = empty();
     fixture::play(&mut app, 0);
-    let line = dynamo_top::tape::write(&heard);
-    app.update(Event::Heard(dynamo_top::tape::read(shared::wire::Protocol::NEWEST, &line).unwrap()));
+    let line = dynamo_top::input::recording::write(&response);
+    app.update(Event::Response(
+        dynamo_top::input::recording::read(shared::wire::Protocol::NEWEST, &line).unwrap(),
+    ));
     let screen = screen_of(&app, 80, 24);
     assert!(screen.contains("rebuild on node-1: 12 partitions left, 900 records/s, ETA 1m1s"), "{screen}");
     assert!(screen.contains("maximum background share of 40%"), "{screen}");
-    app.update(Event::Heard(Heard::new(heard.at_ms, heard.from, Err("no answer".into()))));
+    app.update(Event::Response(Response::new(response.at_ms, response.from, Err("no answer".into()))));
     assert!(!screen_of(&app, 80, 24).contains("rebuild on"));
 }

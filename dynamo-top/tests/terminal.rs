@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use dynamo_top::terminal::Screen;
+use dynamo_top::tui::terminal::Screen;
 use dynamo_transport::{Authority, Subject, Window};
 use pty::{FRAME_BEGIN, FRAME_END, Pty};
 use rustix::process::{Signal, kill_process};
@@ -79,11 +79,11 @@ fn keys_and_sizes_are_followed(home: &Home) {
     pty.wait_for("the other screen", |screen| screen.alternate_screen() && screen.hide_cursor());
     let seen = pty.mark();
     pty.press("?");
-    pty.wait_for_text("end the program");
+    pty.wait_for_text("Quit dynamo-top");
     let written = pty.since(seen);
     assert!(written.starts_with(FRAME_BEGIN) && written.ends_with(FRAME_END), "{written:?}");
     pty.press("?");
-    pty.wait_for("the help to go", |screen| !screen.contents().contains("end the program"));
+    pty.wait_for("the help to go", |screen| !screen.contents().contains("Quit dynamo-top"));
 
     for (columns, rows) in [(20, 5), (40, 10), (300, 100), (80, 24)] {
         pty.resize(columns, rows);
@@ -98,7 +98,7 @@ fn keys_and_sizes_are_followed(home: &Home) {
         pty.press("?");
         let is_helping = round % 2 == 0;
         pty.wait_for("the help to come and go", |screen| {
-            screen.contents().contains("end the program") == is_helping
+            screen.contents().contains("Quit dynamo-top") == is_helping
         });
     }
     pty.press("q");
@@ -139,7 +139,7 @@ fn the_shell_gets_the_terminal_and_gives_it_back(home: &Home) {
     }
     // Keys are read as keys again, one by one.
     pty.press("?");
-    pty.wait_for_text("end the program");
+    pty.wait_for_text("Quit dynamo-top");
     pty.press("qq");
     pty.wait_for("the shell", |screen| Pty::looks_restored(screen) && screen.contents().contains("shell>"));
     pty.press("exit\n");
@@ -172,7 +172,7 @@ fn keys_that_are_bound_wrongly_are_named(home: &Home) {
     let file = home.configuration().join("top.toml");
     fs::write(&file, "[everywhere]\nquit = 'x'\nfreze = 'y'\n").unwrap();
     let refused = refused(home);
-    assert!(refused.contains("line 3: there is no action `freze`; did you mean `freeze`?"), "{refused}");
+    assert!(refused.contains("line 3: unknown action `freze`; did you mean `freeze`?"), "{refused}");
     assert!(refused.contains(&file.display().to_string()), "{refused}");
 
     fs::write(&file, "[everywhere]\nquit = 'x'\n").unwrap();

@@ -4,21 +4,21 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
 use clap::ValueEnum;
-use dynamo_top::glyphs::Glyphs;
-use dynamo_top::keymap::{Context, Keymap};
-use dynamo_top::pane::Pane;
-use dynamo_top::theme::{Depth, Role, Scheme, Theme};
-use dynamo_top::widget::Skin;
-use dynamo_top::widget::bullet::{Amounts, Bullet};
-use dynamo_top::widget::footer::{Footer, Hint};
-use dynamo_top::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
-use dynamo_top::widget::help::Help;
-use dynamo_top::widget::matrix::{self, Matrix, Shade};
-use dynamo_top::widget::paint;
-use dynamo_top::widget::ranks::{Decider, Rank, Ranks};
-use dynamo_top::widget::spark::Spark;
-use dynamo_top::widget::strip::{self, Marks, Strip};
-use dynamo_top::widget::table::{Cell, Column, Content, Sort, Table, order};
+use dynamo_top::tui::glyphs::Glyphs;
+use dynamo_top::tui::keymap::{Context, Keymap};
+use dynamo_top::tui::pane::Pane;
+use dynamo_top::tui::theme::{Depth, Role, Scheme, Theme};
+use dynamo_top::tui::widget::Skin;
+use dynamo_top::tui::widget::bullet::{Amounts, Bullet};
+use dynamo_top::tui::widget::footer::{Footer, Hint};
+use dynamo_top::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
+use dynamo_top::tui::widget::help::Help;
+use dynamo_top::tui::widget::matrix::{self, Matrix, Shade};
+use dynamo_top::tui::widget::paint;
+use dynamo_top::tui::widget::ranks::{Decider, Rank, Ranks};
+use dynamo_top::tui::widget::spark::Spark;
+use dynamo_top::tui::widget::strip::{self, Marks, Strip};
+use dynamo_top::tui::widget::table::{Cell, Column, Content, Sort, Table, order};
 use proptest::prelude::*;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -128,11 +128,11 @@ fn the_cell_that_is_drawn_is_the_one_that_is_hit() {
     let cells = ranges();
     let strip = Strip { cells: &cells, cursor: None, readout: None, notes: &[], skin: skin(Glyphs::Blocks) };
     for (width, height) in [(80, 8), (80, 3), (24, 2), (200, 40), (3, 1)] {
-        let unrolled = strip.unrolled(Rect::new(0, 0, width, height)).unwrap();
+        let layout = strip.layout(Rect::new(0, 0, width, height)).unwrap();
         let places = (0..height).flat_map(|y| (0..width).map(move |x| (x, y)));
         let mut hit = [false; 256];
         for (x, y) in places {
-            unrolled.at(x, y).into_iter().flatten().for_each(|range| hit[range] = true);
+            layout.at(x, y).into_iter().flatten().for_each(|range| hit[range] = true);
         }
         assert!(hit.iter().all(|hit| *hit), "{width}x{height}");
     }
@@ -303,9 +303,9 @@ const COLUMNS: [Column; 6] = [
     Column::words("NODE", 6, 16),
     Column::words("ST", 2, 2),
     Column::numbers("OWN%", 5),
-    Column { title: "OWN LOAD TARGET", width_min: 8, width_max: 30, is_right: false, gives_way: 4 },
-    Column::numbers("OP/S", 6).gives_way(2),
-    Column { title: "COURSE", width_min: 6, width_max: 20, is_right: false, gives_way: 5 },
+    Column { title: "OWN LOAD TARGET", width_min: 8, width_max: 30, is_right: false, drop_order: 4 },
+    Column::numbers("OP/S", 6).drop_order(2),
+    Column { title: "COURSE", width_min: 6, width_max: 20, is_right: false, drop_order: 5 },
 ];
 
 fn rows() -> Vec<Vec<Cell>> {

@@ -1,19 +1,22 @@
-//! Sheet: a pane as rows and columns, for people as a table, for programs as CSV: there in base units (bytes, microseconds,
-//! fractions of one), with nothing where nothing is known.
+//! Converts a pane to rows and columns for table and CSV output. CSV uses base units (bytes, microseconds,
+//! fractions) and leaves unknown values empty.
 
 use std::fmt::Write as _;
 
 use crate::model::latency::Latency;
+use crate::model::maintenance::rate_label;
 use crate::model::nodes::NodeRow;
 use crate::model::{Finding, Model};
-use crate::pane::Pane;
 use crate::text;
+use crate::tui::pane::Pane;
 use crate::view::findings::sign;
 
 /// What stands in a cell.
 #[derive(Debug, Clone, PartialEq)]
 enum Value {
     Text(String),
+    /// A stable id for CSV, and its label for tables.
+    Labelled(&'static str, &'static str),
     Rate(Option<f64>),
     Share(Option<f64>),
     Count(Option<u64>),
@@ -37,7 +40,7 @@ pub fn of(model: &Model, pane: Pane) -> Sheet {
         Pane::Latency => latency(model),
         Pane::Matrix => matrix(model),
         Pane::Moves => moves(model),
-        Pane::Upkeep => upkeep(model),
+        Pane::Maintenance => maintenance(model),
         Pane::Events => events(model),
         Pane::Findings => findings(model),
     }
@@ -246,7 +249,7 @@ fn moves(model: &Model) -> Sheet {
         vec![
             words("transfer"),
             words(format!("{} {source} to {}", transfer.partition, transfer.target)),
-            words(transfer.stage),
+            Value::Labelled(transfer.stage, transfer.stage_label()),
             Value::Share(None),
             Value::Count(Some(transfer.bytes)),
             words(transfer.reason.clone().unwrap_or_default()),
@@ -269,9 +272,9 @@ fn moves(model: &Model) -> Sheet {
     }
 }
 
-fn upkeep(model: &Model) -> Sheet {
-    let upkeep = &model.upkeep;
-    let hints = upkeep.hints.iter().map(|hint| {
+fn maintenance(model: &Model) -> Sheet {
+    let maintenance = &model.maintenance;
+    let hints = maintenance.hints.iter().map(|hint| {
         vec![
             words(format!("hints at {} for {}", hint.keeper, hint.owner)),
             Value::Count(Some(hint.hints)),
@@ -280,17 +283,19 @@ fn upkeep(model: &Model) -> Sheet {
         ]
     });
     let counts = [
-        ("keys with siblings", upkeep.conflicts, None),
-        ("set aside", upkeep.quarantined, None),
-        ("waits to be reaped", upkeep.reaping_waiting, Some(upkeep.reaping_waiting_ms)),
+        (words("keys with siblings"), maintenance.conflicts, None),
+        (Value::Labelled("set aside", "quarantined"), maintenance.quarantined, None),
+        (
+            Value::Labelled("waits to be reaped", "awaiting purge"),
+            maintenance.reaping_waiting,
+            Some(maintenance.reaping_waiting_ms),
+        ),
     ];
-    let counts = counts.map(|(what, count, age_ms)| {
-        vec![words(what), Value::Count(count), Value::Rate(None), Value::Ms(age_ms)]
+    let counts = counts
+        .map(|(what, count, age_ms)| vec![what, Value::Count(count), Value::Rate(None), Value::Ms(age_ms)]);
+    let rates = maintenance.rates.iter().map(|(id, rate)| {
+        vec![Value::Labelled(id, rate_label(id)), Value::Count(None), Value::Rate(*rate), Value::Ms(None)]
     });
-    let rates = upkeep
-        .rates
-        .iter()
-        .map(|(name, rate)| vec![words(*name), Value::Count(None), Value::Rate(*rate), Value::Ms(None)]);
     Sheet {
         columns: vec!["what", "count", "per_s", "age_ms"],
         rows: hints.chain(counts).chain(rates).collect(),
@@ -328,6 +333,7 @@ impl Value {
     fn human(&self) -> String {
         match self {
             Self::Text(text) => text.clone(),
+            Self::Labelled(_, label) => (*label).to_owned(),
             Self::Rate(rate) => text::amount(*rate),
             Self::Share(share) => text::percent(*share),
             Self::Count(count) => text::count(*count),
@@ -343,6 +349,7 @@ impl Value {
                 format!("\"{}\"", text.replace('"', "\"\""))
             }
             Self::Text(text) => text.clone(),
+            Self::Labelled(id, _) => (*id).to_owned(),
             Self::Rate(rate) | Self::Share(rate) => rate.map(|rate| rate.to_string()).unwrap_or_default(),
             Self::Count(count) | Self::Us(count) | Self::Ms(count) => {
                 count.map(|count| count.to_string()).unwrap_or_default()
@@ -366,7 +373,7 @@ impl Sheet {
             self.rows
                 .first()
                 .and_then(|row| row.get(place))
-                .is_some_and(|value| matches!(value, Value::Text(_)))
+                .is_some_and(|value| matches!(value, Value::Text(_) | Value::Labelled(..)))
         };
         let mut text = String::new();
         for row in std::iter::once(&heads).chain(&rows) {
@@ -390,7 +397,7 @@ impl Sheet {
         format!("at_ms,{}\n", self.columns.join(","))
     }
 
-    /// The rows, each with the moment that it is of, milliseconds since 1970.
+    /// The rows, each with the moment that it is of, Unix milliseconds.
     pub fn csv(&self, at_ms: u64) -> String {
         let line = |row: &Vec<Value>| {
             let cells: Vec<String> = row.iter().map(Value::machine).collect();

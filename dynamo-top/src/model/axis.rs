@@ -1,14 +1,14 @@
-//! Axis: the range of time that every pane shows, column by column, and what happened in it.
+//! The time axis shared by all panes, with its event markers.
 
 use serde::Serialize;
 
-use crate::event_log::{Entry, MarkerKind};
-use crate::world::World;
+use crate::state::cluster::ClusterState;
+use crate::state::event_log::{Entry, MarkerKind};
 
 /// A range of time, cut into columns of equal length.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Axis {
-    /// When the first column begins, in milliseconds since 1970.
+    /// When the first column begins, in Unix milliseconds.
     pub from_ms: u64,
     /// When the last column ends.
     pub to_ms: u64,
@@ -28,7 +28,7 @@ pub struct Axis {
 pub struct Marker {
     /// In which column, from zero.
     pub column: usize,
-    /// When, in milliseconds since 1970.
+    /// When, in Unix milliseconds.
     pub at_ms: u64,
     /// What kind of thing.
     pub kind: MarkerKind,
@@ -44,7 +44,7 @@ impl Axis {
         Self { from_ms, to_ms, step_ms, columns, unknown: 0, markers: Vec::new() }
     }
 
-    /// Takes note of when the first begins of which anything is known, milliseconds since 1970; `None`: nothing is.
+    /// Takes note of when the first begins of which anything is known, Unix milliseconds; `None`: nothing is.
     pub fn begin_at(&mut self, first_ms: Option<u64>) {
         self.unknown = match first_ms {
             Some(first_ms) if first_ms < self.from_ms => 0,
@@ -59,28 +59,28 @@ impl Axis {
         usize::try_from(offset).ok().filter(|column| *column < self.columns)
     }
 
-    /// When a column begins, in milliseconds since 1970.
+    /// When a column begins, in Unix milliseconds.
     pub fn start_of(&self, column: usize) -> u64 {
         self.from_ms.saturating_add(self.step_ms.saturating_mul(column as u64))
     }
 }
 
 /// What is marked on an axis.
-pub fn markers(world: &World, axis: &Axis) -> Vec<Marker> {
+pub fn markers(state: &ClusterState, axis: &Axis) -> Vec<Marker> {
     let marker = |entry: &Entry| {
         Some(Marker {
             column: axis.column_of(entry.at_ms)?,
             at_ms: entry.at_ms,
             kind: entry.kind.marker()?,
-            text: told(world, entry),
+            text: describe(state, entry),
         })
     };
-    world.event_log.between(axis.from_ms, axis.to_ms).filter_map(marker).collect()
+    state.event_log.between(axis.from_ms, axis.to_ms).filter_map(marker).collect()
 }
 
 /// What happened, in words, with the node that it happened to.
-pub fn told(world: &World, entry: &Entry) -> String {
-    let name = entry.node.map(|node| world.name_of(node) + " ").unwrap_or_default();
+pub fn describe(state: &ClusterState, entry: &Entry) -> String {
+    let name = entry.node.map(|node| state.name_of(node) + " ").unwrap_or_default();
     name + &entry.text
 }
 

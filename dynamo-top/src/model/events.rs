@@ -1,4 +1,4 @@
-//! Events: what happened, the newest first, out of the nodes' samples, of the operations and of the audit.
+//! Events up to the displayed time, newest first.
 
 use serde::Serialize;
 
@@ -11,7 +11,7 @@ const SHOWN_MAX: usize = 300;
 /// Something that happened.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct EventRow {
-    /// When, milliseconds since 1970.
+    /// When, Unix milliseconds.
     pub at_ms: u64,
     /// `down`, `up`, `start`, `plan`, `commit`, `done`, `ring`, `audit`, `refused`.
     pub kind: String,
@@ -24,7 +24,7 @@ pub struct EventRow {
 /// What happened up to a moment, the newest first.
 pub fn of(scene: &Scene<'_>) -> Vec<EventRow> {
     let until_ms = scene.at_ms.saturating_add(1_000);
-    let entries = scene.app.world.event_log.between(0, until_ms).rev().take(SHOWN_MAX);
+    let entries = scene.app.state.event_log.between(0, until_ms).rev().take(SHOWN_MAX);
     entries
         .map(|entry| EventRow {
             at_ms: entry.at_ms,

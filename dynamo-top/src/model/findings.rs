@@ -1,4 +1,4 @@
-//! The judge's findings at the moment that is shown, and what failed in this program itself.
+//! Findings at the displayed time, including dynamo-top's own errors.
 
 pub use dynamo_client::findings::Severity;
 use dynamo_client::findings::{self as judged, Code, Step};
@@ -18,7 +18,7 @@ pub struct Finding {
     pub text: String,
     /// The node that it is about.
     pub node: Option<String>,
-    /// The `dynamo-ctl` command that mends it, or that shows more.
+    /// The `dynamo-ctl` command that fixes it, or that shows more.
     pub command: String,
     /// What to type, in order, each behind a prompt that names its machine.
     pub steps: Vec<String>,
@@ -29,7 +29,7 @@ pub struct Finding {
     pub details: Vec<String>,
     /// Whether it follows from the nearest finding before it that is no symptom.
     pub symptom: bool,
-    /// When it began, where that is known, in milliseconds since 1970.
+    /// When it began, where that is known, in Unix milliseconds.
     pub since_ms: Option<u64>,
     /// When it ended; `None` while it lasts.
     pub until_ms: Option<u64>,

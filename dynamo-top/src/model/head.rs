@@ -1,15 +1,15 @@
-//! The headline: a summary of the cluster, and the moment shown.
+//! The header line: a cluster summary and the displayed time.
 
 use serde::Serialize;
 use shared::wire::telemetry::Sample;
 
-use crate::clock::Mode;
-use crate::cost::Cost;
-use crate::freshness::Freshness;
 use crate::model::nodes::Nodes;
 use crate::model::scene::{Scene, per_second};
+use crate::state::clock::Mode;
+use crate::stats::freshness::Freshness;
+use crate::stats::usage::ResourceUsage;
 
-/// What the whole is.
+/// The cluster summary in the header line.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Headline {
     /// The profile, or the file that is played.
@@ -26,11 +26,11 @@ pub struct Headline {
     pub freshness: Freshness,
     /// The age of the newest sample at the moment shown, milliseconds.
     pub age_ms: Option<u64>,
-    /// The moment shown, in milliseconds since 1970.
+    /// The moment shown, in Unix milliseconds.
     pub at_ms: u64,
-    /// Seconds between two looks.
+    /// Seconds between polls.
     pub delay_s: f64,
-    /// The version of the declared state.
+    /// The version of the cluster metadata.
     pub state_version: Option<u64>,
     /// The version in which the replica lists last changed.
     pub ring_version: Option<u64>,
@@ -52,16 +52,16 @@ pub struct Headline {
     pub puts_per_s: Option<f64>,
     /// Requests a second that failed, or of which nobody knows how they ended.
     pub failures_per_s: Option<f64>,
-    /// When the window ended that everything is compared with, in milliseconds since 1970; `None`: there is none.
+    /// When the window ended that everything is compared with, in Unix milliseconds; `None`: there is none.
     pub baseline_ms: Option<u64>,
-    /// What looking costs.
-    pub cost: Option<Cost>,
+    /// This process's resource usage.
+    pub cost: Option<ResourceUsage>,
 }
 
 impl Headline {
     /// Of a moment, with the nodes that there are.
     pub fn of(scene: &Scene<'_>, nodes: &Nodes) -> Self {
-        let map = scene.app.world.map.as_ref();
+        let map = scene.app.state.map.as_ref();
         let states = || scene.moment.samples.values().filter_map(|sample| sample.state.as_ref());
         let count = |wanted| nodes.rows.iter().filter(|row| row.freshness == Some(wanted)).count();
         let sum = |of: fn(&Sample) -> u64| {
@@ -70,7 +70,7 @@ impl Headline {
         };
         // Nobody may have been heard then: the cluster said so before.
         let viewed = scene.cluster.as_ref();
-        let declared = map.filter(|_| scene.app.clock.mode() == Mode::Live).map(|map| map.version);
+        let metadata = map.filter(|_| scene.app.clock.mode() == Mode::Live).map(|map| map.version);
         Self {
             profile: scene.app.settings.profile.clone(),
             cluster: map.map(|map| map.name.to_string()),
@@ -84,7 +84,7 @@ impl Headline {
             state_version: states()
                 .map(|state| state.state_version)
                 .max()
-                .or(declared)
+                .or(metadata)
                 .or(viewed.map(|view| view.version)),
             ring_version: states()
                 .map(|state| state.ring_version)

@@ -1,4 +1,4 @@
-//! Latency: how long gets or puts take, over time, by rank of acknowledgement, and who decides the quorum.
+//! Read or write latency over time, by acknowledgement rank and by replica.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,11 +7,11 @@ use serde::Serialize;
 use shared::id::NodeId;
 use shared::wire::telemetry::{Histogram, OperationSample};
 
-use crate::digest::Digest;
-use crate::history::{Acks, Column, Flow};
 use crate::model::scene::{Scene, per_second};
-use crate::op_kind::OpKind;
-use crate::scale::Scale;
+use crate::state::history::{Acks, Column, OpStats};
+use crate::state::scale::Scale;
+use crate::stats::digest::Digest;
+use crate::stats::op_kind::OpKind;
 
 /// From how many times the average share on a replica decides too often.
 const DECIDES_TIMES: f64 = 2.0;
@@ -51,8 +51,8 @@ pub struct Latency {
     pub scale: Option<Scale>,
     /// The first, the second... acknowledgement, over the shown range of time.
     pub ranks: Vec<Rank>,
-    /// Who made how many quorums over the shown range of time, and whose answers come how late at the moment shown; the most
-    /// decisive first.
+    /// Who made how many quorums over the shown range of time, and whose answers come how late at the moment
+    /// shown; the most decisive first.
     pub replicas: Vec<Replica>,
 }
 
@@ -133,7 +133,7 @@ impl Latency {
 }
 
 fn ranks(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Rank> {
-    let quorum = scene.app.world.map.as_ref().map(|map| match kind {
+    let quorum = scene.app.state.map.as_ref().map(|map| match kind {
         OpKind::Reads => usize::from(map.quorum.r()),
         OpKind::Writes => usize::from(map.quorum.w()),
     });
@@ -156,7 +156,7 @@ fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
         }
     }
     for (index, decided) in &acks.decided {
-        if let Some(node) = scene.app.world.history.node_at(index) {
+        if let Some(node) = scene.app.state.history.node_at(index) {
             by_node.entry(node).or_default().1 = decided;
         }
     }
@@ -197,7 +197,7 @@ pub fn share(part: u64, whole: u64) -> f64 {
 
 impl OpKind {
     /// What of a slot is about these.
-    pub fn flow<'a>(self, column: &'a Column<'_>) -> &'a Flow {
+    pub fn flow<'a>(self, column: &'a Column<'_>) -> &'a OpStats {
         match self {
             Self::Reads => &column.slot.reads,
             Self::Writes => &column.slot.writes,

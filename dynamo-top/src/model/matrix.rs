@@ -1,13 +1,13 @@
-//! Matrix: who coordinates, whose replica answers, and how long that takes.
+//! Response latency for each pair of coordinator and replica.
 
 use serde::Serialize;
 use shared::id::NodeId;
 
-use crate::answers::Times;
 use crate::model::latency::share;
 use crate::model::nodes::Nodes;
 use crate::model::scene::{Scene, per_second};
-use crate::op_kind::OpKind;
+use crate::state::replica_stats::Latencies;
+use crate::stats::op_kind::OpKind;
 
 /// Coordinators by replicas. Rows and columns are the same nodes in the same order.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
@@ -59,7 +59,7 @@ fn row(
     let decided: u64 = answered.tallies().iter().map(|(_, tallies)| kind.of(tallies).decided).sum();
     let cell = |(replica, _): &(NodeId, String)| {
         let tally = answered.tally_of(*replica, kind)?;
-        let mut times = Times::default();
+        let mut times = Latencies::default();
         answered.add_times(*replica, kind, &mut times);
         Some(Cell {
             answers_per_s: per_second(tally.count, sample.seconds),

@@ -1,13 +1,13 @@
-//! Moves: what is staged, the operation under way, and its transfers.
+//! Ring changes: the staged plan, operations and partition transfers.
 
 use dynamo_client::findings::background::Activity;
 use serde::Serialize;
 use shared::wire::background::JobKind;
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 
-use crate::event_log::changes;
 use crate::model::latency::share;
 use crate::model::scene::{Scene, per_second};
+use crate::state::event_log::changes;
 
 /// Changes of the ring.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
@@ -24,7 +24,8 @@ pub struct Moves {
     pub bytes_per_s: Option<f64>,
     /// Bytes a second that each node may take in; `None`: no limit.
     pub limit_bytes_per_s: Option<u64>,
-    /// How much of the time the stores that take anything in give to transfers, in percent: the least and the most, as far as it is known.
+    /// How much of the time the stores that take anything in give to transfers, in percent: the least and the
+    /// most, as far as it is known.
     pub background_percent: Option<(u8, u8)>,
     /// Partitions that may be on the move at once; `None`: what was declared then is not known.
     pub partitions_at_once: Option<u32>,
@@ -47,9 +48,9 @@ pub struct OperationRow {
     pub state: &'static str,
     /// Whether nothing more will happen.
     pub is_over: bool,
-    /// When it began, milliseconds since 1970.
+    /// When it began, Unix milliseconds.
     pub started_ms: u64,
-    /// When it ended, milliseconds since 1970.
+    /// When it ended, Unix milliseconds.
     pub ended_ms: Option<u64>,
     /// Partitions that are to move.
     pub partitions: u32,
@@ -137,7 +138,7 @@ impl Moves {
 
 /// What it is now: a moment that has passed is not known.
 fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
-    let statuses = scene.app.world.sources.values().filter_map(|source| scene.status(source));
+    let statuses = scene.app.state.sources.values().filter_map(|source| scene.status(source));
     let takes_in = |node| {
         let state = scene.moment.samples.get(&node).and_then(|sample| sample.state.as_ref());
         state.is_some_and(|state| !state.transfers.is_empty())
@@ -150,7 +151,7 @@ fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
 }
 
 impl OperationRow {
-    /// At a moment, milliseconds since 1970.
+    /// At a moment, Unix milliseconds.
     fn of(operation: &Operation, at_ms: u64, measured: Option<&Activity>) -> Self {
         let ran_ms = at_ms.saturating_sub(operation.started_ms);
         let done_share = share(operation.done_permille().unwrap_or(0), 1000);
@@ -188,6 +189,15 @@ impl OperationRow {
 }
 
 impl TransferRow {
+    /// The display label of its stage.
+    pub fn stage_label(&self) -> &'static str {
+        match self.stage {
+            "filling" => "streaming",
+            "filled" => "streamed",
+            stage => stage,
+        }
+    }
+
     fn of(scene: &Scene<'_>, transfer: &Transfer) -> Self {
         let (stage, reason) = match &transfer.stage {
             TransferStage::Queued => ("queued", None),

@@ -1,4 +1,4 @@
-//! Nodes: what each holds, serves and sees.
+//! Per-node state, ownership, load and view of its peers.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,12 +10,12 @@ use shared::wire::cluster::{NodeView, Status};
 use shared::wire::look::Liveness;
 use shared::wire::telemetry::Sample;
 
-use crate::clock::Mode;
-use crate::freshness::Freshness;
 use crate::model::latency::share;
+use crate::model::maintenance::natural;
 use crate::model::scene::{Scene, per_second};
-use crate::model::upkeep::natural;
-use crate::source::Source;
+use crate::state::clock::Mode;
+use crate::state::node::NodeState;
+use crate::stats::freshness::Freshness;
 
 /// Every node.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -45,9 +45,10 @@ pub struct NodeRow {
     pub is_cut_off: bool,
     /// For how long it has been silent, milliseconds.
     pub silent_ms: Option<u64>,
-    /// Why the newest look brought nothing.
+    /// Why the newest poll brought nothing.
     pub trouble: Option<String>,
-    /// Two letters: U(p), S(tale), D(own); then N(ormal), J(oining), L(eaving), X (given up), C(omparing), W(aiting).
+    /// Two letters: U(p), S(tale), D(own); then N(ormal), J(oining), L(eaving), X (given up), C(omparing),
+    /// W(aiting).
     pub state: String,
     /// Of all partitions, how many it holds a replica of.
     pub owned_share: Option<f64>,
@@ -91,7 +92,7 @@ pub struct NodeRow {
     pub conflicts: Option<u64>,
     /// How late it notices the end of a second, microseconds: it wants for a processor.
     pub late_us: Option<u64>,
-    /// The version of the declared state that it has.
+    /// The version of the cluster metadata that it has.
     pub state_version: Option<u64>,
     /// For how long it has been running, milliseconds.
     pub uptime_ms: Option<u64>,
@@ -184,10 +185,10 @@ impl NodeRow {
         self.id.as_ref().map_or_else(|| "profile show".to_owned(), |_| format!("node show {}", self.name))
     }
 
-    fn of(scene: &Scene<'_>, work: &Work, address: SocketAddr, source: &Source) -> Self {
+    fn of(scene: &Scene<'_>, work: &Work, address: SocketAddr, source: &NodeState) -> Self {
         let sample = source.node.and_then(|node| scene.moment.samples.get(&node)).map(Arc::as_ref);
         let view = source.node.and_then(|node| {
-            let nodes = &scene.cluster.as_deref().or(scene.app.world.cluster.as_deref())?.nodes;
+            let nodes = &scene.cluster.as_deref().or(scene.app.state.cluster.as_deref())?.nodes;
             nodes.iter().find(|view| view.node == node)
         });
         let age_ms = source.node.and_then(|node| scene.moment.ages_ms.get(&node)).copied();
@@ -230,7 +231,7 @@ impl NodeRow {
         view: Option<&NodeView>,
         sample: Option<&Sample>,
     ) {
-        let map = scene.app.world.map.as_ref();
+        let map = scene.app.state.map.as_ref();
         let partitions = map.map(|map| u64::from(map.partitions.count()));
         let replicas = map.map(|map| map.replicas.iter().map(|owners| owners.len() as u64).sum());
         let owned = sample.and_then(|sample| sample.state.as_ref()).map(|state| state.partitions_owned);
@@ -269,9 +270,9 @@ impl NodeRow {
     }
 
     fn take_series(&mut self, scene: &Scene<'_>, node: NodeId) {
-        let Some(index) = scene.app.world.history.index_of(node) else { return };
-        let of_column = |column: &Option<crate::history::Column<'_>>| {
-            column.as_ref()?.slot.cell_of(index).map(crate::history::NodeCell::ops_per_s)
+        let Some(index) = scene.app.state.history.index_of(node) else { return };
+        let of_column = |column: &Option<crate::state::history::Column<'_>>| {
+            column.as_ref()?.slot.cell_of(index).map(crate::state::history::NodeCell::ops_per_s)
         };
         self.series = scene.columns.iter().map(of_column).collect();
     }
@@ -286,17 +287,17 @@ impl NodeRow {
 }
 
 /// Whether a node that was never heard by then is silent for a reason.
-fn is_known_silent(scene: &Scene<'_>, source: &Source) -> bool {
+fn is_known_silent(scene: &Scene<'_>, source: &NodeState) -> bool {
     let is_seen_down = source.node.is_some_and(|node| scene.is_seen_down(node));
     is_seen_down || (source.trouble.is_some() && scene.app.clock.mode() == Mode::Live)
 }
 
-fn zone(scene: &Scene<'_>, source: &Source, view: Option<&NodeView>) -> Option<String> {
-    let member = || scene.app.world.map.as_ref()?.members.get(&source.node?);
+fn zone(scene: &Scene<'_>, source: &NodeState, view: Option<&NodeView>) -> Option<String> {
+    let member = || scene.app.state.map.as_ref()?.members.get(&source.node?);
     view.map(|view| view.zone.to_string()).or_else(|| member().map(|member| member.zone.to_string()))
 }
 
-fn state(row: &NodeRow, view: Option<&NodeView>, sample: Option<&Sample>, source: &Source) -> String {
+fn state(row: &NodeRow, view: Option<&NodeView>, sample: Option<&Sample>, source: &NodeState) -> String {
     let first = match row.freshness {
         None => '?',
         Some(Freshness::Live) => 'U',

@@ -1,4 +1,4 @@
-//! Ring: the token space in 256 equal ranges, with the load of each, its owners, and what is wrong there.
+//! The token space as 256 equal ranges, each with its load, replicas and status.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,8 @@ pub struct Ring {
     pub is_known: bool,
 }
 
-/// One range of the ring. There may be several partitions in it; what is told of it is told of the worst of them.
+/// One range of the ring. There may be several partitions in it; what is told of it is told of the worst of
+/// them.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RangeCell {
     /// Operations a second, wherever they were coordinated; `None`: not known (yet).
@@ -48,7 +49,8 @@ pub struct RangeCell {
     pub stored_bytes: Option<u64>,
     /// Operations a second in the baseline.
     pub baseline_per_s: Option<f64>,
-    /// Owners of its partition, in order; for the screen told only of the hottest range and of that under the cursor.
+    /// Owners of its partition, in order; for the screen told only of the hottest range and of that under the
+    /// cursor.
     pub owners: Vec<String>,
     /// What is to be seen on it.
     pub mark: Option<Mark>,
@@ -60,7 +62,8 @@ pub struct RangeCell {
 pub enum Mark {
     /// Fewer owners are live than a quorum needs.
     NoQuorum,
-    /// Exactly as many owners are live as a quorum needs, and not all: one more lost, and requests fail or go to fallbacks.
+    /// Exactly as many owners are live as a quorum needs, and not all: one more lost, and requests fail or go
+    /// to fallbacks.
     ShortQuorum,
     /// It is moving to other owners.
     Transfer,
@@ -116,7 +119,7 @@ impl Ring {
         let loads = loads(scene);
         let is_heard = scene.live().next().is_some();
         let baseline = scene.app.baseline.as_ref();
-        let n = scene.app.world.map.as_ref().map_or(1, |map| u64::from(map.quorum.n()));
+        let n = scene.app.state.map.as_ref().map_or(1, |map| u64::from(map.quorum.n()));
         let marks = marks(scene);
         let count = |wanted| marks.iter().filter(|mark| **mark == Some(wanted)).count();
         let owners = |range| {
@@ -192,7 +195,7 @@ fn partitions(map: &ClusterMap, range: u8) -> impl Iterator<Item = PartitionId> 
 /// The partition of a range on which the worst is to be seen.
 fn worst(scene: &Scene<'_>, marks: &[Option<Mark>], range: u8) -> Option<PartitionId> {
     let mark = |partition: &PartitionId| mark_of(marks, *partition);
-    let map = scene.app.world.map.as_ref()?;
+    let map = scene.app.state.map.as_ref()?;
     partitions(map, range).min_by_key(|partition| (mark(partition).is_none(), mark(partition)))
 }
 
@@ -203,7 +206,7 @@ fn mark_of(marks: &[Option<Mark>], partition: PartitionId) -> Option<Mark> {
 /// What is to be seen on each partition. Nothing is, where owners are not known or nobody was heard.
 fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
     let is_known = scene.is_ring_known() && !scene.moment.ages_ms.is_empty();
-    let Some(map) = scene.app.world.map.as_ref().filter(|_| is_known) else { return Vec::new() };
+    let Some(map) = scene.app.state.map.as_ref().filter(|_| is_known) else { return Vec::new() };
     let needed = usize::from(map.quorum.w().max(map.quorum.r()));
     let serving: BTreeSet<NodeId> = scene.members().filter(|node| scene.serves(*node)).collect();
     let mark = |partition| {
@@ -269,7 +272,7 @@ fn keys(scene: &Scene<'_>) -> Vec<HotKey> {
 }
 
 fn shown(scene: &Scene<'_>, key: &telemetry::HotKey) -> HotKey {
-    let map = scene.app.world.map.as_ref();
+    let map = scene.app.state.map.as_ref();
     let bucket = map.and_then(|map| map.buckets.get(&key.bucket));
     let nodes: &[NodeId] = map.map_or(&[], |map| map.owners_of(key.token));
     HotKey {

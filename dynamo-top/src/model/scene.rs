@@ -1,4 +1,4 @@
-//! Scene: one moment with everything that panes are made of: what was known then, and the columns that lead up to it.
+//! The cluster state at the displayed time and the history leading up to it: the input of every pane.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -14,22 +14,22 @@ use shared::wire::look::{Liveness, NodeStatus};
 use shared::wire::telemetry::{Sample, StateSample, StoredRange};
 
 use crate::app::App;
-use crate::clock::Mode;
-use crate::freshness::Freshness;
-use crate::history::{Acks, Column};
 use crate::model::axis::{self, Axis};
-use crate::pane::Pane;
-use crate::source::Source;
-use crate::world::Moment;
+use crate::state::clock::Mode;
+use crate::state::cluster::Moment;
+use crate::state::history::{Acks, Column};
+use crate::state::node::NodeState;
+use crate::stats::freshness::Freshness;
+use crate::tui::pane::Pane;
 
 /// One moment.
 #[derive(Debug)]
 pub struct Scene<'a> {
-    /// Everything.
+    /// The application state.
     pub app: &'a App,
     /// The only pane that is drawn of it; `None`: all are wanted.
     pub pane: Option<Pane>,
-    /// When, milliseconds since 1970.
+    /// When, Unix milliseconds.
     pub at_ms: u64,
     /// What was known of it.
     pub moment: Moment,
@@ -44,7 +44,7 @@ pub struct Scene<'a> {
     /// The ring as it was then; `None`: not known.
     pub ring: Option<Cow<'a, RingView>>,
     /// Whoever there was then, with the address.
-    pub nodes: Vec<(SocketAddr, &'a Source)>,
+    pub nodes: Vec<(SocketAddr, &'a NodeState)>,
     /// In which ranges keys had siblings then.
     pub siblings: BTreeSet<u8>,
 }
@@ -54,22 +54,23 @@ impl<'a> Scene<'a> {
     pub fn of(app: &'a App, columns: usize, pane: Option<Pane>) -> Self {
         let at_ms = app.clock.at_ms();
         let moment = match app.clock.mode() {
-            Mode::Live => app.world.present(),
-            Mode::Frozen => app.world.past(at_ms),
+            Mode::Live => app.state.present(),
+            Mode::Frozen => app.state.past(at_ms),
         };
         let step_ms = app.clock.step_ms();
-        // Columns lie on multiples of their length, so that they do not change their contents while time goes on.
+        // Columns lie on multiples of their length, so that they do not change their contents while time goes
+        // on.
         let to_ms = at_ms.div_ceil(step_ms) * step_ms;
         let mut axis = Axis::ending(to_ms, step_ms, columns);
-        axis.begin_at(app.world.history.first_ms());
-        axis.markers = axis::markers(&app.world, &axis);
+        axis.begin_at(app.state.history.first_ms());
+        axis.markers = axis::markers(&app.state, &axis);
         let column = |place: usize| {
             let from_ms = axis.start_of(place);
-            app.world.history.column(from_ms, (from_ms + step_ms).min(at_ms.max(from_ms + 1)))
+            app.state.history.column(from_ms, (from_ms + step_ms).min(at_ms.max(from_ms + 1)))
         };
         let columns = (0..axis.columns).map(column).collect();
-        let acks = app.world.history.acks(axis.from_ms, axis.to_ms.min(at_ms));
-        let (cluster, ring) = declared(app);
+        let acks = app.state.history.acks(axis.from_ms, axis.to_ms.min(at_ms));
+        let (cluster, ring) = metadata(app);
         let nodes = nodes(app, cluster.as_deref(), &moment);
         let siblings = siblings(app, &moment);
         Self { app, pane, at_ms, moment, axis, columns, acks, cluster, ring, nodes, siblings }
@@ -87,7 +88,7 @@ impl<'a> Scene<'a> {
 
     /// The name of a node, or its id.
     pub fn name(&self, node: NodeId) -> String {
-        self.app.world.name_of(node)
+        self.app.state.name_of(node)
     }
 
     /// The names of nodes, or their ids.
@@ -110,12 +111,14 @@ impl<'a> Scene<'a> {
         Freshness::of_age(self.moment.ages_ms.get(&node).copied())
     }
 
-    /// What the judge found then; `None`: nobody judged.
+    /// The findings at that time; `None`: no checks ran.
     pub fn verdict(&self) -> Option<&'a [Finding]> {
         match self.app.clock.mode() {
             // A second is heard of in the one after it.
-            Mode::Frozen if self.at_ms < self.app.world.newest_ms => self.app.judge.at(self.at_ms + 1_000),
-            _ => self.app.judge.present(),
+            Mode::Frozen if self.at_ms < self.app.state.newest_ms => {
+                self.app.diagnostics.at(self.at_ms + 1_000)
+            }
+            _ => self.app.diagnostics.present(),
         }
     }
 
@@ -137,24 +140,24 @@ impl<'a> Scene<'a> {
         let ring = self.ring.as_ref().filter(|_| self.app.clock.mode() == Mode::Frozen);
         let then =
             ring.and_then(|ring| ring.partitions.get(place)).map(|partition| partition.owners.as_slice());
-        let map = self.app.world.map.as_ref();
+        let map = self.app.state.map.as_ref();
         then.or_else(|| map.map(|map| map.owners(partition))).unwrap_or_default()
     }
 
     /// What a node says of itself, where now is shown: of the past only its samples are kept.
-    pub fn status<'b>(&self, source: &'b Source) -> Option<&'b NodeStatus> {
+    pub fn status<'b>(&self, source: &'b NodeState) -> Option<&'b NodeStatus> {
         source.status.as_deref().filter(|_| self.app.clock.mode() == Mode::Live)
     }
 
     /// The background work that was running then.
     pub fn background(&self) -> Vec<Activity> {
         let is_live = self.app.clock.mode() == Mode::Live;
-        self.app.world.background.at(if is_live { u64::MAX } else { heard_ms(self.app) })
+        self.app.state.background.at(if is_live { u64::MAX } else { heard_ms(self.app) })
     }
 
     /// Whether it is known who owned what then: it was told then, or has not changed since.
     pub fn is_ring_known(&self) -> bool {
-        let now = self.app.world.cluster.as_ref().map(|view| view.ring_version);
+        let now = self.app.state.cluster.as_ref().map(|view| view.ring_version);
         let states = self.moment.samples.values().filter_map(|sample| sample.state.as_ref());
         let then = states.map(|state| state.ring_version).max();
         let is_same = then.is_none() || now.is_none() || then >= now;
@@ -183,7 +186,8 @@ impl<'a> Scene<'a> {
         self.is_live(node) && is_cut_off(seen)
     }
 
-    /// Whether a node did its part then: it was heard, or whoever was heard saw it up. Who does not answer here may answer others.
+    /// Whether a node did its part then: it was heard, or whoever was heard saw it up. Who does not answer
+    /// here may answer others.
     pub fn serves(&self, node: NodeId) -> bool {
         let mut states = self.live().filter_map(|sample| sample.state.as_ref()).peekable();
         let is_missed = |state: &StateSample| {
@@ -202,27 +206,27 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// When everything of the moment that the clock shows was heard: the samples of a second are in the next one, and with them the
-/// rest.
+/// When everything of the moment that the clock shows was heard: the samples of a second are in the next one,
+/// and with them the rest.
 fn heard_ms(app: &App) -> u64 {
     app.clock.at_ms().saturating_add(1_000)
 }
 
-/// Whoever there was at a moment. Where the cluster did not say so yet, these are the nodes of now, and of those that have left
-/// whoever was heard by then.
-fn nodes<'a>(app: &'a App, view: Option<&ClusterView>, moment: &Moment) -> Vec<(SocketAddr, &'a Source)> {
-    let now = app.world.sources.iter().map(|(address, source)| (*address, source));
+/// Whoever there was at a moment. Where the cluster did not say so yet, these are the nodes of now, and of
+/// those that have left whoever was heard by then.
+fn nodes<'a>(app: &'a App, view: Option<&ClusterView>, moment: &Moment) -> Vec<(SocketAddr, &'a NodeState)> {
+    let now = app.state.sources.iter().map(|(address, source)| (*address, source));
     if app.clock.mode() == Mode::Live {
         return now.collect();
     }
     let is_viewed = |node: NodeId, view: &ClusterView| {
         view.nodes.iter().any(|known| known.node == node && known.status != Status::Left)
     };
-    let was_there = |source: &Source, otherwise: bool| {
+    let was_there = |source: &NodeState, otherwise: bool| {
         source.node.zip(view).map_or(otherwise, |(node, view)| is_viewed(node, view))
     };
     let departed = app
-        .world
+        .state
         .departed
         .iter()
         .filter(|(node, (_, source))| was_there(source, moment.ages_ms.contains_key(node)));
@@ -230,28 +234,29 @@ fn nodes<'a>(app: &'a App, view: Option<&ClusterView>, moment: &Moment) -> Vec<(
     now.filter(|(_, source)| was_there(source, true)).chain(departed).collect()
 }
 
-/// In which ranges keys had siblings at a moment: nodes say seldom in which, and every second whether there are any.
+/// In which ranges keys had siblings at a moment: nodes say seldom in which, and every second whether there
+/// are any.
 fn siblings(app: &App, moment: &Moment) -> BTreeSet<u8> {
     let has_any = |node: NodeId| {
         let state = moment.samples.get(&node).and_then(|sample| sample.state.as_ref());
         state.is_some_and(|state| state.store.conflicts > 0)
     };
     if app.clock.mode() == Mode::Live {
-        let sources = app.world.sources.values().filter(|source| source.node.is_some_and(has_any));
+        let sources = app.state.sources.values().filter(|source| source.node.is_some_and(has_any));
         return sources.flat_map(|source| source.siblings.ranges()).collect();
     }
     let had_any = moment.samples.keys().any(|node| has_any(*node));
-    had_any.then(|| app.world.siblings.at(heard_ms(app))).flatten().unwrap_or_default()
+    had_any.then(|| app.state.siblings.at(heard_ms(app))).flatten().unwrap_or_default()
 }
 
 /// What the cluster said of itself at the moment that the clock shows.
-fn declared(app: &App) -> (Option<Cow<'_, ClusterView>>, Option<Cow<'_, RingView>>) {
-    let world = &app.world;
+fn metadata(app: &App) -> (Option<Cow<'_, ClusterView>>, Option<Cow<'_, RingView>>) {
+    let state = &app.state;
     if app.clock.mode() == Mode::Live {
-        return (world.cluster.as_deref().map(Cow::Borrowed), world.ring.as_deref().map(Cow::Borrowed));
+        return (state.cluster.as_deref().map(Cow::Borrowed), state.ring.as_deref().map(Cow::Borrowed));
     }
     let heard_ms = heard_ms(app);
-    (world.clusters.at(heard_ms).map(Cow::Owned), world.rings.at(heard_ms).map(Cow::Owned))
+    (state.clusters.at(heard_ms).map(Cow::Owned), state.rings.at(heard_ms).map(Cow::Owned))
 }
 
 /// So many in so many seconds.

@@ -1,18 +1,18 @@
-//! Canvas: what panes are drawn on. It knows the model and what has been chosen, and gathers what lies where.
+//! The drawing context for panes: titles, lines, tables and mouse targets.
 
 use jiff::tz::TimeZone;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
+use crate::app::ui::Ui;
 use crate::model::Model;
-use crate::mouse::{Hits, Target};
-use crate::pane::Pane;
-use crate::theme::Role;
-use crate::ui::Ui;
-use crate::widget::Skin;
-use crate::widget::paint::{fit, put, shortened, width};
-use crate::widget::table::{Cell, Column, Hit, Sort, Table};
+use crate::tui::mouse::{Hits, Target};
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::Skin;
+use crate::tui::widget::paint::{fit, put, shortened, width};
+use crate::tui::widget::table::{Cell, Column, Hit, Sort, Table};
 
 /// What panes are drawn on.
 #[derive(Debug)]
@@ -36,9 +36,9 @@ pub struct Canvas<'a> {
 }
 
 impl Canvas<'_> {
-    /// A line with a pane's title, what is said beside it, and what its right end says: the command for what is shown, where
-    /// nothing else is and the pane has the keys. The area below it is handed back.
-    pub fn title(&mut self, area: Rect, pane: Pane, name: &str, says: &str, right: &str) -> Rect {
+    /// A line with a pane's title, what is said beside it, and what its right end says: the command for what
+    /// is shown, where nothing else is and the pane has the keys. The area below it is handed back.
+    pub fn title(&mut self, area: Rect, pane: Pane, name: &str, description: &str, right: &str) -> Rect {
         self.hits.add(area, Target::Pane(pane));
         if area.is_empty() {
             return area;
@@ -52,7 +52,7 @@ impl Canvas<'_> {
         let role = if is_focused { Role::Focus } else { Role::Title };
         let end = put(self.buf, area, (2, 0), &format!(" {name} "), self.skin.style(role));
         let room = area.width.saturating_sub(end + 1);
-        let said = if says.is_empty() { String::new() } else { format!("{says} ") };
+        let said = if description.is_empty() { String::new() } else { format!("{description} ") };
         let said = shortened(&said, room, self.skin.glyphs.cut());
         let end = put(self.buf, area, (end, 0), &said, self.skin.style(Role::Text));
         let wanted = width(right) + 3;

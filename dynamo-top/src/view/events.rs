@@ -1,28 +1,23 @@
-//! Events: what happened, the newest first.
+//! Draws the event log, newest first.
 
 use ratatui::layout::Rect;
 
 use super::canvas::Canvas;
+use crate::app::ui::Ui;
 use crate::model::{EventRow, Model};
-use crate::mouse::Target;
-use crate::pane::Pane;
 use crate::text;
-use crate::theme::Role;
-use crate::ui::Ui;
-use crate::widget::table::{Cell, Column, Hit};
+use crate::tui::mouse::Target;
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::table::{Cell, Column, Hit};
 
 /// Where it is narrow the words give way first: what happened, and to whom, stands before them.
 const COLUMNS: [Column; 4] = [
-    Column::words("WHEN", 14, 14),
-    Column::words("WHAT", 7, 8),
-    Column::words("NODE", 6, 14).gives_way(1),
-    Column::words("", 6, 200).gives_way(2),
+    Column::words("TIME", 14, 14),
+    Column::words("TYPE", 7, 8),
+    Column::words("NODE", 6, 14).drop_order(1),
+    Column::words("DETAIL", 6, 200).drop_order(2),
 ];
-
-/// The pane alone.
-pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
-    section(canvas, area);
-}
 
 /// What passes the filter.
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a EventRow> {
@@ -34,11 +29,11 @@ pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a EventRow
 }
 
 /// The table with its title.
-pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
+pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let rest = canvas.title(area, Pane::Events, "EVENTS", "", "");
     let rows: Vec<Vec<Cell>> = shown(canvas.model, canvas.ui).map(|event| row(canvas, event)).collect();
     if rows.is_empty() {
-        canvas.line(rest, " nothing is known to have happened", Role::Dim);
+        canvas.line(rest, " no events", Role::Dim);
         return;
     }
     let chosen = (canvas.ui.pane == Pane::Events).then_some(canvas.ui.line);

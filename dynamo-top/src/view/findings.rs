@@ -1,14 +1,14 @@
-//! Draws findings: as the banner above every pane, and as a pane of their own. Long lines are wrapped, so no command is cut off.
+//! Draws findings, as the banner and as a pane. Long lines wrap so that commands are never truncated.
 
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, below};
+use crate::app::ui::Ui;
 use crate::model::{Finding, Model, Severity};
-use crate::mouse::Target;
-use crate::pane::Pane;
-use crate::theme::Role;
-use crate::ui::Ui;
-use crate::widget::paint::{fit, tint, width};
+use crate::tui::mouse::Target;
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::paint::{fit, tint, width};
 
 type StyledText = (String, Role);
 
@@ -17,7 +17,8 @@ pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a Finding>
     model.findings.iter().filter(|finding| ui.passes_any([finding.text.as_str(), finding.code]))
 }
 
-/// Draws the banner, and hands back the area below it. Warnings take room from the charts; notes only use what is reserved.
+/// Draws the banner, and hands back the area below it. Warnings take space from the charts; notes only use
+/// what is reserved.
 pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     let reserved = match area.height {
         0..=2 => return area,
@@ -62,12 +63,12 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let (found, passing) = (canvas.model.findings.len(), shown(canvas.model, canvas.ui).count());
     let of_all = if passing < found { format!(" of {found}") } else { String::new() };
-    let says = format!("{passing}{of_all}; y copies the command");
-    let mut left = canvas.title(area, Pane::Findings, "FINDINGS", &says, "");
+    let description = format!("{passing}{of_all}; y copies the command");
+    let mut left = canvas.title(area, Pane::Findings, "FINDINGS", &description, "");
     if passing == 0 {
         canvas.line(
             left,
-            if found == 0 { calm(canvas.model) } else { " nothing passes the filter" },
+            if found == 0 { calm(canvas.model) } else { " no findings match the filter" },
             Role::Dim,
         );
         return;
@@ -98,11 +99,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 fn calm(model: &Model) -> &'static str {
-    if model.is_judged {
-        " nothing is wrong as far as can be seen"
-    } else {
-        " not judged: answers of this moment are missing"
-    }
+    if model.is_judged { " no problems found" } else { " health unknown: incomplete data for this time" }
 }
 
 fn draw_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[StyledText]) {

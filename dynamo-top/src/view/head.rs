@@ -1,15 +1,15 @@
-//! Draws the headline, and the worst findings below it.
+//! Draws the header line and the findings banner.
 
 use ratatui::layout::Rect;
 
 use super::canvas::split;
-use crate::clock::Mode;
-use crate::freshness::Freshness;
-use crate::pane::Pane;
+use crate::state::clock::Mode;
+use crate::stats::freshness::Freshness;
 use crate::text;
-use crate::theme::Role;
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::paint::{put, shortened, width};
 use crate::view::canvas::Canvas;
-use crate::widget::paint::{put, shortened, width};
 
 /// So much of a filter is shown, so that it does not push out what it filters.
 const FILTER_WIDTH_MAX: u16 = 16;

@@ -1,25 +1,26 @@
-//! Help: every key that works here, made of what is bound, and what the signs mean.
+//! Draws the help overlay: current key bindings and a legend.
 
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
 use super::canvas::Canvas;
-use crate::keymap::{Context, Keymap};
-use crate::widget::help::Help;
+use crate::tui::keymap::{Context, Keymap};
+use crate::tui::widget::help::Help;
 
 /// What the signs mean, where they are not told beside them.
-const SIGNS: [&str; 11] = [
-    "ST       U up, S stale (3 s), D down (10 s), ? just asked;",
-    "         then N normal, C comparing, J joining, L leaving,",
-    "         X given up, W waiting",
-    "OWN%     share of all partitions that it holds a replica of",
-    "STORED   bytes of its records",
-    "decides  of all quorums, how many this node's answer made",
-    "p50 p99  milliseconds; in titles over the shown time,",
-    "         else of the last 5 seconds",
-    "...      not known (yet)",
-    "on time  D down, U up again, S started,",
-    "         P staged, C committed, E ended",
+const SIGNS: [&str; 12] = [
+    "ST       U up, S stale (3 s), D down (10 s), ? unknown;",
+    "         then N normal, C catching up (repair), J joining,",
+    "         L leaving, X removed, W waiting to join",
+    "OWN%     share of partitions with a replica on this node",
+    "STORED   size of its records in bytes",
+    "DECIDED  share of quorums completed by its response",
+    "CONFL    keys with siblings",
+    "p50 p99  latency in ms over the last 5 seconds;",
+    "         in titles, over the visible time range",
+    "...      no data",
+    "events   D down, U up, S started,",
+    "         P staged, C committed, E operation ended",
 ];
 
 /// Draws it over everything.
@@ -28,7 +29,7 @@ pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     let sections = keymap.help(Context::Pane(canvas.ui.pane));
     let glyphs = canvas.skin.glyphs;
     let marks = [
-        format!("on ring  {} no quorum, {} a quorum, but no owner to spare,", glyphs.lost(), glyphs.short()),
+        format!("ring     {} no quorum, {} no spare replica,", glyphs.lost(), glyphs.short()),
         format!("         {} moving, {} siblings", glyphs.transfer(), glyphs.siblings()),
     ];
     let notes: Vec<String> = SIGNS.into_iter().map(str::to_owned).chain(marks).collect();

@@ -1,23 +1,23 @@
-//! Latency: heat maps of reads and writes, the acknowledgement ranks, and who decided.
+//! Draws latency heat maps, acknowledgement ranks and each replica's share of completed quorums.
 
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
 use super::canvas::{Canvas, split, split_left};
-use crate::digest::Digest;
-use crate::event_log::MarkerKind;
 use crate::model::Model;
 use crate::model::axis::{Axis, Marker};
 use crate::model::latency::{Latency, decides_too_often};
-use crate::mouse::Target;
-use crate::op_kind::OpKind;
-use crate::pane::Pane;
-use crate::scale::Scale;
+use crate::state::event_log::MarkerKind;
+use crate::state::scale::Scale;
+use crate::stats::digest::Digest;
+use crate::stats::op_kind::OpKind;
 use crate::text;
-use crate::theme::Role;
-use crate::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
-use crate::widget::paint::number;
-use crate::widget::ranks::{Decider, Rank, Ranks};
+use crate::tui::mouse::Target;
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
+use crate::tui::widget::paint::number;
+use crate::tui::widget::ranks::{Decider, Rank, Ranks};
 
 /// Columns between two times on the axis.
 const TICK_COLUMNS: usize = 15;
@@ -49,12 +49,12 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let latency = canvas.model.latency(kind);
     let reads_out = readout(canvas, area, latency);
-    let says = reads_out.unwrap_or_else(|| headline(canvas.model, latency));
+    let description = reads_out.unwrap_or_else(|| headline(canvas.model, latency));
     let name = match kind {
-        OpKind::Reads => "QUORUM LATENCY R",
-        OpKind::Writes => "QUORUM LATENCY W",
+        OpKind::Reads => "READ LATENCY",
+        OpKind::Writes => "WRITE LATENCY",
     };
-    let rest = canvas.title(area, Pane::Latency, name, &says, "");
+    let rest = canvas.title(area, Pane::Latency, name, &description, "");
     with_map(canvas, latency, |canvas, map| {
         map.render(rest, canvas.buf);
         let (plan, unknown) = (map.plan(rest), latency.columns.len() - map.columns.len());
@@ -86,7 +86,7 @@ fn headline(model: &Model, latency: &Latency) -> String {
     let over =
         latency.over_objective.map(|share| format!(" ({:.1}% over)", share * 100.0)).unwrap_or_default();
     format!(
-        "(ms; 1 col = {step} s)  p50 {}{}  p99 {}{}  objective {}{over}",
+        "(ms, {step}s/col)  p50 {}{}  p99 {}{}  objective {}{over}",
         text::millis(latency.p50_us),
         was(latency.baseline_p50_us),
         text::millis(latency.p99_us),
@@ -156,14 +156,14 @@ fn ticks(canvas: &Canvas<'_>, axis: &Axis, unknown: usize) -> Vec<Tick> {
 /// Ranks of acknowledgements, and who decided, with their title.
 pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let name = match kind {
-        OpKind::Reads => "ACKNOWLEDGEMENTS R",
-        OpKind::Writes => "ACKNOWLEDGEMENTS W",
+        OpKind::Reads => "READ RESPONSES",
+        OpKind::Writes => "WRITE ACKS",
     };
     let axis = &canvas.model.axis;
     let known = axis.columns.saturating_sub(axis.unknown) as u64;
     let over = text::duration(axis.step_ms.saturating_mul(known));
-    let says = format!("(over {over}: p50 p99 ms by rank; who decides)");
-    let rest = canvas.title(area, Pane::Latency, name, &says, "");
+    let description = format!("(p50, p99 ms; last {over})");
+    let rest = canvas.title(area, Pane::Latency, name, &description, "");
     let latency = canvas.model.latency(kind);
     let labels: Vec<String> = latency.ranks.iter().map(|rank| ordinal(rank.rank)).collect();
     let us = |us: Option<u64>| us.map(number);

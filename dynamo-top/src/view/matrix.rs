@@ -1,17 +1,17 @@
-//! Matrix: coordinator by replica, and who sees whom.
+//! Draws the coordinator-by-replica latency matrix and the peer status matrix.
 
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 use shared::wire::look::Liveness;
 
 use super::canvas::{Canvas, rows, split};
-use crate::model::matrix::Cell as Answers;
-use crate::op_kind::OpKind;
-use crate::pane::Pane;
+use crate::model::matrix::Cell as PairStats;
+use crate::stats::op_kind::OpKind;
 use crate::text;
-use crate::theme::Role;
-use crate::widget::matrix::{Cell, Matrix, Shade};
-use crate::widget::paint::number;
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::matrix::{Cell, Matrix, Shade};
+use crate::tui::widget::paint::number;
 
 /// The pane alone.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
@@ -27,30 +27,30 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
 fn answers(canvas: &mut Canvas<'_>, area: Rect) {
     let matrix = &canvas.model.matrix;
     let (answers, kind) = match canvas.ui.kind {
-        OpKind::Reads => (&matrix.reads, "R"),
-        OpKind::Writes => (&matrix.writes, "W"),
+        OpKind::Reads => (&matrix.reads, "READ"),
+        OpKind::Writes => (&matrix.writes, "WRITE"),
     };
     let (row, column) = canvas.ui.cell;
     let under = answers.get(row).and_then(|row| row.get(column)).copied().flatten();
     let name = |place: usize| matrix.names.get(place).map_or("?", String::as_str);
     let reads_out = under.map_or_else(String::new, |cell| {
         format!(
-            "  {} asks {}: p50 {} p99 {}, {}/s, decides {:.0}%",
+            "  {}->{}: p50 {} p99 {}, {}/s, decided {:.0}%",
             name(row),
             name(column),
             text::millis(cell.p50_us),
-            text::latency(cell.p99_us),
+            text::millis(cell.p99_us),
             text::amount(Some(cell.answers_per_s)),
             cell.decides_share * 100.0
         )
     });
-    let title = format!("COORDINATOR BY REPLICA {kind}");
+    let title = format!("REPLICA {kind}S");
     let rest = canvas.title(area, Pane::Matrix, &title, &format!("p99 ms{reads_out}"), "");
     let slowest = answers.iter().flatten().flatten().filter_map(|cell| cell.p99_us).max().unwrap_or(1);
     let cells: Vec<Vec<Cell>> =
         answers.iter().map(|row| row.iter().map(|cell| shown(*cell, slowest)).collect()).collect();
     let matrix = Matrix {
-        corner: "asks",
+        corner: "coordinator",
         rows: &matrix.names,
         columns: &matrix.names,
         cells: &cells,
@@ -60,7 +60,7 @@ fn answers(canvas: &mut Canvas<'_>, area: Rect) {
     (&matrix).render(rest, canvas.buf);
 }
 
-fn shown(cell: Option<Answers>, slowest_us: u64) -> Cell {
+fn shown(cell: Option<PairStats>, slowest_us: u64) -> Cell {
     let Some(p99_us) = cell.and_then(|cell| cell.p99_us) else {
         return Cell { text: "-".to_owned(), shade: Shade::Role(Role::Dim) };
     };
@@ -70,8 +70,7 @@ fn shown(cell: Option<Answers>, slowest_us: u64) -> Cell {
 }
 
 fn seen(canvas: &mut Canvas<'_>, area: Rect) {
-    let rest =
-        canvas.title(area, Pane::Matrix, "WHO SEES WHOM", "U up, s suspect, D down, ? it does not say", "");
+    let rest = canvas.title(area, Pane::Matrix, "PEER STATUS", "U up, s suspect, D down, ? unknown", "");
     let nodes = &canvas.model.nodes;
     let names: Vec<String> = nodes.rows.iter().map(|row| row.name.clone()).collect();
     let cell = |row: usize, (column, liveness): (usize, &Option<Liveness>)| {
@@ -91,7 +90,7 @@ fn seen(canvas: &mut Canvas<'_>, area: Rect) {
         .map(|(row, seen)| seen.iter().enumerate().map(|column| cell(row, column)).collect())
         .collect();
     let matrix = Matrix {
-        corner: "sees",
+        corner: "seen by",
         rows: &names,
         columns: &names,
         cells: &cells,

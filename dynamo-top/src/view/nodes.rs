@@ -1,19 +1,19 @@
-//! Nodes: a row each, in the order that is asked for, with what they own, carry and should own in one bar.
+//! Draws the node table and the details of the selected node.
 
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, below, split};
-use crate::freshness::Freshness;
+use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::nodes::NodeRow;
-use crate::mouse::Target;
-use crate::pane::{NODE_COLUMNS, Pane};
+use crate::stats::freshness::Freshness;
 use crate::text;
-use crate::theme::Role;
-use crate::ui::Ui;
-use crate::widget::bullet::{Amounts, Bullet};
-use crate::widget::paint::width;
-use crate::widget::table::{Cell, Column, Content, Hit, order};
+use crate::tui::mouse::Target;
+use crate::tui::pane::{NODE_COLUMNS, Pane};
+use crate::tui::theme::Role;
+use crate::tui::widget::bullet::{Amounts, Bullet};
+use crate::tui::widget::paint::width;
+use crate::tui::widget::table::{Cell, Column, Content, Hit, order};
 
 /// The pane alone: the table, the legend, and everything of the chosen node.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
@@ -35,17 +35,20 @@ pub fn chosen<'a>(model: &'a Model, ui: &Ui) -> Option<&'a NodeRow> {
 /// The table with its title.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let nodes = &canvas.model.nodes;
-    let skew = nodes.skew.map(|skew| format!("skew max/mean {skew:.2}")).unwrap_or_default();
+    let skew = nodes.skew.map(|skew| format!("load skew {skew:.2} (max/mean)")).unwrap_or_default();
     let legend = if area.width >= 100 { Bullet::legend(canvas.skin) } else { String::new() };
-    // Where there is only room for rows, there is no title.
+    // Where there is only space for rows, there is no title.
     let rest = if area.height >= 3 { canvas.title(area, Pane::Nodes, "NODES", &skew, &legend) } else { area };
     let shown = ordered(canvas.model, canvas.ui);
     let full = full(canvas.model);
     let rows: Vec<Vec<Cell>> = shown.iter().map(|row| cells(row, full)).collect();
     let chosen = shown.iter().position(|row| Some(&row.address) == canvas.ui.node.as_ref());
     if rows.is_empty() && rest.height > 1 {
-        let why =
-            if canvas.ui.filter.is_empty() { " no node is known yet" } else { " no node passes the filter" };
+        let why = if canvas.ui.filter.is_empty() {
+            " no nodes discovered yet"
+        } else {
+            " no nodes match the filter"
+        };
         canvas.line(below(rest, 1), why, Role::Dim);
     }
     let columns = columns(&shown, rest.width);
@@ -55,8 +58,8 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     });
 }
 
-/// The nodes that are shown, in their order: unless it is asked for another, by name, and who is down before all others, so that
-/// they are seen where not all have room.
+/// The nodes that are shown, in their order: unless it is asked for another, by name, and who is down before
+/// all others, so that they are seen where not all have space.
 pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     let mut passing: Vec<&NodeRow> = model.nodes.rows.iter().filter(|row| passes(row, ui)).collect();
     let Some(sort) = ui.sort else {
@@ -68,8 +71,8 @@ pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     order(&rows, sort).into_iter().filter_map(|place| passing.get(place).copied()).collect()
 }
 
-/// The columns, the first as wide as the longest name, if there is still room for the state: names and addresses often differ in
-/// their ends only.
+/// The columns, the first as wide as the longest name, if there is still space for the state: names and
+/// addresses often differ in their ends only.
 fn columns(rows: &[&NodeRow], room: u16) -> [Column; 20] {
     let mut columns = NODE_COLUMNS;
     let [name, ..] = &mut columns;
@@ -173,7 +176,7 @@ fn draw_chosen(canvas: &mut Canvas<'_>, area: Rect, row: &NodeRow) {
     let before_p99 = row.baseline_write_p99_us.map(|us| format!(" (was {})", text::millis(Some(us))));
     let lines = [
         format!(
-            " id {}  zone {}  up {}  {}  state {}",
+            " id {}  zone {}  uptime {}  {}  metadata {}",
             row.id.clone().unwrap_or_else(unknown),
             row.zone.clone().unwrap_or_else(unknown),
             row.uptime_ms.map_or_else(unknown, text::duration),
@@ -181,17 +184,20 @@ fn draw_chosen(canvas: &mut Canvas<'_>, area: Rect, row: &NodeRow) {
             row.state_version.map_or_else(unknown, |version| version.to_string()),
         ),
         format!(
-            " {} of {} partitions compared  {} records  {}B stored  {} with siblings  hints: {} here, {} for it",
+            " {}/{} partitions checked  {} records  {}B stored  {} with siblings",
             number(row.partitions_compared),
             number(row.partitions_owned),
             text::count(row.records),
             text::count(row.stored_bytes),
             text::count(row.conflicts),
+        ),
+        format!(
+            " hints: {} stored here, {} pending for this node",
             text::count(row.hints),
             text::count(row.hinted),
         ),
         format!(
-            " {} get/s  {} put/s{}  W p99 {}{}  {} late  {}",
+            " {} get/s  {} put/s{}  W p99 {}{}  sched delay {}  {}",
             text::amount(row.gets_per_s),
             text::amount(row.puts_per_s),
             before.unwrap_or_default(),

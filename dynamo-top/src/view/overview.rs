@@ -1,11 +1,11 @@
-//! Overview: ring, nodes and latency at a glance. Below each other on a narrow screen, beside each other on a wide one; what
-//! has no room gives way, the nodes last.
+//! Lays out the overview in one column, or two on a large screen. Sections that do not fit are dropped, the
+//! node table last.
 
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, rows, split, split_left};
 use super::{events, latency, moves, nodes, ring};
-use crate::op_kind::OpKind;
+use crate::stats::op_kind::OpKind;
 
 /// From this width on there are two columns, if it is also high.
 const TWO_COLUMNS_WIDTH: u16 = 140;
@@ -53,8 +53,8 @@ fn beside(canvas: &mut Canvas<'_>, area: Rect) {
     ring::section(canvas, upper);
     nodes::section(canvas, middle);
     let (of_moves, of_events) = split(lower, lower.height / 2);
-    moves::section(canvas, of_moves);
-    events::section(canvas, of_events);
+    moves::draw(canvas, of_moves);
+    events::draw(canvas, of_events);
     let (writes, rest) = split(right, right.height.saturating_mul(2) / 5);
     let (reads, ranks) = split(rest, rest.height.saturating_mul(3) / 5);
     latency::section(canvas, writes, OpKind::Writes);

@@ -1,29 +1,29 @@
-//! Ring: the token space unrolled, what the cursor reads out, and the keys that are asked for most.
+//! Draws ring load, the range under the cursor and the hottest keys.
 
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
 use super::canvas::{Canvas, split};
+use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::ring::{HotKey, Mark, RangeCell, median};
-use crate::mouse::Target;
-use crate::pane::Pane;
 use crate::text;
-use crate::ui::Ui;
-use crate::widget::strip::{Cell, Marks, Strip};
-use crate::widget::table::{Cell as TableCell, Column};
+use crate::tui::mouse::Target;
+use crate::tui::pane::Pane;
+use crate::tui::widget::strip::{Cell, Marks, Strip};
+use crate::tui::widget::table::{Cell as TableCell, Column};
 
 /// How dark the median is shaded.
 const USUAL: f64 = 0.375;
 
 const KEYS: [Column; 7] = [
-    Column::words("BUCKET", 6, 16).gives_way(2),
+    Column::words("BUCKET", 6, 16).drop_order(2),
     Column::words("KEY", 10, 60),
     Column::numbers("op/s", 6),
-    Column::numbers("put/s", 6).gives_way(3),
-    Column::numbers("B/s", 6).gives_way(4),
-    Column::numbers("RANGE", 5).gives_way(5),
-    Column::words("OWNERS", 8, 40).gives_way(1),
+    Column::numbers("put/s", 6).drop_order(3),
+    Column::numbers("B/s", 6).drop_order(4),
+    Column::numbers("RANGE", 5).drop_order(5),
+    Column::words("REPLICAS", 8, 40).drop_order(1),
 ];
 
 /// The pane alone.
@@ -62,10 +62,11 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let hot = ring.hottest.as_ref();
     let hot =
         hot.map(|hot| format!("; range {} hot x{:.0}", hot.range, hot.times_median)).unwrap_or_default();
-    let owners = if ring.is_known { "" } else { "; owners of now" };
+    let owners = if ring.is_known { "" } else { "; current replicas" };
     let [usual, most] = [USUAL, 1.0].map(|level| canvas.skin.glyphs.shade(level));
-    let says = format!("({} ranges; {shade}: {usual} median, {most} x3{hot}{owners})", ring.ranges.len());
-    let rest = canvas.title(area, Pane::Ring, "RING LOAD", &says, "");
+    let description =
+        format!("({} ranges; {shade}: {usual} median, {most} x3{hot}{owners})", ring.ranges.len());
+    let rest = canvas.title(area, Pane::Ring, "RING LOAD", &description, "");
     let cells = cells(canvas.model, canvas.ui);
     let is_focused = canvas.ui.focused() == Pane::Ring;
     let notes = notes(canvas.model);
@@ -73,7 +74,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let readout = match &ring.hottest {
         _ if is_focused => readout(canvas.model, canvas.ui.range),
         Some(hot) => readout(canvas.model, usize::from(hot.range)),
-        None if notes.is_empty() && ring.mean_per_s.is_some() => "no range stands out".to_owned(),
+        None if notes.is_empty() && ring.mean_per_s.is_some() => "no hot ranges".to_owned(),
         None => notes.join("; "),
     };
     let strip = Strip {
@@ -84,8 +85,8 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
         skin: canvas.skin,
     };
     (&strip).render(rest, canvas.buf);
-    if let Some(unrolled) = strip.unrolled(rest) {
-        canvas.hits.add(Rect { height: unrolled.height().min(rest.height), ..rest }, Target::Strip(unrolled));
+    if let Some(layout) = strip.layout(rest) {
+        canvas.hits.add(Rect { height: layout.height().min(rest.height), ..rest }, Target::Strip(layout));
     }
 }
 
@@ -95,8 +96,9 @@ pub fn command(model: &Model, ui: &Ui) -> String {
     key.map_or_else(|| "ring show".to_owned(), |key| key.command.clone())
 }
 
-/// How dark a load is shaded beside the median of those ranges that have any: a shade for each doubling, the median in the middle of
-/// the second, the darkest from three times the median on. By shares of the greatest, one hot range would pale all others.
+/// How dark a load is shaded beside the median of those ranges that have any: a shade for each doubling, the
+/// median in the middle of the second, the darkest from three times the median on. By shares of the greatest,
+/// one hot range would pale all others.
 fn shade(load: f64, median: f64) -> f64 {
     if load > 0.0 && median > 0.0 { (USUAL + 0.25 * (load / median).log2()).clamp(0.001, 1.0) } else { 0.0 }
 }
@@ -116,8 +118,8 @@ fn cells(model: &Model, ui: &Ui) -> Vec<Cell> {
     model.ring.ranges.iter().map(shown).collect()
 }
 
-/// What is drawn of a mark, where few ranges have lost their quorum or not, and few are about to or not. What holds for most of the
-/// ring is told beside it: as marks it would hide the load.
+/// What is drawn of a mark, where few ranges have lost their quorum or not, and few are about to or not. What
+/// holds for most of the ring is told beside it: as marks it would hide the load.
 fn marks(mark: Option<Mark>, [lost_are_rare, short_are_rare]: [bool; 2]) -> Marks {
     Marks {
         no_quorum: mark == Some(Mark::NoQuorum) && lost_are_rare,
@@ -132,7 +134,7 @@ fn readout(model: &Model, range: usize) -> String {
     let Some(cell) = model.ring.ranges.get(range) else { return String::new() };
     let mark = cell.mark.map(|mark| match mark {
         Mark::NoQuorum => "  no quorum",
-        Mark::ShortQuorum => "  no owner to spare",
+        Mark::ShortQuorum => "  no spare replica",
         Mark::Transfer => "  moving",
         Mark::Siblings => "  siblings",
     });
@@ -157,7 +159,7 @@ fn notes(model: &Model) -> Vec<String> {
     let hot = hot.map(|hot| format!("r{} {} x{:.0}", hot.range, hot.owners.join(","), hot.times_median));
     let counted = [
         (ring.partitions_without_quorum, "partition", "without a quorum"),
-        (ring.partitions_short_of_owners, "partition", "with no owner to spare"),
+        (ring.partitions_short_of_owners, "partition", "with no spare replica"),
         (count(Mark::Transfer), "range", "moving"),
         (count(Mark::Siblings), "range", "with siblings"),
     ];
@@ -171,7 +173,7 @@ fn notes(model: &Model) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::glyphs::Glyphs;
+    use crate::tui::glyphs::Glyphs;
 
     #[test]
     fn one_hot_range_does_not_pale_the_others() {

@@ -1,0 +1,97 @@
+//! Shrinks a recording so that it can be built in. It rounds histograms, keeps only the hottest keys, samples
+//! ring and cluster views every few seconds, and keeps stored sizes once per node. Events and their times are
+//! unchanged.
+//!
+//! ```console
+//! $ cargo run -p dynamo-top --example trim_recording -- in.jsonl out.jsonl 60   # INPUT OUTPUT SECONDS
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use dynamo_top::input::poller::Response;
+use dynamo_top::input::recorder::Recorder;
+use dynamo_top::input::replay::Replay;
+use shared::id::NodeId;
+use shared::wire::look::Seen;
+use shared::wire::telemetry::{Packed, Page};
+
+type Failure = Box<dyn std::error::Error>;
+
+/// How many keys stay of each second of a node.
+const KEYS: usize = 2;
+
+/// Bits of a time that stay after the leading one.
+const BITS: u32 = 2;
+
+fn main() -> Result<(), Failure> {
+    let mut words = std::env::args().skip(1);
+    let from = words.next().ok_or("missing argument INPUT")?;
+    let to = words.next().ok_or("missing argument OUTPUT")?;
+    let seconds: u64 = words.next().ok_or("missing argument SECONDS")?.parse()?;
+    let mut replay = Replay::open(Path::new(&from))?;
+    let mut recorder = Recorder::create(Path::new(&to), replay.header())?;
+    let end_ms = replay.header().began_ms.saturating_add(seconds.saturating_mul(1_000));
+    let mut all: Vec<Response> = std::iter::from_fn(|| replay.take_until(end_ms)).collect();
+    let mut last_ms = BTreeMap::new();
+    let mut has_stored = BTreeSet::new();
+    // From the end, as the last word on anything is the one that counts.
+    for response in all.iter_mut().rev() {
+        match &mut response.answer {
+            Ok(Seen::Telemetry(page)) => trim(page, &mut has_stored)?,
+            // Older rings are for other tools.
+            Ok(Seen::Cluster(view)) => view.history.clear(),
+            _ => {}
+        }
+    }
+    all.reverse();
+    all.retain(|response| match rest_ms(&response.answer) {
+        Some((what, rest_ms)) => is_due(last_ms.entry(what).or_insert(u64::MAX), response.at_ms, rest_ms),
+        None => true,
+    });
+    for response in all.iter().rev() {
+        recorder.write(response)?;
+    }
+    Ok(recorder.flush()?)
+}
+
+/// What stays only every so many milliseconds, whoever said it.
+fn rest_ms(answer: &Result<Seen, String>) -> Option<(&'static str, u64)> {
+    Some(match answer.as_ref().ok()? {
+        Seen::Ring(_) => ("ring", 6_000),
+        Seen::Cluster(_) => ("cluster", 1_500),
+        Seen::Map(_) => ("map", 15_000),
+        Seen::Repair(_) => ("repair", 6_000),
+        _ => return None,
+    })
+}
+
+fn trim(page: &mut Page, has_stored: &mut BTreeSet<NodeId>) -> Result<(), Failure> {
+    for packed in page.samples.iter_mut().rev() {
+        let mut sample = packed.unpack()?;
+        for operation in [&mut sample.gets, &mut sample.puts] {
+            operation.latencies.coarsen(BITS + 1);
+            operation.in_vain.coarsen(BITS);
+            operation.ranks.iter_mut().for_each(|rank| rank.coarsen(BITS));
+        }
+        for peer in &mut sample.peers {
+            peer.gets.latencies.coarsen(BITS);
+            peer.puts.latencies.coarsen(BITS);
+        }
+        sample.hottest.truncate(KEYS);
+        if !sample.stored.is_empty() && !has_stored.insert(page.node) {
+            sample.stored.clear();
+        }
+        *packed = Packed::new(&sample);
+    }
+    Ok(())
+}
+
+/// Going back in time.
+fn is_due(last_ms: &mut u64, at_ms: u64, rest_ms: u64) -> bool {
+    let is_due = at_ms.saturating_add(rest_ms) <= *last_ms;
+    if is_due {
+        *last_ms = at_ms;
+    }
+    is_due
+}

@@ -1,0 +1,127 @@
+//! Parses a time typed by the user: a time of day, a date and time, a timestamp or a relative time.
+
+use jiff::civil::{DateTime, Time};
+use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
+
+/// How a time of day may be written.
+const TIMES: [&str; 2] = ["%H:%M:%S", "%H:%M"];
+
+/// How a day with its time may be written.
+const DAYS: [&str; 2] = ["%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M"];
+
+/// What can be typed, for whoever typed something else.
+pub const FORMS: &str = "10:42:07, 11-23 10:42, 2026-11-23T10:42:07Z or 5m ago";
+
+/// The time range that has data, in Unix milliseconds.
+#[derive(Debug, Clone, Copy)]
+pub struct TimeBounds {
+    /// The oldest moment.
+    pub oldest_ms: u64,
+    /// The newest.
+    pub newest_ms: u64,
+    /// Whether there may be something behind it: in a recording.
+    pub can_come: bool,
+}
+
+impl TimeBounds {
+    /// Which of several moments is meant that lie a day apart, the earliest first: the last that is known,
+    /// else the next that can come, else the last that is over.
+    fn choose(self, moments: &[u64]) -> Option<u64> {
+        let over = moments.iter().rev().find(|at_ms| **at_ms <= self.newest_ms);
+        let next = moments.iter().find(|at_ms| **at_ms > self.newest_ms).filter(|_| self.can_come);
+        over.filter(|at_ms| **at_ms >= self.oldest_ms).or(next).or(over).copied()
+    }
+}
+
+/// The moment that a text means, Unix milliseconds; `None`: it means none. A day without its year is
+/// the one that lies nearest; for a time without its day see [`TimeBounds`].
+pub fn read(text: &str, known: TimeBounds, zone: &TimeZone) -> Option<u64> {
+    let text = text.trim();
+    if let Ok(instant) = text.parse::<Timestamp>() {
+        return millis(instant);
+    }
+    // With a colon it is a time of day, and no duration of so many hours.
+    if let Some(ago) = text.parse::<SignedDuration>().ok().filter(|_| !text.contains(':')) {
+        return known.newest_ms.checked_sub(u64::try_from(ago.unsigned_abs().as_millis()).ok()?);
+    }
+    let at = |time: DateTime| millis(time.to_zoned(zone.clone()).ok()?.timestamp());
+    let day = |text: &str| DAYS.iter().find_map(|form| DateTime::strptime(form, text).ok());
+    if let Some(time) = day(text) {
+        return at(time);
+    }
+    let newest_ms = i64::try_from(known.newest_ms).ok()?;
+    let newest = Timestamp::from_millisecond(newest_ms).ok()?.to_zoned(zone.clone()).date();
+    let years = (-1..=1).filter_map(|by| at(day(&format!("{}-{text}", newest.year() + by))?));
+    if let Some(at_ms) = years.min_by_key(|at_ms| at_ms.abs_diff(known.newest_ms)) {
+        return Some(at_ms);
+    }
+    let time = TIMES.iter().find_map(|form| Time::strptime(form, text).ok())?;
+    let days = [newest.yesterday().ok(), Some(newest), newest.tomorrow().ok()];
+    let days = days.into_iter().flatten().filter_map(|day| at(day.to_datetime(time)));
+    known.choose(&days.collect::<Vec<_>>())
+}
+
+fn millis(instant: Timestamp) -> Option<u64> {
+    u64::try_from(instant.as_millisecond()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// 2026-11-23 10:42:07 UTC.
+    const NEWEST_MS: u64 = 1_795_430_527_000;
+    const DAY_MS: u64 = 86_400_000;
+
+    fn read_where(text: &str, newest_ms: u64, can_come: bool) -> Option<u64> {
+        // As much as nodes remember.
+        let known = TimeBounds { oldest_ms: newest_ms - DAY_MS / 4, newest_ms, can_come };
+        super::read(text, known, &TimeZone::UTC)
+    }
+
+    fn read(text: &str) -> Option<u64> {
+        read_where(text, NEWEST_MS, false)
+    }
+
+    #[test]
+    fn a_time_may_be_typed_in_many_ways() {
+        for same in [
+            "10:42:07",
+            " 11-23 10:42:07",
+            "2026-11-23 10:42:07",
+            "2026-11-23T10:42:07Z",
+            "0s",
+            "2026-11-23T11:42:07+01:00",
+        ] {
+            assert_eq!(read(same), Some(NEWEST_MS), "{same}");
+        }
+        assert_eq!(read("10:42"), Some(NEWEST_MS - 7_000));
+        for ago in ["5m ago", "-5m", "5m"] {
+            assert_eq!(read(ago), Some(NEWEST_MS - 300_000), "{ago}");
+        }
+        for wrong in ["", "soon", "25:00", "10:61", "11-31 10:00", "99999999h"] {
+            assert_eq!(read(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn what_is_still_to_come_was_yesterday_unless_it_can_come() {
+        assert_eq!(read("10:42:08"), Some(NEWEST_MS + 1_000 - DAY_MS));
+        assert_eq!(read_where("10:42:08", NEWEST_MS, true), Some(NEWEST_MS + 1_000));
+    }
+
+    #[test]
+    fn midnight_and_new_year_lie_between_two_days() {
+        // 2027-01-01 00:01:00 UTC.
+        let newest_ms = 1_798_761_660_000;
+        for can_come in [false, true] {
+            assert_eq!(read_where("23:59", newest_ms, can_come), Some(newest_ms - 120_000));
+            assert_eq!(read_where("12-31 23:59", newest_ms, can_come), Some(newest_ms - 120_000));
+        }
+        assert_eq!(read_where("07:30", newest_ms, true), Some(newest_ms + 449 * 60_000), "the same night");
+        let evening_ms = newest_ms - 120_000;
+        assert_eq!(read_where("00:01", evening_ms, true), Some(newest_ms), "behind midnight");
+        assert_eq!(read_where("01-01 00:01", evening_ms, true), Some(newest_ms));
+    }
+}

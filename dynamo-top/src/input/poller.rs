@@ -1,0 +1,157 @@
+//! Polls all nodes concurrently, so an unresponsive node does not delay the others. At most one request per
+//! node and topic is in flight.
+//!
+//! Telemetry is read by cursor: the latest samples first, to fill the screen quickly, then older history two
+//! pages at a time. [`schedule`] lists the polling intervals.
+
+pub mod schedule;
+pub mod wall_clock;
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use dynamo_client::acquaintances::Acquaintances;
+use dynamo_client::{ClientError, Observer, Profile, Settings};
+use shared::error::Failure;
+use shared::wire::Plane;
+use shared::wire::control::{Query, Report};
+use shared::wire::look::{Look, Seen};
+use tokio::task::JoinSet;
+
+pub use schedule::{PollTargets, Schedule, Topic};
+pub use wall_clock::WallClock;
+
+/// How long an answer is waited for; then the node is as good as silent.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A node's response to one request, or the error.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Response {
+    /// When, Unix milliseconds.
+    pub at_ms: u64,
+    /// Who.
+    pub from: SocketAddr,
+    /// What.
+    pub answer: Result<Seen, String>,
+    /// What came with a status; older nodes send none.
+    pub reports: Vec<Report>,
+}
+
+impl Response {
+    /// An answer without reports.
+    pub fn new(at_ms: u64, from: SocketAddr, answer: Result<Seen, String>) -> Self {
+        Self { at_ms, from, answer, reports: Vec::new() }
+    }
+}
+
+type Completed = (SocketAddr, Topic, Result<Seen, ClientError>, Vec<Report>);
+
+/// Polls a live cluster.
+#[derive(Debug)]
+pub struct Poller {
+    observer: Observer,
+    wall: WallClock,
+    schedule: Schedule,
+    asked: JoinSet<Completed>,
+}
+
+impl Poller {
+    /// As the profile says. Nobody is dialled yet.
+    pub async fn open(profile: &Profile) -> Result<Self, ClientError> {
+        let credentials = profile.credentials(Plane::Look)?;
+        let mut settings = Settings::default();
+        // A node that comes back is to be seen within a second or two.
+        settings.link.back_off_max = Duration::from_secs(1);
+        let met = Acquaintances::of(credentials.identity().cluster);
+        let observer =
+            Observer::connect_with(&met.behind(&profile.addresses), &credentials, &settings).await?;
+        Ok(Self {
+            observer: observer.with_timeout(REQUEST_TIMEOUT),
+            wall: WallClock::new(WallClock::machine_ms()),
+            schedule: Schedule::default(),
+            asked: JoinSet::new(),
+        })
+    }
+
+    /// The addresses to begin with.
+    pub fn addresses(&self) -> &[SocketAddr] {
+        self.observer.addresses()
+    }
+
+    /// Unix milliseconds, never less than before.
+    pub fn now_ms(&self) -> u64 {
+        self.wall.now_ms()
+    }
+
+    /// Asks everything that is due.
+    pub fn ask(&mut self, wanted: &PollTargets) {
+        self.wall.follow(WallClock::machine_ms());
+        let due = self.schedule.due(self.now_ms(), wanted);
+        due.into_iter().for_each(|(address, topic, look)| self.spawn(address, topic, look));
+    }
+
+    /// The nodes whose latest samples or status are pending.
+    pub fn pending(&self) -> Vec<SocketAddr> {
+        let pending: BTreeSet<_> = [Topic::Seconds, Topic::Status]
+            .into_iter()
+            .flat_map(|topic| self.schedule.pending(topic))
+            .collect();
+        pending.into_iter().collect()
+    }
+
+    /// Whether a request for history is in flight.
+    pub fn is_backfilling(&self) -> bool {
+        self.schedule.is_backfilling()
+    }
+
+    /// The next answer; `None` when no request is in flight. Cancel safe.
+    pub async fn next(&mut self) -> Option<Response> {
+        loop {
+            let Ok((from, topic, answer, reports)) = self.asked.join_next().await? else {
+                // A question that broke off is not owed any more; which one it was is not known.
+                self.schedule.clear_in_flight();
+                continue;
+            };
+            let more = self.schedule.answered(from, topic, answer.as_ref().ok());
+            if let Some((topic, look)) = more {
+                self.spawn(from, topic, look);
+            }
+            let answer = match answer {
+                Ok(seen) => Ok(seen),
+                // Whether a node is silent is known by what it is asked most often.
+                Err(error) if topic == Topic::Seconds => {
+                    Err(error.cause().unwrap_or_else(|| error.to_string()))
+                }
+                Err(_) => continue,
+            };
+            return Some(Response { at_ms: self.now_ms(), from, answer, reports });
+        }
+    }
+
+    /// Closes the connections.
+    pub async fn close(&mut self) {
+        self.asked.abort_all();
+        self.observer.close(Duration::from_millis(200)).await;
+    }
+
+    fn spawn(&mut self, address: SocketAddr, topic: Topic, look: Look) {
+        let observer = self.observer.clone();
+        self.asked.spawn(async move {
+            let answer = match observer.ask(address, look).await {
+                // That it waits is all the status that it has.
+                Err(error)
+                    if topic == Topic::Status && matches!(error.failure(), Some(Failure::Waiting { .. })) =>
+                {
+                    observer.ask(address, Look::Whoami).await
+                }
+                answer => answer,
+            };
+            let mut reports = Vec::new();
+            if matches!(answer, Ok(Seen::Status(_))) {
+                reports.extend(observer.query(address, &Query::Background).await);
+            }
+            (address, topic, answer, reports)
+        });
+    }
+}

@@ -1,0 +1,72 @@
+//! Writes responses to a file in the [`recording`] format. The file has mode 0600 because it contains key
+//! names.
+
+use std::fs::OpenOptions;
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+
+use crate::input::poller::Response;
+use crate::input::recording::{self, Header};
+
+/// A recording that is being written.
+pub struct Recorder {
+    path: PathBuf,
+    file: BufWriter<Box<dyn Write + Send>>,
+}
+
+impl std::fmt::Debug for Recorder {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Recorder").field("path", &self.path).finish_non_exhaustive()
+    }
+}
+
+/// A recording cannot be written.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot record to {}: {source}", .path.display())]
+pub struct RecordError {
+    /// Which file.
+    pub path: PathBuf,
+    /// What the operating system said.
+    pub source: io::Error,
+}
+
+impl Recorder {
+    /// Begins a recording in a file that must not be there yet.
+    pub fn create(path: &Path, header: &Header) -> Result<Self, RecordError> {
+        let open = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
+        let file = open.map_err(|source| RecordError { path: path.to_owned(), source })?;
+        let file: Box<dyn Write + Send> = if path.extension().is_some_and(|extension| extension == "gz") {
+            Box::new(GzEncoder::new(file, Compression::default()))
+        } else {
+            Box::new(file)
+        };
+        let mut recorder = Self { path: path.to_owned(), file: BufWriter::new(file) };
+        recorder.line(&header.write())?;
+        recorder.flush()?;
+        Ok(recorder)
+    }
+
+    /// Writes an answer.
+    pub fn write(&mut self, response: &Response) -> Result<(), RecordError> {
+        self.line(&recording::write(response))
+    }
+
+    /// Hands over to the operating system what was written.
+    pub fn flush(&mut self) -> Result<(), RecordError> {
+        let flushed = self.file.flush();
+        self.checked(flushed)
+    }
+
+    fn line(&mut self, line: &str) -> Result<(), RecordError> {
+        let written = writeln!(self.file, "{line}");
+        self.checked(written)
+    }
+
+    fn checked(&self, done: io::Result<()>) -> Result<(), RecordError> {
+        done.map_err(|source| RecordError { path: self.path.clone(), source })
+    }
+}

@@ -1,0 +1,255 @@
+//! The recording format: JSON lines, with a header followed by one line per response in arrival order.
+//!
+//! ```json
+//! {"format":"dynamo-recording","version":1,"wire":"dynamo-look/2","profile":"prod","began_ms":1795392000000,"addresses":["10.0.0.1:7401"]}
+//! {"at_ms":1795392000042,"from":"10.0.0.1:7401","seen":"AwEB..."}
+//! {"at_ms":1795392000950,"from":"10.0.0.2:7401","silent":"no response within 2s"}
+//! ```
+//!
+//! | field | meaning |
+//! |---|---|
+//! | `format`, `version` | as shown; readers reject other values and ignore unknown fields |
+//! | `wire` | the protocol and version that encode `seen` |
+//! | `profile` | the profile used for recording |
+//! | `addresses` | the nodes polled initially |
+//! | `host`, `authority` | the recording host and its CA directory; optional |
+//! | `began_ms`, `at_ms` | Unix milliseconds on the recording host; never decreasing |
+//! | `from` | the node's address |
+//! | `seen` | the response ([`Seen`]) in wire encoding, as base64 |
+//! | `reports` | [`Report`](shared::wire::control::Report)s sent with a status, encoded likewise; optional |
+//! | `silent` | replaces `seen` if the request failed: the error text |
+//!
+//! A truncated recording is valid up to its last complete line.
+
+use std::borrow::Cow;
+use std::net::SocketAddr;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use dynamo_client::findings::Viewpoint;
+use serde::{Deserialize, Serialize};
+use shared::wire::look::Seen;
+use shared::wire::protocol::{Protocol, decode_from};
+use shared::wire::{self, Plane};
+
+use crate::input::poller::Response;
+
+/// What `format` says.
+const FORMAT: &str = "dynamo-recording";
+
+/// The version that is written.
+const VERSION: u32 = 1;
+
+/// An invalid line in a recording.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ParseError {
+    /// It is not JSON with the fields that there should be.
+    #[error("{0}")]
+    Malformed(String),
+    /// It is a recording of another kind or version.
+    #[error("unsupported format {found}; expected {FORMAT} version {VERSION} with {wire} or older", wire = wire_name())]
+    Other {
+        /// What it says of itself.
+        found: String,
+    },
+}
+
+/// The first line.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Header {
+    format: String,
+    version: u32,
+    wire: String,
+    /// What whoever recorded called the cluster.
+    pub profile: String,
+    /// When it was begun, Unix milliseconds.
+    pub began_ms: u64,
+    /// Whom it began with; others were learnt of later.
+    pub addresses: Vec<SocketAddr>,
+    /// The machine that recorded.
+    #[serde(default)]
+    pub host: String,
+    /// The CA directory there.
+    #[serde(default)]
+    pub authority: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Line<'a> {
+    at_ms: u64,
+    from: SocketAddr,
+    /// Empty: there is none.
+    #[serde(borrow, skip_serializing_if = "str::is_empty", default)]
+    seen: Cow<'a, str>,
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    silent: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    reports: Option<String>,
+}
+
+impl Header {
+    /// Of a recording that begins now.
+    pub fn new(profile: String, began_ms: u64, addresses: Vec<SocketAddr>) -> Self {
+        Self {
+            format: FORMAT.to_owned(),
+            version: VERSION,
+            wire: wire_name(),
+            profile,
+            began_ms,
+            addresses,
+            host: String::new(),
+            authority: None,
+        }
+    }
+
+    /// From where it was recorded, as far as the commands of findings depend on that.
+    pub fn viewpoint(&self) -> Viewpoint {
+        Viewpoint {
+            host: self.host.clone(),
+            authority_dir: self.authority.as_ref().map(Into::into),
+            ..Viewpoint::default()
+        }
+    }
+
+    /// As a line, without its end.
+    pub fn write(&self) -> String {
+        json(self)
+    }
+
+    /// The header that a line is.
+    pub fn read(line: &str) -> Result<Self, ParseError> {
+        let header: Self = serde_json::from_str(line).map_err(malformed)?;
+        if header.format != FORMAT || header.version != VERSION || header.protocol().is_none() {
+            let found = format!("{} version {} with {}", header.format, header.version, header.wire);
+            return Err(ParseError::Other { found });
+        }
+        Ok(header)
+    }
+
+    /// In which protocol its answers are encoded; `None`: this program does not speak it.
+    pub fn protocol(&self) -> Option<Protocol> {
+        let (plane, protocol) = Plane::from_alpn(self.wire.as_bytes())?;
+        (plane == Plane::Look).then_some(protocol)
+    }
+}
+
+/// An answer as a line, without its end.
+pub fn write(response: &Response) -> String {
+    let (seen, silent) = match &response.answer {
+        Ok(seen) => (STANDARD.encode(wire::encode(seen)), None),
+        Err(trouble) => (String::new(), Some(trouble.clone())),
+    };
+    let reports = (!response.reports.is_empty()).then(|| STANDARD.encode(wire::encode(&response.reports)));
+    json(&Line { at_ms: response.at_ms, from: response.from, seen: seen.into(), silent, reports })
+}
+
+/// The answer that a line is, of a recording in this protocol.
+pub fn read(protocol: Protocol, line: &str) -> Result<Response, ParseError> {
+    let line: Line<'_> = serde_json::from_str(line).map_err(malformed)?;
+    let answer = match (line.seen.as_bytes(), line.silent) {
+        (seen @ [_, ..], None) => {
+            let bytes = STANDARD.decode(seen).map_err(malformed)?;
+            Ok(decode_from::<Seen>(protocol, "answer", &bytes).map_err(malformed)?)
+        }
+        ([], Some(silent)) => Err(silent),
+        _ => return Err(ParseError::Malformed("expected exactly one of `seen` and `silent`".to_owned())),
+    };
+    let reports = match line.reports {
+        Some(text) => {
+            decode_from(protocol, "reports", &STANDARD.decode(text).map_err(malformed)?).map_err(malformed)?
+        }
+        None => Vec::new(),
+    };
+    Ok(Response { at_ms: line.at_ms, from: line.from, answer, reports })
+}
+
+fn wire_name() -> String {
+    String::from_utf8_lossy(&Plane::Look.alpn(Protocol::NEWEST)).into_owned()
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "as `map_err` wants it")]
+fn malformed(error: impl ToString) -> ParseError {
+    ParseError::Malformed(error.to_string())
+}
+
+/// # Panics
+/// Never: these types hold strings and numbers only.
+fn json(line: &impl Serialize) -> String {
+    serde_json::to_string(line).expect("strings and numbers are JSON")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn from() -> SocketAddr {
+        "127.0.0.1:7401".parse().unwrap()
+    }
+
+    #[test]
+    fn what_is_written_is_read_back() {
+        let header = Header::new("prod".into(), 7, vec![from()]);
+        assert_eq!(Header::read(&header.write()), Ok(header));
+        for answer in [Ok(Seen::Transfers(Vec::new())), Err("no answer".to_owned())] {
+            let response = Response::new(9, from(), answer);
+            assert_eq!(read(Protocol::NEWEST, &write(&response)), Ok(response));
+        }
+    }
+
+    #[test]
+    fn another_version_is_named_and_nonsense_is_refused() {
+        let other =
+            Header::new("prod".into(), 7, vec![from()]).write().replace("\"version\":1", "\"version\":2");
+        let error = Header::read(&other).unwrap_err();
+        assert!(error.to_string().contains("dynamo-recording version 2"), "{error}");
+        for wrong in ["", "{}", "{\"at_ms\":1,\"from\":\"127.0.0.1:1\"}"] {
+            assert!(read(Protocol::NEWEST, wrong).is_err(), "{wrong}");
+            assert!(Header::read(wrong).is_err(), "{wrong}");
+        }
+        let bad = "{\"at_ms\":1,\"from\":\"127.0.0.1:1\",\"seen\":\"AA==\",\"silent\":\"x\"}";
+        assert!(read(Protocol::NEWEST, bad).is_err());
+        assert!(read(Protocol::NEWEST, "{\"at_ms\":1,\"from\":\"127.0.0.1:1\",\"seen\":\"/w==\"}").is_err());
+    }
+
+    #[test]
+    fn a_recording_of_the_first_release_is_read_in_its_protocol() {
+        let header = Header::new("prod".into(), 7, vec![from()])
+            .write()
+            .replace(&format!("look/{}", Protocol::NEWEST), "look/1");
+        assert_eq!(Header::read(&header).unwrap().protocol(), Some(Protocol::FIRST));
+        for unknown in ["look/99", "admin/1", "h3"] {
+            assert!(Header::read(&header.replace("look/1", unknown)).is_err(), "{unknown}");
+        }
+    }
+
+    #[test]
+    fn fields_that_are_new_are_passed_over() {
+        assert!(
+            read(Protocol::NEWEST, "{\"at_ms\":1,\"from\":\"127.0.0.1:1\",\"silent\":\"x\",\"zone\":7}")
+                .is_ok()
+        );
+    }
+
+    proptest::proptest! {
+        #![proptest_config(seeded())]
+
+        #[test]
+        fn whatever_a_line_says_it_is_an_answer_or_none(at in 0_usize..400, with: char, text: String) {
+            let response = Response::new(9, from(), Ok(Seen::Transfers(Vec::new())));
+            for line in [write(&response), Header::new("prod".into(), 7, vec![from()]).write()] {
+                let mut changed: Vec<char> = line.chars().collect();
+                let at = at % changed.len();
+                changed[at] = with;
+                let changed: String = changed.into_iter().collect();
+                for line in [&changed, &line[..at], &text] {
+                    let _ = (read(Protocol::NEWEST, line), read(Protocol::FIRST, line), Header::read(line));
+                }
+            }
+        }
+    }
+
+    fn seeded() -> proptest::test_runner::Config {
+        let rng_seed = proptest::test_runner::RngSeed::Fixed(14);
+        proptest::test_runner::Config { rng_seed, failure_persistence: None, ..Default::default() }
+    }
+}

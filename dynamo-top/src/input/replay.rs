@@ -1,0 +1,246 @@
+//! Streams responses from a recording in order, one line at a time.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::{Path, PathBuf};
+
+use dynamo_transport::files::TextReader;
+use flate2::bufread::MultiGzDecoder;
+use shared::wire::Protocol;
+
+use crate::input::poller::Response;
+use crate::input::recording::{self, Header, ParseError};
+
+/// Longest line; a page of samples takes less than half of it.
+const LINE_BYTES_MAX: u64 = 4 * 1024 * 1024;
+
+/// How much is read at once: a few answers of a busy node.
+const READ_BYTES: usize = 64 * 1024;
+
+/// A recording cannot be played, or not to its end.
+#[derive(Debug, thiserror::Error)]
+pub enum ReplayError {
+    /// It cannot be read.
+    #[error("cannot read the recording {}: {source}", .path.display())]
+    File {
+        /// Which file.
+        path: PathBuf,
+        /// What the operating system said.
+        source: io::Error,
+    },
+    /// It is none, or is corrupt from a line on; what comes before it was played.
+    #[error("the recording {} is corrupt or truncated at line {line}: {source}", .path.display())]
+    Corrupt {
+        /// Which file.
+        path: PathBuf,
+        /// Which line, from one.
+        line: u64,
+        /// What is wrong with it.
+        source: ParseError,
+    },
+}
+
+/// A recording that is being read.
+pub struct Replay {
+    path: PathBuf,
+    header: Header,
+    protocol: Protocol,
+    input: Box<dyn BufRead + Send>,
+    /// The line that was read last, and its number.
+    text: String,
+    line: u64,
+    next: Option<Response>,
+    broken: Option<ReplayError>,
+}
+
+impl std::fmt::Debug for Replay {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Replay").field("path", &self.path).field("line", &self.line).finish_non_exhaustive()
+    }
+}
+
+impl Replay {
+    /// Opens a file, and reads its header and first answer.
+    pub fn open(path: &Path) -> Result<Self, ReplayError> {
+        let text = unpacked(path).and_then(TextReader::new);
+        let text = text.map_err(|source| ReplayError::File { path: path.to_owned(), source })?;
+        Self::read(path, BufReader::with_capacity(READ_BYTES, text))
+    }
+
+    /// Reads from anywhere; the path is what errors name.
+    pub fn read(path: &Path, input: impl BufRead + Send + 'static) -> Result<Self, ReplayError> {
+        let mut replay = Self {
+            path: path.to_owned(),
+            header: Header::new(String::new(), 0, Vec::new()),
+            protocol: Protocol::NEWEST,
+            input: Box::new(input),
+            text: String::new(),
+            line: 0,
+            next: None,
+            broken: None,
+        };
+        replay.next_line()?;
+        replay.header = Header::read(&replay.text).map_err(|source| replay.corrupt(source))?;
+        replay.protocol = replay.header.protocol().unwrap_or(Protocol::NEWEST);
+        replay.advance();
+        Ok(replay)
+    }
+
+    /// Its first line.
+    pub fn header(&self) -> &Header {
+        &self.header
+    }
+
+    /// When the next answer was heard, Unix milliseconds; `None`: it is over.
+    pub fn next_ms(&self) -> Option<u64> {
+        self.next.as_ref().map(|response| response.at_ms)
+    }
+
+    /// The next answer, if it was heard by then.
+    pub fn take_until(&mut self, until_ms: u64) -> Option<Response> {
+        if self.next_ms()? > until_ms {
+            return None;
+        }
+        let response = self.next.take();
+        self.advance();
+        response
+    }
+
+    /// What ended it before its time; `None`: nothing.
+    pub fn broken(&self) -> Option<&ReplayError> {
+        self.broken.as_ref()
+    }
+
+    fn advance(&mut self) {
+        self.next = match self.next_line() {
+            Ok(true) => match recording::read(self.protocol, &self.text) {
+                Ok(response) => Some(response),
+                Err(source) => {
+                    self.broken = Some(self.corrupt(source));
+                    None
+                }
+            },
+            Ok(false) => None,
+            Err(error) => {
+                self.broken = Some(error);
+                None
+            }
+        };
+    }
+
+    /// Whether there is another line. Blank ones are passed over: editors leave them at the end.
+    fn next_line(&mut self) -> Result<bool, ReplayError> {
+        loop {
+            let is_there = self.next_text()?;
+            if !is_there || !self.text.trim().is_empty() {
+                return Ok(is_there);
+            }
+        }
+    }
+
+    fn next_text(&mut self) -> Result<bool, ReplayError> {
+        let mut bytes = std::mem::take(&mut self.text).into_bytes();
+        bytes.clear();
+        let read = self.input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes);
+        let read = read.map_err(|source| ReplayError::File { path: self.path.clone(), source })?;
+        self.line += u64::from(read > 0);
+        self.text = String::from_utf8(bytes)
+            .map_err(|error| self.corrupt(ParseError::Malformed(error.to_string())))?;
+        Ok(read > 0)
+    }
+
+    fn corrupt(&self, source: ParseError) -> ReplayError {
+        ReplayError::Corrupt { path: self.path.clone(), line: self.line.max(1), source }
+    }
+}
+
+/// What a file holds, whether it was compressed with gzip or not.
+fn unpacked(path: &Path) -> io::Result<Box<dyn Read + Send>> {
+    let mut file = BufReader::new(File::open(path)?);
+    let is_gzip = file.fill_buf()?.starts_with(&[0x1f, 0x8b]);
+    Ok(if is_gzip { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(answers: u64) -> String {
+        let mut text = Header::new("prod".into(), 100, Vec::new()).write() + "\n";
+        for at_ms in 1..=answers {
+            let from = "127.0.0.1:1".parse().unwrap();
+            text += &recording::write(&Response::new(at_ms, from, Err("gone".into())));
+            text.push('\n');
+        }
+        text
+    }
+
+    fn open(text: String) -> Result<Replay, ReplayError> {
+        Replay::read(Path::new("some.jsonl"), io::Cursor::new(text.into_bytes()))
+    }
+
+    fn played(replay: &mut Replay) -> Vec<u64> {
+        std::iter::from_fn(|| replay.take_until(u64::MAX)).map(|response| response.at_ms).collect()
+    }
+
+    #[test]
+    fn it_plays_as_far_as_time_has_come() {
+        let mut replay = open(text(5)).unwrap();
+        assert_eq!(replay.header().profile, "prod");
+        assert_eq!(replay.take_until(0), None);
+        assert_eq!(replay.take_until(2).map(|response| response.at_ms), Some(1));
+        assert_eq!(replay.next_ms(), Some(2));
+        assert_eq!(played(&mut replay), [2, 3, 4, 5]);
+        assert!(replay.broken().is_none());
+    }
+
+    #[test]
+    fn a_compressed_one_plays_all_that_was_flushed_though_it_was_never_closed() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("some.jsonl.gz");
+        let mut plain = open(text(500)).unwrap();
+        let mut recorder = crate::input::recorder::Recorder::create(&path, plain.header()).unwrap();
+        std::iter::from_fn(|| plain.take_until(u64::MAX))
+            .for_each(|response| recorder.write(&response).unwrap());
+        recorder.flush().unwrap();
+        assert_eq!(played(&mut Replay::open(&path).unwrap()).len(), 500);
+        drop(recorder);
+        let mut replay = Replay::open(&path).unwrap();
+        assert_eq!((played(&mut replay).len(), replay.broken().is_none()), (500, true));
+        assert!(std::fs::read(&path).unwrap().len() < text(500).len() / 3);
+    }
+
+    #[test]
+    fn an_editor_that_has_touched_it_changes_nothing() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("some.jsonl");
+        std::fs::write(&path, ["\u{feff}", &text(3).replace('\n', "\r\n"), "\r\n\n"].concat()).unwrap();
+        let mut replay = Replay::open(&path).unwrap();
+        assert_eq!(played(&mut replay), [1, 2, 3]);
+        assert!(replay.broken().is_none(), "{:?}", replay.broken());
+    }
+
+    #[test]
+    fn one_that_is_cut_off_anywhere_plays_what_it_has_and_says_where_it_ends() {
+        let whole = text(3);
+        let header = whole.find('\n').unwrap() + 1;
+        for length in header..whole.len() {
+            let mut replay = open(whole[..length].to_owned()).unwrap();
+            let count = whole[header..length].matches('\n').count() as u64;
+            let is_whole_line = whole[..length].ends_with('\n') || whole[length..].starts_with('\n');
+            let count = count + u64::from(whole[length..].starts_with('\n'));
+            assert_eq!(played(&mut replay), (1..=count).collect::<Vec<_>>(), "{length} bytes");
+            assert_eq!(replay.broken().is_none(), is_whole_line, "{length} bytes");
+            if let Some(broken) = replay.broken() {
+                let said = broken.to_string();
+                assert!(
+                    said.contains("some.jsonl") && said.contains(&format!("line {}", count + 2)),
+                    "{said}"
+                );
+            }
+        }
+        for length in 0..header - 1 {
+            assert!(open(whole[..length].to_owned()).is_err(), "{length} bytes of a header");
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Hinted handoff, anti-entropy repair, siblings, tombstone collection and quarantined records.
+
+use std::cmp::Reverse;
+
+use serde::Serialize;
+use shared::wire::look::Counters;
+
+use crate::model::scene::{Scene, per_second};
+use crate::state::clock::Mode;
+
+/// The data of the maintenance pane.
+#[derive(Debug, Clone, PartialEq, Default, Serialize)]
+pub struct Maintenance {
+    /// Who keeps hints for whom, the oldest first.
+    pub hints: Vec<HintRow>,
+    /// Hints of all nodes.
+    pub hints_total: Option<u64>,
+    /// Keys with siblings, the most that any node has.
+    pub conflicts: Option<u64>,
+    /// Quarantined records on all nodes.
+    pub quarantined: Option<u64>,
+    /// Rows awaiting purge on all nodes.
+    pub reaping_waiting: Option<u64>,
+    /// For how long the oldest has been waiting, milliseconds.
+    pub reaping_waiting_ms: u64,
+    /// What blocks tombstone collection.
+    pub held_up: Vec<String>,
+    /// What happens in a second, of all nodes, by the name of the counter.
+    pub rates: Vec<(&'static str, Option<f64>)>,
+    /// Anti-entropy progress by node.
+    pub comparisons: Vec<RepairRow>,
+}
+
+/// Hints of one node for another.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct HintRow {
+    /// Who keeps them.
+    pub keeper: String,
+    /// For whom.
+    pub owner: String,
+    /// How many.
+    pub hints: u64,
+    /// For how long without a break, milliseconds.
+    pub age_ms: u64,
+}
+
+/// One node's anti-entropy progress.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct RepairRow {
+    /// Which.
+    pub node: String,
+    /// Partitions that it holds.
+    pub owned: u32,
+    /// Of these, compared since it started.
+    pub compared: u32,
+    /// How long ago the oldest whole round with a peer ended, milliseconds; `None`: not known, or none has.
+    pub round_ms_ago: Option<u64>,
+    /// Partitions that differed in the last rounds.
+    pub differed: Option<u32>,
+}
+
+/// A name and what is counted under it.
+type Rate = (&'static str, fn(&Counters) -> u64);
+
+/// The counters shown as rates, by their stable ids in JSON and CSV output.
+const RATES: [Rate; 12] = [
+    ("read repairs", |counters| counters.read_repairs),
+    ("hints kept", |counters| counters.hints_kept),
+    ("hints delivered", |counters| counters.hints_delivered),
+    ("fallback puts", |counters| counters.fallback_puts),
+    ("siblings made", |counters| counters.siblings_made),
+    ("sibling refusals", |counters| counters.sibling_refusals),
+    ("exchanges", |counters| counters.exchanges),
+    ("records repaired", |counters| counters.repaired_records),
+    ("records reaped", |counters| counters.reaped_records),
+    ("entries truncated", |counters| counters.truncated_entries),
+    ("requests refused", |counters| counters.refused_requests),
+    ("damaged records", |counters| counters.damaged_records),
+];
+
+/// The display label for the id of a rate.
+pub fn rate_label(id: &'static str) -> &'static str {
+    match id {
+        "hints kept" => "hints stored",
+        "siblings made" => "siblings created",
+        "sibling refusals" => "sibling limit hits",
+        "exchanges" => "repair exchanges",
+        "records reaped" => "tombstones purged",
+        "entries truncated" => "clock entries pruned",
+        "requests refused" => "invalid requests",
+        "damaged records" => "corrupt records",
+        _ => id,
+    }
+}
+
+impl Maintenance {
+    /// Of a moment.
+    pub fn of(scene: &Scene<'_>) -> Self {
+        let states = || scene.moment.samples.values().filter_map(|sample| sample.state.as_ref());
+        let is_heard = states().next().is_some();
+        let sum =
+            |of: fn(&shared::wire::telemetry::StateSample) -> u64| is_heard.then(|| states().map(of).sum());
+        let rate = |count: fn(&Counters) -> u64| {
+            let rates: Vec<f64> =
+                scene.live().map(|sample| per_second(count(&sample.counters), sample.seconds)).collect();
+            (!rates.is_empty()).then(|| rates.iter().sum())
+        };
+        let statuses = || scene.app.state.sources.values().filter_map(|source| scene.status(source));
+        let mut held_up: Vec<String> = statuses()
+            .flat_map(|status| &status.reaping.held_up)
+            .map(|held| match held.node {
+                Some(node) => format!("{}: {}", scene.name(node), held.reason),
+                None => held.reason.clone(),
+            })
+            .collect();
+        held_up.sort();
+        held_up.dedup();
+        Self {
+            hints: hints(scene),
+            hints_total: sum(|state| state.store.hints),
+            conflicts: states().map(|state| state.store.conflicts).max(),
+            quarantined: sum(|state| state.store.quarantined),
+            reaping_waiting: statuses().next().map(|_| statuses().map(|status| status.reaping.waiting).sum()),
+            reaping_waiting_ms: statuses().map(|status| status.reaping.waiting_ms).max().unwrap_or(0),
+            held_up,
+            rates: RATES.iter().map(|(name, count)| (*name, rate(*count))).collect(),
+            comparisons: comparisons(scene),
+        }
+    }
+}
+
+fn hints(scene: &Scene<'_>) -> Vec<HintRow> {
+    let mut rows: Vec<HintRow> = scene
+        .moment
+        .samples
+        .iter()
+        .flat_map(|(keeper, sample)| {
+            sample.state.iter().flat_map(|state| &state.noted).map(|other| (*keeper, other))
+        })
+        .filter(|(_, other)| other.hints > 0)
+        .map(|(keeper, other)| HintRow {
+            keeper: scene.name(keeper),
+            owner: scene.name(other.node),
+            hints: other.hints,
+            age_ms: other.hints_ms,
+        })
+        .collect();
+    rows.sort_by_key(|row| Reverse((row.age_ms, row.hints)));
+    rows
+}
+
+fn comparisons(scene: &Scene<'_>) -> Vec<RepairRow> {
+    let mut rows: Vec<RepairRow> = scene
+        .nodes
+        .iter()
+        .filter_map(|(_, source)| {
+            let node = source.node?;
+            let state = scene.moment.samples.get(&node)?.state.as_ref()?;
+            // What a node says of its rounds is of now.
+            let repair = source.repair.as_ref().filter(|_| scene.app.clock.mode() == Mode::Live);
+            let rounds = repair.map(|repair| &repair.rounds);
+            Some(RepairRow {
+                node: scene.name(node),
+                owned: state.partitions_owned,
+                compared: state.partitions_compared,
+                round_ms_ago: rounds
+                    .and_then(|rounds| rounds.iter().map(|round| round.ended_ms_ago).max().flatten()),
+                differed: rounds.map(|rounds| rounds.iter().map(|round| round.differed).sum()),
+            })
+        })
+        .collect();
+    rows.sort_by(|a, b| natural(&a.node).cmp(&natural(&b.node)));
+    rows
+}
+
+/// `node-10` comes behind `node-9`.
+pub fn natural(name: &str) -> (usize, &str) {
+    (name.len(), name)
+}

@@ -1,0 +1,13 @@
+//! The observed state of the cluster and its history, in bounded memory. No I/O and no system clock.
+
+pub mod background;
+pub mod baseline;
+pub mod clock;
+pub mod cluster;
+pub mod diagnostics;
+pub mod event_log;
+pub mod history;
+pub mod node;
+pub mod replica_stats;
+pub mod scale;
+pub mod timeline;

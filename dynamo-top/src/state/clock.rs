@@ -1,0 +1,181 @@
+//! The display clock: the point in time and the zoom level shared by all panes. It follows the latest sample
+//! unless frozen or rewound.
+
+use serde::Serialize;
+
+/// How long a column of a time axis may be, in seconds: the steps of the zoom.
+pub const STEPS_S: [u64; 9] = [1, 2, 5, 10, 20, 30, 60, 120, 300];
+
+/// Whether time runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Mode {
+    /// The newest is shown.
+    Live,
+    /// A moment stands.
+    Frozen,
+}
+
+/// Which moment is shown.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Clock {
+    /// The moment that stands, in Unix milliseconds; `None`: the newest.
+    stands_at_ms: Option<u64>,
+    oldest_ms: u64,
+    newest_ms: u64,
+    zoom: usize,
+}
+
+impl Default for Clock {
+    fn default() -> Self {
+        Self { stands_at_ms: None, oldest_ms: u64::MAX, newest_ms: 0, zoom: 0 }
+    }
+}
+
+impl Clock {
+    /// Takes note of a moment of which something is known, in Unix milliseconds.
+    pub fn note(&mut self, at_ms: u64) {
+        self.oldest_ms = self.oldest_ms.min(at_ms);
+        self.newest_ms = self.newest_ms.max(at_ms);
+    }
+
+    /// Knows of no moment any more; columns stay as long as they are.
+    pub fn reset(&mut self) {
+        *self = Self { zoom: self.zoom, ..Self::default() };
+    }
+
+    /// The newest moment of which something is known.
+    pub fn newest_ms(&self) -> u64 {
+        self.newest_ms
+    }
+
+    /// The oldest moment of which something is known.
+    pub fn oldest_ms(&self) -> u64 {
+        self.oldest_ms
+    }
+
+    /// Whether time runs.
+    pub fn mode(&self) -> Mode {
+        if self.stands_at_ms.is_some() { Mode::Frozen } else { Mode::Live }
+    }
+
+    /// The moment shown.
+    pub fn at_ms(&self) -> u64 {
+        self.stands_at_ms.unwrap_or(self.newest_ms)
+    }
+
+    /// How long a column of a time axis is, in milliseconds.
+    pub fn step_ms(&self) -> u64 {
+        STEPS_S.get(self.zoom).map_or(1_000, |step| step * 1_000)
+    }
+
+    /// Stands, or runs again.
+    pub fn toggle(&mut self) {
+        self.stands_at_ms = match self.stands_at_ms {
+            None if self.newest_ms > 0 => Some(self.newest_ms),
+            _ => None,
+        };
+    }
+
+    /// Shows the newest again.
+    pub fn go_live(&mut self) {
+        self.stands_at_ms = None;
+    }
+
+    /// Goes so many columns back, or forward where it is negative. Who steps out at the new end is live
+    /// again.
+    pub fn rewind(&mut self, columns: i64) {
+        let by_ms = columns.unsigned_abs().saturating_mul(self.step_ms());
+        let at_ms = self.at_ms();
+        let wanted = if columns < 0 { at_ms.saturating_add(by_ms) } else { at_ms.saturating_sub(by_ms) };
+        if self.stands_at_ms.is_some() || columns > 0 {
+            self.jump(wanted);
+        }
+    }
+
+    /// Goes to a moment, or as near to it as anything is known.
+    pub fn jump(&mut self, to_ms: u64) {
+        if self.newest_ms == 0 {
+            return;
+        }
+        self.stands_at_ms = (to_ms < self.newest_ms).then(|| to_ms.max(self.oldest_ms));
+    }
+
+    /// Goes to the oldest moment that is known.
+    pub fn jump_to_oldest(&mut self) {
+        self.jump(self.oldest_ms);
+    }
+
+    /// Shows more time.
+    pub fn zoom_out(&mut self) {
+        self.zoom = (self.zoom + 1).min(STEPS_S.len() - 1);
+    }
+
+    /// Shows less time, more finely.
+    pub fn zoom_in(&mut self) {
+        self.zoom = self.zoom.saturating_sub(1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn clock() -> Clock {
+        let mut clock = Clock::default();
+        [100_000, 200_000].into_iter().for_each(|at_ms| clock.note(at_ms));
+        clock
+    }
+
+    #[test]
+    fn what_stands_does_not_follow_and_what_is_live_does() {
+        let mut clock = clock();
+        assert_eq!((clock.mode(), clock.at_ms()), (Mode::Live, 200_000));
+        clock.toggle();
+        clock.note(201_000);
+        assert_eq!((clock.mode(), clock.at_ms()), (Mode::Frozen, 200_000));
+        clock.toggle();
+        assert_eq!((clock.mode(), clock.at_ms()), (Mode::Live, 201_000));
+    }
+
+    #[test]
+    fn it_goes_back_to_the_oldest_and_forward_until_it_is_live() {
+        let mut clock = clock();
+        clock.rewind(-5);
+        assert_eq!(clock.mode(), Mode::Live, "there is nothing ahead of now");
+        clock.rewind(10);
+        assert_eq!((clock.mode(), clock.at_ms()), (Mode::Frozen, 190_000));
+        clock.rewind(-3);
+        assert_eq!(clock.at_ms(), 193_000);
+        clock.rewind(1_000_000);
+        assert_eq!(clock.at_ms(), 100_000);
+        clock.rewind(-1_000_000);
+        assert_eq!((clock.mode(), clock.at_ms()), (Mode::Live, 200_000));
+        clock.jump_to_oldest();
+        assert_eq!(clock.at_ms(), 100_000);
+        clock.go_live();
+        assert_eq!(clock.mode(), Mode::Live);
+    }
+
+    #[test]
+    fn nothing_is_frozen_before_anything_is_known() {
+        let mut clock = Clock::default();
+        clock.toggle();
+        clock.rewind(3);
+        assert_eq!(clock.mode(), Mode::Live);
+    }
+
+    #[test]
+    fn a_step_goes_as_far_as_a_column_is_long() {
+        let mut clock = clock();
+        clock.zoom_out();
+        clock.zoom_out();
+        assert_eq!(clock.step_ms(), 5_000);
+        clock.rewind(2);
+        assert_eq!(clock.at_ms(), 190_000);
+        (0..20).for_each(|_| clock.zoom_out());
+        assert_eq!(clock.step_ms(), 300_000);
+        (0..20).for_each(|_| clock.zoom_in());
+        assert_eq!(clock.step_ms(), 1_000);
+    }
+}

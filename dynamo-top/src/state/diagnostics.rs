@@ -1,0 +1,77 @@
+//! Runs the checks of `dynamo-ctl doctor` on the polled responses, and keeps past findings for rewinding.
+
+use std::cell::OnceCell;
+use std::collections::VecDeque;
+
+use dynamo_client::findings::{Evidence, Finding, Thresholds, Viewpoint};
+
+use crate::input::poller::Response;
+
+/// A verdict is kept when a new round of answers begins, which is so long after the last one at least.
+const ROUND_MS: u64 = 900;
+
+/// How many findings are kept, over all verdicts.
+const KEPT_MAX: usize = 10_000;
+
+/// A verdict stands for so long while a member has yet to answer.
+const STANDS_MS: u64 = 5_000;
+
+/// The collected evidence and the findings derived from it.
+#[derive(Debug, Clone, Default)]
+pub struct Diagnostics {
+    thresholds: Thresholds,
+    viewpoint: Viewpoint,
+    evidence: Evidence,
+    heard_ms: u64,
+    round_ms: u64,
+    judged_ms: u64,
+    present: OnceCell<Option<Vec<Finding>>>,
+    past: VecDeque<(u64, Vec<Finding>)>,
+}
+
+impl Diagnostics {
+    /// Nothing was heard yet.
+    pub fn new(thresholds: Thresholds, viewpoint: Viewpoint) -> Self {
+        Self { thresholds, viewpoint, ..Self::default() }
+    }
+
+    /// Ingests an answer.
+    pub fn ingest(&mut self, response: &Response) {
+        if response.at_ms >= self.round_ms + ROUND_MS {
+            self.round_ms = response.at_ms;
+            self.keep();
+        }
+        match &response.answer {
+            Ok(seen) => self.evidence.hear(response.at_ms, response.from, seen),
+            Err(why) => self.evidence.miss(response.at_ms, response.from, why),
+        }
+        (self.heard_ms, self.present) = (response.at_ms, OnceCell::new());
+    }
+
+    /// The findings of now; `None`: not everybody has answered yet.
+    pub fn present(&self) -> Option<&[Finding]> {
+        self.verdict().or_else(|| self.at(u64::MAX).filter(|_| self.heard_ms < self.judged_ms + STANDS_MS))
+    }
+
+    /// The findings of an earlier moment; `None`: nobody looked then.
+    pub fn at(&self, at_ms: u64) -> Option<&[Finding]> {
+        self.past.iter().rfind(|(since_ms, _)| *since_ms <= at_ms).map(|(_, findings)| findings.as_slice())
+    }
+
+    fn verdict(&self) -> Option<&[Finding]> {
+        self.present
+            .get_or_init(|| self.evidence.judge(self.heard_ms, &self.thresholds, &self.viewpoint))
+            .as_deref()
+    }
+
+    fn keep(&mut self) {
+        let Some(findings) = self.verdict().map(<[Finding]>::to_vec) else { return };
+        self.judged_ms = self.heard_ms;
+        if self.at(u64::MAX) != Some(&findings) {
+            self.past.push_back((self.heard_ms, findings));
+        }
+        while self.past.iter().map(|(_, findings)| findings.len()).sum::<usize>() > KEPT_MAX {
+            self.past.pop_front();
+        }
+    }
+}

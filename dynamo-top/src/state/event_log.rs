@@ -1,0 +1,356 @@
+//! The event log: node starts and outages, ring changes and audit entries. Events reported by several nodes
+//! are deduplicated.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use shared::id::{Boot, NodeId};
+use shared::wire::audit::{AuditEntry, AuditKind, AuditLine};
+use shared::wire::cluster::ClusterView;
+use shared::wire::look::Liveness;
+use shared::wire::operation::{Operation, OperationState};
+use shared::wire::telemetry::{Resolution, StateSample};
+
+/// How many are kept; the oldest go.
+const KEPT: usize = 1_000;
+
+/// What several nodes say within this time of one node is one thing, milliseconds.
+const SAME_MS: u64 = 15_000;
+
+/// How long a node may have been silent before others call it down, milliseconds.
+const SILENT_MAX_MS: u64 = 30_000;
+
+/// What kind of thing happened.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum EntryKind {
+    /// A node went down, as others saw it.
+    Down,
+    /// It came back.
+    Up,
+    /// It started.
+    Start,
+    /// A change was staged.
+    Plan,
+    /// A plan was committed.
+    Commit,
+    /// An operation ended.
+    Done,
+    /// An administrator did something.
+    Audit,
+    /// Somebody was turned away.
+    Refused,
+}
+
+/// Something that happened.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Entry {
+    /// When, Unix milliseconds.
+    pub at_ms: u64,
+    /// What kind.
+    pub kind: EntryKind,
+    /// The node that it is about, or that told it.
+    pub node: Option<NodeId>,
+    /// In words; the node is not named in them.
+    pub text: String,
+}
+
+/// Everything that is known to have happened.
+#[derive(Debug, Clone, Default)]
+pub struct EventLog {
+    entries: BTreeSet<Entry>,
+    /// Whom each observer saw down last, by how finely it was heard.
+    down: BTreeMap<(NodeId, Resolution), BTreeSet<NodeId>>,
+    /// The starts that are told of.
+    starts: BTreeSet<(NodeId, Boot)>,
+}
+
+impl EntryKind {
+    /// How it is marked on a time axis; `None`: it is not.
+    pub fn marker(self) -> Option<MarkerKind> {
+        match self {
+            Self::Down => Some(MarkerKind::Down),
+            Self::Up => Some(MarkerKind::Up),
+            Self::Plan => Some(MarkerKind::Plan),
+            Self::Commit => Some(MarkerKind::Commit),
+            Self::Done => Some(MarkerKind::Done),
+            Self::Start => Some(MarkerKind::Start),
+            Self::Audit | Self::Refused => None,
+        }
+    }
+}
+
+impl EventLog {
+    /// Everything between two moments, in order.
+    pub fn between(&self, from_ms: u64, to_ms: u64) -> impl DoubleEndedIterator<Item = &Entry> {
+        let first = |at_ms| Entry { at_ms, kind: EntryKind::Down, node: None, text: String::new() };
+        self.entries.range(first(from_ms)..first(to_ms.max(from_ms)))
+    }
+
+    /// Whom one node saw down at the end of a sample, Unix milliseconds. Others call a node down some seconds
+    /// after it fell silent: `heard_ms` tells when it was last heard at a moment, so that it went down then.
+    pub fn observe(
+        &mut self,
+        observer: NodeId,
+        resolution: Resolution,
+        end_ms: u64,
+        state: &StateSample,
+        heard_ms: impl Fn(NodeId, u64) -> Option<u64>,
+    ) {
+        let down: BTreeMap<NodeId, u64> = state
+            .noted
+            .iter()
+            .filter(|other| other.liveness == Liveness::Down)
+            .map(|other| (other.node, end_ms.saturating_sub(other.since_ms)))
+            .collect();
+        let before =
+            self.down.insert((observer, resolution), down.keys().copied().collect()).unwrap_or_default();
+        for (node, since_ms) in &down {
+            if !before.contains(node) {
+                let heard_ms = heard_ms(*node, *since_ms).map(|heard_ms| heard_ms.min(*since_ms));
+                let heard_ms = heard_ms.filter(|heard_ms| since_ms - heard_ms <= SILENT_MAX_MS);
+                self.note_once(heard_ms.unwrap_or(*since_ms), EntryKind::Down, *node, resolution);
+            }
+        }
+        for node in before.iter().filter(|node| !down.contains_key(node)) {
+            self.note_once(end_ms, EntryKind::Up, *node, resolution);
+        }
+    }
+
+    /// A node's start, as far as its clocks tell; each is told of once.
+    pub fn started(&mut self, node: NodeId, boot: Boot, at_ms: u64) {
+        if self.starts.insert((node, boot)) {
+            self.note(at_ms, EntryKind::Start, Some(node), "started".to_owned());
+        }
+    }
+
+    /// What a view of the cluster says of plans and operations.
+    pub fn learn(&mut self, view: &ClusterView) {
+        for staged in &view.staged {
+            let text = format!("{} staged by {}", staged.change, staged.author.name);
+            self.note(staged.staged_ms, EntryKind::Plan, None, text);
+        }
+        for operation in &view.operations {
+            let what = changes(operation);
+            let by = &operation.author.name;
+            let text = format!("{what} committed by {by}: operation {}", operation.id);
+            self.note(operation.started_ms, EntryKind::Commit, None, text);
+            if let Some(ended_ms) = operation.ended_ms {
+                let how = if operation.state == OperationState::Cancelled { "cancelled" } else { "done" };
+                self.note(ended_ms, EntryKind::Done, None, format!("{what} {how}"));
+            }
+        }
+    }
+
+    /// Lines of a node's audit; what is corrupt is passed over.
+    pub fn audit(&mut self, node: NodeId, lines: &[AuditLine]) {
+        for line in lines {
+            let Ok(entry) = serde_json::from_str::<AuditEntry<serde::de::IgnoredAny>>(&line.text) else {
+                continue;
+            };
+            let kind = match entry.event.kind {
+                AuditKind::Answered => EntryKind::Audit,
+                AuditKind::Refused => EntryKind::Refused,
+                AuditKind::Asked => continue,
+                AuditKind::Note => {
+                    match parse_boot(&entry.event.what) {
+                        Some(boot) => self.started(node, boot, entry.at_ms),
+                        None => self.note(entry.at_ms, EntryKind::Audit, Some(node), entry.event.what),
+                    }
+                    continue;
+                }
+            };
+            let who = entry.event.who.as_deref().or(entry.event.from.as_deref()).unwrap_or("unknown client");
+            let outcome = entry.event.outcome.as_deref().unwrap_or("refused");
+            let text = format!("{who}: {}: {outcome}", entry.event.what);
+            self.note(entry.at_ms, kind, Some(node), text);
+        }
+    }
+
+    /// Notes that a node went down or came back, unless somebody has said so.
+    fn note_once(&mut self, at_ms: u64, kind: EntryKind, node: NodeId, resolution: Resolution) {
+        let (opposite, text) = if kind == EntryKind::Down {
+            (EntryKind::Up, "went down")
+        } else {
+            (EntryKind::Down, "came back up")
+        };
+        let moments = |wanted: EntryKind| {
+            let near = self.between(at_ms.saturating_sub(SAME_MS), at_ms.saturating_add(SAME_MS));
+            near.filter(move |entry| entry.kind == wanted && entry.node == Some(node))
+                .map(|entry| entry.at_ms)
+        };
+        // A node that fell twice came back in between. Tens are too coarse to tell.
+        let is_another = |known_ms: u64| {
+            let between = known_ms.min(at_ms)..known_ms.max(at_ms);
+            resolution == Resolution::Second
+                && moments(opposite).any(|moment_ms| between.contains(&moment_ms))
+        };
+        if moments(kind).all(is_another) {
+            self.note(at_ms, kind, Some(node), text.to_owned());
+        }
+    }
+
+    fn note(&mut self, at_ms: u64, kind: EntryKind, node: Option<NodeId>, text: String) {
+        self.entries.insert(Entry { at_ms, kind, node, text });
+        if self.entries.len() > KEPT {
+            self.entries.pop_first();
+        }
+    }
+}
+
+/// The boot number in a node's startup audit note. Releases 0.1 and 0.2 use the second wording.
+fn parse_boot(what: &str) -> Option<Boot> {
+    let rest = what.strip_prefix("node started (boot ").or(what.strip_prefix("the node starts for the "))?;
+    rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok().map(Boot)
+}
+
+/// What an operation carries out, in words.
+pub fn changes(operation: &Operation) -> String {
+    let changes: Vec<String> = operation.changes.iter().map(ToString::to_string).collect();
+    changes.join(", ")
+}
+
+/// What is marked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum MarkerKind {
+    /// A node went down.
+    Down,
+    /// A node came back.
+    Up,
+    /// A node started.
+    Start,
+    /// Changes were staged.
+    Plan,
+    /// A plan was committed.
+    Commit,
+    /// An operation ended: the ring is another.
+    Done,
+}
+
+impl MarkerKind {
+    /// One ASCII letter for it.
+    pub fn letter(self) -> char {
+        match self {
+            Self::Down => 'D',
+            Self::Up => 'U',
+            Self::Start => 'S',
+            Self::Plan => 'P',
+            Self::Commit => 'C',
+            Self::Done => 'E',
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::wire::telemetry::OtherSample;
+
+    use super::*;
+
+    fn state(down: &[(u64, u64)]) -> StateSample {
+        let other = |&(node, since_ms): &(u64, u64)| OtherSample {
+            node: NodeId(node),
+            liveness: Liveness::Down,
+            since_ms,
+            hints: 0,
+            hints_ms: 0,
+            state_version: None,
+        };
+        StateSample { noted: down.iter().map(other).collect(), ..StateSample::default() }
+    }
+
+    /// Nobody but the observers was heard.
+    fn unheard(_: NodeId, _: u64) -> Option<u64> {
+        None
+    }
+
+    fn told(event_log: &EventLog) -> Vec<(u64, EntryKind, u64)> {
+        event_log.between(0, u64::MAX).map(|entry| (entry.at_ms, entry.kind, entry.node.unwrap().0)).collect()
+    }
+
+    #[test]
+    fn what_several_see_happens_once() {
+        let mut event_log = EventLog::default();
+        for observer in [1, 2] {
+            let mut observe = |end_ms, down: &[(u64, u64)]| {
+                event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), unheard);
+            };
+            observe(60_000, &[]);
+            observe(61_000 + observer, &[(3, 1_000)]);
+            observe(62_000, &[(3, 2_000)]);
+            observe(90_000, &[]);
+        }
+        // The same again, out of the tens.
+        event_log.observe(NodeId(1), Resolution::Ten, 70_000, &state(&[(3, 10_000)]), unheard);
+        event_log.observe(NodeId(1), Resolution::Ten, 100_000, &state(&[]), unheard);
+        assert_eq!(told(&event_log), [(60_001, EntryKind::Down, 3), (90_000, EntryKind::Up, 3)]);
+    }
+
+    #[test]
+    fn a_node_goes_down_when_it_falls_silent_and_not_when_others_give_it_up() {
+        let mut event_log = EventLog::default();
+        let last_seen = |node: NodeId, _: u64| (node == NodeId(3)).then_some(55_000);
+        event_log.observe(
+            NodeId(1),
+            Resolution::Second,
+            61_000,
+            &state(&[(3, 1_000), (4, 1_000)]),
+            last_seen,
+        );
+        assert_eq!(told(&event_log), [(55_000, EntryKind::Down, 3), (60_000, EntryKind::Down, 4)]);
+    }
+
+    #[test]
+    fn a_node_that_falls_again_and_again_is_told_of_each_time() {
+        let mut event_log = EventLog::default();
+        for observer in [1, 2] {
+            for (end_ms, down) in [(10_000, true), (14_000, false), (18_000, true), (22_000, false)] {
+                let down: &[(u64, u64)] = if down { &[(3, 0)] } else { &[] };
+                event_log.observe(NodeId(observer), Resolution::Second, end_ms, &state(down), unheard);
+            }
+        }
+        let (down, up) = (EntryKind::Down, EntryKind::Up);
+        assert_eq!(
+            told(&event_log),
+            [(10_000, down, 3), (14_000, up, 3), (18_000, down, 3), (22_000, up, 3)]
+        );
+    }
+
+    #[test]
+    fn the_oldest_are_forgotten() {
+        let mut event_log = EventLog::default();
+        for at_s in 0..1_200 {
+            event_log.started(NodeId(1), Boot(at_s), at_s * 60_000);
+        }
+        let told = told(&event_log);
+        assert_eq!(told.len(), KEPT);
+        assert_eq!(told.last(), Some(&(1_199 * 60_000, EntryKind::Start, 1)));
+    }
+
+    #[test]
+    fn an_audit_tells_who_did_what() {
+        let mut event_log = EventLog::default();
+        let line = |text: &str| AuditLine { sequence: 1, text: text.to_owned() };
+        let lines = [
+            line(
+                "{\"sequence\":1,\"previous\":\"00\",\"at\":\"\",\"at_ms\":5,\"kind\":\"answered\",\"who\":\"admin ann\",\"what\":\"pause transfers\",\"request\":{\"x\":1},\"outcome\":\"done\"}",
+            ),
+            line(
+                "{\"sequence\":2,\"previous\":\"00\",\"at\":\"\",\"at_ms\":6,\"kind\":\"note\",\"what\":\"the end was cut off\"}",
+            ),
+            line(
+                "{\"sequence\":3,\"previous\":\"00\",\"at\":\"\",\"at_ms\":7,\"kind\":\"note\",\"what\":\"the node starts for the 4. time, with version 0.1.0\"}",
+            ),
+            line(
+                "{\"sequence\":4,\"previous\":\"00\",\"at\":\"\",\"at_ms\":9,\"kind\":\"note\",\"what\":\"node started (boot 5, version 0.3.0)\"}",
+            ),
+            line("nonsense"),
+        ];
+        event_log.audit(NodeId(1), &lines);
+        // It has said the same with its samples.
+        event_log.started(NodeId(1), Boot(4), 8);
+        let texts: Vec<&str> = event_log.between(0, 10).map(|entry| entry.text.as_str()).collect();
+        assert_eq!(texts, ["admin ann: pause transfers: done", "the end was cut off", "started", "started"]);
+    }
+}

@@ -1,0 +1,302 @@
+//! Telemetry history in bounded memory. Charts use two time series: 15 minutes at 1 s resolution and 6 hours
+//! at 10 s. Everything else uses the full samples in [`snapshots`].
+//!
+//! Missing samples are gaps, never zeros, and duplicates are ignored. [`crate::state::node`] corrects clock
+//! skew before samples are inserted.
+
+pub mod series;
+pub mod slot;
+pub mod snapshots;
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use shared::id::NodeId;
+use shared::wire::telemetry::{Resolution, Sample};
+
+pub use series::Series;
+pub use slot::{Acks, NodeCell, OpStats, Slot};
+pub use snapshots::Snapshots;
+
+use crate::state::replica_stats::ReplicaStats;
+
+/// Memory budget for full samples, in bytes: with the series and the program itself 32 nodes stay within 32
+/// MB.
+const SNAPSHOT_BYTES_MAX: usize = 6 * 1024 * 1024;
+
+const TEN_MS: u64 = 10_000;
+
+/// Most nodes that are told apart. A cluster has at most a few hundred; what says otherwise is wrong.
+const NODES_MAX: usize = 4_096;
+
+/// Everything that is known of the past.
+#[derive(Debug, Clone)]
+pub struct History {
+    nodes: Vec<NodeId>,
+    seconds: Series,
+    tens: Series,
+    snapshots: Snapshots,
+}
+
+impl Default for History {
+    fn default() -> Self {
+        Self {
+            nodes: Vec::new(),
+            seconds: Series::new(1_000, to_usize(Resolution::Second.kept())),
+            tens: Series::new(TEN_MS, to_usize(Resolution::Ten.kept())),
+            snapshots: Snapshots::new(SNAPSHOT_BYTES_MAX),
+        }
+    }
+}
+
+/// The result of inserting a sample.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Insertion {
+    /// It was there already, or is too old.
+    Known,
+    /// It is new.
+    New,
+    /// It is new, and kept as a whole: it was rounded.
+    Whole,
+}
+
+/// What one column of a time axis shows.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Column<'a> {
+    /// Everything that was counted in it, but for acknowledgements.
+    pub slot: Cow<'a, Slot>,
+    /// How many seconds of data it is made of; rates are counts divided by this.
+    pub seconds: f64,
+}
+
+impl History {
+    /// Ingests a node's sample that belongs to the slot of that number (seconds or tens since 1970), and
+    /// rounds it if it is kept as a whole.
+    pub fn insert(
+        &mut self,
+        node: NodeId,
+        resolution: Resolution,
+        number: u64,
+        sample: &mut Sample,
+        answers: &Arc<ReplicaStats>,
+    ) -> Insertion {
+        let Some(index) = self.intern(node) else { return Insertion::Known };
+        for (replica, _) in answers.tallies() {
+            self.intern(replica);
+        }
+        let nodes = &self.nodes;
+        let series = match resolution {
+            Resolution::Second => &mut self.seconds,
+            Resolution::Ten => &mut self.tens,
+        };
+        if !series.insert(index, number, (sample, answers), |node| place_of(nodes, node)) {
+            return Insertion::Known;
+        }
+        let is_whole = self.snapshots.insert(node, resolution, number, sample, answers);
+        if is_whole { Insertion::Whole } else { Insertion::New }
+    }
+
+    /// What happened from one moment to another, Unix milliseconds; `None`: nothing is known of it. Seconds
+    /// where they are kept, tens before that.
+    pub fn column(&self, from_ms: u64, to_ms: u64) -> Option<Column<'_>> {
+        let Some(first_ms) = self.seconds.first_ms() else { return self.tens.column(from_ms, to_ms) };
+        if first_ms <= from_ms {
+            return self.seconds.column(from_ms, to_ms);
+        }
+        let tens = self.tens.column(from_ms, to_ms).filter(|tens| {
+            // Nodes that were started within these ten seconds have nothing to say of what was before.
+            let end_ms = (from_ms / TEN_MS + 1) * TEN_MS;
+            let known_ms = end_ms.saturating_sub(first_ms);
+            let told_ms = tens.slot.nodes.iter().map(|cell| u64::from(cell.seconds) * 1_000).max();
+            to_ms > first_ms || known_ms == 0 || told_ms > Some(known_ms)
+        });
+        tens.or_else(|| self.seconds.column(from_ms, to_ms))
+    }
+
+    /// Acknowledgements of gets and of puts from one moment to another, Unix milliseconds. Seconds where they
+    /// are kept, tens before that.
+    pub fn acks(&self, from_ms: u64, to_ms: u64) -> [Acks; 2] {
+        let step_ms = Resolution::Ten.seconds() * 1_000;
+        // Where both are kept, nothing is to count twice.
+        let first_ms = self.seconds.first_ms().unwrap_or(to_ms).div_ceil(step_ms) * step_ms;
+        let middle_ms = first_ms.clamp(from_ms, to_ms.max(from_ms));
+        let tens = self.tens.between(from_ms, middle_ms);
+        // A node that has said no tens yet has only seconds.
+        let has_tens = tens.clone().next().is_some();
+        let slots = tens.chain(self.seconds.between(if has_tens { middle_ms } else { from_ms }, to_ms));
+        let nodes = self.nodes.len();
+        let gets = Acks::sum(&slots.clone().map(|slot| &slot.acks[0]), nodes);
+        [gets, Acks::sum(&slots.map(|slot| &slot.acks[1]), nodes)]
+    }
+
+    /// The node whose number this is, by [`History::index_of`].
+    pub fn node_at(&self, index: u16) -> Option<NodeId> {
+        self.nodes.get(usize::from(index)).copied()
+    }
+
+    /// Every node that was heard or heard of.
+    pub fn nodes(&self) -> &[NodeId] {
+        &self.nodes
+    }
+
+    /// When a node was last heard of at a moment or before, Unix milliseconds: the end of that slot.
+    pub fn last_heard_ms(&self, node: NodeId, at_ms: u64) -> Option<u64> {
+        let index = self.index_of(node)?;
+        let second = self.seconds.last_with(index, at_ms);
+        second.max(self.tens.last_with(index, at_ms))
+    }
+
+    /// A node's number in [`NodeCell::node`].
+    pub fn index_of(&self, node: NodeId) -> Option<u16> {
+        place_of(&self.nodes, node)
+    }
+
+    /// Whole samples of chosen moments.
+    pub fn snapshots(&self) -> &Snapshots {
+        &self.snapshots
+    }
+
+    /// When the first slot begins, Unix milliseconds; `None`: there is none.
+    pub fn first_ms(&self) -> Option<u64> {
+        [&self.tens, &self.seconds].into_iter().filter_map(Series::first_ms).min()
+    }
+
+    /// The oldest moment of which anything is known, Unix milliseconds: the end of the first slot.
+    pub fn oldest_ms(&self) -> Option<u64> {
+        let all_series = [(&self.tens, Resolution::Ten), (&self.seconds, Resolution::Second)];
+        let ends =
+            all_series.map(|(series, resolution)| Some(series.first_ms()? + resolution.seconds() * 1_000));
+        ends.into_iter().flatten().min()
+    }
+
+    /// Its memory use, in bytes, but for what the allocator adds.
+    pub fn bytes(&self) -> usize {
+        self.seconds.bytes() + self.tens.bytes() + self.snapshots.bytes()
+    }
+
+    fn intern(&mut self, node: NodeId) -> Option<u16> {
+        if let Some(index) = self.index_of(node) {
+            return Some(index);
+        }
+        if self.nodes.len() >= NODES_MAX {
+            return None;
+        }
+        self.nodes.push(node);
+        self.index_of(node)
+    }
+}
+
+fn place_of(nodes: &[NodeId], node: NodeId) -> Option<u16> {
+    let place = nodes.iter().position(|known| *known == node)?;
+    u16::try_from(place).ok()
+}
+
+fn to_usize(count: u64) -> usize {
+    usize::try_from(count).unwrap_or(usize::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::wire::telemetry::Packed;
+
+    use super::*;
+
+    fn sample(gets: u64) -> Sample {
+        let mut sample = Sample { seconds: 1, ..Sample::default() };
+        sample.gets.done = gets;
+        sample
+    }
+
+    #[test]
+    fn a_column_adds_up_its_slots_and_a_gap_is_no_column() {
+        let mut history = History::default();
+        for (node, number, gets) in [(1, 100, 5), (2, 100, 7), (1, 101, 1), (1, 104, 9)] {
+            let taken =
+                history.insert(NodeId(node), Resolution::Second, number, &mut sample(gets), &Arc::default());
+            assert_ne!(taken, Insertion::Known);
+        }
+        let done = |from_s: u64, to_s: u64| {
+            history.column(from_s * 1_000, to_s * 1_000).map(|column| column.slot.reads.done)
+        };
+        assert_eq!(done(100, 101), Some(12));
+        assert_eq!(done(101, 102), Some(1));
+        assert_eq!(done(102, 104), None, "nobody was heard");
+        assert_eq!(done(100, 105), Some(22));
+        assert_eq!(done(90, 99), None);
+    }
+
+    #[test]
+    fn what_comes_twice_counts_once() {
+        let mut history = History::default();
+        let mut insert =
+            || history.insert(NodeId(1), Resolution::Second, 100, &mut sample(5), &Arc::default());
+        assert_eq!(insert(), Insertion::Whole);
+        assert_eq!(insert(), Insertion::Known);
+        assert_eq!(history.column(100_000, 101_000).unwrap().slot.reads.done, 5);
+    }
+
+    #[test]
+    fn tens_stand_in_where_seconds_are_gone() {
+        let mut history = History::default();
+        let mut ten = sample(50);
+        ten.seconds = 10;
+        history.insert(NodeId(1), Resolution::Ten, 10, &mut ten, &Arc::default());
+        history.insert(NodeId(1), Resolution::Second, 110, &mut sample(3), &Arc::default());
+        let column = history.column(104_000, 105_000).unwrap();
+        assert_eq!((column.slot.reads.done, column.seconds), (50, 10.0));
+        assert_eq!(history.column(110_000, 111_000).unwrap().slot.reads.done, 3);
+        assert_eq!(history.oldest_ms(), Some(110_000));
+        assert_eq!(history.last_heard_ms(NodeId(1), 109_000), Some(110_000));
+        assert_eq!(history.last_heard_ms(NodeId(1), 500_000), Some(111_000));
+        assert_eq!(history.last_heard_ms(NodeId(2), 500_000), None);
+    }
+
+    #[test]
+    fn nothing_is_shown_of_the_time_before_the_first_start() {
+        let mut history = History::default();
+        let mut ten = sample(50);
+        ten.seconds = 4;
+        history.insert(NodeId(1), Resolution::Ten, 10, &mut ten, &Arc::default());
+        for number in 106..110 {
+            history.insert(NodeId(1), Resolution::Second, number, &mut sample(3), &Arc::default());
+        }
+        assert_eq!(history.column(102_000, 103_000), None);
+        assert_eq!(history.column(106_000, 107_000).unwrap().slot.reads.done, 3);
+    }
+
+    #[test]
+    fn thirty_two_busy_nodes_stay_within_their_room() {
+        const SECONDS: u64 = 12;
+        let mut history = History::default();
+        for number in 0..SECONDS {
+            for node in 1..=32 {
+                let (mut sample, answers) = Packed::new(&busy(node)).unpack_with().unwrap().split();
+                let number = 100_000 + number;
+                history.insert(NodeId(node), Resolution::Second, number, &mut sample, &Arc::new(answers));
+            }
+        }
+        // Snapshots have a bound of their own.
+        let all_series = (history.bytes() - history.snapshots.bytes()) as u64;
+        let whole = all_series / SECONDS * (Resolution::Second.kept() + Resolution::Ten.kept());
+        assert!(whole < 9 * 1024 * 1024, "{whole} bytes");
+    }
+
+    fn busy(node: u64) -> Sample {
+        use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample, RangeSample};
+        let histogram =
+            Histogram::new((1..60).map(|place| (place * place * 37, 5 + u64::from(place))).collect())
+                .unwrap();
+        let mut sample = sample(900 + node);
+        sample.gets.latencies = histogram.clone();
+        sample.puts = sample.gets.clone();
+        sample.gets.ranks = vec![histogram.clone(); 3];
+        let answers = AnswerSample { latencies: histogram, decided: 3 };
+        sample.peers = (1..=32)
+            .map(|peer| PeerSample { node: NodeId(peer), gets: answers.clone(), puts: answers.clone() })
+            .collect();
+        sample.ranges = (0..=255)
+            .map(|range| RangeSample { range, gets: 3, puts: 2, read_bytes: 3_000, written_bytes: 2_000 })
+            .collect();
+        sample
+    }
+}

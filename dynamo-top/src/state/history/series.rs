@@ -1,0 +1,133 @@
+//! A fixed-resolution time series that evicts its oldest slots.
+
+use std::borrow::Cow;
+use std::collections::VecDeque;
+
+use shared::id::NodeId;
+use shared::wire::telemetry::Sample;
+
+use super::{Column, Slot};
+use crate::state::replica_stats::ReplicaStats;
+
+/// Slots of equal length.
+#[derive(Debug, Clone)]
+pub struct Series {
+    step_ms: u64,
+    slots_max: usize,
+    /// The number of the first slot: its beginning since 1970 in steps.
+    first: u64,
+    slots: VecDeque<Slot>,
+}
+
+impl Series {
+    /// Of slots of this length, at most so many.
+    pub fn new(step_ms: u64, slots_max: usize) -> Self {
+        Self { step_ms, slots_max, first: 0, slots: VecDeque::new() }
+    }
+
+    /// Adds a node's sample to the slot of that number. Whether it was new; what is older than the series is
+    /// long is not. The numbers of other nodes are looked up.
+    pub fn insert(
+        &mut self,
+        node: u16,
+        number: u64,
+        response: (&Sample, &ReplicaStats),
+        index_of: impl Fn(NodeId) -> Option<u16>,
+    ) -> bool {
+        self.slot_mut(number).is_some_and(|slot| slot.insert(node, response, index_of))
+    }
+
+    /// When the first slot begins, Unix milliseconds.
+    pub fn first_ms(&self) -> Option<u64> {
+        (!self.slots.is_empty()).then(|| self.first.saturating_mul(self.step_ms))
+    }
+
+    /// Everything from one moment to another; `None`: nothing is known of it.
+    pub fn column(&self, from_ms: u64, to_ms: u64) -> Option<Column<'_>> {
+        let (mut column, mut slots) = (None::<Cow<'_, Slot>>, 0.0);
+        for slot in self.between(from_ms, to_ms) {
+            slots += 1.0;
+            match &mut column {
+                None => column = Some(Cow::Borrowed(slot)),
+                Some(column) => column.to_mut().absorb(slot),
+            }
+        }
+        #[expect(clippy::cast_precision_loss, reason = "a step is a few seconds")]
+        let step_s = self.step_ms as f64 / 1_000.0;
+        column.map(|slot| Column { slot, seconds: slots * step_s })
+    }
+
+    /// The slots of which anything is known, from one moment to another.
+    pub fn between(&self, from_ms: u64, to_ms: u64) -> impl Iterator<Item = &Slot> + Clone {
+        let (from, end) = (from_ms / self.step_ms, to_ms.div_ceil(self.step_ms));
+        let place = |number: u64| {
+            usize::try_from(number.saturating_sub(self.first))
+                .map_or(self.slots.len(), |place| place.min(self.slots.len()))
+        };
+        let (from, end) = (place(from), place(end));
+        self.slots.range(from.min(end)..end).filter(|slot| !slot.nodes.is_empty())
+    }
+
+    /// When the last slot up to a moment ended in which a node was heard, Unix milliseconds.
+    pub fn last_with(&self, node: u16, at_ms: u64) -> Option<u64> {
+        let last = (at_ms / self.step_ms).checked_sub(self.first)?;
+        let held = usize::try_from(last).unwrap_or(usize::MAX).saturating_add(1).min(self.slots.len());
+        let place = (0..held)
+            .rev()
+            .find(|place| self.slots.get(*place).is_some_and(|slot| slot.cell_of(node).is_some()))?;
+        Some((self.first + place as u64 + 1) * self.step_ms)
+    }
+
+    /// Its memory use.
+    pub fn bytes(&self) -> usize {
+        self.slots.capacity() * size_of::<Slot>() + self.slots.iter().map(Slot::bytes).sum::<usize>()
+    }
+
+    /// The slot of that number, made if it fits in.
+    fn slot_mut(&mut self, number: u64) -> Option<&mut Slot> {
+        let kept = self.slots_max as u64;
+        if self.slots.is_empty() {
+            self.first = number;
+        }
+        let end = self.first + self.slots.len() as u64;
+        if number >= end.saturating_add(kept) {
+            // So far ahead that nothing of what is here would stay.
+            self.slots.clear();
+            self.first = number;
+        } else if number < self.first && end - number > kept {
+            return None;
+        }
+        while number < self.first {
+            self.slots.push_front(Slot::default());
+            self.first -= 1;
+        }
+        while number >= self.first + self.slots.len() as u64 {
+            self.slots.push_back(Slot::default());
+            if self.slots.len() > self.slots_max {
+                self.slots.pop_front();
+                self.first += 1;
+            }
+        }
+        self.slots.get_mut(usize::try_from(number - self.first).ok()?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_oldest_go_and_what_is_older_still_does_not_come_back() {
+        let mut series = Series::new(1_000, 10);
+        let response = (&Sample::default(), &ReplicaStats::default());
+        for number in [50, 45, 59] {
+            assert!(series.insert(0, number, response, |_| None));
+        }
+        assert_eq!(series.first_ms(), Some(50_000), "ten slots up to 59");
+        assert!(!series.insert(0, 49, response, |_| None));
+        assert_eq!(series.last_with(0, 58_000), Some(51_000));
+        assert!(series.insert(0, 1_000_000, response, |_| None), "a leap forgets what was");
+        assert_eq!(series.first_ms(), Some(1_000_000_000));
+        assert_eq!(series.last_with(0, 58_000), None);
+    }
+}

@@ -1,0 +1,180 @@
+//! Cluster-wide chart data for one 1 s or 10 s interval.
+
+use shared::id::NodeId;
+use shared::wire::telemetry::{OperationSample, Sample};
+
+use crate::state::replica_stats::{ReplicaStats, Tally};
+use crate::stats::counts::Counts;
+use crate::stats::digest::Digest;
+
+/// How many ranks of acknowledgements are kept: more replicas a key than this nobody has.
+const RANKS_MAX: usize = 8;
+
+/// Cluster-wide counts and latencies for one kind of operation.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct OpStats {
+    /// How many were done.
+    pub done: u64,
+    /// How many failed, or ended nobody knows how.
+    pub failed: u64,
+    /// How long those took that were done.
+    pub digest: Digest,
+}
+
+/// One node's part.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct NodeCell {
+    /// Which, by [`super::History::index_of`].
+    pub node: u16,
+    /// How many seconds its sample covers.
+    pub seconds: u16,
+    /// Gets that it coordinated.
+    pub gets: u32,
+    /// Puts and deletes that it coordinated.
+    pub puts: u32,
+    /// The 99th percentile of these gets, microseconds; zero: there were none.
+    pub read_p99_us: u32,
+    /// The 99th percentile of these puts.
+    pub write_p99_us: u32,
+}
+
+/// Acknowledgements of one kind of operation.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Acks {
+    /// How long the first took, the second...; coarse.
+    pub ranks: Vec<Digest>,
+    /// How many quorums each node's answers made, by [`super::History::index_of`].
+    pub decided: Counts,
+}
+
+/// One second or ten of the whole cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Slot {
+    /// Gets.
+    pub reads: OpStats,
+    /// Puts and deletes.
+    pub writes: OpStats,
+    /// Whoever was heard.
+    pub nodes: Vec<NodeCell>,
+    /// Acknowledgements of gets, and of puts and deletes.
+    pub acks: [Acks; 2],
+}
+
+impl OpStats {
+    fn insert(&mut self, operations: &OperationSample) {
+        self.done = self.done.saturating_add(operations.done);
+        self.failed = self.failed.saturating_add(operations.failed).saturating_add(operations.unknown);
+        if !operations.latencies.is_empty() {
+            self.digest.absorb(&Digest::of(&operations.latencies));
+        }
+    }
+
+    fn absorb(&mut self, other: &Self) {
+        self.done = self.done.saturating_add(other.done);
+        self.failed = self.failed.saturating_add(other.failed);
+        if !other.digest.is_empty() {
+            self.digest.absorb(&other.digest);
+        }
+    }
+}
+
+impl Acks {
+    /// The sum of all of these, where there are so many nodes.
+    pub fn sum<'a>(all: &(impl Iterator<Item = &'a Self> + Clone), nodes: usize) -> Self {
+        let ranks = all.clone().map(|acks| acks.ranks.len()).max().unwrap_or(0);
+        let of_rank = |rank| all.clone().filter_map(move |acks| acks.ranks.get(rank));
+        Self {
+            ranks: (0..ranks).map(|rank| Digest::sum(of_rank(rank))).collect(),
+            decided: Counts::sum(all.clone().map(|acks| &acks.decided), nodes),
+        }
+    }
+
+    fn insert(&mut self, operations: &OperationSample, decided: impl Iterator<Item = (u16, u64)>) {
+        let ranks = operations.ranks.len().min(RANKS_MAX);
+        if self.ranks.len() < ranks {
+            self.ranks.resize(ranks, Digest::default());
+        }
+        for (ours, theirs) in self.ranks.iter_mut().zip(&operations.ranks) {
+            ours.absorb(&Digest::coarse(theirs));
+        }
+        self.decided.absorb(&decided.collect());
+    }
+
+    fn bytes(&self) -> usize {
+        let ranks: usize = self.ranks.iter().map(Digest::bytes).sum();
+        self.ranks.capacity() * size_of::<Digest>() + ranks + self.decided.bytes()
+    }
+}
+
+impl Slot {
+    /// Adds a node's sample, if it is not there yet. Whether it was new. The numbers of other nodes are
+    /// looked up.
+    pub fn insert(
+        &mut self,
+        node: u16,
+        (sample, answers): (&Sample, &ReplicaStats),
+        index_of: impl Fn(NodeId) -> Option<u16>,
+    ) -> bool {
+        if self.cell_of(node).is_some() {
+            return false;
+        }
+        let mut tallies: Vec<(u16, [Tally; 2])> =
+            answers.tallies().filter_map(|(node, tallies)| Some((index_of(node)?, tallies))).collect();
+        tallies.sort_by_key(|(index, _)| *index);
+        let [gets, puts] = &mut self.acks;
+        gets.insert(&sample.gets, tallies.iter().map(|(index, [tally, _])| (*index, tally.decided)));
+        puts.insert(&sample.puts, tallies.iter().map(|(index, [_, tally])| (*index, tally.decided)));
+        self.reads.insert(&sample.gets);
+        self.writes.insert(&sample.puts);
+        let p99 = |operations: &OperationSample| operations.latencies.quantile_us(990_000).unwrap_or(0);
+        self.nodes.push(NodeCell {
+            node,
+            seconds: u16::try_from(sample.seconds.max(1)).unwrap_or(u16::MAX),
+            gets: u32::try_from(sample.gets.count()).unwrap_or(u32::MAX),
+            puts: u32::try_from(sample.puts.count()).unwrap_or(u32::MAX),
+            read_p99_us: p99(&sample.gets),
+            write_p99_us: p99(&sample.puts),
+        });
+        true
+    }
+
+    /// A node's part; `None`: it was not heard.
+    pub fn cell_of(&self, node: u16) -> Option<&NodeCell> {
+        self.nodes.iter().find(|cell| cell.node == node)
+    }
+
+    /// Adds a later slot: counts are added, percentiles are the longest. Acknowledgements are none of a
+    /// column's.
+    pub fn absorb(&mut self, other: &Self) {
+        self.reads.absorb(&other.reads);
+        self.writes.absorb(&other.writes);
+        for cell in &other.nodes {
+            match self.nodes.iter_mut().find(|ours| ours.node == cell.node) {
+                Some(ours) => ours.absorb(cell),
+                None => self.nodes.push(*cell),
+            }
+        }
+    }
+
+    /// Bytes that it takes beside its own place.
+    pub fn bytes(&self) -> usize {
+        let acks: usize = self.acks.iter().map(Acks::bytes).sum();
+        let nodes = self.nodes.capacity() * size_of::<NodeCell>();
+        self.reads.digest.bytes() + self.writes.digest.bytes() + nodes + acks
+    }
+}
+
+impl NodeCell {
+    /// Operations a second.
+    pub fn ops_per_s(&self) -> f64 {
+        (f64::from(self.gets) + f64::from(self.puts)) / f64::from(self.seconds.max(1))
+    }
+
+    fn absorb(&mut self, other: &Self) {
+        self.seconds = self.seconds.saturating_add(other.seconds);
+        self.gets = self.gets.saturating_add(other.gets);
+        self.puts = self.puts.saturating_add(other.puts);
+        self.read_p99_us = self.read_p99_us.max(other.read_p99_us);
+        self.write_p99_us = self.write_p99_us.max(other.write_p99_us);
+    }
+}

@@ -1,0 +1,212 @@
+//! Full samples kept for rewinding. They are thinned exponentially with age, and further when they exceed the
+//! memory budget.
+//!
+//! Retention depends only on age, so a point in time is kept for all nodes or for none.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use shared::id::NodeId;
+use shared::wire::telemetry::{Histogram, Packed, Resolution, Sample};
+
+use crate::state::replica_stats::{ReplicaStats, ReplicaWindow};
+
+/// Seconds of the last so many are all kept, while there is space.
+const DENSE_S: u64 = 1_024;
+
+/// The least that [`DENSE_S`] is halved to: whatever the space, the last seconds are there.
+const DENSE_LEAST_S: u64 = 4;
+
+/// From this distance between moments on, tens stand for seconds.
+const TENS_FROM_S: u64 = 16;
+
+/// A moment: its resolution and the number of its slot.
+type Key = (Resolution, u64);
+
+/// A full sample, packed.
+#[derive(Debug, Clone)]
+struct StoredSample {
+    /// All but what replicas answered.
+    sample: Packed,
+    /// What they answered.
+    answers: Arc<ReplicaStats>,
+}
+
+/// The samples of a moment, added up for each node.
+pub type Sums = BTreeMap<NodeId, (Sample, ReplicaWindow)>;
+
+/// Full samples at selected times.
+#[derive(Debug, Clone)]
+pub struct Snapshots {
+    bytes_max: usize,
+    bytes: usize,
+    dense_s: u64,
+    newest_s: u64,
+    moments: BTreeMap<Key, Vec<(NodeId, StoredSample)>>,
+    inserted: u64,
+}
+
+impl Snapshots {
+    /// None yet, and at most so many bytes of them.
+    pub fn new(bytes_max: usize) -> Self {
+        Self { bytes_max, bytes: 0, dense_s: DENSE_S, newest_s: 0, moments: BTreeMap::new(), inserted: 0 }
+    }
+
+    /// Keeps a sample, if its moment is to be kept; then also rounds it to what is kept. Whether it was.
+    pub fn insert(
+        &mut self,
+        node: NodeId,
+        resolution: Resolution,
+        number: u64,
+        sample: &mut Sample,
+        answers: &Arc<ReplicaStats>,
+    ) -> bool {
+        let end_s = (number + 1) * resolution.seconds();
+        self.newest_s = self.newest_s.max(end_s);
+        if !self.is_kept((resolution, number)) {
+            return false;
+        }
+        coarsen(sample);
+        let kept = StoredSample { sample: Packed::new(sample), answers: answers.clone() };
+        self.bytes += kept.bytes();
+        self.moments.entry((resolution, number)).or_default().push((node, kept));
+        self.inserted += 1;
+        if self.inserted.is_multiple_of(64) || self.bytes > self.bytes_max {
+            self.thin();
+        }
+        true
+    }
+
+    /// Every node's samples of the `span_s` seconds that end with this moment (Unix milliseconds), each
+    /// node's added up; where seconds are not kept any more, the last ten before the moment. And when that
+    /// ended.
+    pub fn at(&self, at_ms: u64, span_s: u64) -> (u64, Sums) {
+        let last_s = at_ms / 1_000;
+        let seconds = (Resolution::Second, last_s.saturating_sub(span_s))..(Resolution::Second, last_s);
+        let (mut end_s, mut samples) = (0, Vec::new());
+        for ((_, number), of_all) in self.moments.range(seconds) {
+            end_s = number + 1;
+            samples.extend(of_all);
+        }
+        let ten = self.moments.range((Resolution::Ten, 0)..(Resolution::Ten, last_s / 10)).next_back();
+        if let (true, Some(((_, number), of_all))) = (samples.is_empty(), ten) {
+            end_s = (number + 1) * 10;
+            samples.extend(of_all);
+        }
+        (end_s * 1_000, sums(samples))
+    }
+
+    /// Their memory use.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Whether a moment is to be kept, by its age.
+    fn is_kept(&self, (resolution, number): Key) -> bool {
+        let step_s = resolution.seconds();
+        let age_s = self.newest_s.saturating_sub((number + 1) * step_s);
+        let apart_s = (age_s / self.dense_s).next_power_of_two();
+        match resolution {
+            Resolution::Second => apart_s < TENS_FROM_S && number.is_multiple_of(apart_s),
+            Resolution::Ten => number.is_multiple_of((apart_s / TENS_FROM_S).max(1)),
+        }
+    }
+
+    /// Lets go what is not to be kept any more; while that is not enough, keeps less.
+    fn thin(&mut self) {
+        loop {
+            let mut moments = std::mem::take(&mut self.moments);
+            moments.retain(|key, _| self.is_kept(*key));
+            self.bytes = moments.values().flatten().map(|(_, kept)| kept.bytes()).sum();
+            self.moments = moments;
+            if self.bytes <= self.bytes_max || self.dense_s <= DENSE_LEAST_S {
+                return;
+            }
+            self.dense_s /= 2;
+        }
+    }
+}
+
+/// Rounds times to what can be told apart on a screen, and leaves out those that are shown over time only.
+fn coarsen(sample: &mut Sample) {
+    for operation in [&mut sample.gets, &mut sample.puts] {
+        operation.latencies.coarsen(4);
+        operation.in_vain = Histogram::default();
+        operation.ranks = Vec::new();
+    }
+}
+
+/// Adds up samples that come in order, node by node.
+fn sums<'a>(samples: impl IntoIterator<Item = &'a (NodeId, StoredSample)>) -> Sums {
+    let mut sums: BTreeMap<NodeId, (Sample, Vec<Arc<ReplicaStats>>)> = BTreeMap::new();
+    for (node, kept) in samples {
+        // Invariant: it was packed here, so that it can be read.
+        let Ok(sample) = kept.sample.unpack() else { continue };
+        match sums.get_mut(node) {
+            Some((sum, answers)) => {
+                sum.absorb(&sample);
+                answers.push(kept.answers.clone());
+            }
+            None => _ = sums.insert(*node, (sample, vec![kept.answers.clone()])),
+        }
+    }
+    sums.into_iter().map(|(node, (sum, answers))| (node, (sum, ReplicaWindow::of(answers)))).collect()
+}
+
+impl StoredSample {
+    /// Its memory use.
+    fn bytes(&self) -> usize {
+        // The bytes have an owner and a place in the map of their own.
+        self.sample.body.len() + 96 + self.answers.bytes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sample(gets: u64) -> Sample {
+        let mut sample = Sample { seconds: 1, ..Sample::default() };
+        sample.gets.done = gets;
+        sample
+    }
+
+    #[test]
+    fn a_moment_is_the_sum_of_its_last_seconds() {
+        let mut snapshots = Snapshots::new(1 << 20);
+        for number in 100..110 {
+            snapshots.insert(NodeId(1), Resolution::Second, number, &mut sample(number), &Arc::default());
+        }
+        let (end_ms, sums) = snapshots.at(105_000, 3);
+        assert_eq!(end_ms, 105_000);
+        assert_eq!(sums[&NodeId(1)].0.gets.done, 102 + 103 + 104);
+        assert_eq!(sums[&NodeId(1)].0.seconds, 3);
+        assert!(snapshots.at(90_000, 3).1.is_empty());
+    }
+
+    #[test]
+    fn the_younger_the_denser_and_all_nodes_alike() {
+        let mut snapshots = Snapshots::new(64 * 1024);
+        for number in 0..4_000 {
+            for node in [1, 2] {
+                snapshots.insert(NodeId(node), Resolution::Second, number, &mut sample(1), &Arc::default());
+                if number % 10 == 9 {
+                    snapshots.insert(
+                        NodeId(node),
+                        Resolution::Ten,
+                        number / 10,
+                        &mut sample(10),
+                        &Arc::default(),
+                    );
+                }
+            }
+        }
+        assert!(snapshots.bytes() <= 64 * 1024, "{}", snapshots.bytes());
+        for at_s in [4_000, 3_990, 3_000, 1_000] {
+            let (end_ms, sums) = snapshots.at(at_s * 1_000, 5);
+            assert_eq!(sums.len(), 2, "both nodes, or neither");
+            assert!(end_ms <= at_s * 1_000 && at_s * 1_000 - end_ms < 600_000, "{at_s} s: {end_ms}");
+        }
+        assert_eq!(snapshots.at(4_000_000, 1).0, 4_000_000, "the newest second is there");
+    }
+}

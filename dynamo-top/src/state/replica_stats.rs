@@ -1,0 +1,267 @@
+//! Response counts and latencies per coordinator and replica. There is an entry for every pair of nodes every
+//! second and most panes need only the counts, so latencies stay packed until requested.
+
+use std::fmt;
+use std::sync::Arc;
+
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use shared::id::NodeId;
+use shared::wire::telemetry::{AnswerSample, PeerSample};
+
+use crate::stats::buckets::Buckets;
+use crate::stats::counts;
+use crate::stats::op_kind::OpKind;
+
+/// How times are told apart: at most an eighth too long.
+const BUCKETS: Buckets = Buckets::new(3);
+
+/// Replica responses to one coordinator during one sample.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct ReplicaStats {
+    replicas: Vec<Replica>,
+    /// Counts by time of all of them, one after the other.
+    times: Vec<u8>,
+}
+
+/// One replica's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Replica {
+    node: NodeId,
+    /// To gets, and to puts.
+    parts: [Part; 2],
+}
+
+/// One replica's to one kind of operation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Part {
+    tally: Tally,
+    /// Where its times begin and end.
+    from: u32,
+    to: u32,
+}
+
+/// How many answers there were.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Tally {
+    /// In all.
+    pub count: u64,
+    /// Of these, how many made the quorum.
+    pub decided: u64,
+}
+
+impl Tally {
+    fn add(&mut self, more: Self) {
+        self.count = self.count.saturating_add(more.count);
+        self.decided = self.decided.saturating_add(more.decided);
+    }
+}
+
+impl ReplicaStats {
+    /// Who answered how much, to gets and to puts.
+    pub fn tallies(&self) -> impl Iterator<Item = (NodeId, [Tally; 2])> {
+        self.replicas.iter().map(|replica| (replica.node, replica.parts.map(|part| part.tally)))
+    }
+
+    /// The bytes that they take.
+    pub fn bytes(&self) -> usize {
+        size_of::<Self>() + self.replicas.capacity() * size_of::<Replica>() + self.times.capacity()
+    }
+
+    fn push(&mut self, peer: &PeerSample) {
+        let parts = [&peer.gets, &peer.puts].map(|answers| Part::pack(answers, &mut self.times));
+        self.replicas.push(Replica { node: peer.node, parts });
+    }
+
+    fn times_of(&self, part: &Part) -> counts::Iter<'_> {
+        // Invariant: they were written there.
+        let bytes = usize::try_from(part.from).ok().zip(usize::try_from(part.to).ok());
+        counts::unpack(bytes.and_then(|(from, to)| self.times.get(from..to)).unwrap_or_default())
+    }
+}
+
+impl<'de> Deserialize<'de> for ReplicaStats {
+    /// From what a node sends as [`PeerSample`]s, of which only one at a time is unfolded.
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_seq(Peers)
+    }
+}
+
+/// Reads answers as they travel.
+struct Peers;
+
+/// For so many replicas space is made at once on the word of whoever sent them: more no node tells apart.
+const PEERS_EXPECTED_MAX: usize = 64;
+
+impl<'de> Visitor<'de> for Peers {
+    type Value = ReplicaStats;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a sequence of peer samples")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut peers: A) -> Result<ReplicaStats, A::Error> {
+        let expected = peers.size_hint().unwrap_or(0).min(PEERS_EXPECTED_MAX);
+        let mut answers = ReplicaStats {
+            replicas: Vec::with_capacity(expected),
+            times: Vec::with_capacity(expected * 256),
+        };
+        while let Some(peer) = peers.next_element::<PeerSample>()? {
+            answers.push(&peer);
+        }
+        // Thousands of seconds are kept.
+        answers.replicas.shrink_to_fit();
+        answers.times.shrink_to_fit();
+        Ok(answers)
+    }
+}
+
+impl Part {
+    fn pack(answers: &AnswerSample, times: &mut Vec<u8>) -> Self {
+        let place = |times: &Vec<u8>| u32::try_from(times.len()).unwrap_or(u32::MAX);
+        let from = place(times);
+        let buckets = answers.latencies.buckets().iter();
+        counts::pack(buckets.map(|&(upper_us, count)| (BUCKETS.of(upper_us), count)), times);
+        let tally = Tally { count: answers.latencies.count(), decided: answers.decided };
+        Self { tally, from, to: place(times) }
+    }
+}
+
+/// Replica responses to one coordinator over several samples.
+#[derive(Debug, Clone, Default)]
+pub struct ReplicaWindow {
+    seconds: Vec<Arc<ReplicaStats>>,
+    /// Their sums, by replica.
+    tallies: Vec<(NodeId, [Tally; 2])>,
+}
+
+impl ReplicaWindow {
+    /// Everything of these.
+    pub fn of(seconds: Vec<Arc<ReplicaStats>>) -> Self {
+        let mut answered = Self { seconds: Vec::new(), tallies: Vec::new() };
+        for (place, (replica, more)) in seconds.iter().flat_map(|answers| answers.tallies().enumerate()) {
+            answered.add(place, replica, more);
+        }
+        Self { seconds, ..answered }
+    }
+
+    /// Who answered how much, to gets and to puts.
+    pub fn tallies(&self) -> &[(NodeId, [Tally; 2])] {
+        &self.tallies
+    }
+
+    /// How much a replica answered; `None`: nothing.
+    pub fn tally_of(&self, replica: NodeId, kind: OpKind) -> Option<Tally> {
+        self.tallies
+            .get(self.place_of(replica).ok()?)
+            .map(|(_, tallies)| *kind.of(tallies))
+            .filter(|tally| tally.count > 0)
+    }
+
+    /// Adds to the sums of a replica. Most seconds name the same replicas in the same order: it is looked for
+    /// at that place first.
+    fn add(&mut self, place: usize, replica: NodeId, more: [Tally; 2]) {
+        let is_there = self.tallies.get(place).is_some_and(|(node, _)| *node == replica);
+        let place = if is_there { Ok(place) } else { self.place_of(replica) };
+        match place.map(|place| self.tallies.get_mut(place)) {
+            Ok(Some((_, sums))) => sums.iter_mut().zip(more).for_each(|(sum, more)| sum.add(more)),
+            Ok(None) => {}
+            Err(place) => self.tallies.insert(place, (replica, more)),
+        }
+    }
+
+    fn place_of(&self, replica: NodeId) -> Result<usize, usize> {
+        self.tallies.binary_search_by_key(&replica, |(node, _)| *node)
+    }
+
+    /// Adds how long a replica's answers took.
+    pub fn add_times(&self, replica: NodeId, kind: OpKind, to: &mut Latencies) {
+        for answers in &self.seconds {
+            if let Some(replica) = answers.replicas.iter().find(|one| one.node == replica) {
+                to.add(answers.times_of(kind.of(&replica.parts)));
+            }
+        }
+    }
+}
+
+/// A histogram of response latencies.
+#[derive(Debug, Clone)]
+pub struct Latencies {
+    counts: Vec<u64>,
+}
+
+impl Default for Latencies {
+    fn default() -> Self {
+        Self { counts: vec![0; BUCKETS.count()] }
+    }
+}
+
+impl Latencies {
+    /// The time that so many of a million did not exceed, in microseconds; `None`: there were no answers.
+    pub fn quantile_us(&self, of_million: u32) -> Option<u64> {
+        let all: u64 = self.counts.iter().sum();
+        let wanted = (u128::from(all) * u128::from(of_million)).div_ceil(1_000_000);
+        let mut sum = 0;
+        let buckets = (0..).zip(&self.counts).filter(|(_, count)| **count > 0);
+        let mut sums = buckets.map(|(bucket, count)| {
+            sum += u128::from(*count);
+            (bucket, sum)
+        });
+        sums.find(|(_, sum)| *sum >= wanted).map(|(bucket, _)| BUCKETS.end_us(bucket) - 1)
+    }
+
+    fn add(&mut self, times: counts::Iter<'_>) {
+        for (bucket, count) in times {
+            if let Some(sum) = self.counts.get_mut(usize::from(bucket)) {
+                *sum = sum.saturating_add(count);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::wire::telemetry::{Histogram, Packed, Sample};
+
+    use super::*;
+
+    fn answers(buckets: &[(u32, u64)]) -> AnswerSample {
+        AnswerSample { latencies: Histogram::new(buckets.to_vec()).unwrap(), decided: 2 }
+    }
+
+    fn second(node: u64, gets: &[(u32, u64)], puts: &[(u32, u64)]) -> Arc<ReplicaStats> {
+        let peer = PeerSample { node: NodeId(node), gets: answers(gets), puts: answers(puts) };
+        let peers = vec![peer.clone(), PeerSample { node: NodeId(9), ..peer }];
+        let sample = Packed::new(&Sample { peers, ..Sample::default() });
+        Arc::new(sample.unpack_with().unwrap().peers)
+    }
+
+    #[test]
+    fn seconds_add_up_replica_by_replica() {
+        let seconds = vec![
+            second(1, &[(100, 5), (30_000, 1)], &[]),
+            second(2, &[(7, 1)], &[(u32::MAX, 300)]),
+            second(1, &[(101, 4), (900, 40)], &[(0, 1)]),
+        ];
+        let answered = ReplicaWindow::of(seconds);
+        let counts = |node| {
+            let of = |kind| answered.tally_of(NodeId(node), kind).map(|tally| (tally.count, tally.decided));
+            [of(OpKind::Reads), of(OpKind::Writes)]
+        };
+        assert_eq!(counts(1), [Some((50, 4)), Some((1, 4))]);
+        assert_eq!(counts(2), [Some((1, 2)), Some((300, 2))]);
+        assert_eq!(counts(9), [Some((51, 6)), Some((301, 6))]);
+        assert_eq!(counts(3), [None, None]);
+        let quantile_us = |node, kind, of_million| {
+            let mut times = Latencies::default();
+            answered.add_times(NodeId(node), kind, &mut times);
+            times.quantile_us(of_million)
+        };
+        assert_eq!(quantile_us(1, OpKind::Reads, 100_000), Some(103));
+        assert_eq!(quantile_us(1, OpKind::Reads, 500_000), Some(959));
+        assert_eq!(quantile_us(1, OpKind::Reads, 1_000_000), Some(30_719));
+        assert_eq!(quantile_us(2, OpKind::Reads, 990_000), Some(7));
+        assert_eq!(quantile_us(2, OpKind::Writes, 1), Some(u64::from(u32::MAX)));
+        assert_eq!(quantile_us(3, OpKind::Reads, 500_000), None);
+    }
+}

@@ -1,0 +1,64 @@
+//! The latency range of a heat map. To keep rows stable, it grows immediately but shrinks only when much of
+//! it is empty over the whole visible window.
+
+/// How much longer the durations at one end must have become empty before they are left out: doublings.
+const EMPTY_MIN: i32 = 3;
+
+/// From and to, as whole doublings of a microsecond.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Scale {
+    low: i32,
+    high: i32,
+}
+
+impl Scale {
+    /// Over durations from and to, microseconds.
+    pub fn over(low_us: f64, high_us: f64) -> Self {
+        let doublings = |us: f64| if us.is_finite() { us.max(1.0).log2() } else { 0.0 };
+        let low = whole(doublings(low_us).floor());
+        Self { low, high: whole(doublings(high_us).ceil()).max(low + 1) }
+    }
+
+    /// What is shown where this is needed and `shown` was shown.
+    #[must_use]
+    pub fn after(self, shown: Option<Self>) -> Self {
+        let Some(shown) = shown else { return self };
+        let low = if self.low - shown.low >= EMPTY_MIN { self.low } else { self.low.min(shown.low) };
+        let high = if shown.high - self.high >= EMPTY_MIN { self.high } else { self.high.max(shown.high) };
+        Self { low, high }
+    }
+
+    /// From and to, microseconds.
+    pub fn bounds_us(self) -> (f64, f64) {
+        (f64::from(self.low).exp2(), f64::from(self.high).exp2())
+    }
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "doublings of a microsecond: at most a thousand")]
+fn whole(doublings: f64) -> i32 {
+    doublings as i32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_grows_at_once_and_shrinks_late() {
+        let first = Scale::over(600.0, 20_000.0);
+        assert_eq!(first.bounds_us(), (512.0, 32_768.0));
+        let grown = Scale::over(300.0, 90_000.0).after(Some(first));
+        assert_eq!(grown.bounds_us(), (256.0, 131_072.0));
+        assert_eq!(Scale::over(600.0, 20_000.0).after(Some(grown)), grown, "a little less is no other scale");
+        assert_eq!(Scale::over(2_100.0, 20_000.0).after(Some(grown)).bounds_us(), (2_048.0, 131_072.0));
+        assert_eq!(Scale::over(600.0, 16_000.0).after(Some(grown)).bounds_us(), (256.0, 16_384.0));
+    }
+
+    #[test]
+    fn no_sense_does_no_harm() {
+        for (low_us, high_us) in [(f64::NAN, f64::INFINITY), (0.0, 0.0), (9.0, 3.0), (-1.0, 1.0)] {
+            let (low, high) = Scale::over(low_us, high_us).bounds_us();
+            assert!(low < high, "{low_us} {high_us}");
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Past versions of a value, in bounded memory. Older versions are thinned first.
+
+use std::collections::VecDeque;
+use std::marker::PhantomData;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use shared::wire;
+
+/// The memory budget, in bytes.
+const BYTES_MAX: usize = 512 * 1024;
+
+/// The encoded versions of a value, by time.
+#[derive(Debug, Clone)]
+pub struct Timeline<T> {
+    entries: VecDeque<(u64, Box<[u8]>)>,
+    what: PhantomData<T>,
+}
+
+impl<T> Default for Timeline<T> {
+    fn default() -> Self {
+        Self { entries: VecDeque::new(), what: PhantomData }
+    }
+}
+
+impl<T: Serialize + DeserializeOwned> Timeline<T> {
+    /// Keeps what was told at a moment, Unix milliseconds, if it is news.
+    pub fn record(&mut self, at_ms: u64, what: &T) {
+        let packed = wire::encode(what);
+        if self.entries.back().is_some_and(|(_, last)| **last == *packed) {
+            return;
+        }
+        self.entries.push_back((at_ms, Box::from(&*packed)));
+        while self.bytes() > BYTES_MAX && self.entries.len() > 2 {
+            self.thin();
+        }
+    }
+
+    /// What was last told by a moment, Unix milliseconds; `None`: nothing is known of then.
+    pub fn at(&self, at_ms: u64) -> Option<T> {
+        let place = self.entries.partition_point(|(entry_ms, _)| *entry_ms <= at_ms).checked_sub(1)?;
+        let (_, packed) = self.entries.get(place)?;
+        wire::decode("timeline entry", packed).ok()
+    }
+
+    /// Lets go the moment whose loss leaves the smallest gap, beside how long ago that is.
+    fn thin(&mut self) {
+        let at_ms = |place: usize| self.entries.get(place).map_or(0, |(entry_ms, _)| *entry_ms);
+        let newest_ms = at_ms(self.entries.len().saturating_sub(1));
+        let gap = |place: &usize| {
+            let (before_ms, behind_ms) = (at_ms(place - 1), at_ms(place + 1));
+            behind_ms.saturating_sub(before_ms) * 1_000 / newest_ms.saturating_sub(before_ms).max(1)
+        };
+        if let Some(place) = (1..self.entries.len().saturating_sub(1)).min_by_key(gap) {
+            self.entries.remove(place);
+        }
+    }
+
+    fn bytes(&self) -> usize {
+        self.entries.iter().map(|(_, packed)| packed.len()).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_moment_knows_what_was_told_before_it() {
+        let mut timeline = Timeline::default();
+        [(100, 7_u32), (200, 7), (300, 8)].iter().for_each(|(at_ms, what)| timeline.record(*at_ms, what));
+        assert_eq!(
+            [99, 100, 299, 300, 900].map(|at_ms| timeline.at(at_ms)),
+            [None, Some(7), Some(7), Some(8), Some(8)]
+        );
+        assert_eq!(timeline.entries.len(), 2, "only what is news is kept");
+    }
+
+    #[test]
+    fn its_room_is_bounded_and_what_is_young_is_known_best() {
+        let mut timeline = Timeline::default();
+        let what = |at_ms: u64| (at_ms, vec![0_u8; 10_000]);
+        (0..1_000).for_each(|at_ms| timeline.record(at_ms, &what(at_ms)));
+        assert!(timeline.bytes() <= BYTES_MAX);
+        let gap_ms = |at_ms: u64| timeline.at(at_ms).map(|(entry_ms, _)| at_ms - entry_ms);
+        assert_eq!([gap_ms(999), gap_ms(990)], [Some(0); 2]);
+        assert!(gap_ms(500).is_some_and(|gap_ms| gap_ms < 100), "{:?}", gap_ms(500));
+    }
+}

@@ -1,0 +1,150 @@
+//! A compact latency histogram with 16 buckets per power of two.
+
+use shared::wire::telemetry::Histogram;
+
+use crate::stats::buckets::Buckets;
+use crate::stats::counts::Counts;
+
+/// How times are told apart.
+const BUCKETS: Buckets = Buckets::new(4);
+
+/// Counts by time.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Digest {
+    buckets: Counts,
+}
+
+impl Digest {
+    /// Of what a node counted.
+    pub fn of(histogram: &Histogram) -> Self {
+        Self::by(histogram, |us| BUCKETS.of(us))
+    }
+
+    /// The same with half as many buckets.
+    pub fn coarse(histogram: &Histogram) -> Self {
+        Self::by(histogram, |us| BUCKETS.of(us) | 1)
+    }
+
+    fn by(histogram: &Histogram, bucket: impl Fn(u32) -> u16) -> Self {
+        Self {
+            buckets: histogram.buckets().iter().map(|&(upper_us, count)| (bucket(upper_us), count)).collect(),
+        }
+    }
+
+    /// What all of them counted.
+    pub fn sum<'a>(all: impl IntoIterator<Item = &'a Self>) -> Self {
+        Self { buckets: Counts::sum(all.into_iter().map(|digest| &digest.buckets), BUCKETS.count()) }
+    }
+
+    /// Adds what the other counted.
+    pub fn absorb(&mut self, other: &Self) {
+        self.buckets.absorb(&other.buckets);
+    }
+
+    /// Whether nothing was counted.
+    pub fn is_empty(&self) -> bool {
+        self.buckets.is_empty()
+    }
+
+    /// How much was counted.
+    pub fn count(&self) -> u64 {
+        self.buckets.iter().map(|(_, count)| count).sum()
+    }
+
+    /// From the shortest to the longest time, microseconds; `None` if nothing was counted.
+    pub fn extent_us(&self) -> Option<(f64, f64)> {
+        let mut buckets = self.buckets.iter().map(|(bucket, _)| bucket);
+        let first = buckets.next()?;
+        Some((bounds_us(first).0, bounds_us(buckets.last().unwrap_or(first)).1))
+    }
+
+    /// The time that so many of a thousand did not exceed, in microseconds; `None` if nothing was counted.
+    pub fn quantile_us(&self, of_thousand: u64) -> Option<u64> {
+        let wanted = (self.count() * of_thousand).div_ceil(1000);
+        let mut sum = 0;
+        for (bucket, count) in &self.buckets {
+            sum += count;
+            if sum >= wanted {
+                return Some(BUCKETS.end_us(bucket));
+            }
+        }
+        None
+    }
+
+    /// How many took longer than this, each bucket counted by the part of it that did.
+    pub fn longer_than(&self, limit_us: f64) -> f64 {
+        self.buckets.iter().map(|(bucket, count)| overlap(bucket, count, limit_us, f64::INFINITY)).sum()
+    }
+
+    /// Each bucket that was hit: from when on and up to when in microseconds, and how often.
+    pub fn spans(&self) -> impl Iterator<Item = (f64, f64, f64)> {
+        self.buckets.iter().map(|(bucket, count)| {
+            let (lower, upper) = bounds_us(bucket);
+            (lower, upper, number(count))
+        })
+    }
+
+    /// The bytes that it takes.
+    pub fn bytes(&self) -> usize {
+        self.buckets.bytes()
+    }
+}
+
+/// The part of a bucket's count that lies between two times, as if it lay evenly in the bucket.
+fn overlap(bucket: u16, count: u64, from_us: f64, to_us: f64) -> f64 {
+    let (lower, upper) = bounds_us(bucket);
+    let inside = upper.min(to_us) - lower.max(from_us);
+    number(count) * (inside / (upper - lower)).clamp(0.0, 1.0)
+}
+
+#[expect(clippy::cast_precision_loss, reason = "times are below 2^32")]
+fn bounds_us(bucket: u16) -> (f64, f64) {
+    (BUCKETS.start_us(bucket) as f64, BUCKETS.end_us(bucket) as f64)
+}
+
+#[expect(clippy::cast_precision_loss, reason = "counts are shown with three digits")]
+fn number(count: u64) -> f64 {
+    count as f64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn digest(buckets: Vec<(u32, u64)>) -> Digest {
+        Digest::of(&Histogram::new(buckets).unwrap())
+    }
+
+    #[test]
+    fn a_percentile_is_at_most_a_sixteenth_too_long() {
+        let histogram = Histogram::new(vec![(100, 90), (1_000, 9), (50_000, 1)]).unwrap();
+        let (digest, coarse) = (Digest::of(&histogram), Digest::coarse(&histogram));
+        for (of_thousand, exact) in [(500, 100), (990, 1_000), (999, 50_000)] {
+            let shown = digest.quantile_us(of_thousand).unwrap();
+            assert!(shown >= exact && shown <= exact + exact / 16 + 1, "{shown} for {exact}");
+            let coarse = coarse.quantile_us(of_thousand).unwrap();
+            assert!(coarse >= exact && coarse <= exact + exact / 8 + 1, "{coarse} for {exact}");
+        }
+        assert_eq!(Digest::default().quantile_us(500), None);
+    }
+
+    #[test]
+    fn a_bucket_that_a_limit_splits_counts_by_its_parts() {
+        // The bucket of 100 us is 100 to 104.
+        let digest = digest(vec![(100, 90), (1_000, 10)]);
+        assert!((digest.longer_than(102.0) - 55.0).abs() < 1e-6);
+        assert_eq!(digest.spans().next(), Some((100.0, 104.0, 90.0)));
+    }
+
+    #[test]
+    fn what_is_added_is_counted_bucket_by_bucket() {
+        let mut sum = digest(vec![(100, 1), (300, 2)]);
+        sum.absorb(&digest(vec![(50, 4), (300, 3), (900, 5)]));
+        assert_eq!(sum, digest(vec![(50, 4), (100, 1), (300, 5), (900, 5)]));
+        assert_eq!(sum.count(), 15);
+        assert!((sum.longer_than(0.0) - 15.0).abs() < 1e-9);
+        assert!((sum.longer_than(400.0) - 5.0).abs() < 1e-9);
+        assert_eq!(sum.extent_us(), Some((50.0, 928.0)));
+        assert_eq!(Digest::sum([&sum, &sum]).count(), 30);
+    }
+}

@@ -1,0 +1,72 @@
+//! This process's CPU and memory usage, read from `/proc`.
+
+use std::fs;
+use std::time::Instant;
+
+use serde::Serialize;
+
+/// Kernel ticks in a second, as every Linux counts them for programs.
+const TICKS_PER_S: f64 = 100.0;
+
+/// Bytes of a page of memory.
+const PAGE_BYTES: u64 = 4_096;
+
+/// Measures from one reading to the next.
+#[derive(Debug, Clone)]
+pub struct Meter {
+    began: Instant,
+    last: Option<(u64, u64)>,
+}
+
+impl Default for Meter {
+    fn default() -> Self {
+        Self { began: Instant::now(), last: None }
+    }
+}
+
+impl Meter {
+    /// What was taken since the last reading; `None`: this is the first, or the system does not tell.
+    pub fn read(&mut self) -> Option<ResourceUsage> {
+        let now_ms = u64::try_from(self.began.elapsed().as_millis()).ok()?;
+        let stat = fs::read_to_string("/proc/self/stat").ok()?;
+        let memory = fs::read_to_string("/proc/self/statm").ok()?;
+        self.measured(now_ms, &stat, &memory)
+    }
+
+    fn measured(&mut self, now_ms: u64, stat: &str, memory: &str) -> Option<ResourceUsage> {
+        // The name of a program may hold anything, so that fields are counted from behind it.
+        let fields = stat.rsplit(')').next()?.split_whitespace();
+        let ticks = fields.skip(11).take(2).flat_map(str::parse::<u64>).sum();
+        let pages: u64 = memory.split_whitespace().nth(1)?.parse().ok()?;
+        let (before_ms, before) = self.last.replace((now_ms, ticks))?;
+        let passed_ms = now_ms.checked_sub(before_ms).filter(|passed| *passed > 0)?;
+        #[expect(clippy::cast_precision_loss, reason = "a percentage")]
+        let cpu_percent = ticks.saturating_sub(before) as f64 / TICKS_PER_S * 100_000.0 / passed_ms as f64;
+        Some(ResourceUsage { cpu_percent, resident_bytes: pages * PAGE_BYTES })
+    }
+}
+
+/// This process's CPU and memory usage.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+pub struct ResourceUsage {
+    /// Share of one processor core, in percent.
+    pub cpu_percent: f64,
+    /// Memory of the process, in bytes.
+    pub resident_bytes: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ticks_between_two_readings_are_a_share() {
+        let stat = |user: u64| format!("7 (a) b) S 1 1 1 0 -1 0 0 0 0 0 {user} 3 0 0 20 0");
+        let mut meter = Meter::default();
+        assert_eq!(meter.measured(1_000, &stat(10), "9 5 1"), None);
+        let cost = meter.measured(11_000, &stat(20), "9 5 1").unwrap();
+        assert!((cost.cpu_percent - 1.0).abs() < 1e-9, "{cost:?}");
+        assert_eq!(cost.resident_bytes, 5 * 4_096);
+        assert_eq!(meter.measured(12_000, "nonsense", "9 5 1").map(|cost| cost.resident_bytes), Some(20_480));
+    }
+}

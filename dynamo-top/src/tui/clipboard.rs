@@ -1,0 +1,45 @@
+//! Copies text to the clipboard with OSC 52, which also works over SSH. The terminal sends no confirmation,
+//! so the message says only that the text was sent.
+
+use std::io::{self, Write};
+
+use crossterm::clipboard::CopyToClipboard;
+use crossterm::queue;
+
+/// Longest text that is handed over; terminals drop longer ones without a word.
+const LENGTH_MAX_BYTES: usize = 8 * 1024;
+
+/// Asks the terminal to take `text`. Returns what to tell the user.
+pub fn copy(to: &mut impl Write, text: &str) -> io::Result<String> {
+    if text.is_empty() {
+        return Ok("nothing to copy".to_owned());
+    }
+    if text.len() > LENGTH_MAX_BYTES {
+        return Ok(format!("too long to copy: {} bytes", text.len()));
+    }
+    queue!(to, CopyToClipboard::to_clipboard_from(text))?;
+    to.flush()?;
+    Ok(format!("sent to the terminal's clipboard: {text}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_terminal_is_asked_and_the_user_told() {
+        let mut written = Vec::new();
+        let said = copy(&mut written, "dynamo-ctl status").unwrap();
+        assert_eq!(said, "sent to the terminal's clipboard: dynamo-ctl status");
+        // Base64 of the command.
+        assert_eq!(String::from_utf8(written).unwrap(), "\x1b]52;c;ZHluYW1vLWN0bCBzdGF0dXM=\x1b\\");
+    }
+
+    #[test]
+    fn nothing_and_too_much_are_not_sent() {
+        let mut written = Vec::new();
+        assert_eq!(copy(&mut written, "").unwrap(), "nothing to copy");
+        assert_eq!(copy(&mut written, &"x".repeat(9000)).unwrap(), "too long to copy: 9000 bytes");
+        assert!(written.is_empty());
+    }
+}

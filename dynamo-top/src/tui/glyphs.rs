@@ -1,0 +1,241 @@
+//! Drawing characters by meaning, in four sets from ASCII to braille. All are readable without colour.
+
+use clap::ValueEnum;
+
+/// A set of characters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, ValueEnum)]
+pub enum Glyphs {
+    /// Plain ASCII.
+    Ascii,
+    /// Code page 437, as on the Linux console.
+    Console,
+    /// Unicode block and box-drawing characters.
+    #[default]
+    Blocks,
+    /// Blocks, plus braille for finer sparklines.
+    Braille,
+}
+
+/// One of eight, from the lowest; index 0 is nothing.
+const RISING: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
+const FILLING: [char; 9] = [' ', '▏', '▎', '▍', '▌', '▋', '▊', '▉', '█'];
+const CONSOLE_RISING: [char; 4] = [' ', '_', '▄', '█'];
+const CONSOLE_FILLING: [char; 3] = [' ', '▌', '█'];
+const BRAILLE_RISING: [char; 5] = [' ', '⣀', '⣤', '⣶', '⣿'];
+const SHADES: [char; 5] = [' ', '░', '▒', '▓', '█'];
+// Without the sign of a level line, which would be taken for data.
+const ASCII_DENSE: [char; 8] = [' ', '.', ':', '=', '+', '*', '#', '@'];
+const ASCII_RISING: [char; 5] = [' ', '_', '.', '-', '#'];
+
+impl Glyphs {
+    /// What the environment can show; `variable` looks one up. The locale must be UTF-8; the font of the
+    /// Linux console has shades and lines, plain terminals have neither.
+    pub fn detect(variable: impl Fn(&str) -> Option<String>) -> Self {
+        let terminal = variable("TERM").unwrap_or_default();
+        if matches!(terminal.as_str(), "" | "dumb" | "vt100" | "vt220") {
+            return Self::Ascii;
+        }
+        // The first of these that is set decides, as POSIX has it.
+        let locale = ["LC_ALL", "LC_CTYPE", "LANG"]
+            .iter()
+            .find_map(|name| variable(name).filter(|value| !value.is_empty()))
+            .unwrap_or_default()
+            .to_lowercase();
+        match terminal.as_str() {
+            _ if !locale.contains("utf-8") && !locale.contains("utf8") => Self::Ascii,
+            "linux" => Self::Console,
+            _ => Self::Braille,
+        }
+    }
+
+    /// How much is in a cell, from 0 (nothing) to 1. Anything above nothing shows. Shades also in braille:
+    /// four of them are told apart at a glance, dots are not.
+    pub fn shade(self, level: f64) -> char {
+        if self == Self::Ascii { step(&ASCII_DENSE, level) } else { step(&SHADES, level) }
+    }
+
+    /// How high a column in one cell is, from 0 to 1. Anything above nothing shows.
+    pub fn rising(self, level: f64) -> char {
+        match self {
+            Self::Ascii => step(&ASCII_RISING, level),
+            Self::Console => step(&CONSOLE_RISING, level),
+            Self::Blocks => step(&RISING, level),
+            Self::Braille => step(&BRAILLE_RISING, level),
+        }
+    }
+
+    /// A cell of a bar that is filled up to this share from the left.
+    pub fn filling(self, share: f64) -> char {
+        match self {
+            Self::Ascii if share >= 0.5 => '=',
+            Self::Ascii => ' ',
+            Self::Console => {
+                let half = (0..=2u8).rev().find(|half| share * 2.0 >= f64::from(*half) - 0.5);
+                CONSOLE_FILLING.get(usize::from(half.unwrap_or(0))).copied().unwrap_or(' ')
+            }
+            Self::Blocks | Self::Braille => {
+                let eighth = (0..=8u8).rev().find(|eighth| share * 8.0 >= f64::from(*eighth) - 0.25);
+                FILLING.get(usize::from(eighth.unwrap_or(0))).copied().unwrap_or(' ')
+            }
+        }
+    }
+
+    /// A bar's part that is over what it should be.
+    pub fn over(self) -> char {
+        self.pick('#', '▓', '▓')
+    }
+
+    /// A bar's part that is missing to what it should be.
+    pub fn under(self) -> char {
+        self.pick('.', '·', '·')
+    }
+
+    /// Where a target stands.
+    pub fn target(self) -> char {
+        self.pick('|', '│', '┆')
+    }
+
+    /// There is no data.
+    pub fn gap(self) -> char {
+        self.pick('x', 'x', '╳')
+    }
+
+    /// A line at an objective.
+    pub fn objective(self) -> char {
+        self.pick('-', '-', '┄')
+    }
+
+    /// An upright line.
+    pub fn upright(self) -> char {
+        self.pick('|', '│', '│')
+    }
+
+    /// A level line.
+    pub fn level(self) -> char {
+        self.pick('-', '─', '─')
+    }
+
+    /// Ends of an interval, left and right, and what is between them.
+    pub fn interval(self) -> [char; 3] {
+        if self == Self::Ascii { ['[', ']', '-'] } else { ['├', '┤', '─'] }
+    }
+
+    /// A cursor that stands upright.
+    pub fn cursor(self) -> char {
+        self.pick('^', '│', '┃')
+    }
+
+    /// The chosen row.
+    pub fn chosen(self) -> char {
+        self.pick('>', '►', '▶')
+    }
+
+    /// A range is being transferred.
+    pub fn transfer(self) -> char {
+        self.pick('T', '▲', '▲')
+    }
+
+    /// A range has fewer live replicas than a quorum wants.
+    pub fn lost(self) -> char {
+        self.pick('!', '!', '●')
+    }
+
+    /// A range has only just as many live replicas as a quorum wants.
+    pub fn short(self) -> char {
+        self.pick('o', '○', '○')
+    }
+
+    /// A range has keys with siblings.
+    pub fn siblings(self) -> char {
+        self.pick('S', '♦', '◆')
+    }
+
+    /// Sorted upwards.
+    pub fn ascending(self) -> char {
+        self.pick('^', '▲', '▲')
+    }
+
+    /// Sorted downwards.
+    pub fn descending(self) -> char {
+        self.pick('v', '▼', '▼')
+    }
+
+    /// Something was cut off here.
+    pub fn cut(self) -> char {
+        self.pick('~', '~', '…')
+    }
+
+    /// Times: so often.
+    pub fn times(self) -> char {
+        self.pick('x', 'x', '×')
+    }
+
+    fn pick(self, ascii: char, console: char, other: char) -> char {
+        match self {
+            Self::Ascii => ascii,
+            Self::Console => console,
+            Self::Blocks | Self::Braille => other,
+        }
+    }
+}
+
+/// The step of `steps` for `level`; the first is for nothing alone.
+fn step(steps: &[char], level: f64) -> char {
+    if level.is_nan() || level <= 0.0 {
+        return steps.first().copied().unwrap_or(' ');
+    }
+    let last = steps.len().saturating_sub(1);
+    let place = level.min(1.0) * u32::try_from(last).map_or(0.0, f64::from);
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 to a handful")]
+    let at = place.ceil() as usize;
+    steps.get(at.clamp(1, last.max(1))).copied().unwrap_or(' ')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn detect(variables: &[(&str, &str)]) -> Glyphs {
+        Glyphs::detect(|name| {
+            variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
+        })
+    }
+
+    #[test]
+    fn locale_and_terminal_decide_what_can_be_shown() {
+        assert_eq!(detect(&[("TERM", "xterm"), ("LANG", "de_DE.UTF-8")]), Glyphs::Braille);
+        assert_eq!(detect(&[("TERM", "xterm"), ("LANG", "C")]), Glyphs::Ascii);
+        assert_eq!(detect(&[("TERM", "xterm"), ("LANG", "en_US.UTF-8"), ("LC_ALL", "C")]), Glyphs::Ascii);
+        assert_eq!(detect(&[("TERM", "linux"), ("LANG", "de_DE.UTF-8")]), Glyphs::Console);
+        assert_eq!(detect(&[("TERM", "linux"), ("LANG", "C")]), Glyphs::Ascii);
+        assert_eq!(detect(&[("TERM", "vt100"), ("LANG", "de_DE.UTF-8")]), Glyphs::Ascii);
+        assert_eq!(detect(&[("TERM", "xterm"), ("LANG", ""), ("LC_CTYPE", "C.utf8")]), Glyphs::Braille);
+    }
+
+    #[test]
+    fn nothing_is_blank_and_anything_is_not() {
+        for glyphs in Glyphs::value_variants() {
+            for draw in [Glyphs::shade, Glyphs::rising] {
+                assert_eq!(draw(*glyphs, 0.0), ' ');
+                assert_eq!(draw(*glyphs, f64::NAN), ' ');
+                assert_ne!(draw(*glyphs, 1e-9), ' ');
+                assert_eq!(draw(*glyphs, 1.0), draw(*glyphs, 9.0));
+            }
+            assert_eq!(glyphs.filling(0.0), ' ');
+            assert_ne!(glyphs.filling(1.0), ' ');
+        }
+    }
+
+    #[test]
+    fn ascii_is_ascii() {
+        let ascii = Glyphs::Ascii;
+        let levels = (0..=20u8).map(|at| f64::from(at) / 20.0);
+        let drawn = levels.flat_map(|at| [ascii.shade(at), ascii.rising(at), ascii.filling(at)]);
+        assert!(
+            drawn
+                .chain(ascii.interval())
+                .chain([ascii.gap(), ascii.cut(), ascii.over()])
+                .all(|c| c.is_ascii())
+        );
+    }
+}

@@ -1,0 +1,288 @@
+//! Bindable actions, with their names, footer labels and help descriptions.
+
+use crate::tui::pane::Pane;
+
+/// Something that a key, a click or a command does. None of them changes the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Action {
+    /// Ends the program.
+    Quit,
+    /// Shows or hides the help.
+    Help,
+    /// Goes back one step.
+    Back,
+    /// Asks for a filter.
+    Filter,
+    /// Asks for a command.
+    Palette,
+    /// Shows this pane.
+    Show(Pane),
+    /// Gives the keys to the next pane.
+    NextPane,
+    /// Gives the keys to the pane before.
+    PreviousPane,
+    /// Shows the pane alone, or all again.
+    Zoom,
+    /// Moves the cursor up.
+    Up,
+    /// Moves the cursor down.
+    Down,
+    /// Moves the cursor left.
+    Left,
+    /// Moves the cursor right.
+    Right,
+    /// Moves the cursor a page up.
+    PageUp,
+    /// Moves the cursor a page down.
+    PageDown,
+    /// Moves the cursor to the first.
+    First,
+    /// Moves the cursor to the last.
+    Last,
+    /// Sorts by the next column.
+    Sort,
+    /// Turns the order.
+    SortTurn,
+    /// Stops the clock of all panes, or lets it run.
+    Freeze,
+    /// Goes a column back in time.
+    StepBack,
+    /// Goes a column on in time.
+    StepForward,
+    /// Goes far back in time.
+    JumpBack,
+    /// Goes far on in time.
+    JumpForward,
+    /// Goes to the mark before.
+    PreviousMark,
+    /// Goes to the next mark.
+    NextMark,
+    /// Asks for a time and goes there.
+    At,
+    /// Goes to the oldest that is known.
+    Oldest,
+    /// Goes back to now.
+    Live,
+    /// Makes a column of time shorter.
+    TimeIn,
+    /// Makes a column of time longer.
+    TimeOut,
+    /// Takes what is shown as the baseline, or drops it.
+    Baseline,
+    /// Shows reads instead of writes, bytes instead of operations, and back.
+    Other,
+    /// Copies the shown command.
+    Copy,
+    /// Goes on to the next theme.
+    Theme,
+    /// Shows or hides what the program itself costs.
+    Cost,
+    /// Draws everything again.
+    Redraw,
+    /// Stops the program until the shell continues it.
+    Suspend,
+}
+
+/// What the footer names before a pane's own keys, the most wanted first.
+pub(super) const BEFORE: [Action; 4] = [Action::Palette, Action::Filter, Action::Sort, Action::Zoom];
+
+/// What it names behind them.
+pub(super) const AFTER: [Action; 11] = [
+    Action::Freeze,
+    Action::StepBack,
+    Action::Quit,
+    Action::Baseline,
+    Action::Copy,
+    Action::NextPane,
+    Action::TimeIn,
+    Action::Live,
+    Action::Other,
+    Action::Theme,
+    Action::Help,
+];
+
+impl Action {
+    /// All of them, in the order of the help.
+    pub fn all() -> impl Iterator<Item = Self> {
+        const BEFORE: [Action; 6] =
+            [Action::Help, Action::Quit, Action::Back, Action::Palette, Action::Filter, Action::Copy];
+        const AFTER: [Action; 30] = [
+            Action::NextPane,
+            Action::PreviousPane,
+            Action::Zoom,
+            Action::Up,
+            Action::Down,
+            Action::Left,
+            Action::Right,
+            Action::PageUp,
+            Action::PageDown,
+            Action::First,
+            Action::Last,
+            Action::Sort,
+            Action::SortTurn,
+            Action::Other,
+            Action::Freeze,
+            Action::StepBack,
+            Action::StepForward,
+            Action::JumpBack,
+            Action::JumpForward,
+            Action::PreviousMark,
+            Action::NextMark,
+            Action::At,
+            Action::Oldest,
+            Action::Live,
+            Action::TimeIn,
+            Action::TimeOut,
+            Action::Baseline,
+            Action::Theme,
+            Action::Cost,
+            Action::Redraw,
+        ];
+        let panes = Pane::ALL.into_iter().map(Action::Show);
+        BEFORE.into_iter().chain(panes).chain(AFTER).chain([Action::Suspend])
+    }
+
+    /// The action of this name.
+    pub fn named(name: &str) -> Option<Self> {
+        Pane::named(name).map(Self::Show).or_else(|| Self::all().find(|action| action.name() == name))
+    }
+
+    /// Its name, as it stands in the file of keys and is typed into the palette.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Quit => "quit",
+            Self::Help => "help",
+            Self::Back => "back",
+            Self::Filter => "filter",
+            Self::Palette => "palette",
+            Self::Show(pane) => pane.name(),
+            Self::NextPane => "next-pane",
+            Self::PreviousPane => "previous-pane",
+            Self::Zoom => "zoom",
+            Self::Up => "up",
+            Self::Down => "down",
+            Self::Left => "left",
+            Self::Right => "right",
+            Self::PageUp => "page-up",
+            Self::PageDown => "page-down",
+            Self::First => "first",
+            Self::Last => "last",
+            Self::Sort => "sort",
+            Self::SortTurn => "sort-turn",
+            Self::Freeze => "freeze",
+            Self::StepBack => "step-back",
+            Self::StepForward => "step-forward",
+            Self::JumpBack => "jump-back",
+            Self::JumpForward => "jump-forward",
+            Self::PreviousMark => "previous-mark",
+            Self::NextMark => "next-mark",
+            Self::At => "at",
+            Self::Oldest => "oldest",
+            Self::Live => "live",
+            Self::TimeIn => "time-in",
+            Self::TimeOut => "time-out",
+            Self::Baseline => "baseline",
+            Self::Other => "other",
+            Self::Copy => "copy",
+            Self::Theme => "theme",
+            Self::Cost => "cost",
+            Self::Redraw => "redraw",
+            Self::Suspend => "suspend",
+        }
+    }
+
+    /// One word for the footer; two directions of one thing share theirs.
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Palette => "cmd",
+            Self::NextPane | Self::PreviousPane => "pane",
+            Self::Show(_) => "show",
+            Self::Up | Self::Down => "select",
+            Self::Left | Self::Right => "cursor",
+            Self::PageUp | Self::PageDown => "page",
+            Self::First | Self::Last => "first/last",
+            Self::SortTurn => "reverse",
+            Self::StepBack | Self::StepForward => "rewind",
+            Self::JumpBack | Self::JumpForward => "jump",
+            Self::PreviousMark | Self::NextMark => "event",
+            Self::TimeIn | Self::TimeOut => "range",
+            Self::Other => "switch",
+            _ => self.name(),
+        }
+    }
+
+    /// The other direction of the same thing.
+    pub const fn pair(self) -> Option<Self> {
+        Some(match self {
+            Self::Up => Self::Down,
+            Self::Down => Self::Up,
+            Self::Left => Self::Right,
+            Self::Right => Self::Left,
+            Self::PageUp => Self::PageDown,
+            Self::PageDown => Self::PageUp,
+            Self::First => Self::Last,
+            Self::Last => Self::First,
+            Self::StepBack => Self::StepForward,
+            Self::StepForward => Self::StepBack,
+            Self::JumpBack => Self::JumpForward,
+            Self::JumpForward => Self::JumpBack,
+            Self::PreviousMark => Self::NextMark,
+            Self::NextMark => Self::PreviousMark,
+            Self::TimeIn => Self::TimeOut,
+            Self::TimeOut => Self::TimeIn,
+            _ => return None,
+        })
+    }
+
+    /// What it does, for the help and beside a completion.
+    pub const fn description(self) -> &'static str {
+        match self {
+            Self::Quit => "Quit dynamo-top",
+            Self::Help => "Toggle help",
+            Self::Back => "Back: close help, clear filter, unzoom or go live",
+            Self::Filter => "Filter rows",
+            Self::Palette => "Run a command (Tab completes)",
+            Self::Show(Pane::Overview) => "Overview",
+            Self::Show(Pane::Ring) => "Ring load and hottest keys",
+            Self::Show(Pane::Nodes) => "Node list",
+            Self::Show(Pane::Latency) => "Read and write latency",
+            Self::Show(Pane::Matrix) => "Latency and peer status between nodes",
+            Self::Show(Pane::Moves) => "Moves: staged changes, operations, transfers",
+            Self::Show(Pane::Maintenance) => "Maintenance: hints, repair, siblings, tombstones",
+            Self::Show(Pane::Events) => "Event log",
+            Self::Show(Pane::Findings) => "Findings and their fixes",
+            Self::NextPane => "Next pane",
+            Self::PreviousPane => "Previous pane",
+            Self::Zoom => "Toggle zoom on the focused pane",
+            Self::Up => "Move up",
+            Self::Down => "Move down",
+            Self::Left => "Move left",
+            Self::Right => "Move right",
+            Self::PageUp => "Page up",
+            Self::PageDown => "Page down",
+            Self::First => "Go to the first row",
+            Self::Last => "Go to the last row",
+            Self::Sort => "Sort by the next column",
+            Self::SortTurn => "Reverse the sort order",
+            Self::Freeze => "Freeze or resume all panes",
+            Self::StepBack => "Go back one time step",
+            Self::StepForward => "Go forward one time step",
+            Self::JumpBack => "Go back ten time steps",
+            Self::JumpForward => "Go forward ten time steps",
+            Self::PreviousMark => "Go to the previous event on the time axis",
+            Self::NextMark => "Go to the next event on the time axis",
+            Self::At => "Go to a time: 10:42:07, 11-23 10:42, 5m ago",
+            Self::Oldest => "Go to the oldest data",
+            Self::Live => "Return to live data",
+            Self::TimeIn => "Zoom in on the time axis",
+            Self::TimeOut => "Zoom out on the time axis",
+            Self::Baseline => "Set or clear a baseline for comparison",
+            Self::Other => "Switch reads/writes, or op/s and B/s on the ring",
+            Self::Copy => "Copy the displayed dynamo-ctl command",
+            Self::Theme => "Next theme: dark, light, colour-blind",
+            Self::Cost => "Toggle dynamo-top's own CPU and memory usage",
+            Self::Redraw => "Redraw the screen",
+            Self::Suspend => "Suspend (resume with fg)",
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! The default bindings. The footer shows the first key listed for an action.
+
+use crossterm::event::KeyCode;
+
+use super::{Action, Binding, Chord, Context};
+use crate::tui::pane::Pane;
+
+/// Arrows along time are the same everywhere; cursors that go sideways have letters.
+pub(super) fn bindings() -> Vec<Binding> {
+    let everywhere = everywhere().into_iter().map(|(chord, action)| (Context::Everywhere, chord, action));
+    let digits = ('1'..='9').zip(Pane::ALL);
+    let panes = digits.map(|(digit, pane)| (Context::Everywhere, Chord::letter(digit), Action::Show(pane)));
+    let sideways = [Pane::Overview, Pane::Ring, Pane::Matrix].into_iter().flat_map(|pane| {
+        [(Chord::letter('h'), Action::Left), (Chord::letter('l'), Action::Right)]
+            .map(|(chord, action)| (Context::Pane(pane), chord, action))
+    });
+    let help = [
+        (Chord::key(KeyCode::Esc), Action::Back),
+        (Chord::letter('q'), Action::Back),
+        (Chord::key(KeyCode::Enter), Action::Back),
+    ]
+    .map(|(chord, action)| (Context::Help, chord, action));
+    let all = everywhere.chain(panes).chain(sideways).chain(help);
+    all.map(|(context, chord, action)| Binding { context, chord, action }).collect()
+}
+
+fn everywhere() -> Vec<(Chord, Action)> {
+    let (key, letter, shift) = (Chord::key, Chord::letter, Chord::shift);
+    vec![
+        (letter('q'), Action::Quit),
+        (letter('?'), Action::Help),
+        (key(KeyCode::F(1)), Action::Help),
+        (key(KeyCode::Esc), Action::Back),
+        (letter('/'), Action::Filter),
+        (letter(':'), Action::Palette),
+        (letter('y'), Action::Copy),
+        (key(KeyCode::Tab), Action::NextPane),
+        (shift(KeyCode::Tab), Action::PreviousPane),
+        (key(KeyCode::Enter), Action::Zoom),
+        (letter('z'), Action::Zoom),
+        (key(KeyCode::Up), Action::Up),
+        (letter('k'), Action::Up),
+        (key(KeyCode::Down), Action::Down),
+        (letter('j'), Action::Down),
+        (key(KeyCode::PageUp), Action::PageUp),
+        (key(KeyCode::PageDown), Action::PageDown),
+        (letter('g'), Action::First),
+        (letter('G'), Action::Last),
+        (letter('s'), Action::Sort),
+        (letter('S'), Action::SortTurn),
+        (letter('o'), Action::Other),
+        (letter(' '), Action::Freeze),
+        (key(KeyCode::Left), Action::StepBack),
+        (letter(','), Action::StepBack),
+        (key(KeyCode::Right), Action::StepForward),
+        (letter('.'), Action::StepForward),
+        (shift(KeyCode::Left), Action::JumpBack),
+        (letter('<'), Action::JumpBack),
+        (shift(KeyCode::Right), Action::JumpForward),
+        (letter('>'), Action::JumpForward),
+        (letter('['), Action::PreviousMark),
+        (letter(']'), Action::NextMark),
+        (letter('@'), Action::At),
+        (key(KeyCode::Home), Action::Oldest),
+        (key(KeyCode::End), Action::Live),
+        (letter('+'), Action::TimeIn),
+        (letter('-'), Action::TimeOut),
+        (letter('b'), Action::Baseline),
+        (letter('t'), Action::Theme),
+        (letter('i'), Action::Cost),
+        (Chord::ctrl('l'), Action::Redraw),
+        (Chord::ctrl('z'), Action::Suspend),
+    ]
+}

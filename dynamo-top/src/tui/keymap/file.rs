@@ -1,0 +1,234 @@
+//! Loads the key-map file, `dynamo/top.toml` in the XDG configuration directory.
+//!
+//! ```toml
+//! [everywhere]
+//! quit = ["q", "ctrl-q"]
+//!
+//! [ring]
+//! left = "a"
+//! right = "d"
+//! ```
+//!
+//! An entry replaces the action's default keys in that context. Pane bindings override global ones, and
+//! Ctrl-C always quits. An invalid file is rejected as a whole, with the line number of every error.
+
+use std::fmt;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use dynamo_client::near::near;
+use dynamo_transport::files;
+use etcetera::BaseStrategy;
+use shared::id::Name;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::{Action, Binding, Chord, Context, END, Keymap};
+
+/// One thing that is wrong in the file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KeymapError {
+    /// In which line, from 1.
+    pub line: usize,
+    /// What is wrong.
+    pub reason: String,
+}
+
+/// The key-map file is unreadable or invalid.
+#[derive(Debug, thiserror::Error)]
+pub enum KeymapLoadError {
+    /// It cannot be read.
+    #[error("cannot read {}: {source}", .path.display())]
+    Unreadable {
+        /// Which file.
+        path: PathBuf,
+        /// What the operating system said.
+        source: io::Error,
+    },
+    /// Something in it is wrong.
+    #[error("invalid key bindings in {}", .path.display())]
+    Invalid {
+        /// Which file.
+        path: PathBuf,
+        /// Everything that is wrong, by line.
+        errors: Vec<KeymapError>,
+    },
+}
+
+impl KeymapLoadError {
+    /// Every complaint with file and line, a line each.
+    pub fn cause(&self) -> Option<String> {
+        match self {
+            Self::Invalid { path, errors } => {
+                let lines = errors.iter().map(|error| format!("{}, {error}", path.display()));
+                Some(lines.collect::<Vec<_>>().join("\n       "))
+            }
+            Self::Unreadable { .. } => None,
+        }
+    }
+}
+
+impl fmt::Display for KeymapError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "line {}: {}", self.line, self.reason)
+    }
+}
+
+/// Keys that the file binds, and where it says so.
+struct Rebound {
+    binding: Binding,
+    line: usize,
+}
+
+impl Keymap {
+    /// Where the file is looked for unless somebody says otherwise; `None`: there is no home directory.
+    pub fn default_path() -> Option<PathBuf> {
+        let base = etcetera::choose_base_strategy().ok()?;
+        Some(base.config_dir().join("dynamo").join("top.toml"))
+    }
+
+    /// The keys that a file binds; without one, those of [`Keymap::default_path`] if it is there, else the
+    /// default ones.
+    pub fn load(path: Option<&Path>) -> Result<Self, KeymapLoadError> {
+        let Some(path) = path.map(Path::to_owned).or_else(Self::default_path) else {
+            return Ok(Self::default());
+        };
+        Self::read(&path, true)
+    }
+
+    /// The keys of this very file; it must be there unless it `is_optional`.
+    pub fn read(path: &Path, is_optional: bool) -> Result<Self, KeymapLoadError> {
+        match files::read_text(path) {
+            Ok(text) => Self::parse(&text)
+                .map_err(|errors| KeymapLoadError::Invalid { path: path.to_owned(), errors }),
+            Err(error) if is_optional && error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
+            Err(source) => Err(KeymapLoadError::Unreadable { path: path.to_owned(), source }),
+        }
+    }
+
+    /// The default keys, and what `text` binds otherwise.
+    pub fn parse(text: &str) -> Result<Self, Vec<KeymapError>> {
+        let table = DeTable::parse(text).map_err(|error| {
+            let at = error.span().map_or(0, |span| span.start);
+            vec![KeymapError { line: line(text, at), reason: error.message().to_owned() }]
+        })?;
+        let mut reader = Reader { text, rebound: Vec::new(), errors: Vec::new(), replaced: Vec::new() };
+        reader.contexts(table.get_ref());
+        reader.finish()
+    }
+}
+
+struct Reader<'a> {
+    text: &'a str,
+    rebound: Vec<Rebound>,
+    /// Whose default keys are gone.
+    replaced: Vec<(Context, Action)>,
+    errors: Vec<KeymapError>,
+}
+
+impl Reader<'_> {
+    fn contexts(&mut self, table: &DeTable<'_>) {
+        for (name, value) in table {
+            let known = Context::all().map(Context::name);
+            let Some(context) = Context::named(name.get_ref()) else {
+                let reason = unknown("section", name.get_ref(), known);
+                self.report(name, reason);
+                continue;
+            };
+            match value.get_ref() {
+                DeValue::Table(actions) => self.actions(context, actions),
+                _ => self.report(value, format!("`{}` must be a table of actions", context.name())),
+            }
+        }
+    }
+
+    fn actions(&mut self, context: Context, table: &DeTable<'_>) {
+        for (name, value) in table {
+            let Some(action) = Action::named(name.get_ref()) else {
+                let reason = unknown("action", name.get_ref(), Action::all().map(Action::name));
+                self.report(name, reason);
+                continue;
+            };
+            self.replaced.push((context, action));
+            match value.get_ref() {
+                DeValue::String(_) => self.bind(context, action, value),
+                DeValue::Array(keys) => keys.iter().for_each(|key| self.bind(context, action, key)),
+                _ => self.report(value, format!("`{}` must be a key or a list of keys", action.name())),
+            }
+        }
+    }
+
+    fn bind(&mut self, context: Context, action: Action, key: &Spanned<DeValue<'_>>) {
+        let Some(text) = key.get_ref().as_str() else {
+            return self.report(key, "a key must be a string".to_owned());
+        };
+        match text.parse::<Chord>() {
+            Ok(END) if action == Action::Quit => {}
+            Ok(END) => {
+                self.report(key, format!("`{END}` always quits and cannot be rebound"));
+            }
+            Ok(chord) => {
+                let line = line(self.text, key.span().start);
+                self.rebound.push(Rebound { binding: Binding { context, chord, action }, line });
+            }
+            Err(error) => self.report(key, error.to_string()),
+        }
+    }
+
+    fn report<T>(&mut self, at: &Spanned<T>, reason: String) {
+        self.errors.push(KeymapError { line: line(self.text, at.span().start), reason });
+    }
+
+    fn finish(mut self) -> Result<Keymap, Vec<KeymapError>> {
+        let mut bindings = super::defaults::bindings();
+        bindings.retain(|binding| !self.replaced.contains(&(binding.context, binding.action)));
+        let mut ours = std::mem::take(&mut self.rebound);
+        ours.sort_by_key(|rebound| rebound.line);
+        for Rebound { binding, line } in ours {
+            let taken: Vec<&Binding> = bindings.iter().filter(|other| self.takes(other, &binding)).collect();
+            if let Some(first) = taken.first() {
+                let same = taken.iter().filter(|other| other.action == first.action);
+                let places: Vec<&str> = same.map(|other| other.context.name()).collect();
+                let reason = format!(
+                    "cannot bind `{}` to `{}`: already bound to `{}` ({}); rebind that action too",
+                    binding.chord,
+                    binding.action.name(),
+                    first.action.name(),
+                    places.join(", "),
+                );
+                self.errors.push(KeymapError { line, reason });
+            } else if !bindings.contains(&binding) {
+                bindings.push(binding);
+            }
+        }
+        if self.errors.is_empty() {
+            return Ok(Keymap::new(bindings));
+        }
+        self.errors.sort_by_key(|error| error.line);
+        Err(self.errors)
+    }
+
+    /// Whether a binding takes away the key of one that the file wants: in the same context, or in a pane,
+    /// where it goes before what is bound everywhere. What the file itself binds in a pane is meant to.
+    fn takes(&self, other: &Binding, wanted: &Binding) -> bool {
+        let is_default = !self.replaced.contains(&(other.context, other.action));
+        let is_nearer = wanted.context == Context::Everywhere && matches!(other.context, Context::Pane(_));
+        let is_in_the_way = other.context == wanted.context || is_nearer && is_default;
+        other.chord == wanted.chord && other.action != wanted.action && is_in_the_way
+    }
+}
+
+fn unknown<'a>(what: &str, typed: &str, known: impl Iterator<Item = &'a str>) -> String {
+    let names: Vec<Name> = known.filter_map(|name| name.parse().ok()).collect();
+    let near: Vec<String> = near(typed, &names).iter().map(|name| format!("`{name}`")).collect();
+    if near.is_empty() {
+        let all: Vec<String> = names.iter().map(ToString::to_string).collect();
+        format!("unknown {what} `{typed}`; expected one of: {}", all.join(", "))
+    } else {
+        format!("unknown {what} `{typed}`; did you mean {}?", near.join(" or "))
+    }
+}
+
+fn line(text: &str, at: usize) -> usize {
+    text.get(..at).unwrap_or(text).matches('\n').count() + 1
+}

@@ -1,0 +1,164 @@
+//! Tests of bindings, key-map files, and the generated footer and help.
+
+use std::collections::BTreeSet;
+
+use crossterm::event::{KeyCode, KeyModifiers};
+
+use super::*;
+
+fn press(text: &str) -> KeyEvent {
+    match text {
+        "esc" => KeyEvent::new(KeyCode::Esc, KeyModifiers::NONE),
+        _ => KeyEvent::new(KeyCode::Char(text.chars().next().unwrap()), KeyModifiers::NONE),
+    }
+}
+
+fn errors(text: &str) -> Vec<String> {
+    Keymap::parse(text).unwrap_err().iter().map(ToString::to_string).collect()
+}
+
+#[test]
+fn by_default_no_key_means_two_things_in_one_place() {
+    let keymap = Keymap::default();
+    let mut seen = BTreeSet::new();
+    for binding in keymap.bindings() {
+        assert!(seen.insert((binding.context, binding.chord.to_string())), "{binding:?}");
+    }
+}
+
+#[test]
+fn every_action_has_a_name_of_its_own_and_a_key() {
+    let keymap = Keymap::default();
+    let names: BTreeSet<&str> = Action::all().map(Action::name).collect();
+    assert_eq!(names.len(), Action::all().count());
+    for action in Action::all() {
+        assert_eq!(Action::named(action.name()), Some(action));
+        assert!(keymap.bindings().iter().any(|binding| binding.action == action), "{action:?}");
+        assert!(action.pair().is_none_or(|pair| pair.pair() == Some(action) && pair.word() == action.word()));
+    }
+}
+
+#[test]
+fn the_nearer_binding_wins() {
+    let keymap = Keymap::default();
+    assert_eq!(keymap.action(Context::Everywhere, press("q")), Some(Action::Quit));
+    assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("q")), Some(Action::Quit));
+    assert_eq!(keymap.action(Context::Help, press("q")), Some(Action::Back));
+    assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("h")), Some(Action::Left));
+    assert_eq!(keymap.action(Context::Pane(Pane::Events), press("h")), None);
+}
+
+#[test]
+fn a_file_takes_the_place_of_default_keys() {
+    let keymap = Keymap::parse("[everywhere]\nquit = ['x', 'ctrl-q']\n\n[ring]\nleft = 'a'\n").unwrap();
+    assert_eq!(keymap.action(Context::Everywhere, press("q")), None);
+    assert_eq!(keymap.action(Context::Everywhere, press("x")), Some(Action::Quit));
+    assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("a")), Some(Action::Left));
+    assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("h")), None);
+    assert_eq!(keymap.action(Context::Pane(Pane::Matrix), press("h")), Some(Action::Left));
+    assert_eq!(Keymap::parse("").unwrap(), Keymap::default());
+}
+
+#[test]
+fn the_maintenance_pane_keeps_its_released_name() {
+    let text = "[everywhere]\nupkeep = 'u'\n[upkeep]\nsort = 'x'\n";
+    let keymap = Keymap::parse(text).unwrap();
+    assert_eq!(keymap.action(Context::Everywhere, press("u")), Some(Action::Show(Pane::Maintenance)));
+    assert_eq!(keymap.action(Context::Pane(Pane::Maintenance), press("x")), Some(Action::Sort));
+    assert_eq!(Keymap::parse(&text.replace("upkeep", "maintenance")).unwrap(), keymap);
+}
+
+#[test]
+fn two_keys_can_be_swapped() {
+    let keymap = Keymap::parse("[everywhere]\nsort = 'b'\nbaseline = 's'\n").unwrap();
+    assert_eq!(keymap.action(Context::Everywhere, press("s")), Some(Action::Baseline));
+    assert_eq!(keymap.action(Context::Everywhere, press("b")), Some(Action::Sort));
+}
+
+#[test]
+fn everything_that_is_wrong_is_said_with_its_line() {
+    let text = "[everywhere]\nqit = 'x'\nsort = 'q'\nzoom = ['escc']\nfilter = 7\n\n[rng]\nleft = 'a'\n";
+    let said = errors(text);
+    assert_eq!(said[0], "line 2: unknown action `qit`; did you mean `quit`?");
+    assert_eq!(
+        said[1],
+        "line 3: cannot bind `q` to `sort`: already bound to `quit` (everywhere); rebind that action too"
+    );
+    assert!(said[2].starts_with("line 4: invalid key `escc`"), "{said:?}");
+    assert_eq!(said[3], "line 5: `filter` must be a key or a list of keys");
+    assert_eq!(said[4], "line 7: unknown section `rng`; did you mean `ring`?");
+    assert_eq!(said.len(), 5);
+}
+
+#[test]
+fn ctrl_c_ends_the_program_whatever_is_bound() {
+    let ctrl_c = KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL);
+    for text in ["", "[everywhere]\nquit = 'x'\n[nodes]\nsort = 'x'\n", "[everywhere]\nquit = []\n"] {
+        let keymap = Keymap::parse(text).unwrap();
+        for context in Context::all() {
+            assert_eq!(keymap.action(context, ctrl_c), Some(Action::Quit), "{text}{context:?}");
+        }
+    }
+    let taken = errors("[nodes]\nsort = 'ctrl-c'\n");
+    assert_eq!(taken, ["line 2: `ctrl-c` always quits and cannot be rebound"]);
+}
+
+#[test]
+fn what_is_no_toml_and_what_means_two_things_is_refused() {
+    assert!(errors("[everywhere\n")[0].starts_with("line 1: "));
+    let twice = errors("[ring]\nleft = 'x'\nright = 'x'\n");
+    assert_eq!(
+        twice,
+        ["line 3: cannot bind `x` to `right`: already bound to `left` (ring); rebind that action too"]
+    );
+}
+
+#[test]
+fn a_key_that_panes_bind_already_does_not_work_everywhere() {
+    let taken = errors("[everywhere]\nlive = 'l'\n");
+    assert_eq!(
+        taken,
+        [
+            "line 2: cannot bind `l` to `live`: already bound to `right` (overview, ring, matrix); rebind that action too"
+        ]
+    );
+    // Whoever says so means it.
+    let text =
+        "[everywhere]\nlive = 'l'\n[overview]\nright = 'x'\n[ring]\nright = 'l'\n[matrix]\nright = 'x'\n";
+    let keymap = Keymap::parse(text).unwrap();
+    assert_eq!(keymap.action(Context::Pane(Pane::Ring), press("l")), Some(Action::Right));
+    assert_eq!(keymap.action(Context::Pane(Pane::Matrix), press("l")), Some(Action::Live));
+}
+
+#[test]
+fn a_file_that_is_not_there_is_none_unless_it_was_named() {
+    let nowhere = std::path::Path::new("/nonexistent/top.toml");
+    assert_eq!(Keymap::load(Some(nowhere)).unwrap(), Keymap::default());
+    assert!(matches!(Keymap::read(nowhere, false), Err(KeymapLoadError::Unreadable { .. })));
+}
+
+#[test]
+fn the_footer_says_what_is_bound() {
+    let keymap = Keymap::parse("[everywhere]\nfreeze = 'p'\n").unwrap();
+    let hints = keymap.hints(Context::Pane(Pane::Ring), Glyphs::Blocks);
+    let shown: Vec<(&str, &str)> = hints.iter().map(|(hint, _)| (&*hint.key, &*hint.does)).collect();
+    assert_eq!(shown[..4], [(":", "cmd"), ("/", "filter"), ("s", "sort"), ("⏎", "zoom")]);
+    assert!(shown.contains(&("p", "freeze")) && shown.contains(&("h/l", "cursor")));
+    assert!(shown.contains(&("←→", "rewind")));
+    assert_eq!(shown.last(), Some(&("?", "help")));
+    assert!(keymap.hints(Context::Help, Glyphs::Ascii).iter().all(|(hint, _)| hint.key.is_ascii()));
+    let words: BTreeSet<&str> = shown.iter().map(|(_, does)| *does).collect();
+    assert_eq!(words.len(), shown.len());
+}
+
+#[test]
+fn the_help_names_every_key_that_works() {
+    let keymap = Keymap::default();
+    let help = keymap.help(Context::Pane(Pane::Ring));
+    assert_eq!(help.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["ring", "everywhere"]);
+    let lines = |at: usize| help[at].1.iter().map(|(keys, _)| keys.as_str()).collect::<Vec<_>>();
+    assert_eq!(lines(0), ["h", "l"]);
+    assert!(lines(1).contains(&"q ctrl-c"));
+    let bound = keymap.bindings().iter().filter(|binding| binding.context == Context::Everywhere).count();
+    assert_eq!(lines(1).iter().map(|keys| keys.split(' ').count()).sum::<usize>(), bound);
+}

@@ -1,0 +1,87 @@
+//! Hit testing for mouse clicks. Targets are rebuilt on every frame; those drawn later take precedence.
+
+use ratatui::layout::{Position, Rect};
+
+use crate::tui::keymap::Action;
+use crate::tui::pane::Pane;
+use crate::tui::widget::heatmap::Layout;
+use crate::tui::widget::strip::StripLayout;
+
+/// Areas and what they stand for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Hits<T> {
+    areas: Vec<(Rect, T)>,
+}
+
+impl<T> Default for Hits<T> {
+    fn default() -> Self {
+        Self { areas: Vec::new() }
+    }
+}
+
+impl<T> Hits<T> {
+    /// From now on a click into `area` means `target`.
+    pub fn add(&mut self, area: Rect, target: T) {
+        if !area.is_empty() {
+            self.areas.push((area, target));
+        }
+    }
+
+    /// Nothing lies anywhere, for instance since a window was opened over everything.
+    pub fn clear(&mut self) {
+        self.areas.clear();
+    }
+
+    /// Everything that lies anywhere, in the order in which it was drawn.
+    pub fn targets(&self) -> impl Iterator<Item = &T> {
+        self.areas.iter().map(|(_, target)| target)
+    }
+
+    /// What lies on top there, and where within its area it was hit: columns and rows from the corner.
+    pub fn at(&self, column: u16, row: u16) -> Option<(&T, (u16, u16))> {
+        let hit = self.areas.iter().rev().find(|(area, _)| area.contains(Position::new(column, row)));
+        hit.map(|(area, target)| (target, (column - area.x, row - area.y)))
+    }
+}
+
+/// What a click hits.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Target {
+    /// A pane.
+    Pane(Pane),
+    /// A node, by its address.
+    Node(String),
+    /// What a key does.
+    Key(Action),
+    /// The heading of a column of the nodes.
+    Heading(usize),
+    /// The strip, laid out so.
+    Strip(StripLayout),
+    /// A heat map.
+    Heat {
+        /// How it is laid out.
+        plan: Layout,
+        /// How many columns of the axis lie before its first: nothing is known of them.
+        unknown: usize,
+    },
+    /// A line of the pane that is shown.
+    Line(usize),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_was_drawn_later_lies_on_top() {
+        let mut hits = Hits::default();
+        hits.add(Rect::new(0, 0, 10, 10), "pane");
+        hits.add(Rect::new(2, 3, 4, 1), "button");
+        hits.add(Rect::new(5, 5, 0, 3), "nothing");
+        assert_eq!(hits.at(3, 3), Some((&"button", (1, 0))));
+        assert_eq!(hits.at(5, 5), Some((&"pane", (5, 5))));
+        assert_eq!(hits.at(10, 0), None);
+        hits.clear();
+        assert_eq!(hits.at(3, 3), None);
+    }
+}

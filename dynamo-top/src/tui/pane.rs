@@ -1,0 +1,124 @@
+//! The names and order of the panes.
+
+use crate::tui::widget::table::Column;
+
+/// A part of the screen that can be shown alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, clap::ValueEnum)]
+pub enum Pane {
+    /// Ring load, nodes and latency on one screen.
+    #[default]
+    Overview,
+    /// Load by token range, and the hottest keys.
+    Ring,
+    /// Node list.
+    Nodes,
+    /// Read and write latency.
+    Latency,
+    /// Latency and peer status between nodes.
+    Matrix,
+    /// Staged changes, operations and transfers.
+    Moves,
+    /// Hinted handoff, anti-entropy repair, siblings and tombstones.
+    #[value(alias = "upkeep")]
+    Maintenance,
+    /// Event log.
+    Events,
+    /// Problems and the commands that fix them.
+    Findings,
+}
+
+impl Pane {
+    /// All of them, in the order of their digits.
+    pub const ALL: [Self; 9] = [
+        Self::Overview,
+        Self::Ring,
+        Self::Nodes,
+        Self::Latency,
+        Self::Matrix,
+        Self::Moves,
+        Self::Maintenance,
+        Self::Events,
+        Self::Findings,
+    ];
+
+    /// Its name in the keymap and in the palette.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Overview => "overview",
+            Self::Ring => "ring",
+            Self::Nodes => "nodes",
+            Self::Latency => "latency",
+            Self::Matrix => "matrix",
+            Self::Moves => "moves",
+            Self::Maintenance => "maintenance",
+            Self::Events => "events",
+            Self::Findings => "findings",
+        }
+    }
+
+    /// Its stable name in JSON output, also accepted wherever [`Pane::name`] is.
+    pub const fn id(self) -> &'static str {
+        match self {
+            Self::Maintenance => "upkeep",
+            _ => self.name(),
+        }
+    }
+
+    /// Looks a pane up by name or id.
+    pub fn named(name: &str) -> Option<Self> {
+        clap::ValueEnum::from_str(name, false).ok()
+    }
+
+    /// The next pane, wrapping around.
+    #[must_use]
+    pub fn next(self) -> Self {
+        self.skipped(1)
+    }
+
+    /// The previous pane, wrapping around.
+    #[must_use]
+    pub fn previous(self) -> Self {
+        self.skipped(Self::ALL.len() - 1)
+    }
+
+    fn skipped(self, by: usize) -> Self {
+        let at = Self::ALL.iter().position(|pane| *pane == self).unwrap_or(0);
+        Self::ALL.get((at + by) % Self::ALL.len()).copied().unwrap_or_default()
+    }
+}
+
+/// The columns of the nodes pane. Rows can be sorted by each.
+pub const NODE_COLUMNS: [Column; 20] = [
+    Column::words("NODE", 6, 21),
+    Column::words("ST", 2, 2),
+    Column::numbers("OWN%", 5).drop_order(4),
+    Column::numbers("STORED", 6).drop_order(3),
+    Column { title: "own/load/target", width_min: 10, width_max: 30, is_right: false, drop_order: 2 },
+    Column::numbers("op/s", 5).drop_order(1),
+    Column::numbers("W p99", 5).drop_order(1),
+    Column::numbers("R p99", 5).drop_order(1),
+    Column::numbers("DECIDED", 7).drop_order(3),
+    Column::numbers("HINTS", 5).drop_order(2),
+    Column::numbers("fail/s", 6).drop_order(5),
+    Column::numbers("get/s", 5).drop_order(6),
+    Column::numbers("put/s", 5).drop_order(6),
+    Column { title: "op/s history", width_min: 12, width_max: 40, is_right: false, drop_order: 7 },
+    Column::numbers("CONFL", 5).drop_order(8),
+    Column::numbers("DISK", 5).drop_order(9),
+    Column::numbers("FREE", 5).drop_order(9),
+    Column::numbers("MEM", 5).drop_order(10),
+    Column::words("ZONE", 4, 12).drop_order(11),
+    Column::words("UPTIME", 6, 7).drop_order(12),
+];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn they_go_round() {
+        assert_eq!(Pane::Overview.next(), Pane::Ring);
+        assert_eq!(Pane::Overview.previous(), Pane::Findings);
+        assert!(Pane::ALL.iter().all(|pane| pane.next().previous() == *pane));
+    }
+}

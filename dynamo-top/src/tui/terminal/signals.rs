@@ -1,0 +1,77 @@
+//! Delivers termination and job-control signals as events.
+
+use std::io;
+
+use tokio::signal::unix::{Signal, SignalKind, signal};
+
+/// `SIGTSTP` and `SIGCONT` have no name in tokio.
+#[cfg(target_os = "linux")]
+const STOP_AND_CONTINUE: (i32, i32) = (20, 18);
+
+#[cfg(not(target_os = "linux"))]
+const STOP_AND_CONTINUE: (i32, i32) = (18, 19);
+
+/// What a signal wants.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Interruption {
+    /// SIGTERM, SIGINT, SIGHUP, SIGQUIT: restore the terminal and end.
+    End,
+    /// SIGTSTP: give it back and stop.
+    Suspend,
+    /// SIGCONT: somebody else had the terminal.
+    Continue,
+}
+
+/// Listens to signals.
+pub struct Signals {
+    terminate: Signal,
+    interrupt: Signal,
+    hangup: Signal,
+    quit: Signal,
+    stop: Signal,
+    proceed: Signal,
+}
+
+impl Signals {
+    /// From now on signals are events, and no longer do what they do by default.
+    pub fn listen() -> io::Result<Self> {
+        let (stop, proceed) = STOP_AND_CONTINUE;
+        Ok(Self {
+            terminate: signal(SignalKind::terminate())?,
+            interrupt: signal(SignalKind::interrupt())?,
+            hangup: signal(SignalKind::hangup())?,
+            quit: signal(SignalKind::quit())?,
+            stop: signal(SignalKind::from_raw(stop))?,
+            proceed: signal(SignalKind::from_raw(proceed))?,
+        })
+    }
+
+    /// Waits for one. Nothing is lost when the waiting is broken off.
+    pub async fn next(&mut self) -> Interruption {
+        tokio::select! {
+            _ = self.terminate.recv() => Interruption::End,
+            _ = self.interrupt.recv() => Interruption::End,
+            _ = self.hangup.recv() => Interruption::End,
+            _ = self.quit.recv() => Interruption::End,
+            _ = self.stop.recv() => Interruption::Suspend,
+            _ = self.proceed.recv() => Interruption::Continue,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_signal_becomes_an_event() {
+        let mut signals = Signals::listen().unwrap();
+        let this = rustix::process::getpid();
+        rustix::process::kill_process(this, rustix::process::Signal::TSTP).unwrap();
+        assert_eq!(signals.next().await, Interruption::Suspend);
+        rustix::process::kill_process(this, rustix::process::Signal::CONT).unwrap();
+        assert_eq!(signals.next().await, Interruption::Continue);
+        rustix::process::kill_process(this, rustix::process::Signal::QUIT).unwrap();
+        assert_eq!(signals.next().await, Interruption::End);
+    }
+}

@@ -1,0 +1,229 @@
+//! Semantic styles: widgets ask for a [`Role`] or a [`Theme::heat`] level, never a colour. Colour is always
+//! redundant, so the dashboard is readable in monochrome.
+
+mod colours;
+
+use clap::ValueEnum;
+use dynamo_handouts::environment::has_colour;
+use ratatui::style::{Color, Modifier, Style};
+
+/// For which eyes and which background the colours are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
+pub enum Scheme {
+    /// For a dark background.
+    #[default]
+    Dark,
+    /// For a light background.
+    Light,
+    /// For a dark background, without relying on red and green.
+    ColourBlind,
+}
+
+/// How many colours the terminal has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub enum Depth {
+    /// No colour; bold, dim and reverse only.
+    Mono,
+    /// The 16 ANSI colours.
+    #[value(name = "16")]
+    Sixteen,
+    /// The 256-colour palette.
+    #[value(name = "256")]
+    Indexed,
+    /// 24-bit RGB.
+    Truecolor,
+}
+
+impl Depth {
+    /// What the environment says: `NO_COLOR`, `COLORTERM` and `TERM`; `variable` looks one up.
+    pub fn detect(variable: impl Fn(&str) -> Option<String>) -> Self {
+        let terminal = variable("TERM").unwrap_or_default();
+        if !has_colour(true, &variable) {
+            return Self::Mono;
+        }
+        if matches!(variable("COLORTERM").as_deref(), Some("truecolor" | "24bit"))
+            || terminal.ends_with("-direct")
+        {
+            return Self::Truecolor;
+        }
+        if terminal.contains("256color") { Self::Indexed } else { Self::Sixteen }
+    }
+}
+
+/// What something means.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+pub enum Role {
+    /// Plain text.
+    #[default]
+    Text,
+    /// Of lesser weight: headings of columns, axes, units.
+    Dim,
+    /// A pane's title.
+    Title,
+    /// The title of the pane that has the keys.
+    Focus,
+    /// As it should be.
+    Good,
+    /// Somebody should look at it.
+    Warn,
+    /// Somebody should do something.
+    Bad,
+    /// A key that can be pressed, a command that can be copied.
+    Accent,
+    /// Under the cursor, or the chosen row.
+    Selected,
+    /// The objective.
+    Objective,
+    /// Something is being moved.
+    Transfer,
+    /// Where there is no data.
+    Gap,
+    /// What it is compared with.
+    Baseline,
+}
+
+impl Role {
+    /// All of them.
+    pub const ALL: [Self; 13] = [
+        Self::Text,
+        Self::Dim,
+        Self::Title,
+        Self::Focus,
+        Self::Good,
+        Self::Warn,
+        Self::Bad,
+        Self::Accent,
+        Self::Selected,
+        Self::Objective,
+        Self::Transfer,
+        Self::Gap,
+        Self::Baseline,
+    ];
+
+    fn modifier(self) -> Modifier {
+        match self {
+            Self::Text | Self::Good | Self::Warn | Self::Accent | Self::Objective | Self::Transfer => {
+                Modifier::empty()
+            }
+            Self::Baseline => Modifier::empty(),
+            Self::Dim | Self::Gap => Modifier::DIM,
+            Self::Title | Self::Bad => Modifier::BOLD,
+            Self::Focus => Modifier::BOLD.union(Modifier::UNDERLINED),
+            Self::Selected => Modifier::REVERSED,
+        }
+    }
+}
+
+/// The colours of one screen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Theme {
+    /// For which eyes.
+    pub scheme: Scheme,
+    /// Of how many colours.
+    pub depth: Depth,
+}
+
+impl Theme {
+    /// How something of this meaning looks.
+    pub fn style(self, role: Role) -> Style {
+        let style = Style::new().add_modifier(self.modifier(role));
+        match self.colour(role) {
+            Some(colour) => style.fg(colour),
+            None => style,
+        }
+    }
+
+    /// How much heat looks: zero is the coldest that is anything at all, one the hottest. What is beyond is
+    /// taken as the nearer end.
+    pub fn heat(self, level: f64) -> Style {
+        let level = if level.is_nan() { 0.0 } else { level.clamp(0.0, 1.0) };
+        match self.depth {
+            Depth::Mono if level > 0.66 => Style::new().add_modifier(Modifier::BOLD),
+            Depth::Mono => Style::new(),
+            Depth::Sixteen => Style::new().fg(colours::heat_sixteen(self.scheme, level)),
+            Depth::Indexed => Style::new().fg(colours::nearest_indexed(colours::heat(self.scheme, level))),
+            Depth::Truecolor => Style::new().fg(colours::heat(self.scheme, level).into()),
+        }
+    }
+
+    /// Mono has only modifiers to tell things apart.
+    fn modifier(self, role: Role) -> Modifier {
+        match (self.depth, role) {
+            (Depth::Mono, Role::Warn | Role::Accent) => Modifier::BOLD,
+            // Some terminals draw what is dim on a light background so light that it is gone; there it has a
+            // colour.
+            (Depth::Indexed | Depth::Truecolor, Role::Dim | Role::Gap) => Modifier::empty(),
+            _ => role.modifier(),
+        }
+    }
+
+    fn colour(self, role: Role) -> Option<Color> {
+        match self.depth {
+            Depth::Mono => None,
+            Depth::Sixteen => colours::sixteen(self.scheme, role),
+            Depth::Indexed => colours::rgb(self.scheme, role).map(colours::nearest_indexed),
+            Depth::Truecolor => colours::rgb(self.scheme, role).map(Color::from),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn detect(variables: &[(&str, &str)]) -> Depth {
+        Depth::detect(|name| {
+            variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
+        })
+    }
+
+    #[test]
+    fn the_environment_decides_how_many_colours_there_are() {
+        assert_eq!(detect(&[("TERM", "xterm-256color"), ("COLORTERM", "truecolor")]), Depth::Truecolor);
+        assert_eq!(detect(&[("TERM", "xterm-direct")]), Depth::Truecolor);
+        assert_eq!(detect(&[("TERM", "screen-256color")]), Depth::Indexed);
+        assert_eq!(detect(&[("TERM", "linux")]), Depth::Sixteen);
+        assert_eq!(detect(&[("TERM", "dumb")]), Depth::Mono);
+        assert_eq!(detect(&[("TERM", "dumb"), ("COLORTERM", "truecolor")]), Depth::Mono);
+        assert_eq!(detect(&[]), Depth::Mono);
+        assert_eq!(detect(&[("TERM", "xterm-256color"), ("NO_COLOR", "1")]), Depth::Mono);
+        assert_eq!(detect(&[("TERM", "xterm-256color"), ("NO_COLOR", "")]), Depth::Indexed);
+    }
+
+    #[test]
+    fn good_warning_and_bad_differ_in_every_theme() {
+        for scheme in Scheme::value_variants() {
+            for depth in [Depth::Sixteen, Depth::Indexed, Depth::Truecolor] {
+                let theme = Theme { scheme: *scheme, depth };
+                let [good, warn, bad] = [Role::Good, Role::Warn, Role::Bad].map(|role| theme.style(role));
+                assert!(good.fg != warn.fg && warn.fg != bad.fg && good.fg != bad.fg, "{theme:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn mono_uses_no_colour_at_all() {
+        for scheme in Scheme::value_variants() {
+            let theme = Theme { scheme: *scheme, depth: Depth::Mono };
+            let styles = Role::ALL
+                .map(|role| theme.style(role))
+                .into_iter()
+                .chain([0.0, 0.5, 1.0].map(|at| theme.heat(at)));
+            for style in styles {
+                assert_eq!((style.fg, style.bg), (None, None));
+            }
+        }
+    }
+
+    #[test]
+    fn heat_beyond_the_ends_is_the_end() {
+        for scheme in Scheme::value_variants() {
+            for depth in Depth::value_variants() {
+                let theme = Theme { scheme: *scheme, depth: *depth };
+                assert_eq!(theme.heat(7.0), theme.heat(1.0));
+                assert_eq!(theme.heat(-7.0), theme.heat(0.0));
+                assert_eq!(theme.heat(f64::NAN), theme.heat(0.0));
+            }
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! The palette of each scheme, and its approximation in 256 and 16 colours.
+
+use ratatui::style::Color;
+
+use super::{Role, Scheme};
+
+/// Red, green, blue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Rgb(pub u8, pub u8, pub u8);
+
+impl From<Rgb> for Color {
+    fn from(Rgb(red, green, blue): Rgb) -> Self {
+        Self::Rgb(red, green, blue)
+    }
+}
+
+/// `None`: as the terminal writes text.
+pub(super) fn rgb(scheme: Scheme, role: Role) -> Option<Rgb> {
+    let by_scheme = |dark, light, colour_blind| {
+        Some(match scheme {
+            Scheme::Dark => dark,
+            Scheme::Light => light,
+            Scheme::ColourBlind => colour_blind,
+        })
+    };
+    match role {
+        Role::Text | Role::Title | Role::Selected => None,
+        Role::Dim => by_scheme(Rgb(138, 138, 148), Rgb(110, 110, 120), Rgb(145, 145, 150)),
+        Role::Gap => by_scheme(Rgb(110, 110, 120), Rgb(150, 150, 160), Rgb(110, 110, 115)),
+        Role::Focus | Role::Accent => by_scheme(Rgb(95, 200, 235), Rgb(0, 95, 175), Rgb(86, 180, 233)),
+        Role::Good => by_scheme(Rgb(100, 205, 110), Rgb(0, 125, 45), Rgb(60, 150, 255)),
+        Role::Warn => by_scheme(Rgb(240, 195, 70), Rgb(155, 95, 0), Rgb(240, 228, 66)),
+        Role::Bad => by_scheme(Rgb(255, 95, 85), Rgb(195, 0, 30), Rgb(235, 115, 20)),
+        Role::Objective => by_scheme(Rgb(255, 150, 190), Rgb(170, 0, 110), Rgb(230, 150, 195)),
+        Role::Transfer => by_scheme(Rgb(190, 145, 255), Rgb(105, 45, 185), Rgb(205, 160, 225)),
+        Role::Baseline => by_scheme(Rgb(130, 165, 220), Rgb(70, 100, 165), Rgb(170, 185, 205)),
+    }
+}
+
+pub(super) fn sixteen(scheme: Scheme, role: Role) -> Option<Color> {
+    let is_light = scheme == Scheme::Light;
+    let (good, warn, bad) = match scheme {
+        Scheme::Dark => (Color::Green, Color::Yellow, Color::LightRed),
+        Scheme::Light => (Color::Green, Color::Magenta, Color::Red),
+        Scheme::ColourBlind => (Color::LightBlue, Color::LightYellow, Color::LightRed),
+    };
+    match role {
+        // Bright black is nothing on some consoles; dim is a modifier there.
+        Role::Text | Role::Title | Role::Selected | Role::Dim | Role::Gap => None,
+        Role::Focus | Role::Accent => Some(if is_light { Color::Blue } else { Color::Cyan }),
+        Role::Good => Some(good),
+        Role::Warn => Some(warn),
+        Role::Bad => Some(bad),
+        Role::Objective => Some(if is_light { Color::Magenta } else { Color::LightMagenta }),
+        Role::Transfer => Some(Color::Magenta),
+        Role::Baseline => Some(Color::Blue),
+    }
+}
+
+/// From the coldest to the hottest. In each the brightness alone tells the order, whatever colours an eye
+/// sees.
+fn anchors(scheme: Scheme) -> [Rgb; 6] {
+    match scheme {
+        Scheme::Dark => [
+            Rgb(70, 78, 140),
+            Rgb(46, 118, 160),
+            Rgb(40, 158, 140),
+            Rgb(112, 196, 92),
+            Rgb(236, 206, 60),
+            Rgb(255, 232, 190),
+        ],
+        Scheme::Light => [
+            Rgb(178, 196, 216),
+            Rgb(130, 160, 204),
+            Rgb(104, 120, 190),
+            Rgb(112, 72, 160),
+            Rgb(120, 24, 104),
+            Rgb(84, 0, 40),
+        ],
+        Scheme::ColourBlind => [
+            Rgb(52, 84, 140),
+            Rgb(92, 108, 132),
+            Rgb(128, 130, 124),
+            Rgb(172, 158, 106),
+            Rgb(220, 190, 76),
+            Rgb(255, 232, 96),
+        ],
+    }
+}
+
+/// `level` from 0 to 1.
+pub(super) fn heat(scheme: Scheme, level: f64) -> Rgb {
+    let anchors = anchors(scheme);
+    let steps = 5.0;
+    let place = level * steps;
+    let upper =
+        anchors.iter().enumerate().skip(1).find(|(at, _)| place <= whole(*at)).map_or(5, |(at, _)| at);
+    let lower = upper.saturating_sub(1);
+    let between = place - whole(lower);
+    match (anchors.get(lower), anchors.get(upper)) {
+        (Some(cold), Some(hot)) => mixed(*cold, *hot, between),
+        // Invariant: `upper` is 1 to 5, and there are six.
+        _ => Rgb(255, 255, 255),
+    }
+}
+
+fn whole(at: usize) -> f64 {
+    u32::try_from(at).map_or(f64::MAX, f64::from)
+}
+
+fn mixed(Rgb(r0, g0, b0): Rgb, Rgb(r1, g1, b1): Rgb, share: f64) -> Rgb {
+    let mix = |from: u8, to: u8| {
+        let value = f64::from(from) + (f64::from(to) - f64::from(from)) * share.clamp(0.0, 1.0);
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "between two bytes")]
+        let value = value.round() as u8;
+        value
+    };
+    Rgb(mix(r0, r1), mix(g0, g1), mix(b0, b1))
+}
+
+pub(super) fn heat_sixteen(scheme: Scheme, level: f64) -> Color {
+    let steps = match scheme {
+        Scheme::Dark => [Color::Blue, Color::Cyan, Color::Green, Color::Yellow, Color::LightYellow],
+        Scheme::Light => [Color::Cyan, Color::Blue, Color::Blue, Color::Magenta, Color::Red],
+        Scheme::ColourBlind => {
+            [Color::Blue, Color::LightBlue, Color::Gray, Color::Yellow, Color::LightYellow]
+        }
+    };
+    let at = steps.iter().enumerate().find(|(at, _)| level * 5.0 <= whole(at + 1)).map_or(4, |(at, _)| at);
+    steps.get(at).copied().unwrap_or(Color::White)
+}
+
+/// The nearest of the 6x6x6 cube and of the 24 greys; the first sixteen look different everywhere.
+pub(super) fn nearest_indexed(Rgb(red, green, blue): Rgb) -> Color {
+    const LEVELS: [u8; 6] = [0, 95, 135, 175, 215, 255];
+    let nearest = |value: u8| {
+        let by_distance = LEVELS.iter().enumerate().min_by_key(|(_, level)| level.abs_diff(value));
+        by_distance.map_or((0, 0), |(at, level)| (u8::try_from(at).unwrap_or(0), *level))
+    };
+    let [(r, r_level), (g, g_level), (b, b_level)] = [red, green, blue].map(nearest);
+    let away = |(r, g, b): (u8, u8, u8)| {
+        [(red, r), (green, g), (blue, b)].iter().map(|(x, y)| u32::from(x.abs_diff(*y)).pow(2)).sum::<u32>()
+    };
+    let cube = (away((r_level, g_level, b_level)), 16 + 36 * r + 6 * g + b);
+    // The nearest grey is as bright as the colour is on average, or the step above that.
+    let average = (u16::from(red) + u16::from(green) + u16::from(blue)) / 3;
+    let below = u8::try_from(average.saturating_sub(8) / 10).unwrap_or(u8::MAX).min(22);
+    let greys =
+        [below, below + 1].map(|step| (away((8 + 10 * step, 8 + 10 * step, 8 + 10 * step)), 232 + step));
+    let (_, index) = greys.into_iter().fold(cube, |best, grey| if grey.0 < best.0 { grey } else { best });
+    Color::Indexed(index)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_palette_of_256_comes_near() {
+        assert_eq!(nearest_indexed(Rgb(255, 0, 0)), Color::Indexed(196));
+        assert_eq!(nearest_indexed(Rgb(128, 128, 128)), Color::Indexed(244));
+        assert_eq!(nearest_indexed(Rgb(0, 0, 0)), Color::Indexed(16));
+        assert_eq!(nearest_indexed(Rgb(95, 200, 235)), Color::Indexed(80));
+    }
+
+    #[test]
+    fn heat_goes_one_way_in_brightness() {
+        let brightness = |Rgb(r, g, b): Rgb| 2 * u32::from(r) + 5 * u32::from(g) + u32::from(b);
+        for scheme in [Scheme::Dark, Scheme::Light, Scheme::ColourBlind] {
+            let levels: Vec<u32> =
+                (0..=20u8).map(|at| brightness(heat(scheme, f64::from(at) / 20.0))).collect();
+            let rises = levels.windows(2).all(|pair| pair[0] <= pair[1]);
+            let falls = levels.windows(2).all(|pair| pair[0] >= pair[1]);
+            assert!(if scheme == Scheme::Light { falls } else { rises }, "{scheme:?} {levels:?}");
+        }
+    }
+}

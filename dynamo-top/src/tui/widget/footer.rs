@@ -1,0 +1,72 @@
+//! A line of key hints, as many as fit. The last one, which leads to help, is always shown.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::widgets::{Clear, Widget};
+
+use super::Skin;
+use super::paint::{put, width};
+use crate::tui::theme::Role;
+
+/// One key and what it does.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Hint {
+    /// The key, as it is written on the keyboard.
+    pub key: String,
+    /// What it does, in a word.
+    pub does: String,
+}
+
+impl Hint {
+    fn width(&self) -> u16 {
+        width(&self.key).saturating_add(width(&self.does)).saturating_add(self.gap())
+    }
+
+    /// A sign alone needs no blank to be told from the word behind it.
+    fn gap(&self) -> u16 {
+        let mut letters = self.key.chars();
+        let is_sign =
+            letters.next().is_some_and(|letter| !letter.is_alphanumeric()) && letters.next().is_none();
+        u16::from(!is_sign)
+    }
+}
+
+/// One line of hints.
+#[derive(Debug, Clone, Copy)]
+pub struct Footer<'a> {
+    /// The most wanted first; the last one is always shown.
+    pub hints: &'a [Hint],
+    /// With what it is drawn.
+    pub skin: Skin,
+}
+
+impl Footer<'_> {
+    /// Which hint is drawn where, for the mouse: index and area.
+    pub fn places(&self, area: Rect) -> Vec<(usize, Rect)> {
+        let Some((last, others)) = self.hints.split_last() else { return Vec::new() };
+        let mut places = Vec::new();
+        let mut x = 0u16;
+        for (index, hint) in others.iter().enumerate() {
+            // Behind each: two blanks, and then still space for the last.
+            if x.saturating_add(hint.width()).saturating_add(2).saturating_add(last.width()) > area.width {
+                break;
+            }
+            places.push((index, x, hint.width()));
+            x += hint.width() + 2;
+        }
+        places.push((others.len(), x.min(area.width.saturating_sub(last.width())), last.width()));
+        let place = |x: u16, wide: u16| Rect::new(area.x + x, area.y, wide, 1).intersection(area);
+        places.into_iter().map(|(index, x, wide)| (index, place(x, wide))).collect()
+    }
+}
+
+impl Widget for &Footer<'_> {
+    fn render(self, area: Rect, buf: &mut Buffer) {
+        Clear.render(area.intersection(buf.area), buf);
+        for (index, place) in self.places(area) {
+            let Some(hint) = self.hints.get(index) else { continue };
+            let x = put(buf, place, (0, 0), &hint.key, self.skin.style(Role::Accent));
+            put(buf, place, (x + hint.gap(), 0), &hint.does, self.skin.style(Role::Dim));
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! A latency heat map: time on the x axis, logarithmic latency on the y axis, counts as shade and colour. It
+//! also draws gaps, the latency objective, event markers and a cursor.
+
+mod axis;
+mod rows;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::widgets::Widget;
+
+use super::Skin;
+use super::paint::{dot, fit, put, tint};
+use crate::text::short_millis;
+use crate::tui::theme::Role;
+
+pub use axis::{Mark, Tick};
+pub use rows::{Bucket, Rows};
+
+/// Columns for the durations and the line beside them.
+const GUTTER: u16 = 7;
+
+/// Narrower than this there is no gutter.
+const WIDTH_WITH_GUTTER: u16 = 18;
+
+/// Lower than this there is no axis.
+const HEIGHT_WITH_AXIS: u16 = 4;
+
+/// From this count on a cell is drawn beside larger ones.
+const COUNT_LEAST: f64 = 0.1;
+
+/// A cell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Cursor {
+    /// Index of the column, the oldest being 0.
+    pub column: usize,
+    /// Row from below; `None`: the whole column.
+    pub row: Option<u16>,
+}
+
+/// What a cell says.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Reading {
+    /// Lower bound of the durations, microseconds.
+    pub low_us: f64,
+    /// Upper bound, microseconds.
+    pub high_us: f64,
+    /// How many of them there were; `None`: there is no data.
+    pub count: Option<f64>,
+}
+
+/// The heat map.
+#[derive(Debug, Clone, Copy)]
+pub struct Heatmap<'a> {
+    /// What was counted, oldest first, a column each; the newest are shown. `None`: there is no data.
+    pub columns: &'a [Option<&'a [Bucket]>],
+    /// Where the line stands, microseconds.
+    pub objective_us: Option<f64>,
+    /// Which durations are shown, microseconds; `None`: those that there are.
+    pub range_us: Option<(f64, f64)>,
+    /// What happened when.
+    pub marks: &'a [Mark],
+    /// Times on the axis.
+    pub ticks: &'a [Tick],
+    /// The cell that is read out.
+    pub cursor: Option<Cursor>,
+    /// With what it is drawn.
+    pub skin: Skin,
+}
+
+/// Where the parts of a heat map lie.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Layout {
+    /// The cells alone.
+    pub cells: Rect,
+    /// The line below them; empty if there is none.
+    pub axis: Rect,
+    /// Index of the column that is drawn leftmost.
+    pub first: usize,
+    /// Columns of cells that stay empty at the left, as there is not that much data.
+    pub lead: u16,
+    /// Which durations a row stands for.
+    pub rows: Rows,
+}
+
+impl Layout {
+    /// The cell at this place of the screen.
+    pub fn at(&self, column: u16, row: u16) -> Option<Cursor> {
+        if !self.cells.contains((column, row).into()) {
+            return None;
+        }
+        let column = (column - self.cells.x).checked_sub(self.lead)?;
+        Some(Cursor { column: self.first + usize::from(column), row: Some(self.cells.bottom() - 1 - row) })
+    }
+
+    /// Column within the cells, if it is shown.
+    fn x(&self, column: usize) -> Option<u16> {
+        let x = fit(column.checked_sub(self.first)?).checked_add(self.lead)?;
+        (x < self.cells.width).then_some(x)
+    }
+}
+
+impl Heatmap<'_> {
+    /// Where what lies in this area.
+    pub fn plan(&self, area: Rect) -> Layout {
+        let gutter = if area.width >= WIDTH_WITH_GUTTER { GUTTER } else { 0 };
+        let below = u16::from(area.height >= HEIGHT_WITH_AXIS);
+        let cells = Rect::new(area.x + gutter, area.y, area.width - gutter, area.height - below);
+        let axis = Rect::new(cells.x, cells.bottom(), cells.width, below);
+        let first = self.columns.len().saturating_sub(usize::from(cells.width));
+        let lead = cells.width.saturating_sub(fit(self.columns.len()));
+        let shown = self.columns.get(first..).unwrap_or_default();
+        let rows = Rows::over(self.range_us.or_else(|| self.extent(shown)), cells.height);
+        Layout { cells, axis, first, lead, rows }
+    }
+
+    /// What the cell under the cursor says; without a row, the whole column.
+    pub fn read(&self, area: Rect, cursor: Cursor) -> Reading {
+        let rows = self.plan(area).rows;
+        let buckets = self.columns.get(cursor.column).copied().flatten();
+        let counts = buckets.map(|buckets| rows.spread(buckets));
+        let (lowest, highest) = match cursor.row {
+            Some(row) => (row, row),
+            None => (0, rows.count().saturating_sub(1)),
+        };
+        let within = |counts: Vec<f64>| -> f64 {
+            let all = counts.into_iter().skip(usize::from(lowest));
+            all.take(usize::from(highest - lowest) + 1).sum()
+        };
+        Reading { low_us: rows.bounds(lowest).0, high_us: rows.bounds(highest).1, count: counts.map(within) }
+    }
+
+    fn extent(&self, shown: &[Option<&[Bucket]>]) -> Option<(f64, f64)> {
+        let counted = shown.iter().flatten().flat_map(|buckets| buckets.iter()).filter(|b| b.count > 0.0);
+        let all = counted.map(|bucket| (bucket.low_us, bucket.high_us));
+        let objective = self.objective_us.map(|us| (us, us));
+        all.chain(objective).reduce(|(low, high), (l, h)| (low.min(l), high.max(h)))
+    }
+
+    fn draw_gutter(&self, buf: &mut Buffer, area: Rect, plan: &Layout) {
+        let objective = self.objective_us.and_then(|us| plan.rows.row_of(us));
+        for row in 0..plan.rows.count() {
+            let y = plan.rows.count() - 1 - row;
+            let is_objective = objective == Some(row);
+            // Every row when there are few; every second one when they lie close.
+            if is_objective || plan.rows.count() <= 8 || row % 2 == 0 {
+                let role = if is_objective { Role::Objective } else { Role::Dim };
+                let label = format!("{:>5}", short_millis(plan.rows.bounds(row).0));
+                put(buf, area, (0, y), &label, self.skin.style(role));
+                if is_objective {
+                    dot(buf, area, (0, y), self.skin.glyphs.objective(), self.skin.style(role));
+                }
+            }
+            dot(buf, area, (6, y), self.skin.glyphs.upright(), self.skin.style(Role::Dim));
+        }
+    }
+
+    fn draw_cells(&self, buf: &mut Buffer, plan: &Layout) {
+        let shown = self.columns.get(plan.first..).unwrap_or_default();
+        let spread: Vec<Option<Vec<f64>>> =
+            shown.iter().map(|column| column.map(|buckets| plan.rows.spread(buckets))).collect();
+        let hottest = spread.iter().flatten().flatten().copied().fold(0.0, f64::max);
+        for (x, column) in (plan.lead..plan.cells.width).zip(&spread) {
+            match column {
+                Some(counts) => self.draw_column(buf, plan, x, counts, hottest),
+                None => self.draw_gap(buf, plan, x),
+            }
+        }
+    }
+
+    fn draw_column(&self, buf: &mut Buffer, plan: &Layout, x: u16, counts: &[f64], hottest: f64) {
+        let bottom = plan.cells.height.saturating_sub(1);
+        let most = counts.iter().copied().fold(0.0, f64::max);
+        for (row, count) in (0..plan.cells.height).zip(counts) {
+            // The sliver of a bucket that only just reaches into a row is nothing that happened there.
+            if *count > 0.0 && (*count >= COUNT_LEAST || *count >= most) {
+                let level = heat(*count, hottest);
+                dot(
+                    buf,
+                    plan.cells,
+                    (x, bottom - row),
+                    self.skin.glyphs.shade(level),
+                    self.skin.theme.heat(level),
+                );
+            }
+        }
+    }
+
+    fn draw_gap(&self, buf: &mut Buffer, plan: &Layout, x: u16) {
+        for y in 0..plan.cells.height {
+            dot(buf, plan.cells, (x, y), self.skin.glyphs.gap(), self.skin.style(Role::Gap));
+        }
+    }
+
+    /// Below the counts, so that it hides none.
+    fn draw_objective(&self, buf: &mut Buffer, plan: &Layout) {
+        let Some(row) = self.objective_us.and_then(|us| plan.rows.row_of(us)) else { return };
+        let Some(y) = plan.cells.height.checked_sub(1 + row) else { return };
+        for x in 0..plan.cells.width {
+            dot(buf, plan.cells, (x, y), self.skin.glyphs.objective(), self.skin.style(Role::Objective));
+        }
+    }
+
+    fn draw_cursor(&self, buf: &mut Buffer, plan: &Layout, cursor: Cursor) {
+        let Some(x) = plan.x(cursor.column) else { return };
+        let selected = self.skin.style(Role::Selected);
+        match cursor.row {
+            Some(row) => {
+                let bottom = plan.cells.height.saturating_sub(1);
+                tint(buf, plan.cells, (x, bottom.saturating_sub(row)), selected);
+            }
+            None => (0..plan.cells.height).for_each(|y| tint(buf, plan.cells, (x, y), selected)),
+        }
+        tint(buf, plan.axis, (x, 0), Style::new().patch(selected));
+    }
+}
+
+impl Widget for &Heatmap<'_> {
+    fn render(self, area: Rect, buf: &mut Buffer) {
+        let plan = self.plan(area);
+        if plan.cells.is_empty() {
+            return;
+        }
+        if plan.cells.x > area.x {
+            self.draw_gutter(buf, area, &plan);
+        }
+        self.draw_objective(buf, &plan);
+        self.draw_cells(buf, &plan);
+        axis::draw(buf, &plan, self.ticks, self.marks, self.skin);
+        if let Some(cursor) = self.cursor {
+            self.draw_cursor(buf, &plan, cursor);
+        }
+    }
+}
+
+/// Logarithmic, so that one slow request among ten thousand still shows.
+fn heat(count: f64, hottest: f64) -> f64 {
+    if hottest <= 0.0 { 0.0 } else { ((1.0 + count).ln() / (1.0 + hottest).ln()).clamp(0.001, 1.0) }
+}

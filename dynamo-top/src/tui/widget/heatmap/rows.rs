@@ -1,0 +1,146 @@
+//! Maps latencies to rows. A bucket that spans several rows is split proportionally, to avoid aliasing.
+
+/// So many durations between two bounds.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Bucket {
+    /// Lower bound, microseconds.
+    pub low_us: f64,
+    /// Upper bound, microseconds.
+    pub high_us: f64,
+    /// How many.
+    pub count: f64,
+}
+
+/// The shortest duration that has a place of its own, microseconds: a logarithm knows no zero.
+const SHORTEST_US: f64 = 1.0;
+
+/// How much longer a row's durations may be than those of the row below, as powers of two; the first that
+/// shows all.
+const STEPS: [f64; 13] =
+    [0.125, 1.0 / 6.0, 0.25, 1.0 / 3.0, 0.5, 2.0 / 3.0, 1.0, 2.0, 3.0, 4.0, 6.0, 8.0, 16.0];
+
+/// Rows of which each stands for durations some factor longer than the one below.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Rows {
+    count: u16,
+    /// Binary logarithm of the lowest bound in microseconds.
+    low: f64,
+    /// Binary logarithm of the factor between two rows.
+    step: f64,
+}
+
+impl Rows {
+    /// So many rows over durations from and to, microseconds; without any: from a millisecond on.
+    pub fn over(range_us: Option<(f64, f64)>, count: u16) -> Self {
+        let (low_us, high_us) = range_us.unwrap_or((1_000.0, 16_000.0));
+        let low = log(low_us);
+        let high = log(high_us).max(low);
+        let rows = f64::from(count.max(1));
+        for step in STEPS {
+            // Bounds stand at whole steps, so that they stay where they are while the data moves.
+            let floor = (low / step).floor() * step;
+            if floor + rows * step >= high {
+                return Self { count, low: floor, step };
+            }
+        }
+        Self { count, low, step: (high - low) / rows }
+    }
+
+    /// How many rows.
+    pub fn count(&self) -> u16 {
+        self.count
+    }
+
+    /// From and to, microseconds, of a row counted from below.
+    pub fn bounds(&self, row: u16) -> (f64, f64) {
+        let low = self.low + f64::from(row) * self.step;
+        (low.exp2(), (low + self.step).exp2())
+    }
+
+    /// The row for this duration in microseconds, if one is drawn for it.
+    pub fn row_of(&self, duration_us: f64) -> Option<u16> {
+        let place = (log(duration_us) - self.low) / self.step;
+        (0..self.count).find(|row| (f64::from(*row)..f64::from(*row) + 1.0).contains(&place))
+    }
+
+    /// Counts for each row, from below. What is shorter or longer than all rows goes to the first or the
+    /// last.
+    pub fn spread(&self, buckets: &[Bucket]) -> Vec<f64> {
+        let mut counts = vec![0.0; usize::from(self.count)];
+        for bucket in buckets.iter().filter(|bucket| bucket.count > 0.0) {
+            self.spread_one(bucket, &mut counts);
+        }
+        counts
+    }
+
+    fn spread_one(&self, bucket: &Bucket, counts: &mut [f64]) {
+        let last = f64::from(self.count.saturating_sub(1));
+        let from = ((log(bucket.low_us) - self.low) / self.step).clamp(0.0, last + 1.0);
+        let to = ((log(bucket.high_us) - self.low) / self.step).clamp(from, last + 1.0);
+        let length = to - from;
+        if length < 1e-9 {
+            if let Some(count) = counts.get_mut(index(from.min(last))) {
+                *count += bucket.count;
+            }
+            return;
+        }
+        let first = index(from);
+        for (row, count) in counts.iter_mut().enumerate().skip(first) {
+            let low = u32::try_from(row).map_or(f64::MAX, f64::from);
+            let overlap = to.min(low + 1.0) - from.max(low);
+            if overlap <= 0.0 {
+                break;
+            }
+            *count += bucket.count * overlap / length;
+        }
+    }
+}
+
+fn log(duration_us: f64) -> f64 {
+    if duration_us.is_finite() { duration_us.max(SHORTEST_US).log2() } else { SHORTEST_US.log2() }
+}
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a row's number, at most 65535")]
+fn index(place: f64) -> usize {
+    place.floor() as usize
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bucket(low_us: f64, high_us: f64, count: f64) -> Bucket {
+        Bucket { low_us, high_us, count }
+    }
+
+    #[test]
+    fn rows_stand_at_powers_of_two() {
+        let rows = Rows::over(Some((1_100.0, 14_000.0)), 4);
+        let lows: Vec<f64> = (0..4).map(|row| rows.bounds(row).0).collect();
+        assert_eq!(lows, [1024.0, 2048.0, 4096.0, 8192.0]);
+        assert_eq!((rows.row_of(5_000.0), rows.row_of(500.0), rows.row_of(20_000.0)), (Some(2), None, None));
+    }
+
+    #[test]
+    fn a_bucket_goes_to_every_row_that_it_overlaps() {
+        let rows = Rows::over(Some((1024.0, 4096.0)), 2);
+        assert_eq!(rows.spread(&[bucket(1024.0, 4096.0, 10.0)]), [5.0, 5.0]);
+        assert_eq!(rows.spread(&[bucket(1024.0, 2048.0, 3.0), bucket(2048.0, 4096.0, 4.0)]), [3.0, 4.0]);
+        assert_eq!(rows.spread(&[bucket(3000.0, 3000.0, 2.0)]), [0.0, 2.0]);
+    }
+
+    #[test]
+    fn nothing_that_was_counted_is_lost() {
+        let rows = Rows::over(Some((1024.0, 16_384.0)), 5);
+        let buckets =
+            [bucket(0.0, 3.0, 1.0), bucket(900.0, 5000.0, 2.5), bucket(1e9, 2e9, 4.0), bucket(1e9, 1e9, 1.0)];
+        assert!((rows.spread(&buckets).iter().sum::<f64>() - 8.5).abs() < 1e-9);
+    }
+
+    #[test]
+    fn no_row_and_no_sense_do_no_harm() {
+        assert!(Rows::over(None, 0).spread(&[bucket(1.0, 2.0, 3.0)]).is_empty());
+        let rows = Rows::over(Some((f64::NAN, f64::INFINITY)), 3);
+        assert!(rows.spread(&[bucket(f64::NAN, f64::INFINITY, 1.0)]).iter().sum::<f64>() > 0.99);
+    }
+}

@@ -1,0 +1,144 @@
+//! A scrollable, multi-column overlay of key bindings, followed by notes.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::widgets::{Clear, Widget};
+
+use super::Skin;
+use super::paint::{dot, fit, put, shortened, width};
+use crate::tui::theme::Role;
+
+/// A heading, and below it lines of a key and what it does.
+pub type Section = (String, Vec<(String, &'static str)>);
+
+/// The help.
+#[derive(Debug, Clone, Copy)]
+pub struct Help<'a> {
+    /// The heading.
+    pub title: &'a str,
+    /// What is bound, as [`Keymap::help`](crate::tui::keymap::Keymap::help) says it.
+    pub sections: &'a [Section],
+    /// Lines below the keys.
+    pub notes: &'a [String],
+    /// How many lines are scrolled away.
+    pub scroll: usize,
+    /// With what it is drawn.
+    pub skin: Skin,
+}
+
+/// One line of it.
+enum HelpLine<'a> {
+    Heading(&'a str),
+    Key(&'a str, &'a str),
+    Note(&'a str),
+    Blank,
+}
+
+/// Widest that a column of keys and words is drawn.
+const COLUMN_MAX: u16 = 68;
+
+/// Between two columns.
+const SPACE: u16 = 3;
+
+impl Help<'_> {
+    /// How far it can be scrolled in this area: then its last line is in sight.
+    pub fn scroll_max(&self, area: Rect) -> usize {
+        let inner = inner(area);
+        let lines = self.lines().len().div_ceil(usize::from(self.columns(inner).0));
+        lines.saturating_sub(usize::from(inner.height))
+    }
+
+    fn lines(&self) -> Vec<HelpLine<'_>> {
+        let mut lines = Vec::new();
+        for (name, keys) in self.sections {
+            if !lines.is_empty() {
+                lines.push(HelpLine::Blank);
+            }
+            lines.push(HelpLine::Heading(name));
+            lines.extend(keys.iter().map(|(key, description)| HelpLine::Key(key, description)));
+        }
+        if !self.notes.is_empty() {
+            lines.push(HelpLine::Blank);
+            lines.extend(self.notes.iter().map(|note| HelpLine::Note(note)));
+        }
+        lines
+    }
+
+    /// Columns of the keys in front of the words.
+    fn key_width(&self) -> u16 {
+        let keys = self.sections.iter().flat_map(|(_, keys)| keys.iter().map(|(key, _)| width(key)));
+        keys.max().unwrap_or(0)
+    }
+
+    /// How many columns of lines there are, and how wide each is.
+    fn columns(&self, inner: Rect) -> (u16, u16) {
+        let description =
+            self.sections.iter().flat_map(|(_, keys)| keys.iter().map(|(_, description)| width(description)));
+        let notes = self.notes.iter().map(|note| width(note)).max().unwrap_or(0);
+        let wanted = (self.key_width() + 2 + description.max().unwrap_or(0)).max(notes).clamp(1, COLUMN_MAX);
+        let count = (inner.width.saturating_add(SPACE) / (wanted + SPACE)).max(1);
+        (count, wanted.min(inner.width))
+    }
+
+    fn draw_line(&self, buf: &mut Buffer, place: Rect, line: &HelpLine<'_>) {
+        let cut = self.skin.glyphs.cut();
+        match line {
+            HelpLine::Heading(name) => {
+                put(buf, place, (0, 0), name, self.skin.style(Role::Title));
+            }
+            HelpLine::Key(key, description) => {
+                let keys = self.key_width().min(place.width / 2);
+                put(buf, place, (0, 0), &shortened(key, keys, cut), self.skin.style(Role::Accent));
+                let description = shortened(description, place.width.saturating_sub(keys + 2), cut);
+                put(buf, place, (keys + 2, 0), &description, self.skin.style(Role::Text));
+            }
+            HelpLine::Note(note) => {
+                put(buf, place, (0, 0), &shortened(note, place.width, cut), self.skin.style(Role::Dim));
+            }
+            HelpLine::Blank => {}
+        }
+    }
+}
+
+impl Widget for &Help<'_> {
+    fn render(self, area: Rect, buf: &mut Buffer) {
+        let area = area.intersection(buf.area);
+        Clear.render(area, buf);
+        for x in 0..area.width {
+            dot(buf, area, (x, 0), self.skin.glyphs.level(), self.skin.style(Role::Dim));
+        }
+        put(buf, area, (2, 0), &format!(" {} ", self.title), self.skin.style(Role::Focus));
+        let inner = inner(area);
+        if inner.is_empty() {
+            return;
+        }
+        let (count, wide) = self.columns(inner);
+        let lines = self.lines();
+        let per_column = lines.len().div_ceil(usize::from(count)).max(1);
+        let scroll = self.scroll.min(self.scroll_max(area));
+        for (column, lines) in (0..count).zip(lines.chunks(per_column)) {
+            let x = inner.x + column * (wide + SPACE);
+            for (y, line) in (0..inner.height).zip(lines.iter().skip(scroll)) {
+                let place = Rect::new(x, inner.y + y, wide, 1).intersection(inner);
+                self.draw_line(buf, place, line);
+            }
+        }
+        if scroll + usize::from(inner.height) < per_column {
+            let more = format!(" {} more ", per_column - scroll - usize::from(inner.height));
+            let x = area.width.saturating_sub(fit(more.len()) + 1);
+            put(buf, area, (x, 0), &more, self.skin.style(Role::Accent));
+        }
+    }
+}
+
+/// Below the title, with a blank column at each side where there is space for one.
+fn inner(area: Rect) -> Rect {
+    let margin = u16::from(area.width > 20);
+    let height = area.height.saturating_sub(1);
+    Rect {
+        x: area.x + margin,
+        y: area.y + u16::from(area.height > 0),
+        width: area.width - 2 * margin,
+        height,
+    }
+}

@@ -1,0 +1,178 @@
+//! A labelled matrix that scrolls to keep the cursor visible.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::widgets::Widget;
+
+use super::Skin;
+use super::paint::{fit, put, shortened, width};
+use crate::tui::theme::Role;
+
+/// What a cell says.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Cell {
+    /// A few letters.
+    pub text: String,
+    /// How they look.
+    pub shade: Shade,
+}
+
+/// How a cell looks.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Shade {
+    /// By what it means.
+    Role(Role),
+    /// By how much it is, 0 to 1.
+    Heat(f64),
+}
+
+impl Shade {
+    fn style(self, skin: Skin) -> Style {
+        match self {
+            Self::Role(role) => skin.style(role),
+            Self::Heat(level) => skin.theme.heat(level),
+        }
+    }
+}
+
+/// The matrix.
+#[derive(Debug, Clone, Copy)]
+pub struct Matrix<'a> {
+    /// Stands in the corner: what rows and columns are.
+    pub corner: &'a str,
+    /// Names of the rows.
+    pub rows: &'a [String],
+    /// Names of the columns.
+    pub columns: &'a [String],
+    /// A row of cells each; what is missing stays empty.
+    pub cells: &'a [Vec<Cell>],
+    /// Row and column of the cursor.
+    pub cursor: Option<(usize, usize)>,
+    /// With what it is drawn.
+    pub skin: Skin,
+}
+
+/// Longest name of a row or of a column that is written out.
+const NAME_MAX: u16 = 14;
+
+/// Where columns and rows lie.
+struct Layout {
+    names: u16,
+    column: u16,
+    first_column: usize,
+    columns: usize,
+    first_row: usize,
+    rows: usize,
+}
+
+impl Matrix<'_> {
+    fn plan(&self, area: Rect) -> Layout {
+        let names = self.rows.iter().map(|name| width(name)).chain([width(self.corner)]).max().unwrap_or(0);
+        let names = names.min(NAME_MAX).min(area.width / 2);
+        let content = self.cells.iter().flatten().map(|cell| width(&cell.text)).max().unwrap_or(1);
+        let heading = self.columns.iter().map(|name| width(name)).max().unwrap_or(1).min(NAME_MAX);
+        let room = area.width.saturating_sub(names);
+        let columns = fit(self.columns.len().max(1));
+        // Headings give way first, the contents never.
+        let column =
+            (room / columns).clamp(content, heading.max(content) + 1) + u16::from(room / columns <= content);
+        let fitting = usize::from(room / column.max(1)).min(self.columns.len());
+        let rows = usize::from(area.height.saturating_sub(1)).min(self.rows.len());
+        let (cursor_row, cursor_column) = self.cursor.unwrap_or((0, 0));
+        Layout {
+            names,
+            column,
+            first_column: first(cursor_column, fitting, self.columns.len()),
+            columns: fitting,
+            first_row: first(cursor_row, rows, self.rows.len()),
+            rows,
+        }
+    }
+
+    /// Row and column of the cell at this place of the area.
+    pub fn at(&self, area: Rect, x: u16, y: u16) -> Option<(usize, usize)> {
+        let plan = self.plan(area);
+        let row = usize::from(y.checked_sub(1)?);
+        let column = usize::from(x.checked_sub(plan.names)? / plan.column.max(1));
+        (row < plan.rows && column < plan.columns)
+            .then_some((plan.first_row + row, plan.first_column + column))
+    }
+}
+
+impl Widget for &Matrix<'_> {
+    fn render(self, area: Rect, buf: &mut Buffer) {
+        let plan = self.plan(area);
+        let (glyphs, dim) = (self.skin.glyphs, self.skin.style(Role::Dim));
+        put(buf, area, (0, 0), &shortened(self.corner, plan.names, glyphs.cut()), dim);
+        let shown = self.columns.iter().enumerate().skip(plan.first_column).take(plan.columns);
+        for (place, (_, name)) in shown.clone().enumerate() {
+            let name = tail(name, plan.column.saturating_sub(1), glyphs.cut());
+            put(buf, area, (right(&plan, place, &name), 0), &name, dim);
+        }
+        if plan.first_column + plan.columns < self.columns.len() {
+            put(buf, area, (area.width.saturating_sub(1), 0), &glyphs.cut().to_string(), dim);
+        }
+        for (y, row) in (plan.first_row..plan.first_row + plan.rows).enumerate() {
+            let y = fit(y + 1);
+            let name = self.rows.get(row).map(|name| shortened(name, plan.names, glyphs.cut()));
+            put(buf, area, (0, y), &name.unwrap_or_default(), self.skin.style(Role::Text));
+            for (place, (column, _)) in shown.clone().enumerate() {
+                let Some(cell) = self.cells.get(row).and_then(|cells| cells.get(column)) else { continue };
+                let style = if self.cursor == Some((row, column)) {
+                    cell.shade.style(self.skin).patch(self.skin.style(Role::Selected))
+                } else {
+                    cell.shade.style(self.skin)
+                };
+                put(buf, area, (right(&plan, place, &cell.text), y), &cell.text, style);
+            }
+        }
+    }
+}
+
+/// Column at which a text begins that ends where its column of the matrix ends.
+fn right(plan: &Layout, place: usize, text: &str) -> u16 {
+    let end = plan.names.saturating_add(fit(place + 1).saturating_mul(plan.column));
+    end.saturating_sub(width(text))
+}
+
+/// The end of a name is what tells `node-1` and `node-2` apart.
+fn tail(name: &str, columns: u16, mark: char) -> String {
+    if width(name) <= columns || columns == 0 {
+        return shortened(name, columns, mark);
+    }
+    let skipped = name.chars().count().saturating_sub(usize::from(columns).saturating_sub(1).max(1));
+    let end: String = name.chars().skip(skipped).collect();
+    if columns > 2 {
+        shortened(&format!("{mark}{end}"), columns, mark)
+    } else {
+        shortened(&end, columns, mark)
+    }
+}
+
+/// The first of `shown` out of `all` so that the cursor is among them.
+fn first(cursor: usize, shown: usize, all: usize) -> usize {
+    (cursor + 1).saturating_sub(shown).min(all.saturating_sub(shown))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_keep_what_tells_them_apart() {
+        assert_eq!(tail("node-12", 7, '…'), "node-12");
+        assert_eq!(tail("node-12", 4, '…'), "…-12");
+        assert_eq!(tail("node-12", 2, '…'), "2");
+        assert_eq!(tail("node-12", 1, '…'), "2");
+        assert_eq!(tail("node-12", 0, '…'), "");
+    }
+
+    #[test]
+    fn the_cursor_stays_in_sight() {
+        assert_eq!(
+            [first(0, 3, 9), first(2, 3, 9), first(3, 3, 9), first(8, 3, 9), first(8, 20, 9)],
+            [0, 0, 1, 6, 0]
+        );
+    }
+}

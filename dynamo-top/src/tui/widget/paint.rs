@@ -1,0 +1,129 @@
+//! Drawing primitives that clip to an area, and saturating conversions to cell coordinates.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::Span;
+
+/// A length that fits a screen.
+pub fn fit(length: usize) -> u16 {
+    u16::try_from(length).unwrap_or(u16::MAX)
+}
+
+/// A count as a number to calculate with; beyond 2^52 it is only nearly right.
+#[expect(clippy::cast_precision_loss, reason = "what is drawn has a few hundred steps")]
+pub fn number(count: u64) -> f64 {
+    count as f64
+}
+
+/// How many of `length` cells a share fills; not a number fills none.
+pub fn cells(share: f64, length: u16) -> u16 {
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "0 to 65535; not a number is 0"
+    )]
+    let cells = (share.clamp(0.0, 1.0) * f64::from(length)).round() as u16;
+    cells.min(length)
+}
+
+/// How many columns a text takes.
+pub fn width(text: &str) -> u16 {
+    fit(Span::raw(text).width())
+}
+
+/// Writes `text` into `area`, `x` columns and `y` rows from its corner, cut where the area ends. Returns the
+/// column behind it.
+pub fn put(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), text: &str, style: Style) -> u16 {
+    let area = area.intersection(buf.area);
+    if x >= area.width || y >= area.height {
+        return x;
+    }
+    let room = usize::from(area.width - x);
+    let (end, _) = buf.set_stringn(area.x + x, area.y + y, text, room, style);
+    end.saturating_sub(area.x)
+}
+
+/// Sets one cell.
+pub fn dot(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), glyph: char, style: Style) {
+    let area = area.intersection(buf.area);
+    if x >= area.width || y >= area.height {
+        return;
+    }
+    if let Some(cell) = buf.cell_mut((area.x + x, area.y + y)) {
+        cell.set_char(glyph).set_style(style);
+    }
+}
+
+/// Changes how a cell looks, and leaves what it shows.
+pub fn tint(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), style: Style) {
+    let area = area.intersection(buf.area);
+    if x >= area.width || y >= area.height {
+        return;
+    }
+    if let Some(cell) = buf.cell_mut((area.x + x, area.y + y)) {
+        cell.set_style(style);
+    }
+}
+
+/// At most `columns` wide; what is cut ends with `mark`.
+pub fn shortened(text: &str, columns: u16, mark: char) -> String {
+    if width(text) <= columns {
+        return text.to_owned();
+    }
+    if columns == 0 {
+        return String::new();
+    }
+    let mut short = String::new();
+    for letter in text.chars() {
+        let mut longer = short.clone();
+        longer.push(letter);
+        if width(&longer) >= columns {
+            break;
+        }
+        short = longer;
+    }
+    short.push(mark);
+    short
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::text::short_millis;
+
+    #[test]
+    fn nothing_is_set_outside() {
+        let mut buf = Buffer::empty(Rect::new(0, 0, 4, 2));
+        let before = buf.clone();
+        let outside = Rect::new(2, 1, 10, 10);
+        put(&mut buf, outside, (5, 0), "x", Style::new());
+        put(&mut buf, outside, (0, 3), "x", Style::new());
+        dot(&mut buf, outside, (2, 0), 'x', Style::new());
+        tint(&mut buf, outside, (0, 1), Style::new().bold());
+        assert_eq!(buf, before);
+        assert_eq!(put(&mut buf, outside, (0, 0), "wide", Style::new()), 2);
+        assert_eq!(buf, Buffer::with_lines(["    ", "  wi"]));
+    }
+
+    #[test]
+    fn durations_stay_short() {
+        let shown = [0.0, 250.0, 996.0, 3_140.0, 22_000.0, 999_600.0, 12_345_678.0, 150e6, 9e9, 1e30]
+            .map(short_millis);
+        assert_eq!(shown, ["0.00", "0.25", "1.0", "3.1", "22", "1.0s", "12s", "2m", "2h", "long"]);
+        assert_eq!(short_millis(f64::NAN), "...");
+    }
+
+    #[test]
+    fn what_is_cut_says_so() {
+        assert_eq!(shortened("node-1", 6, '~'), "node-1");
+        assert_eq!(shortened("node-10", 6, '~'), "node-~");
+        assert_eq!(shortened("node-10", 1, '~'), "~");
+        assert_eq!(shortened("node-10", 0, '~'), "");
+    }
+
+    #[test]
+    fn shares_become_cells() {
+        assert_eq!([0.0, 0.5, 1.0, 2.0, -1.0, f64::NAN].map(|share| cells(share, 10)), [0, 5, 10, 10, 0, 0]);
+    }
+}

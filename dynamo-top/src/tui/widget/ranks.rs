@@ -1,0 +1,165 @@
+//! The p50 to p99 interval of each acknowledgement rank on a logarithmic scale, followed by how often each
+//! replica completed the quorum.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::widgets::Widget;
+
+use super::Skin;
+use super::paint::{cells, dot, fit, put, shortened, width};
+use crate::text::short_millis;
+use crate::tui::theme::Role;
+
+/// The acknowledgements that came as the n-th.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Rank<'a> {
+    /// What it is called: `1st`.
+    pub label: &'a str,
+    /// Middle, microseconds; `None`: there were none.
+    pub p50_us: Option<f64>,
+    /// 99th percentile, microseconds.
+    pub p99_us: Option<f64>,
+    /// With this one the quorum was met.
+    pub makes_quorum: bool,
+}
+
+/// How often a replica was the one with which the quorum was met.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Decider<'a> {
+    /// The replica.
+    pub name: &'a str,
+    /// Share of all decisions, 0 to 1.
+    pub share: f64,
+    /// What that means: a replica that decides much more often than its turn is the slow one.
+    pub role: Role,
+}
+
+/// Ranks and deciders.
+#[derive(Debug, Clone, Copy)]
+pub struct Ranks<'a> {
+    /// The first first.
+    pub ranks: &'a [Rank<'a>],
+    /// The one that decided most often first.
+    pub deciders: &'a [Decider<'a>],
+    /// With what they are drawn.
+    pub skin: Skin,
+}
+
+/// Columns of a rank before its interval: label, p50, p99.
+const RANK_TEXT: u16 = 19;
+
+/// Columns of a decider behind its name: a percentage.
+const PERCENT: u16 = 5;
+
+/// Longest name that is written out.
+const NAME_MAX: u16 = 14;
+
+/// Narrowest bar that says anything.
+const BAR_MIN: u16 = 4;
+
+impl Ranks<'_> {
+    /// Rows that everything takes.
+    pub fn height(&self) -> u16 {
+        fit(self.ranks.len()) + fit(self.deciders.len()) + u16::from(!self.deciders.is_empty())
+    }
+
+    fn draw_rank(&self, buf: &mut Buffer, area: Rect, y: u16, rank: &Rank<'_>, scale: Scale) {
+        let (text, dim) = (self.skin.style(Role::Text), self.skin.style(Role::Dim));
+        let shown = |us: Option<f64>| us.map_or_else(|| "...".to_owned(), short_millis);
+        let sign = if rank.makes_quorum { self.skin.glyphs.chosen() } else { ' ' };
+        dot(buf, area, (0, y), sign, self.skin.style(Role::Accent));
+        put(buf, area, (1, y), &shortened(rank.label, 4, self.skin.glyphs.cut()), text);
+        put(buf, area, (5, y), &format!("{:>6}", shown(rank.p50_us)), text);
+        put(buf, area, (11, y), &format!("{:>6}", shown(rank.p99_us)), text);
+        let bar = area.width.saturating_sub(RANK_TEXT);
+        let (Some(p50), Some(p99)) = (rank.p50_us, rank.p99_us) else { return };
+        if bar < BAR_MIN {
+            return;
+        }
+        let place = |us: f64| RANK_TEXT + cells(scale.share(us), bar - 1);
+        let (from, to) = (place(p50), place(p99.max(p50)));
+        let [left, right, between] = self.skin.glyphs.interval();
+        for x in RANK_TEXT..from {
+            dot(buf, area, (x, y), self.skin.glyphs.under(), dim);
+        }
+        let style = self.skin.style(if rank.makes_quorum { Role::Accent } else { Role::Text });
+        for x in from..=to {
+            let glyph = match x {
+                x if x == from => left,
+                x if x == to => right,
+                _ => between,
+            };
+            dot(buf, area, (x, y), glyph, style);
+        }
+    }
+
+    fn draw_decider(&self, buf: &mut Buffer, area: Rect, y: u16, decider: &Decider<'_>, names: u16) {
+        let style = self.skin.style(decider.role);
+        put(
+            buf,
+            area,
+            (1, y),
+            &shortened(decider.name, names, self.skin.glyphs.cut()),
+            self.skin.style(Role::Text),
+        );
+        let percent = format!("{:>4.0}%", decider.share.clamp(0.0, 1.0) * 100.0);
+        put(buf, area, (names + 1, y), &percent, style);
+        let start = names + 1 + PERCENT + 1;
+        let bar = area.width.saturating_sub(start);
+        let filled = decider.share.clamp(0.0, 1.0) * f64::from(bar);
+        for x in 0..bar {
+            let glyph = self.skin.glyphs.filling((filled - f64::from(x)).clamp(0.0, 1.0));
+            dot(buf, area, (start + x, y), glyph, style);
+        }
+    }
+}
+
+impl Widget for &Ranks<'_> {
+    fn render(self, area: Rect, buf: &mut Buffer) {
+        let scale = Scale::over(self.ranks);
+        let mut y = 0;
+        for rank in self.ranks {
+            self.draw_rank(buf, area, y, rank, scale);
+            y = fit(usize::from(y) + 1);
+        }
+        if self.deciders.is_empty() || y >= area.height {
+            return;
+        }
+        // Where it gets tight, the deciders say by their percentages what they are.
+        if area.height >= self.height() {
+            put(buf, area, (0, y), "quorum decided by", self.skin.style(Role::Dim));
+            y += 1;
+        }
+        let longest = self.deciders.iter().map(|decider| width(decider.name)).max().unwrap_or(0);
+        for decider in self.deciders {
+            self.draw_decider(buf, area, y, decider, longest.min(NAME_MAX));
+            y = fit(usize::from(y) + 1);
+        }
+    }
+}
+
+/// All ranks on one logarithmic scale.
+#[derive(Debug, Clone, Copy)]
+struct Scale {
+    low: f64,
+    high: f64,
+}
+
+impl Scale {
+    fn over(ranks: &[Rank<'_>]) -> Self {
+        let all =
+            ranks.iter().flat_map(|rank| [rank.p50_us, rank.p99_us]).flatten().filter(|us| us.is_finite());
+        let (low, high) =
+            all.map(log).fold((f64::INFINITY, f64::NEG_INFINITY), |(l, h), us| (l.min(us), h.max(us)));
+        // A power of two of air at both ends, and never a scale without a length.
+        Self { low: low - 1.0, high: high + 1.0 }
+    }
+
+    fn share(self, us: f64) -> f64 {
+        (log(us) - self.low) / (self.high - self.low)
+    }
+}
+
+fn log(us: f64) -> f64 {
+    us.max(1.0).log2()
+}

@@ -1,0 +1,345 @@
+//! The token ring drawn as rows of cells, which are easier to compare than arcs. Shade shows load. When space
+//! is short, adjacent ranges share a cell that shows their highest load and all their markers.
+
+use std::ops::Range;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Modifier;
+use ratatui::widgets::Widget;
+
+use super::Skin;
+use super::paint::{self, fit, put};
+use crate::tui::glyphs::Glyphs;
+use crate::tui::theme::Role;
+
+/// Widest that a cell is drawn.
+const CELL_WIDTH_MAX: u16 = 4;
+
+/// Narrowest note that is worth its columns.
+const NOTE_WIDTH_MIN: u16 = 12;
+
+/// One range.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub struct Cell {
+    /// How dark it is shaded, 1 being the darkest; `None`: nobody says.
+    pub load: Option<f64>,
+    /// What is happening to it.
+    pub marks: Marks,
+}
+
+/// What is happening to a range; of several the first here is drawn.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "where ranges share a cell it has the marks of all")]
+pub struct Marks {
+    /// Fewer live replicas than the quorum wants.
+    pub no_quorum: bool,
+    /// Only just as many as it wants.
+    pub short_quorum: bool,
+    /// It is being transferred.
+    pub transfer: bool,
+    /// It has keys with siblings.
+    pub siblings: bool,
+}
+
+impl Marks {
+    fn with(self, other: Self) -> Self {
+        Self {
+            no_quorum: self.no_quorum || other.no_quorum,
+            short_quorum: self.short_quorum || other.short_quorum,
+            transfer: self.transfer || other.transfer,
+            siblings: self.siblings || other.siblings,
+        }
+    }
+
+    fn sign(self, glyphs: Glyphs) -> Option<(char, Role)> {
+        match self {
+            Self { no_quorum: true, .. } => Some((glyphs.lost(), Role::Bad)),
+            Self { short_quorum: true, .. } => Some((glyphs.short(), Role::Warn)),
+            Self { transfer: true, .. } => Some((glyphs.transfer(), Role::Transfer)),
+            Self { siblings: true, .. } => Some((glyphs.siblings(), Role::Warn)),
+            _ => None,
+        }
+    }
+}
+
+/// The strip.
+#[derive(Debug, Clone, Copy)]
+pub struct Strip<'a> {
+    /// The ranges in the order of the tokens.
+    pub cells: &'a [Cell],
+    /// The range that the cursor is on.
+    pub cursor: Option<usize>,
+    /// What the cursor reads out; a line below the strip.
+    pub readout: Option<&'a str>,
+    /// Written beside the strip if there is space: a note a row.
+    pub notes: &'a [String],
+    /// With what it is drawn.
+    pub skin: Skin,
+}
+
+/// The placement of ranges in an area.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StripLayout {
+    /// How many ranges share a cell.
+    pub merged: usize,
+    /// Cells in a row.
+    pub per_row: usize,
+    /// Rows of cells.
+    pub rows: usize,
+    /// Columns that a cell takes.
+    cell_width: u16,
+    /// Columns before the first cell.
+    gutter: u16,
+    /// Lines that a row of cells takes: with a line of marks below it, or without.
+    lines: u16,
+}
+
+impl StripLayout {
+    /// Lays `ranges` out in so many columns and rows; `None` where nothing fits at all.
+    pub fn of(ranges: usize, width: u16, height: u16) -> Option<Self> {
+        if ranges == 0 || width == 0 || height == 0 {
+            return None;
+        }
+        let gutter = if width >= 16 { 5 } else { 0 };
+        let usable = usize::from(width - gutter);
+        let mut merged = 1;
+        loop {
+            let cells = ranges.div_ceil(merged);
+            let per_row = cells.min(power_below(usable));
+            let rows = cells.div_ceil(per_row);
+            if rows <= usize::from(height) {
+                let plain = Self { merged, per_row, rows, cell_width: 1, gutter, lines: 1 };
+                return Some(plain.widened(cells, usable, height));
+            }
+            merged *= 2;
+        }
+    }
+
+    /// Uses what space is left: fewer and wider cells a row, and lines for marks.
+    fn widened(mut self, cells: usize, usable: usize, height: u16) -> Self {
+        while self.per_row.is_multiple_of(2) && self.per_row >= 32 {
+            let per_row = self.per_row / 2;
+            let rows = cells.div_ceil(per_row);
+            if rows * 2 > usize::from(height) || rows > 16 {
+                break;
+            }
+            (self.per_row, self.rows) = (per_row, rows);
+        }
+        self.cell_width = fit(usable / self.per_row).clamp(1, CELL_WIDTH_MAX);
+        self.lines = if self.rows * 2 <= usize::from(height) { 2 } else { 1 };
+        self
+    }
+
+    /// Which ranges the cell at this place of the area shows.
+    pub fn at(&self, x: u16, y: u16) -> Option<Range<usize>> {
+        let column = usize::from(x.checked_sub(self.gutter)? / self.cell_width);
+        let row = usize::from(y / self.lines);
+        if column >= self.per_row || row >= self.rows {
+            return None;
+        }
+        let first = (row * self.per_row + column) * self.merged;
+        Some(first..first + self.merged)
+    }
+
+    /// Lines that are drawn, without the readout.
+    pub fn height(&self) -> u16 {
+        fit(self.rows).saturating_mul(self.lines)
+    }
+
+    /// How many ranges a step up or down skips.
+    pub fn step(&self) -> usize {
+        self.per_row * self.merged
+    }
+
+    fn place(&self, cell: usize) -> (u16, u16) {
+        let (row, column) = (fit(cell / self.per_row), fit(cell % self.per_row));
+        (self.gutter + column * self.cell_width, row * self.lines)
+    }
+
+    fn width(&self) -> u16 {
+        self.gutter + fit(self.per_row) * self.cell_width
+    }
+}
+
+impl Strip<'_> {
+    /// How it is laid out in this area, for the mouse and for steps of the cursor.
+    pub fn layout(&self, area: Rect) -> Option<StripLayout> {
+        let below = u16::from(self.readout.is_some() && area.height > 2);
+        StripLayout::of(self.cells.len(), area.width, area.height - below)
+    }
+
+    fn draw_cell(&self, buf: &mut Buffer, area: Rect, layout: &StripLayout, index: usize, ranges: &[Cell]) {
+        let (x, y) = layout.place(index);
+        let load = ranges.iter().filter_map(|range| range.load).reduce(f64::max);
+        let marks = ranges.iter().fold(Marks::default(), |marks, range| marks.with(range.marks));
+        let sign = marks.sign(self.skin.glyphs);
+        let has_cursor = self.cursor.is_some_and(|at| at / layout.merged == index);
+        let (glyph, style) = match load {
+            None => (self.skin.glyphs.under(), self.skin.style(Role::Gap)),
+            Some(load) => (self.skin.glyphs.shade(load), self.skin.theme.heat(load)),
+        };
+        for column in x..x.saturating_add(layout.cell_width) {
+            paint::dot(buf, area, (column, y), glyph, style);
+        }
+        let below = y + layout.lines - 1;
+        if let Some((glyph, role)) = sign {
+            // Without a line of its own a mark lies over its cell.
+            paint::dot(buf, area, (x, below), glyph, self.skin.style(role));
+        }
+        if has_cursor {
+            self.draw_cursor(buf, area, layout, (x, y), sign.is_some());
+        }
+    }
+
+    fn draw_cursor(
+        &self,
+        buf: &mut Buffer,
+        area: Rect,
+        layout: &StripLayout,
+        (x, y): (u16, u16),
+        is_marked: bool,
+    ) {
+        for column in x..x.saturating_add(layout.cell_width) {
+            paint::tint(buf, area, (column, y), self.skin.style(Role::Selected));
+        }
+        if layout.lines > 1 && !is_marked {
+            paint::dot(buf, area, (x, y + 1), self.skin.glyphs.cursor(), self.skin.style(Role::Accent));
+        } else if layout.lines > 1 {
+            paint::tint(buf, area, (x, y + 1), self.skin.style(Role::Selected));
+        }
+    }
+}
+
+impl Widget for &Strip<'_> {
+    fn render(self, area: Rect, buf: &mut Buffer) {
+        let Some(layout) = self.layout(area) else { return };
+        if layout.gutter > 0 {
+            for row in 0..layout.rows {
+                let label = fraction(row, layout.rows, self.skin.glyphs);
+                put(buf, area, (0, fit(row) * layout.lines), &label, self.skin.style(Role::Dim));
+            }
+        }
+        for (index, ranges) in self.cells.chunks(layout.merged).enumerate() {
+            self.draw_cell(buf, area, &layout, index, ranges);
+        }
+        let beside = layout.width() + 2;
+        if area.width >= beside + NOTE_WIDTH_MIN {
+            let (room, cut) = (area.width - beside, self.skin.glyphs.cut());
+            let wrapped: Vec<String> = self.notes.iter().flat_map(|note| wrapped(note, room)).collect();
+            let has_room = wrapped.len() <= usize::from(layout.height());
+            let lines = if has_room { &wrapped } else { self.notes };
+            for (y, line) in (0..layout.height()).zip(lines) {
+                let line = paint::shortened(line, room, cut);
+                put(buf, area, (beside, y), &line, self.skin.style(Role::Text));
+            }
+        }
+        if let Some(readout) = self.readout.filter(|_| area.height > 2) {
+            let text = paint::shortened(readout, area.width, self.skin.glyphs.cut());
+            put(
+                buf,
+                area,
+                (0, layout.height()),
+                &text,
+                self.skin.style(Role::Text).add_modifier(Modifier::BOLD),
+            );
+        }
+    }
+}
+
+/// A note in lines of at most so many columns, as far as its words allow; those after the first are indented.
+fn wrapped(note: &str, columns: u16) -> Vec<String> {
+    let mut lines = Vec::new();
+    let mut line = String::new();
+    for word in note.split(' ') {
+        if !line.trim().is_empty() && paint::width(&line) + 1 + paint::width(word) > columns {
+            lines.push(std::mem::replace(&mut line, " ".to_owned()));
+        }
+        if !line.is_empty() {
+            line.push(' ');
+        }
+        line.push_str(word);
+    }
+    lines.push(line);
+    lines
+}
+
+/// The greatest power of two that is at most `number`; 1 for 0.
+fn power_below(number: usize) -> usize {
+    number.checked_ilog2().map_or(1, |power| 1 << power)
+}
+
+/// Which share of the token space lies before this row.
+fn fraction(row: usize, rows: usize, glyphs: Glyphs) -> String {
+    if row == 0 {
+        return "0".to_owned();
+    }
+    let common = divisor(row, rows);
+    let (above, below) = (row / common, rows / common);
+    let vulgar = match (above, below) {
+        (1, 4) => "¼",
+        (1, 2) => "½",
+        // The font of a console has only these two.
+        _ if glyphs == Glyphs::Console => "",
+        (1, 8) => "⅛",
+        (3, 8) => "⅜",
+        (5, 8) => "⅝",
+        (3, 4) => "¾",
+        (7, 8) => "⅞",
+        _ => "",
+    };
+    if vulgar.is_empty() || glyphs == Glyphs::Ascii { format!("{above}/{below}") } else { vulgar.to_owned() }
+}
+
+fn divisor(a: usize, b: usize) -> usize {
+    if b == 0 { a.max(1) } else { divisor(b, a % b) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cell_a_range_where_there_is_room() {
+        let layout = StripLayout::of(256, 80, 8).unwrap();
+        assert_eq!((layout.merged, layout.per_row, layout.rows, layout.lines), (1, 64, 4, 2));
+        assert_eq!(layout.at(5, 0), Some(0..1));
+        assert_eq!(layout.at(5 + 63, 7), Some(255..256));
+        assert_eq!(layout.at(4, 0), None);
+        assert_eq!(layout.at(70, 0), None);
+    }
+
+    #[test]
+    fn neighbours_share_a_cell_where_there_is_not() {
+        let layout = StripLayout::of(256, 80, 2).unwrap();
+        assert_eq!((layout.merged, layout.rows, layout.lines), (2, 2, 1));
+        assert_eq!(layout.at(6, 1), Some(130..132));
+        let layout = StripLayout::of(256, 20, 1).unwrap();
+        assert_eq!((layout.merged, layout.per_row), (32, 8));
+    }
+
+    #[test]
+    fn much_room_makes_wide_cells() {
+        let layout = StripLayout::of(256, 200, 40).unwrap();
+        assert_eq!((layout.merged, layout.per_row * layout.rows, layout.lines), (1, 256, 2));
+        assert_eq!(layout.cell_width, CELL_WIDTH_MAX);
+    }
+
+    #[test]
+    fn a_long_note_takes_several_lines() {
+        assert_eq!(wrapped("64 partitions moving", 20), ["64 partitions moving"]);
+        let note = "64 partitions with no owner to spare";
+        assert_eq!(wrapped(note, 20), ["64 partitions with", "  no owner to spare"]);
+        assert_eq!(wrapped("n1,n2,n3", 4), ["n1,n2,n3"]);
+    }
+
+    #[test]
+    fn rows_say_where_they_begin() {
+        let label = |row, rows| fraction(row, rows, Glyphs::Blocks);
+        assert_eq!(
+            [label(0, 4), label(1, 4), label(2, 4), label(3, 16), label(1, 3)],
+            ["0", "¼", "½", "3/16", "1/3"]
+        );
+        assert_eq!(fraction(2, 4, Glyphs::Ascii), "1/2");
+    }
+}

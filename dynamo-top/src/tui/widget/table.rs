@@ -1,0 +1,186 @@
+//! A sortable table with a selected row. Low-priority columns are dropped on narrow screens.
+
+mod columns;
+mod order;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::widgets::Widget;
+
+pub use columns::Column;
+pub use order::{Sort, natural, order};
+
+use super::Skin;
+use super::bullet::{Amounts, Bullet};
+use super::paint::{put, shortened, width};
+use super::spark::Spark;
+use crate::tui::theme::Role;
+
+/// What stands in a cell.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Content {
+    /// Words or a number.
+    Text(String),
+    /// Owned, load and target.
+    Bullet(Amounts),
+    /// The course of a number.
+    Spark(Vec<Option<f64>>),
+}
+
+/// A cell.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Cell {
+    /// What stands in it.
+    pub content: Content,
+    /// What it means.
+    pub role: Role,
+    /// By what it is sorted; `None`: by its text, behind all that have a number.
+    pub key: Option<f64>,
+}
+
+impl Cell {
+    /// Plain words, sorted as such.
+    pub fn text(text: impl Into<String>) -> Self {
+        Self { content: Content::Text(text.into()), role: Role::Text, key: None }
+    }
+
+    /// A number as it is written, and as it is sorted.
+    pub fn number(text: impl Into<String>, key: Option<f64>) -> Self {
+        Self { content: Content::Text(text.into()), role: Role::Text, key }
+    }
+
+    /// With this meaning.
+    #[must_use]
+    pub fn role(mut self, role: Role) -> Self {
+        self.role = role;
+        self
+    }
+}
+
+/// The table: a line of headings, then the rows.
+#[derive(Debug, Clone, Copy)]
+pub struct Table<'a> {
+    /// The columns.
+    pub columns: &'a [Column],
+    /// The rows in the order in which they are shown: see [`order()`].
+    pub rows: &'a [Vec<Cell>],
+    /// By which column they are sorted, for the sign in its heading.
+    pub sort: Option<Sort>,
+    /// The chosen row; the table scrolls so that it is shown.
+    pub selected: Option<usize>,
+    /// With what it is drawn.
+    pub skin: Skin,
+}
+
+/// What of a table was hit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Hit {
+    /// The heading of a column.
+    Heading(usize),
+    /// A row.
+    Row(usize),
+}
+
+/// Columns before the first: the sign of the chosen row, and a blank.
+const MARGIN: u16 = 2;
+
+impl Table<'_> {
+    /// Where everything stands that can be hit.
+    pub fn hits(&self, area: Rect) -> impl Iterator<Item = (Rect, Hit)> {
+        let first = self.first(area);
+        let rows = (1..area.height).zip(first..self.rows.len());
+        let rows = rows.map(move |(y, row)| (Rect { y: area.y + y, height: 1, ..area }, Hit::Row(row)));
+        self.headings(area).chain(rows)
+    }
+
+    fn headings(&self, area: Rect) -> impl Iterator<Item = (Rect, Hit)> + use<> {
+        let laid = columns::lay(self.columns, area.width.saturating_sub(MARGIN));
+        laid.into_iter().map(move |laid| {
+            // The margin belongs to the first.
+            let from = if laid.x == 0 { 0 } else { MARGIN + laid.x };
+            let width = MARGIN + laid.x + laid.width - from;
+            (Rect::new(area.x + from, area.y, width, 1).intersection(area), Hit::Heading(laid.column))
+        })
+    }
+
+    /// Which row is shown first.
+    fn first(&self, area: Rect) -> usize {
+        let shown = usize::from(area.height.saturating_sub(1));
+        let selected = self.selected.unwrap_or(0);
+        (selected + 1).saturating_sub(shown).min(self.rows.len().saturating_sub(shown))
+    }
+
+    fn draw_heading(&self, buf: &mut Buffer, area: Rect, laid: &columns::ColumnLayout, column: &Column) {
+        let glyphs = self.skin.glyphs;
+        let title = shortened(column.title, laid.width, glyphs.cut());
+        let shift = if column.is_right { laid.width.saturating_sub(width(&title)) } else { 0 };
+        let x = MARGIN + laid.x + shift;
+        let sort = self.sort.filter(|sort| sort.column == laid.column);
+        let style = self.skin.style(if sort.is_some() { Role::Accent } else { Role::Dim });
+        if let Some(sort) = sort {
+            // In the blank before the title, so that it is not cut.
+            let sign = if sort.descends { glyphs.descending() } else { glyphs.ascending() };
+            put(buf, area, (x - 1, 0), &sign.to_string(), style);
+        }
+        put(buf, area, (x, 0), &title, style);
+    }
+
+    fn draw_cell(&self, buf: &mut Buffer, area: Rect, cell: &Cell, is_right: bool, is_selected: bool) {
+        match &cell.content {
+            Content::Text(text) => {
+                let text = shortened(text, area.width, self.skin.glyphs.cut());
+                let shift = if is_right { area.width.saturating_sub(width(&text)) } else { 0 };
+                let style = self.skin.style(cell.role);
+                put(buf, area, (shift, 0), &text, style.patch(self.selected_style(is_selected)));
+            }
+            Content::Bullet(amounts) => (&Bullet { amounts: *amounts, skin: self.skin }).render(area, buf),
+            Content::Spark(values) => {
+                (&Spark { values, top: None, role: cell.role, skin: self.skin }).render(area, buf);
+            }
+        }
+    }
+
+    fn selected_style(&self, is_selected: bool) -> Style {
+        if is_selected { self.skin.style(Role::Selected) } else { Style::new() }
+    }
+}
+
+impl Widget for &Table<'_> {
+    fn render(self, area: Rect, buf: &mut Buffer) {
+        let laid = columns::lay(self.columns, area.width.saturating_sub(MARGIN));
+        for laid in &laid {
+            if let Some(column) = self.columns.get(laid.column) {
+                self.draw_heading(buf, area, laid, column);
+            }
+        }
+        let first = self.first(area);
+        for (y, (index, row)) in (1..area.height).zip(self.rows.iter().enumerate().skip(first)) {
+            let is_selected = self.selected == Some(index);
+            if is_selected {
+                let line = Rect { y: area.y + y, height: 1, ..area }.intersection(buf.area);
+                buf.set_style(line, self.skin.style(Role::Selected));
+                put(
+                    buf,
+                    area,
+                    (0, y),
+                    &self.skin.glyphs.chosen().to_string(),
+                    self.skin.style(Role::Selected),
+                );
+            }
+            for laid in &laid {
+                let is_right = self.columns.get(laid.column).is_some_and(|column| column.is_right);
+                if let Some(cell) = row.get(laid.column) {
+                    let x = area.x.saturating_add(MARGIN + laid.x);
+                    let place = Rect::new(x, area.y + y, laid.width, 1).intersection(area);
+                    self.draw_cell(buf, place, cell, is_right, is_selected);
+                }
+            }
+        }
+        if first + usize::from(area.height.saturating_sub(1)) < self.rows.len() && area.height > 1 {
+            let more = self.skin.glyphs.cut().to_string();
+            // Beside the sign of the chosen row, which may be the last that is shown.
+            put(buf, area, (1, area.height - 1), &more, self.skin.style(Role::Dim));
+        }
+    }
+}

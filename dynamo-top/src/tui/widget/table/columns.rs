@@ -1,0 +1,115 @@
+//! Chooses which columns fit, and their widths.
+
+/// A column.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Column {
+    /// Its heading.
+    pub title: &'static str,
+    /// Narrowest that makes sense, columns of the screen.
+    pub width_min: u16,
+    /// Widest that makes sense.
+    pub width_max: u16,
+    /// What is in it stands at its right end, as numbers do.
+    pub is_right: bool,
+    /// Higher values are dropped first; 0 stays longest.
+    pub drop_order: u8,
+}
+
+impl Column {
+    /// A column of words that stays as long as anything.
+    pub const fn words(title: &'static str, width_min: u16, width_max: u16) -> Self {
+        Self { title, width_min, width_max, is_right: false, drop_order: 0 }
+    }
+
+    /// A column of numbers, of one width.
+    pub const fn numbers(title: &'static str, width: u16) -> Self {
+        Self { title, width_min: width, width_max: width, is_right: true, drop_order: 1 }
+    }
+
+    /// Sets the drop order: the greatest number goes first.
+    #[must_use]
+    pub const fn drop_order(mut self, turn: u8) -> Self {
+        self.drop_order = turn;
+        self
+    }
+}
+
+/// A column that is shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct ColumnLayout {
+    /// Its index.
+    pub column: usize,
+    /// Where it begins.
+    pub x: u16,
+    /// How wide it is.
+    pub width: u16,
+}
+
+/// What fits into `width`, with a blank between any two.
+pub(super) fn lay(columns: &[Column], width: u16) -> Vec<ColumnLayout> {
+    let mut kept: Vec<usize> = (0..columns.len()).collect();
+    let least = |kept: &[usize]| -> usize {
+        let widths = kept.iter().filter_map(|index| columns.get(*index));
+        widths.map(|column| usize::from(column.width_min) + 1).sum::<usize>().saturating_sub(1)
+    };
+    while least(&kept) > usize::from(width) && kept.len() > 1 {
+        let turn = |index: &usize| columns.get(*index).map(|column| column.drop_order);
+        // Of those whose turn it is, the last goes first.
+        let Some(place) = (0..kept.len()).max_by_key(|place| (kept.get(*place).and_then(turn), *place))
+        else {
+            break;
+        };
+        kept.remove(place);
+    }
+    let spare = usize::from(width).saturating_sub(least(&kept));
+    placed(columns, &kept, spare, width)
+}
+
+fn placed(columns: &[Column], kept: &[usize], spare: usize, width: u16) -> Vec<ColumnLayout> {
+    let mut spare = u16::try_from(spare).unwrap_or(u16::MAX);
+    let mut x = 0u16;
+    let mut laid = Vec::new();
+    for (place, index) in kept.iter().enumerate() {
+        let Some(column) = columns.get(*index) else { continue };
+        let wishes = kept.iter().skip(place).filter_map(|index| columns.get(*index));
+        let growing = wishes.filter(|column| column.width_max > column.width_min).count();
+        let share = spare.checked_div(u16::try_from(growing).unwrap_or(u16::MAX)).unwrap_or(0);
+        let more = share.min(column.width_max.saturating_sub(column.width_min));
+        spare -= more;
+        let wide = (column.width_min + more).min(width.saturating_sub(x));
+        laid.push(ColumnLayout { column: *index, x, width: wide });
+        x = x.saturating_add(wide).saturating_add(1);
+    }
+    laid
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const COLUMNS: [Column; 4] = [
+        Column::words("NAME", 4, 10),
+        Column::numbers("A", 3),
+        Column::numbers("B", 3).drop_order(5),
+        Column::words("BAR", 4, 20).drop_order(3),
+    ];
+
+    fn shown(width: u16) -> Vec<(usize, u16)> {
+        lay(&COLUMNS, width).iter().map(|laid| (laid.column, laid.width)).collect()
+    }
+
+    #[test]
+    fn what_matters_less_gives_way() {
+        assert_eq!(shown(17), [(0, 4), (1, 3), (2, 3), (3, 4)]);
+        assert_eq!(shown(16), [(0, 5), (1, 3), (3, 6)]);
+        assert_eq!(shown(12), [(0, 8), (1, 3)]);
+        assert_eq!(shown(5), [(0, 5)]);
+        assert_eq!(shown(2), [(0, 2)]);
+        assert_eq!(shown(0), [(0, 0)]);
+    }
+
+    #[test]
+    fn room_is_shared_up_to_what_can_be_used() {
+        assert_eq!(shown(100), [(0, 10), (1, 3), (2, 3), (3, 20)]);
+    }
+}

@@ -1,0 +1,108 @@
+//! Sorts rows by one column. Unknown values come last in either direction.
+
+use std::cmp::Ordering;
+
+use super::{Cell, Content};
+
+/// By which column, and which way.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Sort {
+    /// Index of the column.
+    pub column: usize,
+    /// The greatest first.
+    pub descends: bool,
+}
+
+impl Sort {
+    /// By this column: the other way if it is sorted by it already, else the greatest first.
+    #[must_use]
+    pub fn by(self, column: usize) -> Self {
+        if self.column == column {
+            return Self { column, descends: !self.descends };
+        }
+        Self { column, descends: true }
+    }
+}
+
+/// The indexes of the rows, in order; rows that are the same stay as they were.
+pub fn order(rows: &[Vec<Cell>], sort: Sort) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..rows.len()).collect();
+    let cell = |index: &usize| rows.get(*index).and_then(|row| row.get(sort.column));
+    order.sort_by(|one, other| compare(cell(one), cell(other), sort.descends));
+    order
+}
+
+fn compare(one: Option<&Cell>, other: Option<&Cell>, descends: bool) -> Ordering {
+    let turned = |ordering: Ordering| if descends { ordering.reverse() } else { ordering };
+    let key = |cell: Option<&Cell>| cell.and_then(|cell| cell.key);
+    match (key(one), key(other)) {
+        (Some(one), Some(other)) => turned(one.total_cmp(&other)),
+        (Some(_), None) => Ordering::Less,
+        (None, Some(_)) => Ordering::Greater,
+        (None, None) => turned(natural(words(one), words(other))),
+    }
+}
+
+fn words(cell: Option<&Cell>) -> &str {
+    match cell.map(|cell| &cell.content) {
+        Some(Content::Text(text)) => text,
+        _ => "",
+    }
+}
+
+/// `node-10` comes behind `node-9`: digits are compared as the number they write.
+pub fn natural(one: &str, other: &str) -> Ordering {
+    let (mut one, mut other) = (one, other);
+    loop {
+        let (a, b) = (one.chars().next(), other.chars().next());
+        let (Some(a), Some(b)) = (a, b) else { return a.cmp(&b) };
+        let ordering = if a.is_ascii_digit() && b.is_ascii_digit() {
+            let (left, right) = (digits(&mut one), digits(&mut other));
+            // Without leading zeros the longer number is the greater.
+            left.len().cmp(&right.len()).then_with(|| left.cmp(right))
+        } else {
+            one = one.strip_prefix(a).unwrap_or_default();
+            other = other.strip_prefix(b).unwrap_or_default();
+            a.cmp(&b)
+        };
+        if ordering.is_ne() {
+            return ordering;
+        }
+    }
+}
+
+/// Takes the digits off the front, and gives them without leading zeros.
+fn digits<'a>(text: &mut &'a str) -> &'a str {
+    let end = text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
+    let (number, rest) = text.split_at(end);
+    *text = rest;
+    number.trim_start_matches('0')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_in_names_count() {
+        let mut names = ["node-10", "node-9", "b", "node-010x", "", "node-9a"];
+        names.sort_by(|one, other| natural(one, other));
+        assert_eq!(names, ["", "b", "node-9", "node-9a", "node-10", "node-010x"]);
+    }
+
+    #[test]
+    fn what_nobody_says_comes_last_both_ways() {
+        let rows: Vec<Vec<Cell>> =
+            [Some(2.0), None, Some(7.0), Some(2.0)].map(|key| vec![Cell::number("x", key)]).into();
+        assert_eq!(order(&rows, Sort { column: 0, descends: true }), [2, 0, 3, 1]);
+        assert_eq!(order(&rows, Sort { column: 0, descends: false }), [0, 3, 2, 1]);
+        assert_eq!(order(&rows, Sort { column: 9, descends: false }), [0, 1, 2, 3]);
+    }
+
+    #[test]
+    fn the_same_column_again_turns_the_order() {
+        let sort = Sort { column: 1, descends: true };
+        assert_eq!(sort.by(1), Sort { column: 1, descends: false });
+        assert_eq!(sort.by(0), Sort { column: 0, descends: true });
+    }
+}
