@@ -32,7 +32,7 @@ impl ScopeForm {
         }
     }
 
-    /// In words: `everything`, or `bucket carts, partition 7, with node-2`.
+    /// In words: `all data`, or `bucket carts, partition 7, with node-2`.
     pub fn in_words(&self) -> String {
         let parts = [
             self.bucket.as_ref().map(|bucket| format!("bucket {bucket}")),
@@ -353,7 +353,7 @@ mod tests {
     fn what_a_task_covers_is_told_in_words() {
         let map = sample::map();
         let words = |scope: Scope| ScopeForm::new(&scope, &map).in_words();
-        assert_eq!(words(Scope::default()), "everything");
+        assert_eq!(words(Scope::default()), "all data");
         let scope =
             Scope { bucket: Some(BucketId(1)), partition: Some(PartitionId(7)), peer: Some(NodeId(2)) };
         assert_eq!(words(scope), "bucket default, partition 7, with node-2");

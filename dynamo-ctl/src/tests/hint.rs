@@ -49,10 +49,12 @@ async fn an_owner_is_a_line_with_everybody_who_keeps_something_for_it() {
     tell(&fixture, keeping([2, 7], &[]));
     let list = fixture.run("hint list").await;
     assert_eq!(list.code, 3, "node-3 does not answer: {list:?}");
-    assert!(list.out.contains("node-3  down      9      900B   over 1m1s  node-1 2, node-2 7"), "{list:?}");
+    assert!(list.out.contains("node-3  down    9      900B   over 1m1s  node-1 2, node-2 7"), "{list:?}");
     let json = fixture.run("hint list --from node-1 -o json").await.json();
     assert_eq!((&json["hints"], &json["items"][0]["is_older"]), (&2.into(), &false.into()), "{json}");
     assert_eq!(json["items"][0]["keepers"][0]["bytes"], 200, "{json}");
+    let old_heading = fixture.run("hint list --from node-1 --columns STANDING --no-headers").await;
+    assert_eq!(old_heading.out, "down\n", "{old_heading:?}");
     let none = fixture.run("hint list --owner node-2 --from node-1").await;
     assert_eq!(none.code, 0, "{none:?}");
     assert!(none.err.contains("note: no pending hints"), "{none:?}");
@@ -114,7 +116,7 @@ async fn giving_up_wants_the_owners_name_and_says_what_stays() {
     let line = "hint drop --owner node-3 --from node-1 --accept-loss --confirm=node-3 -o json";
     let lost = fixture.run(line).await;
     assert_eq!((lost.code, &lost.json()["items"][0]["outcome"]), (0, &"done".into()), "{lost:?}");
-    assert!(lost.err.contains("would be LOST"), "{lost:?}");
+    assert!(lost.err.contains("will be LOST"), "{lost:?}");
     let told = fixture.with(|fake| std::mem::take(&mut fake.told));
     let give_up = |accepts_loss| Admin::DropHints { owner: NodeId(3), accepts_loss };
     assert_eq!(told, [give_up(false), give_up(true)]);

@@ -43,7 +43,7 @@ async fn everybody_in_question_begins_and_who_cannot_be_asked_is_told() {
 
     let partly = fixture.run("repair start").await;
     assert_eq!(partly.code, 3, "node-3 is down: {partly:?}");
-    assert!(partly.out.starts_with("repair of everything\nNODE    OUTCOME"), "{partly:?}");
+    assert!(partly.out.starts_with("repair of all data\nNODE    OUTCOME"), "{partly:?}");
     assert!(partly.err.contains("error: 1 of 3 nodes failed to start the task\n"), "{partly:?}");
     assert!(partly.err.contains("check progress with `dynamo-ctl repair status`"), "{partly:?}");
     let mut asked = fixture.with(|fake| std::mem::take(&mut fake.told_at));
@@ -111,8 +111,8 @@ async fn tasks_are_waited_for_and_what_they_found_is_told() {
     tell(&fixture, vec![with(&half)]);
     let late = fixture.run("repair verify --node node-1 --wait --progress none --timeout 1s").await;
     assert_eq!(late.code, 8, "{late:?}");
-    assert!(late.err.contains("cause: node-1 stalls: node-3 is down\n"), "{late:?}");
-    assert!(late.err.contains("hint: `dynamo-ctl repair status`"), "{late:?}");
+    assert!(late.err.contains("cause: node-1 is stalled: node-3 is down\n"), "{late:?}");
+    assert!(late.err.contains("hint: check progress with `dynamo-ctl repair status`"), "{late:?}");
 }
 
 #[tokio::test]
@@ -127,7 +127,7 @@ async fn the_status_of_repairs_names_who_holds_up_reaping_and_who_is_silent() {
     assert!(lines[2].starts_with("! quarantined records: 4; "), "{status:?}");
     assert!(lines[3].starts_with("! cannot query node-3: "), "{status:?}");
     assert!(
-        status.out.contains("node-2  repair  everything  16 of 16  12 records, 2.0KiB taken in"),
+        status.out.contains("node-2  repair  all data  16 of 16  12 records, 2.0KiB received"),
         "{status:?}"
     );
     let json = fixture.run("repair status -o json").await.json();
@@ -221,9 +221,9 @@ async fn what_was_set_aside_is_listed_page_by_page() {
     assert_eq!(listed.code, 3, "node-3 is down: {listed:?}");
     assert_eq!(
         listed.out,
-        "NODE    BUCKET            KEY  SET ASIDE             BYTES  VALUES\n\
+        "NODE    BUCKET            KEY  QUARANTINED           BYTES  VALUES\n\
          node-1  default           a    2026-11-22T12:00:00Z  64B    milk\n\
-         node-1  default           b    2026-11-22T12:00:00Z  64B    (damaged)\n\
+         node-1  default           b    2026-11-22T12:00:00Z  64B    (corrupt)\n\
          node-2  0000000000000007  a    2026-11-22T12:00:00Z  64B    eggs | bread\n"
     );
     let one = fixture.run("repair quarantine list --node node-2 -o json").await;
@@ -349,7 +349,7 @@ async fn what_was_set_aside_is_forgotten_only_with_consent() {
     assert!(fixture.with(|fake| fake.told.is_empty()));
     let dropped = fixture.run("repair quarantine drop b --yes").await;
     assert_eq!(dropped.code, 0, "{dropped:?}");
-    assert!(dropped.out.contains("node-2, node-1  forgotten"), "{dropped:?}");
+    assert!(dropped.out.contains("node-2, node-1  dropped"), "{dropped:?}");
     assert_eq!(fixture.with(|fake| fake.told_at.clone()), [0, 1]);
     let reason = "the store is busy".to_owned();
     fixture.with(|fake| fake.refusal = Some(Failure::Refused { reason }));

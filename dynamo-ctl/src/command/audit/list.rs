@@ -215,7 +215,7 @@ mod tests {
         assert_eq!(names(listing(2, false, false)), ["n2/2", "n1/3"]);
         let document = listing(2, false, false).document(audits());
         assert_eq!(document.head.left_out, 2);
-        assert_eq!(document.items[1].cells(false)[5].text, "not answered");
+        assert_eq!(document.items[1].cells(false)[5].text, "no response");
         assert_eq!(listing(0, false, false).judge(&audits()), Exit::Ok);
     }
 

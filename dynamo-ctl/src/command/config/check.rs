@@ -170,7 +170,7 @@ mod tests {
         let found = findings(&profiles, &path, text);
         let told: Vec<(Option<usize>, &str)> =
             found.iter().map(|finding| (finding.line, finding.what.as_str())).collect();
-        assert_eq!(told[0], (Some(2), "the current profile `gone` is not there"));
+        assert_eq!(told[0], (Some(2), "the current profile `gone` does not exist"));
         assert_eq!(told[1], (Some(5), "`nowhere` is not host:port"));
         assert_eq!(told[2].0, Some(7));
         assert!(told[2].1.contains("ca.pem"), "{}", told[2].1);

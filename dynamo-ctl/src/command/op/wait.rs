@@ -229,6 +229,6 @@ mod tests {
         assert_eq!(problem.exit.code(), 8);
         assert_eq!(problem.cause.unwrap(), "1 of 2 partitions handed off");
         operation.stalled = Some("n1 is down".into());
-        assert_eq!(not_finished(operation.id, Some(&operation)).cause.unwrap(), "it stalls: n1 is down");
+        assert_eq!(not_finished(operation.id, Some(&operation)).cause.unwrap(), "stalled: n1 is down");
     }
 }

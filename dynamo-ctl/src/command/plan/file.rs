@@ -114,7 +114,7 @@ mod tests {
         for (text, reason) in [
             ("", "EOF"),
             ("{}", "missing field"),
-            (r#"{"schema":1,"kind":"status","cluster":"","base_ring_version":1,"changes":[]}"#, "a status"),
+            (r#"{"schema":1,"kind":"status","cluster":"","base_ring_version":1,"changes":[]}"#, "`status`"),
             (r#"{"schema":9,"kind":"plan","cluster":"","base_ring_version":1,"changes":[]}"#, "version 9"),
             (
                 r#"{"schema":1,"kind":"plan","cluster":"","base_ring_version":1,"changes":[{"change":"explode","node":"a"}]}"#,

@@ -239,7 +239,7 @@ mod tests {
         watch.nodes[0].note(TaskKind::Verify, &Scope::default(), &told(vec![stalled]));
         let problem = watch.not_finished();
         assert_eq!((problem.exit.code(), problem.error.as_str()), (8, "verify is still running on 2 nodes"));
-        assert_eq!(problem.cause.unwrap(), "node-1 stalls: node-3 is down");
+        assert_eq!(problem.cause.unwrap(), "node-1 is stalled: node-3 is down");
         let report = watch.report();
         assert_eq!((report.total, report.done, report.permille, report.is_over), (16, 4, 250, false));
     }

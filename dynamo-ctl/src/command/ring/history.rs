@@ -84,7 +84,7 @@ mod tests {
             rows,
             [
                 "3|2026-11-22T12:00:00Z|alice|2|join node-4 (weight 1)|",
-                "1|2026-11-22T12:00:00Z|alice|24|the founding|"
+                "1|2026-11-22T12:00:00Z|alice|24|bootstrap|"
             ]
         );
     }

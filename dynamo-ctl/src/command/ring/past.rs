@@ -86,13 +86,13 @@ mod tests {
         }
         view.history[0].before.clear();
         let forgotten = at(&view, &ring(), 1).unwrap_err();
-        assert!(forgotten.error.contains("forgotten"), "{forgotten}");
+        assert!(forgotten.error.contains("no longer in the history"), "{forgotten}");
         view.history.truncate(1);
         view.history[0].ring_version = 100;
         view.ring_version = 100;
         let full = vec![view.history[0].clone(); CHANGES_REMEMBERED];
         let long_ago = at(&ClusterView { history: full, ..view.clone() }, &ring(), 98).unwrap_err();
-        assert!(long_ago.error.contains("forgotten"), "{long_ago}");
+        assert!(long_ago.error.contains("no longer in the history"), "{long_ago}");
         view.history.clear();
         assert_eq!(newest_change(&view).unwrap_err().exit.code(), 4);
     }

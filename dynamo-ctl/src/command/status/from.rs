@@ -145,9 +145,8 @@ fn matrix(nodes: &[NodeView], told: &[Observation], head: &OpinionsHead) -> Vec<
         rows.push([node.name.to_string()].into_iter().chain(cells).chain([ring]).collect());
     }
     let mut lines = aligned(&rows);
-    lines.extend(
-        head.silent.iter().map(|silent| format!("! {} is unreachable: {}", silent.node, silent.error)),
-    );
+    lines
+        .extend(head.silent.iter().map(|silent| format!("! cannot query {}: {}", silent.node, silent.error)));
     if !head.behind.is_empty() {
         let newest = head.state_version;
         lines.push(format!("! not yet at metadata version {newest}: {}", head.behind.join(", ")));
