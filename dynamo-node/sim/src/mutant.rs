@@ -1,8 +1,6 @@
-//! Mutants: deliberately broken clusters, each of which breaks one rule and has to be caught by one check.
+//! Mutation tests for the checks: each mutant breaks one protocol rule and must be caught.
 //!
-//! A check that has never caught anything checks nothing. Each mutant is a hook at the core's edge, on what it
-//! stores, sends or is told, so that the core itself needs no switch: what comes out is what a core with that
-//! mistake would do.
+//! Most mutants alter the core's inputs or effects, so the core needs no switch for them.
 
 use std::sync::Arc;
 
@@ -33,7 +31,7 @@ use crate::options::Options;
 /// A mistake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mutant {
-    /// P2, D2: the store says synced as soon as it has applied.
+    /// P2: the store says synced as soon as it has applied.
     SyncedTooEarly,
     /// P1, C1: a start counts on with the actor that the disk remembers, from the count that the disk remembers.
     ActorReused,
@@ -526,7 +524,6 @@ impl Mutant {
                 options.setup.nodes = 3;
                 options.manners.keys = 16;
                 options.manners.blind_per_mille = 100;
-                options.duration_us = 30_000_000;
             }
             Self::ForgetsWhatCameSince => options.setup.delay_max_us = 200_000,
             // Where nobody can stand in for others, who was away is told of what came meanwhile by those who hold it.

@@ -16,15 +16,18 @@ use dynamo_sim::trace::Trace;
 const SEEDS_MAX: u64 = 250;
 
 /// Mutants that few seeds catch, with one that does: the search begins there.
-/// A change of the core can move these. Then the test takes minutes, and `dynamo-sim --mutant NAME --seeds 250` names the new seed.
+/// A change of the core can move these. Then the test takes minutes, and `--nocapture` shows the new seeds.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 55),
-    (Mutant::ReapsOverLeftovers, 50),
-    (Mutant::RestoresUnnoticed, 88),
-    (Mutant::AbsenceAlwaysCounts, 10),
-    (Mutant::UnknownSaidToBeRefused, 79),
-    (Mutant::MinterOutlivesForgetting, 4),
-    (Mutant::RetrySaidToBeSentOnce, 57),
+    (Mutant::IgnoresAccepted, 40),
+    (Mutant::ReapsOverLeftovers, 67),
+    (Mutant::RestoresUnnoticed, 51),
+    (Mutant::AbsenceAlwaysCounts, 6),
+    (Mutant::MinterOutlivesForgetting, 7),
+    (Mutant::RetrySaidToBeSentOnce, 26),
+    (Mutant::IgnoresBallots, 20),
+    (Mutant::HidesHigherStamp, 12),
+    (Mutant::RestampsDuplicates, 17),
+    (Mutant::ScanOmitsTombstones, 19),
 ];
 
 /// So many seeds run without the flaw, beside the one that caught it.
@@ -34,6 +37,7 @@ const SOUND_SEEDS: u64 = 3;
 const THREADS: usize = 2;
 
 /// What is wrong with how a mutant is caught; `None`: nothing.
+#[expect(clippy::print_stderr, reason = "shows how to update `CAUGHT_BY`")]
 fn judge(mutant: Mutant, meant: &[Check]) -> Option<String> {
     let first = CAUGHT_BY.iter().find(|(caught, _)| *caught == mutant).map_or(0, |&(_, seed)| seed);
     let catches = |seed: &u64| {
@@ -43,6 +47,9 @@ fn judge(mutant: Mutant, meant: &[Check]) -> Option<String> {
     let Some(seed) = (first..SEEDS_MAX).chain(0..first).find(catches) else {
         return Some("it is not caught".to_owned());
     };
+    if seed != first {
+        eprintln!("{mutant:?}: caught by seed {seed}, searching from {first}");
+    }
     // Runs without the flaw show that the flaw was caught, and not the faults that expose it.
     (0..SOUND_SEEDS).chain((seed >= SOUND_SEEDS).then_some(seed)).find_map(|seed| {
         let mut sound = Options { mutant: None, ..Options::for_mutant(seed, mutant) };
