@@ -109,7 +109,7 @@ fn draw_operation(canvas: &mut Canvas<'_>, area: Rect, operation: &OperationRow)
     let role = if operation.is_over { Role::Dim } else { Role::Transfer };
     let rest = canvas.line(area, &line, role);
     let progress = format!("   partitions: {settled}/{all} done, {over} handed off, {joint} streaming");
-    let rest = canvas.line(rest, &progress, role);
+    let rest = if operation.state == "done" { rest } else { canvas.line(rest, &progress, role) };
     match &operation.stalled {
         Some(why) => canvas.line(rest, &format!("   stalled: {why}"), Role::Warn),
         None => rest,
