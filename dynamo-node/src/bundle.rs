@@ -159,7 +159,7 @@ mod tests {
             assert!(error(protocol, b"\xff\xff").contains("malformed envelope"));
             let first = encode_for(protocol, &envelope(false, Body::Ping)).unwrap();
             let more = encode_for(protocol, &Body::Ping).unwrap().repeat(bodies_max(protocol));
-            assert!(error(protocol, &[&first[..], &more].concat()).contains("1 bytes after its end"));
+            assert!(error(protocol, &[&first[..], &more].concat()).contains("1 trailing bytes"));
         }
     }
 }

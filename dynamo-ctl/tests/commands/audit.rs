@@ -56,7 +56,7 @@ fn changes_are_listed_and_a_changed_line_is_found() {
     let touched = text.replacen("admin dev", "admin eve", 1);
     fs::write(founder, touched).unwrap();
     let broken = lab.ctl(&["audit", "list", "--verify"]).expect_code(10).text().to_owned();
-    assert!(broken.contains("hash chain broken: line 2 was changed"), "{broken}");
+    assert!(broken.contains("hash chain broken: line 2 or the next"), "{broken}");
     let lines = lab.ctl(&["audit", "list", "--verify", "-o", "jsonl"]).expect_code(10).text().to_owned();
     let head: Value = serde_json::from_str(lines.lines().next().unwrap()).unwrap();
     assert_eq!(head["holds"], false);

@@ -79,7 +79,7 @@ fn a_changed_byte_is_reported_at_the_next_start_and_appending_goes_on() {
     fixture.write(&["four"]);
     let (notes, holds) = fixture.read();
     assert_eq!([&notes[..3], &notes[4..]].concat(), ["one", "TWO", "three", "four"]);
-    assert!(notes[3].contains("the hash chain is broken: line 2 was changed"), "{}", notes[3]);
+    assert!(notes[3].contains("the hash chain is broken: line 2 or the next"), "{}", notes[3]);
     assert!(!holds, "who reads it finds it too");
     let numbers: Vec<_> = fixture.entries().iter().map(|entry| entry.sequence).collect();
     assert_eq!(numbers, [1, 2, 3, 4, 5]);

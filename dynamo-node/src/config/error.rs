@@ -313,7 +313,7 @@ mod tests {
         assert_eq!((config.store.cache_bytes, config.store.hint_bytes_max), (64 << 20, 5));
         let (line, reason, _) = parse_error(&format!("{GOOD}[core]\n\ngossip_interval_ms = \"5M\"\n"));
         assert_eq!(line, Some(8));
-        assert!(reason.starts_with("gossip_interval_ms: `5M` may mean minutes or months"), "{reason}");
+        assert!(reason.starts_with("gossip_interval_ms: `5M` is ambiguous"), "{reason}");
     }
 
     /// Only shells know that sign; a directory of that name would be made beside the configuration, and hold the data.

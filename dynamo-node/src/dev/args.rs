@@ -104,7 +104,7 @@ mod tests {
             (["--replicas", "17"], "1..=16"),
             (["--partitions", "100"], "power of two"),
             (["--partitions", "many"], "a number"),
-            (["--name", "a b"], "not a name"),
+            (["--name", "a b"], "not a valid name"),
             (["--join", "--clean"], "cannot be used with"),
             (["--zone", "a"], "--join"),
         ] {

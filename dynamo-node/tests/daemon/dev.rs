@@ -165,7 +165,7 @@ fn a_cluster_serves_through_a_crash_stops_and_comes_back_with_its_data() {
 
     let refused = lab.run("dynamo-node", &["dev", "--nodes", "5"]).expect_code(2);
     assert!(
-        refused.stderr.contains("made with --nodes 3") && refused.stderr.contains("--clean"),
+        refused.stderr.contains("created with --nodes 3") && refused.stderr.contains("--clean"),
         "{}",
         refused.stderr
     );
@@ -311,7 +311,7 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
         file.contains(&format!("seeds = [{}]", seeds.join(", "))) && file.contains("zone = \"b\""),
         "{file}"
     );
-    let linked = || cluster.log(3).lines().filter(|line| line.contains(" linked ")).count() == 2;
+    let linked = || cluster.log(3).lines().filter(|line| line.contains(" peer connected ")).count() == 2;
     assert!(await_until(PATIENCE, linked), "{}", cluster.log(3));
     let four = Added::start(&lab, &[]);
     assert_eq!(four.node, "node-4");

@@ -59,5 +59,5 @@ async fn a_member_whose_others_have_all_moved_finds_them_by_a_seed() {
     fixture.configure(1, &seeds(&[(&fixture, 3)]));
     let _one = fixture.spawn(1);
     fixture.await_log(1, &["discovered a node at a seed", &NodeId(2).to_string()]).await;
-    fixture.await_log(1, &["linked peer=node-2"]).await;
+    fixture.await_log(1, &["peer connected peer=node-2"]).await;
 }
