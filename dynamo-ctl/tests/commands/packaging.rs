@@ -102,7 +102,7 @@ fn what_is_installed_is_found_by_the_shells_and_by_man_and_goes_again() {
         let man =
             |page: &str| lab.shell_in(lab.path(), &format!("man {page} | cat"), &[("MANPATH", &manual)]);
         for (page, words) in [
-            ("dynamo", "When not to use it"),
+            ("dynamo", "WHEN NOT TO USE DYNAMO"),
             ("dynamo-ctl-put", "SYNOPSIS"),
             ("dynamo-node.toml", "ping_interval_ms"),
         ] {
