@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use shared::id::{Name, NodeId};
+use shared::wire::cluster::ClusterView;
 use shared::wire::plan::{Blocker, Plan, Share};
 
 use crate::form::change::ChangeForm;
@@ -41,9 +42,12 @@ pub struct PlanForm {
     /// Bytes to copy, as far as is known.
     #[serde(default)]
     pub bytes: u64,
-    /// The estimated time to copy the data. Nodes before release 0.3 estimate it only under a transfer limit.
+    /// The estimated time to copy the data. Null without a transfer limit, which scripts may rely on.
     #[serde(default)]
     pub time_ms: Option<u64>,
+    /// The estimate without a transfer limit. Not in the JSON, because older tools reject unknown fields.
+    #[serde(skip)]
+    pub unlimited_time_ms: Option<u64>,
     /// The least live replicas that any partition has on the way.
     #[serde(default)]
     pub live_replicas_least: u8,
@@ -151,7 +155,21 @@ pub struct PlanFile {
     pub unknown: BTreeMap<String, serde_json::Value>,
 }
 
+impl PlanForm {
+    /// The estimated time to copy the data.
+    pub fn estimate_ms(&self) -> Option<u64> {
+        self.time_ms.or(self.unlimited_time_ms)
+    }
+}
+
 impl PlanFile {
+    /// The plan of a live cluster.
+    pub fn of_cluster(plan: &Plan, view: &ClusterView) -> Self {
+        let mut file = Self::new(plan, view.partitions, view.quorum.n());
+        file.plan.unlimited_time_ms = file.plan.time_ms.take_if(|_| view.limits.bytes_per_second == 0);
+        file
+    }
+
     /// The plan, of a cluster with so many partitions and so many replicas of each.
     pub fn new(plan: &Plan, partitions: u32, n: u8) -> Self {
         let items = plan.shares.iter().map(|share| ShareForm::new(share, partitions)).collect();
@@ -191,6 +209,7 @@ fn form(plan: &Plan, partitions: u32, n: u8) -> PlanForm {
         replicas_moved_least: plan.replicas_moved_least,
         bytes: plan.pairs.iter().map(|pair| pair.bytes).fold(0, u64::saturating_add),
         time_ms: plan.time_ms,
+        unlimited_time_ms: None,
         live_replicas_least: plan.live_replicas_least,
         live_replicas_examples: plan.live_replicas_examples.iter().map(|partition| partition.0).collect(),
         zoned_before: plan.zoned_before,

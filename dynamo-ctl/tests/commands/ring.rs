@@ -217,7 +217,8 @@ fn a_slow_ring_change_names_what_limits_it() {
     lab.bash("seq 400 | jq -c '{key: tostring, value: (tostring * 50)}' | dynamo-ctl import").expect_code(0);
     expect(&lab, 0, &["transfer", "pause"]);
     expect(&lab, 0, &["node", "join", "node-4"]);
-    assert!(free_plan(&lab)["time_ms"].is_u64(), "there is an estimate without a transfer limit");
+    assert!(free_plan(&lab)["time_ms"].is_null(), "as in earlier releases");
+    assert!(lab.ctl(&["plan", "show"]).text().contains("to copy, about "));
     expect(&lab, 0, &["transfer", "limit", "--bytes-per-second", "1", "--partitions", "1"]);
     commit(&lab);
     let says = |line: &[&str], text: &str| {

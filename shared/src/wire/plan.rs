@@ -133,7 +133,7 @@ pub struct Plan {
     pub replicas_moved: u32,
     /// The fewest that any plan to these shares could move (rule P13).
     pub replicas_moved_least: u32,
-    /// How long it takes at the limits in force, in milliseconds, by the nodes' reports of what they hold; `None`: no limit.
+    /// The estimated time to copy the data, in milliseconds. Nodes before 0.3 give `None` without a transfer limit.
     pub time_ms: Option<u64>,
     /// The least live replicas that any partition has on the way, as the answering node sees it.
     pub live_replicas_least: u8,

@@ -1,6 +1,7 @@
 //! `plan propose`: compares rebalancing options.
 
 use clap::ValueEnum;
+use shared::wire::cluster::ClusterView;
 use shared::wire::plan::{Objective, Proposal};
 
 use crate::form::change::{ChangeForm, Kind, in_words};
@@ -51,9 +52,8 @@ impl Verb for PlanPropose {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let proposals = members.proposals(self.objective.into(), self.max_moves).await?;
-        let (partitions, n) = (members.view.partitions, members.view.quorum.n());
         let items: Vec<Candidate> =
-            proposals.iter().map(|proposal| Candidate::new(proposal, partitions, n)).collect();
+            proposals.iter().map(|proposal| Candidate::new(proposal, &members.view)).collect();
         let after: Vec<String> = items.iter().flat_map(Candidate::how).collect();
         let head = Asked { objective: self.objective.into(), moves_max: self.max_moves };
         app.output.document_then(&Document { kind: "proposals", head, lines: Vec::new(), items }, &after)?;
@@ -77,8 +77,8 @@ struct Candidate {
 }
 
 impl Candidate {
-    fn new(proposal: &Proposal, partitions: u32, n: u8) -> Self {
-        let plan = PlanFile::new(&proposal.plan, partitions, n);
+    fn new(proposal: &Proposal, view: &ClusterView) -> Self {
+        let plan = PlanFile::of_cluster(&proposal.plan, view);
         Self { title: proposal.title.clone(), why: proposal.why.clone(), plan }
     }
 
@@ -123,7 +123,7 @@ impl Item for Candidate {
         Column::new("PLAN", |row| cell(row.name())),
         Column::new("MOVES", |row| cell(row.plan.plan.replicas_moved)),
         Column::new("BYTES", |row| cell(bytes_for_people(row.plan.plan.bytes))),
-        Column::new("TIME", |row| or_dash(row.plan.plan.time_ms.map(duration_for_people))),
+        Column::new("TIME", |row| or_dash(row.plan.plan.estimate_ms().map(duration_for_people))),
         Column::new("SKEW", |row| {
             let (before, after) = (row.plan.plan.skew_before_permille, row.plan.plan.skew_after_permille);
             cell(percent(before.into())).becomes(&cell(percent(after.into())))

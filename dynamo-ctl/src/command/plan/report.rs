@@ -28,7 +28,7 @@ pub(super) fn summary(plan: &PlanForm) -> Vec<String> {
 }
 
 fn effects(plan: &PlanForm) -> [String; 5] {
-    let time = match plan.time_ms {
+    let time = match plan.estimate_ms() {
         Some(ms) => format!("about {} at the current limits", duration_for_people(ms.max(1000))),
         None => "no rate limit".to_owned(),
     };

@@ -89,7 +89,7 @@ fn explain_estimate(
     bytes_per_second: u64,
     settings: BackgroundSettings,
 ) -> Option<Vec<String>> {
-    let (ms, bytes) = (plan.plan.time_ms?, plan.items.iter().map(|share| share.bytes_in).max()?);
+    let (ms, bytes) = (plan.plan.estimate_ms()?, plan.items.iter().map(|share| share.bytes_in).max()?);
     let rate = bytes.saturating_mul(1_000).checked_div(ms)?;
     if bytes_per_second > 0 && bytes.saturating_mul(1_000).div_ceil(bytes_per_second) >= ms {
         return Some(vec![describe(&Limit::TransferRate { bytes_per_second })]);

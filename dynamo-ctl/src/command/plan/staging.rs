@@ -21,7 +21,7 @@ pub(super) async fn of_what_is_staged(members: &Members) -> Result<PlanFile, Pro
 /// The plan of these changes on top of what is staged.
 pub(crate) async fn of_these(members: &Members, changes: Vec<Change>) -> Result<PlanFile, Problem> {
     let plan = members.plan(changes).await?;
-    Ok(PlanFile::new(&plan, members.view.partitions, members.view.quorum.n()))
+    Ok(PlanFile::of_cluster(&plan, &members.view))
 }
 
 /// Stages changes and says how to go on; or shows the plan that they would give.
