@@ -1,4 +1,4 @@
-# Completions of dynamo-ctl for bash. The program itself knows what may be typed; this asks it.
+# Completions of dynamo-ctl for bash. Candidates come from the program itself.
 
 _dynamo_ctl() {
     local program=$1 reply line

@@ -1,4 +1,4 @@
-# Completions of dynamo-node for bash. The program itself knows what may be typed; this asks it.
+# Completions of dynamo-node for bash. Candidates come from the program itself.
 
 _dynamo_node() {
     local program=$1 reply line

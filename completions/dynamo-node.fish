@@ -1,4 +1,4 @@
-# Completions of dynamo-node for fish. The program itself knows what may be typed; this asks it.
+# Completions of dynamo-node for fish. Candidates come from the program itself.
 
 function __dynamo_node_complete
     set -l words (commandline -opc)

@@ -1,4 +1,4 @@
-# Completions of dynamo-top for bash. The program itself knows what may be typed; this asks it.
+# Completions of dynamo-top for bash. Candidates come from the program itself.
 
 _dynamo_top() {
     local program=$1 reply line

@@ -1,4 +1,4 @@
-# Completions of dynamo-top for fish. The program itself knows what may be typed; this asks it.
+# Completions of dynamo-top for fish. Candidates come from the program itself.
 
 function __dynamo_top_complete
     set -l words (commandline -opc)

@@ -18,6 +18,7 @@ pub(super) const MANUAL: &[File] = files![
     "dynamo-node-check.1",
     "dynamo-node-dev.1",
     "dynamo-node-run.1",
+    "dynamo-node-version.1",
     "dynamo-node.toml.5",
     "dynamo-top.1",
 ];

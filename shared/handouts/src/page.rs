@@ -3,7 +3,7 @@
 use roff::Roff;
 
 /// The day of the last change to what the manual says. Not the day it was built on: a build can be repeated.
-pub const DATE: &str = "2026-11-23";
+pub const DATE: &str = "2026-12-29";
 
 /// The title of the manual. Every page carries it, so that a page of ours can be told from others'.
 pub const MANUAL: &str = "Dynamo Manual";

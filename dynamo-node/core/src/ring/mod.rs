@@ -60,12 +60,6 @@ impl Ring {
         self.owners(partition).contains(&node)
     }
 
-    /// The partitions that a node holds a replica of, clockwise.
-    pub fn partitions_of(&self, node: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
-        let numbered = self.lists.iter().zip(0_u32..);
-        numbered.filter(move |(owners, _)| owners.contains(&node)).map(|(_, number)| PartitionId(number))
-    }
-
     /// The distinct nodes met walking clockwise from a partition, the end of the ring included.
     pub fn clockwise(&self, partition: PartitionId) -> impl Iterator<Item = NodeId> + '_ {
         let from = (partition.0 as usize).min(self.lists.len());

@@ -81,12 +81,6 @@ impl At<'_> {
         epochs.get(&partition).map_or(0, |epoch| epoch.raised)
     }
 
-    /// How many entries the longest clock has that lies on its disk.
-    pub fn longest_clock(&mut self) -> usize {
-        let rows = &self.cluster.world.machine(self.position).disk.live;
-        rows.objects.values().map(|record| record.clock.len()).max().unwrap_or(0)
-    }
-
     /// Stops the process, to be continued after so many milliseconds.
     pub fn freeze(&mut self, ms: u64) {
         self.cluster.world.freeze(self.position, ms * 1_000);
