@@ -28,6 +28,8 @@ pub(crate) struct Rebalance {
     polled: Option<Instant>,
     /// Polls since the last step or new report.
     idle_polls: u32,
+    /// The least time between two steps, in milliseconds.
+    step_ms: u64,
 }
 
 impl Rebalance {
@@ -81,6 +83,9 @@ impl Rebalance {
             return None;
         }
         self.polled = Some(now);
+        // Every member stores each version whole, so under load fewer and larger steps are taken.
+        let throttled_ms = state.pause_ms() * 100 / u64::from(cx.background_percent());
+        self.step_ms = throttled_ms.min(POLL_MS_MAX).max(state.pause_ms());
         for node in taking_part(state).into_iter().filter(|&node| node != cx.me.node) {
             cx.send(node, Body::Transfer(Transfer::Ask));
         }
@@ -90,11 +95,11 @@ impl Rebalance {
         next
     }
 
-    /// When to poll next. Steps follow each other as fast as members can store a version.
+    /// When to poll next.
     pub(crate) fn deadline(&self, state: &ClusterState) -> Option<Instant> {
         state.transition.as_ref()?;
         let backoff_ms = POLL_MS_MIN.saturating_mul(2_u64.saturating_pow(self.idle_polls)).min(POLL_MS_MAX);
-        Some(self.polled?.plus_ms(backoff_ms.max(state.pause_ms())))
+        Some(self.polled?.plus_ms(backoff_ms.max(self.step_ms)))
     }
 
     fn step(&self, cx: &Context<'_>, view: View<'_>) -> Option<ClusterState> {
