@@ -119,3 +119,9 @@ fn a_corrupt_tombstone_is_not_listed() {
 fn a_write_that_no_reader_was_shown_gets_its_second_round() {
     assert_clean(Options::of_seed(474_010_498));
 }
+
+/// A restored replica was compared before its quarantine began, and then counted as complete without its records.
+#[test]
+fn a_comparison_before_a_quarantine_does_not_count() {
+    assert_clean(Options::of_seed(482_000_405).rougher());
+}

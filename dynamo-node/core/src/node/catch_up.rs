@@ -40,7 +40,9 @@ impl Node {
     }
 
     /// Partitions were found equal, or made so: what that is worth is for others to say.
-    pub(super) fn compared(&mut self, now: Now, equal: Vec<Equal>, effects: &mut Effects) {
+    pub(super) fn compared(&mut self, now: Now, mut equal: Vec<Equal>, effects: &mut Effects) {
+        // The records that were found equal are about to be removed.
+        equal.retain(|equal| !self.reaper.is_quarantining(equal.partition));
         self.members.caught_up.received(now.monotonic, self.anti_entropy.take_received());
         if self.transfers.is_active() {
             for equal in &equal {

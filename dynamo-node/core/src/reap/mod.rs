@@ -218,6 +218,11 @@ impl Reaper {
         quarantine::sift(cx, view, partition, None);
     }
 
+    /// Whether a quarantine of the partition is pending or running.
+    pub(crate) fn is_quarantining(&self, partition: PartitionId) -> bool {
+        self.quarantining.contains(partition)
+    }
+
     fn begin_round(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.held_up.clear();
         let state = view.state();

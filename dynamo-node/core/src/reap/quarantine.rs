@@ -29,6 +29,10 @@ impl Quarantining {
         is_new
     }
 
+    pub(super) fn contains(&self, partition: PartitionId) -> bool {
+        self.partitions.contains_key(&partition)
+    }
+
     /// Begins with those that were noted.
     pub(super) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let noted = self.partitions.iter_mut().filter(|(_, (_, has_begun))| !*has_begun);
