@@ -170,7 +170,7 @@ def recovery(lab: Lab, source: Path, keys: int, load: str, jobs: list[str]) -> N
             lab.ctl(f"plan commit --yes --wait --timeout {TIMEOUT_SECONDS}s")
 
 
-def sessions(lab: Lab, source: Path, rate: int) -> None:
+def sessions(lab: Lab, keys: int, rate: int) -> None:
     """Writes new keys with a TTL of 5 s. The grace period is 20 s, so that several rounds fit in a few minutes."""
     lab.start_cluster()
     lab.close()
@@ -178,14 +178,14 @@ def sessions(lab: Lab, source: Path, rate: int) -> None:
         config.write_text(config.read_text() + "\n[core]\nrequest_timeout_max_ms = 5000\nreap_after_ms = 20000\n")
     lab.start_cluster()
     lab.ctl("bucket set sessions --ttl 5s")
-    (lab.home / "input.jsonl").symlink_to(source)
+    load = f"--keys {keys} --count {keys} --rate {rate}/s --distribution sequential --reads 0 --no-fill"
     began = time.monotonic()
-    writer = lab.spawn(f"dynamo-ctl import input.jsonl --bucket sessions --siblings --rate {rate}/s", "import")
+    writer = lab.spawn(f"dynamo-ctl bench --bucket sessions {load} --warm-up 0s", "load")
     while writer.poll() is None:
         time.sleep(20)
         records = lab.ctl("status --jq .items[0].records").strip()
         print(f"| {time.monotonic() - began:.0f} s | {records} records | {lab.disk()} |", flush=True)
-    print(f"writer exit status {writer.returncode}, peak memory {lab.peak_mib()} MiB")
+    print((lab.home / "load").read_text(), f"peak memory {lab.peak_mib()} MiB")
 
 
 def start_redis(lab: Lab) -> int:
@@ -227,7 +227,7 @@ def main() -> None:
             if args.jobs == ["redis"]:
                 redis_resync(lab, args.keys)
             elif args.jobs == ["sessions"]:
-                sessions(lab, source, int(args.load))
+                sessions(lab, args.keys, int(args.load))
             else:
                 recovery(lab, source, args.keys, args.load, args.jobs)
         finally:
