@@ -204,6 +204,8 @@ const DEV: &[Section] = &[
 const VERSION: &[Section] = &[
     Section::Examples(&[("Print the version of the installed binary:", "dynamo-node version")]),
     Section::Terms("EXIT STATUS", &[SUCCESS, ("2", "Invalid command line.")]),
+    Section::Terms("ENVIRONMENT", &[("None", "No variable affects the output.")]),
+    Section::Terms("FILES", &[("None", "No configuration or data is read.")]),
     Section::SeeAlso(&["dynamo-node-run"]),
 ];
 
