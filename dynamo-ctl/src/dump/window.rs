@@ -1,10 +1,7 @@
 //! Divides the keys in flight among pages or batches.
 
-/// The default `--concurrency` of commands that read.
-pub const READ_CONCURRENCY: u16 = 2048;
-
-/// The same of commands that write. Other requests queue behind these.
-pub const WRITE_CONCURRENCY: u16 = 512;
+/// The default `--concurrency`. More is faster, but other clients queue behind these keys.
+pub const DEFAULT_CONCURRENCY: u16 = 128;
 
 /// Enough to keep the tool and the nodes busy at the same time.
 const REQUESTS_MAX: u16 = 4;

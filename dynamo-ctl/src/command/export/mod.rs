@@ -19,7 +19,7 @@ use crate::app::Origin;
 use crate::command::place::{Place, ReadArgs, unknown_bucket};
 use crate::dump::flow::Meter;
 use crate::dump::line::Header;
-use crate::dump::window::{READ_CONCURRENCY, Window};
+use crate::dump::window::{DEFAULT_CONCURRENCY, Window};
 use crate::dump::{checkpoint, pace};
 use crate::output::{Format, Shape};
 use crate::prelude::*;
@@ -75,7 +75,7 @@ pub(super) struct Export {
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
     /// Maximum keys in flight.
-    #[arg(long, value_name = "COUNT", default_value_t = READ_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
+    #[arg(long, value_name = "COUNT", default_value_t = DEFAULT_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
     concurrency: u16,
     /// Progress display on standard error; `auto` shows progress only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
