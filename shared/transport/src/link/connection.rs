@@ -30,6 +30,20 @@ pub struct Connection {
     handle: Arc<Handle>,
 }
 
+/// What a connection has measured of its network path. MTU discovery is not counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PathStats {
+    /// When the connection was opened, and the counts began.
+    pub opened: Instant,
+    /// Packets sent.
+    pub sent: u64,
+    /// Packets lost.
+    pub lost: u64,
+    /// The largest UDP payload in use.
+    pub mtu: u16,
+}
+
 /// What closes the connection when nobody holds it any more. The tasks hold the link, not this.
 struct Handle {
     link: Arc<Link>,
@@ -136,6 +150,17 @@ impl Connection {
     /// The present estimate of the time there and back.
     pub fn rtt(&self) -> Duration {
         self.link().quinn.rtt()
+    }
+
+    /// Packet loss and MTU.
+    pub fn path(&self) -> PathStats {
+        let path = self.link().quinn.stats().path;
+        PathStats {
+            opened: self.link().opened,
+            sent: path.sent_packets.saturating_sub(path.sent_plpmtud_probes),
+            lost: path.lost_packets,
+            mtu: path.current_mtu,
+        }
     }
 
     /// How many packets have come from the other end so far. It confirms what it receives within milliseconds: while

@@ -8,7 +8,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
-use quinn::{EndpointConfig, TokioRuntime};
+use quinn::{EndpointConfig, Runtime, TokioRuntime};
 use shared::wire::Plane;
 use tokio::sync::{Mutex, mpsc};
 
@@ -17,6 +17,7 @@ use crate::link::admission::{Admission, Handshake, negotiated_protocol, verify_n
 use crate::link::closing::{self, Close};
 use crate::link::connection::Connection;
 use crate::link::counters::{AtomicCounters, Counters, Refusal};
+use crate::link::probe::ProbingSocket;
 use crate::link::socket;
 use crate::link::state::{EndpointContext, Link, Peer};
 use crate::link::stream::{StreamSetupError, Streams};
@@ -55,6 +56,7 @@ pub struct Accepted {
 #[derive(Debug)]
 struct Inner {
     quinn: quinn::Endpoint,
+    socket: Arc<ProbingSocket>,
     local_addr: SocketAddr,
     own: Arc<Identity>,
     dialling: RwLock<Arc<Dialling>>,
@@ -96,8 +98,12 @@ impl Endpoint {
         // Whoever only dials comes back at another port, and may run many times at once with one key.
         let config = if accepts { credentials.reset.endpoint_config() } else { EndpointConfig::default() };
         let config = settings::taking_long_datagrams(config);
-        let quinn = quinn::Endpoint::new(config, server, socket.into(), Arc::new(TokioRuntime))
-            .map_err(|error| cannot(error.to_string()))?;
+        let socket =
+            TokioRuntime.wrap_udp_socket(socket.into()).map_err(|error| cannot(error.to_string()))?;
+        let socket = Arc::new(ProbingSocket::new(socket, accepts));
+        let quinn =
+            quinn::Endpoint::new_with_abstract_socket(config, server, socket.clone(), Arc::new(TokioRuntime))
+                .map_err(|error| cannot(error.to_string()))?;
         let local_addr = quinn.local_addr().map_err(|error| cannot(error.to_string()))?;
         let tallies = Arc::new(AtomicCounters::default());
         let (sender, admitted) = mpsc::channel(ADMITTED_MAX);
@@ -117,8 +123,18 @@ impl Endpoint {
         }
         let dialling = RwLock::new(Arc::new(dialling));
         let (admitted, turned_away) = (Mutex::new(admitted), Mutex::new(turned_away));
-        let inner =
-            Inner { quinn, local_addr, own, dialling, admitted, turned_away, settings, tallies, revoked };
+        let inner = Inner {
+            quinn,
+            socket,
+            local_addr,
+            own,
+            dialling,
+            admitted,
+            turned_away,
+            settings,
+            tallies,
+            revoked,
+        };
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -184,6 +200,12 @@ impl Endpoint {
         // A dialled connection keeps its endpoint alive.
         let link = Link::start(quinn, peer, streams, context, self.clone());
         Ok(Connection::new(link))
+    }
+
+    /// Whether the node at `addr` echoes one datagram of 16 to 1,200 bytes in time. It needs no connection.
+    /// Nodes before release 0.3 echo nothing.
+    pub async fn probe(&self, addr: SocketAddr, bytes: usize, timeout: Duration) -> bool {
+        matches!(tokio::time::timeout(timeout, self.inner.socket.probe(addr, bytes)).await, Ok(Ok(())))
     }
 
     /// Takes over new credentials: connections made from now on use them, those that are open stay.

@@ -9,6 +9,7 @@ pub mod endpoint;
 pub mod incoming;
 mod pending;
 pub mod pool;
+mod probe;
 mod queue;
 mod socket;
 mod state;

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::time::Duration;
 
 use bytes::Bytes;
 use dynamo_transport::{Connection, Endpoint, Role};
@@ -20,7 +21,7 @@ const JUMBO_BYTES: usize = 8_972;
 struct Path {
     connection: Connection,
     widths: Arc<Widths>,
-    _ends: [Endpoint; 2],
+    ends: [Endpoint; 2],
 }
 
 #[derive(Default)]
@@ -53,7 +54,7 @@ impl Path {
                 }
             }
         });
-        Self { connection: tool.dial(relay, Plane::Client).await.unwrap(), widths, _ends: [node, tool] }
+        Self { connection: tool.dial(relay, Plane::Client).await.unwrap(), widths, ends: [node, tool] }
     }
 
     /// Asks until the relay has counted a hundred such datagrams.
@@ -85,4 +86,18 @@ async fn jumbo_frames_are_used_and_a_connection_outlives_them() {
     for bytes in [20_000, 20_000, 20_000, 20_000, 20_000, 2_000, 1_000_000, 10] {
         path.ask(bytes).await;
     }
+}
+
+#[tokio::test]
+async fn probes_tell_a_small_mtu_from_a_cut() {
+    let path = Path::of(ETHERNET_BYTES).await;
+    let ([_, tool], relay) = (&path.ends, path.connection.remote_addr());
+    let (long, short) = (Duration::from_mins(1), Duration::from_millis(100));
+    assert!(tool.probe(relay, 1_200, long).await);
+    path.ask(20_000).await;
+    path.widths.allowed_bytes.store(1_100, Relaxed);
+    assert!(tool.probe(relay, 16, long).await);
+    assert!(!tool.probe(relay, 1_200, short).await);
+    path.widths.allowed_bytes.store(0, Relaxed);
+    assert!(!tool.probe(relay, 16, short).await);
 }
