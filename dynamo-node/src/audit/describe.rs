@@ -1,9 +1,10 @@
 //! Describes admin requests for the audit log, as text and as JSON. Ids are strings in JSON.
 
 use serde_json::{Map, Value, json};
+use shared::id::Name;
 use shared::map::ClusterSettings;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Commit, Init, RevokedCertificate};
-use shared::wire::control::Command;
+use shared::wire::control::{Command, Tuning};
 use shared::wire::plan::Change;
 use shared::wire::repair::Scope;
 
@@ -31,21 +32,7 @@ pub(super) fn text(admin: &Admin) -> String {
         }
         Admin::Pause { pause: true } => "pause transfers".to_owned(),
         Admin::Pause { pause: false } => "resume transfers".to_owned(),
-        Admin::SetBucket { name, expects, patch } => {
-            let verb = match expects {
-                BucketExpects::Absent => "create",
-                BucketExpects::Present => "change",
-                BucketExpects::Either => "create or change",
-            };
-            let settings = settings_json(patch);
-            let settings = listed(settings.iter().map(|(setting, value)| match value {
-                Value::Null => format!("{setting} reset to default"),
-                Value::String(word) => format!("{setting} {word}"),
-                value => format!("{setting} {value}"),
-            }));
-            let settings = if settings.is_empty() { settings } else { format!(": {settings}") };
-            format!("{verb} bucket {name}{settings}")
-        }
+        Admin::SetBucket { name, expects, patch } => set_bucket(name, *expects, &settings_json(patch)).0,
         Admin::DeleteBucket { bucket } => format!("delete bucket {bucket} and all its data"),
         Admin::Repair(scope) => format!("repair {}", scope_text(scope)),
         Admin::Verify(scope) => format!("verify {}", scope_text(scope)),
@@ -81,10 +68,45 @@ pub(super) fn text(admin: &Admin) -> String {
 
 /// The command as text and as JSON.
 pub(super) fn command(command: &Command) -> (String, Value) {
-    let &Command::Configure { version, before, after } = command else {
-        return (format!("{command:?}"), json!(command));
+    match command {
+        &Command::Configure { version, before, after } => configure(version, [before, after]),
+        Command::SetBucket { name, expects, patch, options } => {
+            let mut settings = settings_json(patch);
+            settings.extend(options.quota_bytes.map(|bytes| ("quota_bytes".into(), bytes.into())));
+            settings.extend(options.quota_keys.map(|keys| ("quota_keys".into(), keys.into())));
+            settings.extend(options.linearizable.map(|is| ("linearizable".into(), is.into())));
+            set_bucket(name, *expects, &settings)
+        }
+        Command::SetToken { name, options } => {
+            let text = match options.requests_per_second {
+                Some(rate) => format!("limit access token {name} to {rate} requests per second"),
+                None => format!("remove the rate limit of access token {name}"),
+            };
+            (text, json!({ "set_token": { "name": name, "options": options } }))
+        }
+        Command::Reload => ("reload the configuration".to_owned(), json!({ "reload": {} })),
+        _ => (format!("{command:?}"), json!(command)),
+    }
+}
+
+fn set_bucket(name: &Name, expects: BucketExpects, settings: &Map<String, Value>) -> (String, Value) {
+    let (verb, expects) = match expects {
+        BucketExpects::Absent => ("create", "absent"),
+        BucketExpects::Present => ("change", "present"),
+        BucketExpects::Either => ("create or change", "either"),
     };
-    let [before, after] = [before, after].map(|(settings, tuning)| {
+    let changes = listed(settings.iter().map(|(setting, value)| match value {
+        Value::Null => format!("{setting} reset to default"),
+        Value::String(word) => format!("{setting} {word}"),
+        value => format!("{setting} {value}"),
+    }));
+    let colon = if changes.is_empty() { "" } else { ": " };
+    let request = json!({ "set_bucket": { "name": name, "expects": expects, "settings": settings } });
+    (format!("{verb} bucket {name}{colon}{changes}"), request)
+}
+
+fn configure(version: Option<u64>, change: [(ClusterSettings, Tuning); 2]) -> (String, Value) {
+    let [before, after] = change.map(|(settings, tuning)| {
         let (mut all, background) = (cluster_json(settings), tuning.background);
         all.insert("latency_objective_ms".into(), background.latency_objective_ms.into());
         all.insert("background_min_percent".into(), background.min_percent.into());
@@ -144,14 +166,7 @@ pub(super) fn json(admin: &Admin) -> Value {
             "partitions_at_once": partitions_at_once,
         } }),
         Admin::Pause { pause } => json!({ "pause": { "pause": pause } }),
-        Admin::SetBucket { name, expects, patch } => {
-            let expects = match expects {
-                BucketExpects::Absent => "absent",
-                BucketExpects::Present => "present",
-                BucketExpects::Either => "either",
-            };
-            json!({ "set_bucket": { "name": name, "expects": expects, "settings": settings_json(patch) } })
-        }
+        Admin::SetBucket { name, expects, patch } => set_bucket(name, *expects, &settings_json(patch)).1,
         Admin::DeleteBucket { bucket } => json!({ "delete_bucket": { "bucket": bucket.to_string() } }),
         Admin::Repair(scope) => json!({ "repair": scope_json(scope) }),
         Admin::Verify(scope) => json!({ "verify": scope_json(scope) }),

@@ -4,15 +4,25 @@
 //! as an [`Extension`] on the same connection, with the same authorisation and audit. Its first byte is a variant index that the
 //! released enums never use, so they keep their encoding.
 
+use std::collections::BTreeMap;
+
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::NotAMessage;
-use super::admin::Admin;
+use super::admin::{Admin, BucketExpects, BucketPatch};
 use super::background::{BackgroundSettings, BackgroundStatus};
+use super::clients::ClientsReport;
+use super::conditional::ConditionalReport;
+use super::node::{BackupRecord, ConfigurationReport, NodeReport};
+use super::options::{BucketOptions, BucketOptionsPatch, TokenOptions};
 use super::protocol::{MessageSince, Protocol, decode_from};
+use super::slowlog::{SlowLogPage, SlowLogQuery};
+use super::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage, UsageReport};
 use crate::error::Failure;
+use crate::id::{BucketId, Name};
 use crate::map::ClusterSettings;
+use crate::token::PartitionId;
 
 /// The first byte of an [`Extension`].
 const MARKER: u8 = 0x7f;
@@ -66,6 +76,28 @@ pub enum Query {
     Tuning,
     /// The node's background work.
     Background,
+    /// The options of the buckets that have any.
+    BucketOptions,
+    /// The options of the tokens that have any.
+    TokenOptions,
+    /// Keys and bytes per bucket, for the whole cluster.
+    BucketUsage,
+    /// The same for these partitions of the node. Members ask each other.
+    PartitionUsage(Vec<PartitionId>),
+    /// The largest keys in a part of a partition.
+    LargestKeys(LargestKeysQuery),
+    /// Statistics of the conditional operations that the node coordinates.
+    Conditional,
+    /// The node's resources and its links to peers.
+    Node,
+    /// The node's effective configuration.
+    Configuration,
+    /// Records a completed backup. It is on this plane because client certificates may take backups.
+    BackupCompleted(BackupRecord),
+    /// The node's clients.
+    Clients,
+    /// The node's slow requests.
+    SlowLog(SlowLogQuery),
 }
 
 /// The result of a [`Query`].
@@ -76,6 +108,28 @@ pub enum Report {
     Tuning(Tuning),
     /// To [`Query::Background`].
     Background(BackgroundStatus),
+    /// To [`Query::BucketOptions`].
+    BucketOptions(BTreeMap<BucketId, BucketOptions>),
+    /// To [`Query::TokenOptions`].
+    TokenOptions(BTreeMap<Name, TokenOptions>),
+    /// To [`Query::BucketUsage`].
+    BucketUsage(UsageReport),
+    /// To [`Query::PartitionUsage`].
+    PartitionUsage(PartitionUsage),
+    /// To [`Query::LargestKeys`].
+    LargestKeys(LargestKeysPage),
+    /// To [`Query::Conditional`].
+    Conditional(ConditionalReport),
+    /// To [`Query::Node`].
+    Node(Box<NodeReport>),
+    /// To [`Query::Configuration`].
+    Configuration(ConfigurationReport),
+    /// To [`Query::BackupCompleted`].
+    Recorded,
+    /// To [`Query::Clients`].
+    Clients(ClientsReport),
+    /// To [`Query::SlowLog`].
+    SlowLog(SlowLogPage),
 }
 
 /// The answer to a [`Query`].
@@ -94,6 +148,26 @@ pub enum Command {
         /// The new settings.
         after: (ClusterSettings, Tuning),
     },
+    /// [`Admin::SetBucket`] and a change of the bucket's options, atomically.
+    SetBucket {
+        /// The bucket.
+        name: Name,
+        /// Whether it must exist.
+        expects: BucketExpects,
+        /// The settings to change.
+        patch: Box<BucketPatch>,
+        /// The options to change.
+        options: BucketOptionsPatch,
+    },
+    /// Replaces a token's options.
+    SetToken {
+        /// The token.
+        name: Name,
+        /// Its new options.
+        options: TokenOptions,
+    },
+    /// Makes the node reload its configuration file.
+    Reload,
 }
 
 /// The cluster-wide settings added since [`ClusterSettings`] was released. Part of the cluster metadata.

@@ -5,6 +5,7 @@ use shared::error::Failure;
 use shared::id::Name;
 use shared::wire::access::{AccessToken, Grant, SecretHash};
 use shared::wire::admin::Done;
+use shared::wire::options::TokenOptions;
 use shared::wire::plan::Author;
 
 use crate::state::ClusterState;
@@ -43,10 +44,25 @@ pub(super) fn issue(
 
 /// Takes a token out of the version to come.
 pub(super) fn revoke(next: &mut ClusterState, name: &Name) -> Result<Done, Failure> {
+    let done = set_options(next, name, TokenOptions::default())?;
+    next.access_tokens.retain(|_, token| token.grant.name != *name);
+    Ok(done)
+}
+
+/// Replaces a token's options in the next version.
+pub(super) fn set_options(
+    next: &mut ClusterState,
+    name: &Name,
+    options: TokenOptions,
+) -> Result<Done, Failure> {
     if !exists(next, name) {
         return Err(Failure::Refused { reason: format!("token {name} does not exist; nothing was changed") });
     }
-    next.access_tokens.retain(|_, token| token.grant.name != *name);
+    if options == TokenOptions::default() {
+        next.token_options.remove(name);
+    } else {
+        next.token_options.insert(name.clone(), options);
+    }
     Ok(Done::Set { version: next.version })
 }
 

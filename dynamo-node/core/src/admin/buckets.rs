@@ -10,6 +10,7 @@ use shared::error::Failure;
 use shared::id::{BucketId, Name};
 use shared::map::{Bucket, SIBLINGS_MAX_MOST};
 use shared::wire::admin::{BucketExpects, BucketPatch, Done};
+use shared::wire::options::{BucketOptions, BucketOptionsPatch};
 
 use crate::entropy::Entropy;
 use crate::state::ClusterState;
@@ -50,6 +51,27 @@ pub(super) fn set(
     Ok(Done::BucketSet { version: next.version, id, is_new })
 }
 
+/// Changes the options of a bucket that [`set`] has just created or changed.
+pub(super) fn set_options(
+    next: &mut ClusterState,
+    id: BucketId,
+    is_new: bool,
+    patch: BucketOptionsPatch,
+) -> Result<(), Failure> {
+    let after = patch.apply(next.options_of(id));
+    if !is_new && after.linearizable != next.is_linearizable(id) {
+        let reason = "whether a bucket is linearizable is fixed at its creation; nothing was changed: create \
+                      a new bucket and import the data";
+        return Err(Failure::Refused { reason: reason.to_owned() });
+    }
+    if after == BucketOptions::default() {
+        next.bucket_options.remove(&id);
+    } else {
+        next.bucket_options.insert(id, after);
+    }
+    Ok(())
+}
+
 /// Deletes a bucket in the version to come: its id is retired.
 pub(super) fn delete(next: &mut ClusterState, bucket: BucketId) -> Result<Done, Failure> {
     if let Some(name) = next.retired.get(&bucket) {
@@ -66,6 +88,7 @@ pub(super) fn delete(next: &mut ClusterState, bucket: BucketId) -> Result<Done, 
         return Err(Failure::Refused { reason });
     }
     next.buckets.remove(&bucket);
+    next.bucket_options.remove(&bucket);
     next.retired.insert(bucket, name);
     Ok(Done::BucketDeleted { version: next.version })
 }
@@ -210,6 +233,24 @@ mod tests {
         // The same entropy would give the same id once more.
         let (other, _) = set_in(&mut state, "carts", BucketExpects::Either, &plain).unwrap();
         assert_ne!(other, id);
+    }
+
+    #[test]
+    fn options_need_protocol_3_survive_old_tools_and_go_with_their_bucket() {
+        let (mut state, plain) = (state(), BucketPatch::default());
+        let (id, _) = set_in(&mut state, "locks", BucketExpects::Absent, &plain).unwrap();
+        let mut patch = BucketOptionsPatch::default();
+        patch.linearizable = Some(true);
+        assert!(set_options(&mut state, id, false, patch).is_err());
+        set_options(&mut state, id, true, patch).unwrap();
+        assert_eq!(state.form().0.number(), 3);
+
+        set_in(&mut state, "locks", BucketExpects::Present, &plain).unwrap();
+        patch.linearizable = Some(false);
+        assert!(set_options(&mut state, id, false, patch).is_err());
+        assert!(state.is_linearizable(id));
+        delete(&mut state, id).unwrap();
+        assert!(state.bucket_options.is_empty());
     }
 
     #[test]

@@ -1,25 +1,49 @@
 //! Applies a [`Command`] to the cluster metadata.
 
 use shared::error::Failure;
+use shared::wire::admin::Done;
 use shared::wire::control::Command;
 
-use super::cluster;
 use super::draft::Drafted;
+use super::{access, buckets, cluster};
+use crate::entropy::Entropy;
 use crate::state::ClusterState;
 use crate::view::View;
 
 /// The next version of the metadata, or why the command is refused.
-pub(super) fn draft(view: View<'_>, command: &Command) -> Result<Drafted, Failure> {
-    let &Command::Configure { version, before, after } = command else {
-        return Err(Failure::Malformed { reason: "unsupported command".to_owned() });
-    };
+pub(super) fn draft(entropy: &mut Entropy, view: View<'_>, command: &Command) -> Result<Drafted, Failure> {
     let mut next = view.state().successor(view.base.hash);
-    let done = cluster::set(&mut next, before.0, version, after.0)?;
-    cluster::tune(&mut next, before.1, after.1)?;
+    let done = match command {
+        &Command::Configure { version, before, after } => {
+            let done = cluster::set(&mut next, before.0, version, after.0)?;
+            cluster::tune(&mut next, before.1, after.1)?;
+            done
+        }
+        Command::SetBucket { name, expects, patch, options } => {
+            let done = buckets::set(entropy, &mut next, name, *expects, patch)?;
+            if let Done::BucketSet { id, is_new, .. } = done {
+                buckets::set_options(&mut next, id, is_new, *options)?;
+            }
+            done
+        }
+        Command::SetToken { name, options } => access::set_options(&mut next, name, *options)?,
+        _ => return Err(Failure::Malformed { reason: "unsupported command".to_owned() }),
+    };
     Ok(Drafted { next, done })
 }
 
-/// Whether the metadata shows the command's effect.
-pub(super) fn is_applied(state: &ClusterState, command: &Command) -> bool {
-    matches!(command, Command::Configure { after, .. } if *after == (cluster::settings(state), state.tuning))
+/// Whether the metadata shows the effect of a command that was drafted as `done`.
+pub(super) fn is_applied(state: &ClusterState, command: &Command, done: &Done) -> bool {
+    match (command, done) {
+        (Command::Configure { after, .. }, _) => *after == (cluster::settings(state), state.tuning),
+        (Command::SetBucket { patch, options, .. }, &Done::BucketSet { id, is_new, .. }) => {
+            let current = state.options_of(id);
+            buckets::is_set(state, id, is_new, patch) && (is_new || options.apply(current) == current)
+        }
+        (Command::SetToken { name, options }, _) => {
+            access::exists(state, name)
+                && state.token_options.get(name).copied().unwrap_or_default() == *options
+        }
+        _ => false,
+    }
 }

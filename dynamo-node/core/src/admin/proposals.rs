@@ -181,7 +181,7 @@ impl Proposals {
         }
         let drafted = match admin {
             Received::Base(admin) => draft::draft(cx, view, author, admin),
-            Received::Extension(command) => command::draft(view, command),
+            Received::Extension(command) => command::draft(cx.entropy, view, command),
         };
         let drafted = match drafted {
             Ok(drafted) => drafted,
@@ -277,7 +277,7 @@ impl Proposals {
         }
         let admin = match admin {
             Received::Base(admin) => admin,
-            Received::Extension(command) => return command::is_applied(state, command),
+            Received::Extension(command) => return command::is_applied(state, command, &tried.done),
         };
         match (&tried.done, admin) {
             (Done::Committed { operation, .. }, _) => {

@@ -22,6 +22,7 @@ use shared::wire::access::{AccessToken, SecretHash};
 use shared::wire::cluster::{Phase, Revoked, RingChange, TransferLimits};
 use shared::wire::control::Tuning;
 use shared::wire::operation::Operation;
+use shared::wire::options::{BucketOptions, TokenOptions};
 use shared::wire::plan::Staged;
 use shared::wire::protocol::{DemandSince, Protocol, Required, encode_oldest};
 
@@ -143,6 +144,12 @@ pub struct ClusterState {
     /// Further cluster-wide settings.
     #[serde(with = "DemandSince::<3>")]
     pub tuning: Tuning,
+    /// Bucket options that differ from the default.
+    #[serde(with = "DemandSince::<3>")]
+    pub bucket_options: BTreeMap<BucketId, BucketOptions>,
+    /// Token options that differ from the default.
+    #[serde(with = "DemandSince::<3>")]
+    pub token_options: BTreeMap<Name, TokenOptions>,
 }
 
 /// How many ended operations the document keeps: enough to look back at a busy week, and few bytes.
@@ -217,6 +224,8 @@ impl From<First> for ClusterState {
             revoked: BTreeMap::new(),
             access_tokens: BTreeMap::new(),
             tuning: Tuning::default(),
+            bucket_options: BTreeMap::new(),
+            token_options: BTreeMap::new(),
             retired: BTreeMap::new(),
             staged: Vec::new(),
             staged_ever: 0,
@@ -230,6 +239,16 @@ impl From<First> for ClusterState {
 }
 
 impl ClusterState {
+    /// A bucket's options.
+    pub fn options_of(&self, bucket: BucketId) -> BucketOptions {
+        self.bucket_options.get(&bucket).copied().unwrap_or_default()
+    }
+
+    /// Whether all operations on a bucket go through consensus. This never changes while it exists.
+    pub fn is_linearizable(&self, bucket: BucketId) -> bool {
+        self.options_of(bucket).linearizable
+    }
+
     /// Whether a node cannot keep anything for long: it leaves, or its joining is being taken back. As long as partitions are its own it
     /// may have to stay, since they cannot move back to owners that are down.
     pub(crate) fn is_leaving(&self, node: NodeId) -> bool {
