@@ -30,6 +30,7 @@ use crate::gateway::{Gateway, GatewayConfig, GatewayTls};
 use crate::inbox::{self, Dispatcher, NodeEvent};
 use crate::lifecycle::Lifecycle;
 use crate::peers::Peers;
+use crate::reload::LiveConfig;
 use crate::runtime::{Ended, Runtime, Worker};
 use crate::server::{self, ServerContext};
 use crate::store::{OpenError, Opened, Store, files};
@@ -189,16 +190,19 @@ pub struct Daemon {
     /// The certificate that it shows, for whoever watches its end.
     shown: watch::Sender<Identity>,
     endpoint: Endpoint,
-    server: Arc<ServerContext>,
+    pub(crate) server: Arc<ServerContext>,
+    pub(crate) config: LiveConfig,
     /// Takes callers.
     accepting: JoinHandle<()>,
     /// Writes down whom the transport rejects.
     noting: JoinHandle<()>,
+    /// Refreshes the bucket usage.
+    usage: JoinHandle<()>,
     runtime: JoinHandle<(Ended, Store)>,
     /// Until the node is stopped in order.
     audit: Option<Audit>,
     http: Option<MetricsServer>,
-    gateway: Gateway,
+    pub(crate) gateway: Gateway,
     drain: Duration,
 }
 
@@ -206,6 +210,7 @@ impl Drop for Daemon {
     fn drop(&mut self) {
         self.accepting.abort();
         self.noting.abort();
+        self.usage.abort();
         self.runtime.abort();
     }
 }
@@ -252,7 +257,12 @@ impl Daemon {
         tokio::spawn(certificate::watch(watched, Clock::system()));
         let audit = open_audit(&config, &opened).await?;
         let server = Arc::new(ServerContext::new(node, identity.name.clone(), dispatcher, audit.auditor()));
+        crate::info::process::prepare();
+        server.info.backups.load(&config.data_dir);
+        let live = LiveConfig::new(&config, &server);
+        let usage = crate::usage::start(Arc::clone(&server), opened.store.usage(), endpoint.clone());
         let runtime = assemble(&config, me, opened, &endpoint, &server)?;
+        runtime.archiver.set_clients(Arc::clone(&server.clients));
         runtime.update_readiness();
         let http = match config.http.listen {
             Some(listen) => {
@@ -266,6 +276,7 @@ impl Daemon {
         tokio::spawn(certificate::watch(gateway.watch_tls(), Clock::system()));
         Ok(Self {
             gateway,
+            config: live,
             drain: Duration::from_millis(config.drain_ms),
             gateway_config: config.gateway,
             tls: config.tls,
@@ -274,6 +285,7 @@ impl Daemon {
             accepting: tokio::spawn(server::accept(endpoint.clone(), Arc::clone(&server))),
             noting: tokio::spawn(server::rejections::record(endpoint.clone(), audit.auditor())),
             runtime: tokio::spawn(runtime.run(inboxes)),
+            usage: tokio::spawn(usage),
             audit: Some(audit),
             http,
             endpoint,
@@ -444,6 +456,7 @@ fn assemble(
         archiver,
         transfers: Vec::new(),
         background: None,
+        conditional: crate::telemetry::conditional::Conditional::default(),
         auditor: server.auditor.clone(),
         audited: HashMap::new(),
         load_at: Instant::default(),

@@ -12,10 +12,13 @@
 //! | `server` | incoming QUIC connections |
 //! | `peers`, `seeds`, `bundle` | outgoing connections, discovery and message batching |
 //! | [`gateway`] | HTTP and the Redis protocol, for applications |
+//! | `clients` | per-client accounting, rate limits and the slow log |
+//! | `descriptors` | the share of the open file limit that sockets may use |
 //! | [`store`] | storage |
 //! | `audit` | the audit log |
 //! | [`telemetry`] | logging, metrics and health endpoints |
-//! | `vitals`, `certificate` | diagnostics and certificate expiry |
+//! | `reload` | live changes to the configuration |
+//! | `info`, `vitals`, `certificate` | diagnostics and certificate expiry |
 //! | `lifecycle`, `systemd`, [`pid_file`] | liveness, readiness and process supervision |
 //! | [`stderr`], [`fatal`] | non-blocking output, fatal errors and exit statuses |
 
@@ -23,19 +26,23 @@ mod audit;
 mod bundle;
 mod certificate;
 pub mod cli;
+mod clients;
 mod clocks;
 mod clone_check;
 pub mod commands;
 mod completions;
 pub mod config;
+mod descriptors;
 pub mod dev;
 pub mod fatal;
 pub mod gateway;
 mod inbox;
+mod info;
 mod lifecycle;
 mod peers;
 pub mod pid_file;
 mod preflight;
+mod reload;
 mod runtime;
 mod seeds;
 mod server;
@@ -44,6 +51,7 @@ pub mod stderr;
 pub mod store;
 mod systemd;
 pub mod telemetry;
+mod usage;
 mod vitals;
 
 mod daemon;

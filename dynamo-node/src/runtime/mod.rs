@@ -5,6 +5,7 @@
 //! executes any effect, so that effects are batched too.
 
 mod estimate;
+mod info;
 mod reporting;
 mod worker;
 
@@ -39,6 +40,7 @@ use crate::inbox::{Ask, BATCH_MAX, Inbox, Inboxes, NodeEvent, ReplyTo, answer};
 use crate::peers::Peers;
 use crate::server::ServerContext;
 use crate::store::Store;
+use crate::telemetry::conditional::Conditional;
 use crate::telemetry::{Archiver, Recorder};
 use crate::vitals::Monitor;
 
@@ -88,6 +90,7 @@ pub(crate) struct Runtime {
     /// As they were at the end of the last second.
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) background: Option<BackgroundStatus>,
+    pub(crate) conditional: Conditional,
     pub(crate) auditor: Auditor,
     /// Calls of administrators under way, as they stand in the audit.
     pub(crate) audited: HashMap<CallId, Asked>,
@@ -182,6 +185,7 @@ impl Runtime {
             if let Some(asked) = self.monitor.sibling_scan.next(conflicts, percent < 100, now.monotonic) {
                 self.node.handle(now, Input::Look(OWN_CONFLICTS, Look::Conflicts(asked)), &mut self.effects);
             }
+            self.conditional.add(&second.conditional);
             self.archiver.add(second);
             self.server.lifecycle.heartbeat();
             // The status comes last: it completes the second's sample.
@@ -239,6 +243,10 @@ impl Runtime {
                     self.describe();
                     continue;
                 }
+                NodeEvent::Reconfigured(config) => {
+                    self.node.reconfigure(*config);
+                    continue;
+                }
                 NodeEvent::Drain => {
                     self.calls += 1;
                     let author =
@@ -271,13 +279,23 @@ impl Runtime {
     }
 
     fn ask(&mut self, now: time::Now, ask: Ask, responder: ReplyTo) {
+        let Some((ask, responder)) = self.serve_info(ask, responder) else { return };
         let input = match (ask, responder) {
             (Ask::Look(Look::Telemetry(since)), ReplyTo::Link(responder)) => {
                 return self.archiver.answer(since, responder);
             }
+            (Ask::Query(query), ReplyTo::Link(responder))
+                if crate::usage::local::handles(&query) && !self.node.has_left() =>
+            {
+                let server = Arc::clone(&self.server);
+                tokio::spawn(async move {
+                    answer(responder, &server.usage.answer(server.name.to_string(), query).await);
+                });
+                return;
+            }
             (Ask::Query(query), ReplyTo::Link(responder)) => return answer(responder, &self.report(&query)),
             // The gateway sends none.
-            (Ask::Query(_), ReplyTo::Gateway(_)) => return,
+            (Ask::Query(_), _) => return,
             (Ask::Look(look), to) => Input::Look(self.call(to), look),
             (Ask::Admin(change), to) => {
                 let (call, (author, request, asked)) = (self.call(to), *change);
@@ -345,7 +363,7 @@ impl Runtime {
     fn measure(&mut self, measure: &Measure) {
         let index = match measure {
             Measure::Answered { token, .. } => self.server.dispatcher.shards.of(*token).index(),
-            Measure::Counted { .. } => 0,
+            Measure::Counted { .. } | Measure::Conditional { .. } => 0,
         };
         if let Some(worker) = self.workers.get_mut(index) {
             worker_of(worker).recorder.measure(measure);

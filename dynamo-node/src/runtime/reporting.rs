@@ -47,7 +47,13 @@ impl Runtime {
     pub(super) fn report(&self, query: &Query) -> QueryResult {
         let report = match query {
             Query::Tuning => self.node.declared().map(|declared| Report::Tuning(declared.state.tuning)),
+            Query::TokenOptions => self
+                .node
+                .declared()
+                .map(|declared| Report::TokenOptions(declared.state.token_options.clone())),
+            Query::Conditional => Some(Report::Conditional(self.conditional.report.clone())),
             Query::Background => self.background.clone().map(Report::Background),
+            _ if self.node.has_left() => None,
             _ => return Err(Failure::Malformed { reason: "unsupported query".to_owned() }),
         };
         let node = self.server.name.to_string();
@@ -91,6 +97,9 @@ impl Runtime {
         let observed = status.map(|mut status| {
             self.fill_in(&mut status);
             self.server.lifecycle.set_replica(&status);
+            self.server.usage.observe(&status);
+            self.archiver.set_usage(self.server.usage.latest());
+            self.peers.measure(&status.peers);
             self.monitor.observe(self.clocks.now(), &status, self.store.syncs());
             self.describe();
             Observed {
@@ -103,6 +112,7 @@ impl Runtime {
                 stored: self.stored(),
             }
         });
+        self.archiver.set_node(self.node_report());
         self.archiver.complete(self.clocks.now().monotonic, observed);
     }
 

@@ -26,7 +26,11 @@ pub(super) fn cached_max() -> usize {
     {
         tracing::warn!(%error, ?current, "cannot raise the open file limit");
     }
-    let most = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    cached_within(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX))
+}
+
+/// How many table descriptors are cached under this limit.
+pub(crate) fn cached_within(most: u64) -> usize {
     // The rest is for connections, journals and compactions.
     usize::try_from((most / 2).clamp(CACHED_MIN, CACHED_MAX)).unwrap_or(usize::MAX)
 }

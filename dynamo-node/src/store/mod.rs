@@ -10,7 +10,7 @@
 //! persists the result. It never retries a write or hides a failure.
 //!
 //! From the lowest layer up: `format`, `engine`, `datadir`, `index`, `read`, `recovery`, `compaction`,
-//! `write`. The upper four share `StoreState`. See `shared/docs/storage.md`.
+//! `write`, `usage`. The upper five share `StoreState`. See `shared/docs/storage.md`.
 
 mod compaction;
 mod completion;
@@ -25,6 +25,7 @@ mod open;
 mod read;
 mod recovery;
 mod state;
+mod usage;
 mod write;
 
 #[cfg(test)]
@@ -50,6 +51,7 @@ pub use config::StoreConfig;
 pub use datadir::{check, holder};
 pub use error::OpenError;
 pub use format::sizes::RangeSize;
+pub(crate) use usage::{UsageReader, scan_pause};
 
 use index::merkle;
 use state::StoreState;
@@ -73,6 +75,7 @@ pub struct Store {
     queues: Vec<Arc<TaskQueue>>,
     /// Wakes the writer; `None` while the store closes.
     writer: Option<Sender<Vec<Job>>>,
+    usage: UsageReader,
     threads: Vec<JoinHandle<()>>,
 }
 
@@ -137,9 +140,18 @@ impl Store {
         self.state.sizes.by_range()
     }
 
+    pub(crate) fn usage(&self) -> UsageReader {
+        self.usage.clone()
+    }
+
     /// The size of the hints for each owner.
     pub fn hint_bytes_by_owner(&self) -> BTreeMap<NodeId, u64> {
         self.state.counters.hint_bytes_by_owner()
+    }
+
+    /// Level 0 tables and sealed memtables, in all keyspaces.
+    pub fn compaction_backlog(&self) -> u64 {
+        format::layout::Space::ALL.iter().map(|&space| self.state.engine.level0_tables(space) as u64).sum()
     }
 
     /// How many small batches were synced since the start, and in how many microseconds in all.
@@ -172,15 +184,18 @@ impl Store {
 impl Drop for Store {
     fn drop(&mut self) {
         self.pace_merges(100);
+        self.usage.stop();
         self.writer = None;
         self.queues.iter().for_each(|queue| queue.close());
         for thread in self.threads.drain(..) {
             // A panic has already been reported as `Poisoned`.
             _ = thread.join();
         }
-        if self.state.poison.get().is_none()
-            && let Err(error) = self.state.directory.mark_closed()
-        {
+        if self.state.poison.get().is_some() {
+            return;
+        }
+        self.state.save_usage();
+        if let Err(error) = self.state.directory.mark_closed() {
             tracing::warn!(%error, "cannot record a clean shutdown; copies will count as incomplete");
         }
     }

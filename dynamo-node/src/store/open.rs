@@ -27,6 +27,7 @@ use super::read::overlay::Overlay;
 use super::read::row_cache::RowCache;
 use super::recovery::Recovered;
 use super::recovery::repair::Repair;
+use super::usage::{self, UsageReader};
 use super::write::queue::TaskQueue;
 use super::write::shard::StoreShard;
 use super::write::staged::Staged;
@@ -74,6 +75,7 @@ impl Store {
             sizes: Sizes::new(index.leaf_log.sizes()),
             leaf_log: Mutex::new(index.leaf_log),
             counters,
+            usage: (0..lanes).map(|_| Mutex::default()).collect(),
             repair: Repair::new(on_disk, recovery != Recovery::LostData, has_lost),
             scheduler: Scheduler::default(),
             wants_seal: AtomicBool::new(has_replayed),
@@ -82,6 +84,7 @@ impl Store {
             directory,
         });
         state.check_disk();
+        state.load_usage();
         state.report_pre_open_losses(&pre_open_loss.map(|lost| lost.arcs).unwrap_or_default());
         let store = start(&state).map_err(OpenError::at(dir))?;
         Ok(Opened { store, durable })
@@ -93,7 +96,10 @@ fn start(state: &Arc<StoreState>) -> io::Result<Store> {
     let (to_writer, jobs) = channel();
     let (to_maintenance, wakes) = sync_channel(1);
     let (queues, threads) = (Vec::new(), Vec::new());
-    let mut store = Store { state: Arc::clone(state), queues, writer: Some(to_writer.clone()), threads };
+    let (to_usage, usage_jobs) = channel();
+    let usage = UsageReader(to_usage);
+    let mut store =
+        Store { state: Arc::clone(state), queues, writer: Some(to_writer.clone()), usage, threads };
     for number in 0..state.overlays.len() {
         let (state, writer) = (Arc::clone(state), to_writer.clone());
         let (minters, completions, jobs, staged) =
@@ -121,6 +127,8 @@ fn start(state: &Arc<StoreState>) -> io::Result<Store> {
     store.threads.push(spawn(state, "store-maintain".to_owned(), move || maintenance.work())?);
     let reclaim = Reclaim { state: Arc::clone(state), closing };
     store.threads.push(spawn(state, "store-reclaim".to_owned(), move || reclaim.work())?);
+    let counted = Arc::clone(state);
+    store.threads.push(spawn(state, "store-usage".to_owned(), move || usage::work(&counted, &usage_jobs))?);
     Ok(store)
 }
 

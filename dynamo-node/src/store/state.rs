@@ -17,6 +17,7 @@ use super::index::counters::Counters;
 use super::index::epochs::Epochs;
 use super::index::leaf_log::LeafLog;
 use super::index::merkle::Leaves;
+use super::index::usage::ShardUsage;
 use super::read::overlay::Overlay;
 use super::read::row_cache::RowCache;
 use super::recovery::repair::Repair;
@@ -40,6 +41,8 @@ pub(super) struct StoreState {
     pub(super) sizes: Sizes,
     pub(super) leaf_log: Mutex<LeafLog>,
     pub(super) counters: Counters,
+    /// One per shard.
+    pub(super) usage: Vec<Mutex<ShardUsage>>,
     pub(super) repair: Repair,
     pub(super) scheduler: Scheduler,
     /// Requests an early flush, so that deleted space can be reclaimed.
@@ -51,6 +54,11 @@ pub(super) struct StoreState {
 }
 
 impl StoreState {
+    /// Staging holds this lock, so its holder sees rows, Merkle leaves and counters that agree.
+    pub(super) fn usage(&self, shard: usize) -> MutexGuard<'_, ShardUsage> {
+        self.usage.get(shard).expect("one for each shard").lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Used by the writer, and by repair while the writer is idle.
     pub(super) fn leaf_log(&self) -> MutexGuard<'_, LeafLog> {
         self.leaf_log.lock().unwrap_or_else(PoisonError::into_inner)

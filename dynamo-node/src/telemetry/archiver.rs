@@ -1,13 +1,16 @@
 //! The thread that owns the archive. Building a sample or a page takes up to a millisecond, which must not
 //! block the runtime.
 
+use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, Sender};
 
 use dynamo_core::time::Instant;
 use dynamo_transport::Responder;
 use shared::wire::background::BackgroundStatus;
 use shared::wire::look::{LookResult, Seen};
+use shared::wire::node::NodeReport;
 use shared::wire::telemetry::Since;
+use shared::wire::usage::UsageReport;
 use tokio::sync::oneshot;
 
 use crate::inbox::answer;
@@ -29,6 +32,12 @@ pub(crate) enum ArchiveInput {
     Stands(Instant, Option<Box<Observed>>),
     /// The latest progress of background work, which only metrics show.
     Background(Option<BackgroundStatus>),
+    /// The latest report, for metrics.
+    Node(Box<NodeReport>),
+    /// The source of the client metrics.
+    Clients(Arc<crate::clients::Clients>),
+    /// The latest bucket usage, for metrics.
+    Usage(Arc<UsageReport>),
     /// Somebody wants a page.
     Asked(Since, Responder),
     /// Somebody wants all sums, as text.
@@ -73,6 +82,18 @@ impl Archiver {
         self.tell(ArchiveInput::Background(status));
     }
 
+    pub(crate) fn set_usage(&self, report: Arc<UsageReport>) {
+        self.tell(ArchiveInput::Usage(report));
+    }
+
+    pub(crate) fn set_clients(&self, clients: Arc<crate::clients::Clients>) {
+        self.tell(ArchiveInput::Clients(clients));
+    }
+
+    pub(crate) fn set_node(&self, report: Box<NodeReport>) {
+        self.tell(ArchiveInput::Node(report));
+    }
+
     /// Answers an observer.
     pub(crate) fn answer(&self, since: Since, responder: Responder) {
         self.tell(ArchiveInput::Asked(since, responder));
@@ -91,14 +112,27 @@ impl Archiver {
 
 fn keep(mut archive: Archive, told: &Receiver<ArchiveInput>) {
     let mut background = None;
+    let mut conditional = shared::wire::conditional::ConditionalStats::default();
+    let mut usage = Arc::default();
+    let mut clients = None;
+    let mut node = Box::default();
     for told in told {
         match told {
             ArchiveInput::Background(status) => background = status,
-            ArchiveInput::Over(second) => archive.add(*second),
+            ArchiveInput::Node(report) => node = report,
+            ArchiveInput::Clients(source) => clients = Some(source),
+            ArchiveInput::Usage(report) => usage = report,
+            ArchiveInput::Over(second) => {
+                conditional.absorb(&second.conditional);
+                archive.add(*second);
+            }
             // Whoever asked may have gone meanwhile.
             ArchiveInput::Exposed(answer) => {
-                let more = background.as_ref().map(exposition::background).unwrap_or_default();
-                drop(answer.send(archive.exposition() + &more));
+                let more = background.as_ref().map(exposition::background).unwrap_or_default()
+                    + &clients.as_deref().map(crate::clients::Clients::metrics).unwrap_or_default()
+                    + &super::conditional::text(&conditional)
+                    + &crate::usage::metrics::text(&usage);
+                drop(answer.send(archive.exposition() + &crate::info::metrics::text(&mut node) + &more));
             }
             ArchiveInput::Stands(now, observed) => {
                 let observed =

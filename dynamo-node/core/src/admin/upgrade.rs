@@ -53,7 +53,7 @@ fn hindrance(cx: &Context<'_>, view: View<'_>, node: NodeId, name: &Name, to: Pr
 pub(super) fn unfinished(needs: Protocol, protocol: Protocol) -> Failure {
     let reason = format!(
         "this requires protocol {needs}, but the cluster is at protocol {protocol} until its upgrade \
-         is finished; nothing was changed"
+         is finished; nothing was changed: upgrade every node, then run `dynamo-ctl upgrade finish`"
     );
     Failure::Refused { reason }
 }

@@ -39,7 +39,7 @@ pub(crate) fn encode_hashed(bytes: &[u8]) -> Vec<u8> {
 /// Verifies and decodes a record.
 pub(crate) fn decode_record(bytes: &[u8]) -> Result<Arc<Record>, Damaged> {
     let canonical = decode_hashed(bytes)?;
-    let record: Record = decode_plain("record", canonical).map_err(|error| Damaged(error.to_string()))?;
+    let record = Record::from_canonical_bytes(canonical).map_err(|error| Damaged(error.to_string()))?;
     match record.broken_invariant() {
         None => Ok(Arc::new(record)),
         Some(broken) => Err(Damaged(broken.to_owned())),

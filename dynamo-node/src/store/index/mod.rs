@@ -7,3 +7,4 @@ pub(super) mod load;
 pub(super) mod merkle;
 pub(super) mod rebuild;
 pub(super) mod recount;
+pub(super) mod usage;

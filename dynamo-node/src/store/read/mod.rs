@@ -3,5 +3,5 @@
 mod cache_lookup;
 pub(super) mod overlay;
 pub(super) mod row_cache;
-mod scan;
+pub(super) mod scan;
 pub(super) mod view;

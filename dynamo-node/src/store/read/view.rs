@@ -14,6 +14,7 @@ use dynamo_core::store::{Damaged, HintBody, Hinted, QuarantineEntry, ReapEpoch, 
 use shared::id::NodeId;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::ConflictNote;
+use shared::wire::usage::Usage;
 
 use super::overlay::{CachedObject, Last, Overlay, PendingHint};
 use super::row_cache::RowCache;
@@ -22,6 +23,7 @@ use crate::store::StoreState;
 use crate::store::engine::blocks::Suspect;
 use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
+use crate::store::index::usage::usage_of;
 
 const RING: (Token, Token) = (Token(0), Token(u128::MAX));
 
@@ -125,6 +127,19 @@ impl StoreState {
         }
     }
 
+    /// The usage of the record that an operation replaces; `None` if it is corrupt. It has usually just been read.
+    pub(crate) fn replaced_usage(&self, row: &Row, exists: bool, read_set: &ReadSet) -> Option<Usage> {
+        match &read_set.last {
+            _ if read_set.is_corrupt(row) => None,
+            _ if !exists => Some(Usage::default()),
+            Some((last, Some(object))) if last == row => Some(usage_of(row, &object.record)),
+            _ => match read_set.scanned.binary_search_by_key(&row.token(), |&(token, _)| token) {
+                Ok(index) => read_set.scanned.get(index).map(|&(_, usage)| usage),
+                Err(_) => Some(usage_of(row, &self.read_object(row).ok()??.record)),
+            },
+        }
+    }
+
     /// Whether a row has a quarantined record.
     pub(crate) fn is_quarantined(&self, row: &Row) -> bool {
         match self.overlay(row.token()).and_then(|overlay| overlay.quarantined.get(row)) {
@@ -155,6 +170,8 @@ pub(crate) struct ShardView<'a> {
 pub(crate) struct ReadSet {
     /// The last point read and its result.
     last: Option<(Row, Option<CachedObject>)>,
+    /// The last page of [`StoreView::stored`], from which sweeps remove rows.
+    scanned: Vec<(Token, Usage)>,
     /// The rows found corrupt.
     damaged: BTreeSet<Row>,
 }
@@ -252,6 +269,9 @@ impl StoreView for ShardView<'_> {
             let record = encoding::decode_record(value).map_err(|damaged| self.damaged(row, &damaged)).ok();
             Ok((encoding::record_bytes(value.len()), record))
         })?;
+        let usages =
+            rows.iter().filter_map(|(row, (_, record))| Some((row.token(), usage_of(row, record.as_ref()?))));
+        self.read_set.borrow_mut().scanned = usages.collect();
         Ok(rows.into_iter().map(|(row, (bytes, record))| Stored { row, bytes, record }).collect())
     }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use byteview::ByteView;
 use dynamo_core::durable::Kept;
 use dynamo_core::store::TokenRange;
-use dynamo_core::store::change::leaf_of;
+use dynamo_core::store::change::{leaf_ends, leaf_of};
 use shared::wire::telemetry::range_of;
 
 use crate::store::StoreState;
@@ -94,6 +94,8 @@ impl StoreState {
             (self.complete)(vec![Completion::Lost(arc_of(block))]);
         }
         for leaf in touched(&self.leaf_log(), blocks) {
+            let (token, _) = leaf_ends(leaf);
+            self.usage(self.shard_of(token)).invalidate(token);
             self.leaves.add(leaf, 0_u128.wrapping_sub(self.leaves.get(leaf)));
         }
         let commit = |rows| self.commit_synced(rows);

@@ -172,6 +172,18 @@ fn a_corrupt_first_block_loses_no_row_outside_its_table() {
 }
 
 #[test]
+fn usage_is_recounted_after_a_block_is_lost() {
+    let dir = fresh_dir();
+    let before = filled(dir.path());
+    open(dir.path(), config()).unwrap().check_usage();
+    corrupt(&tables(dir.path(), OBJECTS)[0], 50);
+    let mut fixture = open(dir.path(), config()).unwrap();
+    list(&mut fixture, RING).unwrap();
+    assert!(fixture.rows().objects.len() < before.objects.len());
+    fixture.check_usage();
+}
+
+#[test]
 fn a_scan_continues_past_a_corrupt_block() {
     let dir = fresh_dir();
     let before = filled(dir.path());

@@ -30,7 +30,7 @@ fn only_the_engine_module_uses_the_engine_crates() {
 
 #[test]
 fn lower_layers_use_neither_higher_ones_nor_the_shared_state() {
-    let layers = ["format", "engine", "datadir", "index", "read", "recovery", "compaction", "write"];
+    let layers = ["format", "engine", "datadir", "index", "read", "recovery", "compaction", "write", "usage"];
     for (position, layer) in layers.iter().enumerate() {
         let dir = Path::new("store").join(layer);
         let higher = |prefix| {

@@ -23,6 +23,7 @@ mod script;
 mod stale_copy;
 mod stalled_sync;
 mod sweeping;
+mod usage;
 mod writing;
 
 use std::collections::BTreeMap;

@@ -86,7 +86,7 @@ impl TaskQueue {
                 are_writes = false;
                 break;
             };
-            mints |= matches!(op.kind, OpKind::Coordinate { .. });
+            mints |= matches!(op.kind, OpKind::Coordinate { .. } | OpKind::Vote { .. });
             value_bytes += op.kind.value_bytes();
         }
         let mut waiting = self.waiting();

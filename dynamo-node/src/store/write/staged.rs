@@ -6,9 +6,11 @@ use std::sync::{PoisonError, RwLock};
 use byteview::ByteView;
 use dynamo_core::durable::Kept;
 use dynamo_core::row::Row;
+use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{Change, Ticket};
 use shared::level::Durability;
 use shared::wire::protocol::encode_plain;
+use shared::wire::usage::Usage;
 
 use crate::store::StoreState;
 use crate::store::engine::RowWrite;
@@ -16,6 +18,7 @@ use crate::store::format::encoding;
 use crate::store::format::layout::{self, Space};
 use crate::store::format::sizes::SizeDelta;
 use crate::store::index::counters::count;
+use crate::store::index::usage::usage_of;
 use crate::store::read::overlay::{CachedObject, Overlay, PendingHint};
 use crate::store::read::view::ReadSet;
 
@@ -41,7 +44,25 @@ impl StoreState {
         let Some(overlay) = self.overlays.get(staged.shard) else { return };
         // A reader that has seen a Merkle sum must see every row in it.
         changes.sort_by_key(|change| matches!(change, Change::Leaf { .. }));
+        let mut usage = self.usage(staged.shard);
+        if let [Change::Leaf { leaf, .. }] = *changes {
+            // A leaf was corrected, so rows have changed unnoticed.
+            usage.invalidate(leaf_ends(leaf).0);
+        }
         for change in changes {
+            match &change {
+                Change::Object { row, record, replaces, .. } => {
+                    usage.replace(
+                        row,
+                        self.replaced_usage(row, replaces.is_some(), read_set),
+                        usage_of(row, record),
+                    );
+                }
+                Change::Gone { row, .. } => {
+                    usage.replace(row, self.replaced_usage(row, true, read_set), Usage::default());
+                }
+                _ => {}
+            }
             self.stage_change(staged, overlay, change, read_set);
         }
     }

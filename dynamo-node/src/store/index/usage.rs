@@ -1,0 +1,67 @@
+//! Keys and bytes per partition and bucket, which every write updates in memory.
+
+use std::collections::BTreeMap;
+
+use dynamo_core::record::{Content, Record};
+use dynamo_core::row::Row;
+use shared::id::BucketId;
+use shared::token::{PartitionId, Partitions, Token};
+use shared::wire::usage::Usage;
+
+/// Only buckets with keys have an entry.
+pub(crate) type ByBucket = BTreeMap<BucketId, Usage>;
+
+/// What a record counts for. It ignores the time, so that a removal subtracts what the write added.
+pub(crate) fn usage_of(row: &Row, record: &Record) -> Usage {
+    if record.siblings.values().all(|sibling| sibling.content == Content::Tombstone) {
+        return Usage::default();
+    }
+    let bytes = row.key().as_bytes().len() + record.value_bytes();
+    Usage::new(1, bytes as u64, record.dead_from().is_some().into())
+}
+
+/// The counters of one store shard.
+#[derive(Default)]
+pub(crate) struct ShardUsage {
+    /// Nothing is counted until the partition count is known.
+    pub(crate) partitions: Option<Partitions>,
+    pub(crate) counts: foldhash::HashMap<PartitionId, ByBucket>,
+    /// The partitions whose counts are only estimates.
+    pub(crate) recounts: BTreeMap<PartitionId, Recount>,
+}
+
+/// A scan in progress. Writes keep the part behind its cursor current.
+#[derive(Default)]
+pub(crate) struct Recount {
+    pub(crate) cursor: Option<Row>,
+    pub(crate) counts: ByBucket,
+}
+
+impl ShardUsage {
+    /// Accounts for a write. `before` is `None` if the old record is unreadable.
+    pub(crate) fn replace(&mut self, row: &Row, before: Option<Usage>, after: Usage) {
+        let Some(before) = before else { return self.invalidate(row.token()) };
+        let Some(partitions) = self.partitions.filter(|_| before != after) else { return };
+        let partition = partitions.of(row.token());
+        adjust(self.counts.entry(partition).or_default(), row.bucket(), before, after);
+        if let Some(recount) = self.recounts.get_mut(&partition)
+            && Some(row) <= recount.cursor.as_ref()
+        {
+            adjust(&mut recount.counts, row.bucket(), before, after);
+        }
+    }
+
+    /// Starts or restarts the recount of a token's partition.
+    pub(crate) fn invalidate(&mut self, token: Token) {
+        self.recounts.extend(self.partitions.map(|partitions| (partitions.of(token), Recount::default())));
+    }
+}
+
+pub(crate) fn adjust(counts: &mut ByBucket, bucket: BucketId, before: Usage, after: Usage) {
+    let usage = counts.entry(bucket).or_default();
+    *usage -= before;
+    *usage += after;
+    if usage.keys == 0 {
+        counts.remove(&bucket);
+    }
+}

@@ -1,0 +1,69 @@
+//! Bucket usage equals a scan, whatever happened to the store.
+
+use std::fs;
+
+use shared::wire::usage::{PartitionUsage, Usage};
+
+use super::model::partitions;
+use super::script::Script;
+use super::{Fixture, await_condition, fresh_dir, open, row, unlimited};
+use crate::store::index::usage::{ByBucket, Recount, ShardUsage, adjust, usage_of};
+
+impl Fixture {
+    pub(super) fn usage(&self) -> PartitionUsage {
+        self.store.state.sum_usage(partitions(), &partitions().iter().collect::<Vec<_>>())
+    }
+
+    pub(super) fn check_usage(&self) {
+        await_condition("the recount", || !self.store.state.recount_usage() && !self.usage().is_estimate);
+        let mut scanned = ByBucket::new();
+        for (row, record) in self.rows().objects {
+            adjust(&mut scanned, row.bucket(), Usage::default(), usage_of(&row, &record));
+        }
+        assert_eq!(self.usage().buckets, scanned);
+    }
+}
+
+#[test]
+fn counters_follow_every_operation_and_recover_from_a_stale_corrupt_or_missing_file() {
+    let (dir, mut script) = (fresh_dir(), Script::new(5));
+    let file = dir.path().join("USAGE");
+    let mut run = |expects_recount: bool| {
+        let mut fixture = open(dir.path(), unlimited()).unwrap();
+        assert!(expects_recount || !fixture.usage().is_estimate);
+        for step in 0..200 {
+            let op = script.any_op();
+            _ = script.model.run(op.clone());
+            _ = fixture.run_any(op);
+            if step % 20 == 19 {
+                fixture.check_usage();
+            }
+        }
+        assert!(!fixture.usage().buckets.is_empty());
+    };
+    run(false);
+    let stale = fs::read(&file).unwrap();
+    run(false);
+    for contents in [&stale, &stale[1..]] {
+        fs::write(&file, contents).unwrap();
+        run(true);
+    }
+    fs::remove_file(&file).unwrap();
+    run(true);
+}
+
+#[test]
+fn a_recount_takes_only_the_writes_that_its_scan_has_passed() {
+    let partition = partitions().of(row("0").token());
+    let mut rows: Vec<_> = (0..500).map(|number| row(&number.to_string())).collect();
+    rows.retain(|row| partitions().of(row.token()) == partition);
+    rows.sort();
+    let mut usage = ShardUsage { partitions: Some(partitions()), ..ShardUsage::default() };
+    usage.recounts.insert(partition, Recount { cursor: Some(rows[1].clone()), ..Recount::default() });
+    for row in &rows[..3] {
+        usage.replace(row, Some(Usage::default()), Usage::new(1, 5, 0));
+    }
+    assert_eq!(usage.recounts[&partition].counts[&rows[0].bucket()], Usage::new(2, 10, 0));
+    usage.replace(&rows[0], None, Usage::default());
+    assert_eq!(usage.recounts[&partition].cursor, None, "an unreadable record restarts it");
+}

@@ -1,0 +1,103 @@
+//! The thread that answers questions about space, and recounts partitions whose counters are in doubt.
+
+mod scan;
+mod snapshot;
+
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
+use std::time::{Duration, Instant};
+
+use dynamo_core::store::Damaged;
+use shared::token::{PartitionId, Partitions};
+use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
+use tokio::sync::oneshot;
+
+use super::StoreState;
+
+/// Limits what has to be recounted after a crash, and the error until then.
+const SAVE_INTERVAL: Duration = Duration::from_mins(1);
+
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The pause after a page, which keeps a scan to a fifth of one thread.
+pub(crate) fn scan_pause(took: Duration) -> Duration {
+    (took * 4).min(IDLE_INTERVAL)
+}
+
+/// `None` stops the thread.
+type Job = Option<Box<dyn FnOnce(&StoreState) + Send>>;
+
+/// Queries a store without keeping it open. Results are `None` once it is closed.
+#[derive(Debug, Clone)]
+pub(crate) struct UsageReader(pub(super) Sender<Job>);
+
+impl UsageReader {
+    /// Sums the counters of some partitions. The first call starts the counting.
+    pub(crate) async fn sum(
+        &self,
+        partitions: Partitions,
+        wanted: Vec<PartitionId>,
+    ) -> Option<PartitionUsage> {
+        self.run(move |state| state.sum_usage(partitions, &wanted)).await
+    }
+
+    /// Reads one page.
+    pub(crate) async fn largest(
+        &self,
+        partitions: Partitions,
+        query: LargestKeysQuery,
+    ) -> Option<Result<LargestKeysPage, Damaged>> {
+        self.run(move |state| state.largest_keys(partitions, query)).await
+    }
+
+    async fn run<T: Send + 'static>(&self, job: impl FnOnce(&StoreState) -> T + Send + 'static) -> Option<T> {
+        let (sender, result) = oneshot::channel();
+        self.0.send(Some(Box::new(|state| drop(sender.send(job(state)))))).ok()?;
+        result.await.ok()
+    }
+
+    pub(super) fn stop(&self) {
+        _ = self.0.send(None);
+    }
+}
+
+pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
+    let (mut scan_at, mut saved_at, mut saved_root) = (Instant::now(), Instant::now(), None);
+    loop {
+        match jobs.recv_timeout(scan_at.saturating_duration_since(Instant::now())) {
+            Ok(Some(job)) => job(state),
+            Ok(None) | Err(RecvTimeoutError::Disconnected) => return,
+            Err(RecvTimeoutError::Timeout) => {}
+        }
+        let began = Instant::now();
+        if began >= scan_at {
+            scan_at = began + IDLE_INTERVAL;
+            if state.recount_usage() {
+                (scan_at, saved_root) = (Instant::now() + scan_pause(began.elapsed()), None);
+            }
+        }
+        if saved_at.elapsed() >= SAVE_INTERVAL {
+            saved_at = began;
+            let root = state.leaves.sum(0, dynamo_core::store::change::LEAVES - 1);
+            if saved_root.replace(root) != Some(root) {
+                state.save_usage();
+            }
+        }
+    }
+}
+
+impl StoreState {
+    pub(super) fn sum_usage(&self, partitions: Partitions, wanted: &[PartitionId]) -> PartitionUsage {
+        if self.usage(0).partitions != Some(partitions) {
+            self.reset_usage(partitions, snapshot::Saved::new());
+        }
+        let mut sum = PartitionUsage::default();
+        for partition in wanted {
+            let usage = self.usage(self.shard_of(partitions.first_token(*partition)));
+            sum.is_estimate |= usage.recounts.contains_key(partition);
+            for (&bucket, &usage) in usage.counts.get(partition).into_iter().flatten() {
+                *sum.buckets.entry(bucket).or_default() += usage;
+            }
+        }
+        sum
+    }
+}

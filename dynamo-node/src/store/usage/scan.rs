@@ -1,0 +1,92 @@
+//! Reads the sizes of records, a page at a time.
+
+use dynamo_core::record::Record;
+use dynamo_core::row::Row;
+use dynamo_core::store::Damaged;
+use shared::token::{PartitionId, Partitions};
+use shared::wire::usage::{KeySize, LARGEST_KEYS_MAX, LargestKeysPage, LargestKeysQuery, Usage};
+
+use crate::store::StoreState;
+use crate::store::format::encoding;
+use crate::store::index::usage::{adjust, usage_of};
+use crate::store::read::scan::ScanRange;
+
+/// Rows and bytes. The shard's writes wait for this page.
+const RECOUNT_PAGE: (usize, usize) = (128, 128 << 10);
+
+const LARGEST_PAGE: (usize, usize) = (4_096, 4 << 20);
+
+struct Page {
+    /// With their usage and number of siblings.
+    rows: Vec<(Row, (Usage, u64))>,
+    next: Option<Row>,
+}
+
+impl StoreState {
+    /// Advances one recount by a page. Returns whether it could.
+    pub(in crate::store) fn recount_usage(&self) -> bool {
+        (0..self.usage.len()).any(|shard| self.recount_page(shard).is_some())
+    }
+
+    fn recount_page(&self, shard: usize) -> Option<()> {
+        let _running = self.repair.try_running()?;
+        let usage = &mut *self.usage(shard);
+        let mut entry = usage.recounts.first_entry()?;
+        let (partition, recount) = (*entry.key(), entry.get_mut());
+        // A failed scan queues its block for repair, and is retried later.
+        let page =
+            self.size_page(usage.partitions?, partition, recount.cursor.as_ref(), RECOUNT_PAGE).ok()?;
+        for (row, (size, _)) in page.rows {
+            adjust(&mut recount.counts, row.bucket(), Usage::default(), size);
+        }
+        recount.cursor = page.next;
+        if recount.cursor.is_none() {
+            usage.counts.insert(partition, entry.remove().counts);
+        }
+        Some(())
+    }
+
+    pub(super) fn largest_keys(
+        &self,
+        partitions: Partitions,
+        query: LargestKeysQuery,
+    ) -> Result<LargestKeysPage, Damaged> {
+        let _running = self.repair.running();
+        let after = query.after.map(|(bucket, key)| Row::new(bucket, key));
+        let page = self.size_page(partitions, query.partition, after.as_ref(), LARGEST_PAGE)?;
+        let mut largest = LargestKeysPage::default();
+        for (row, (size, siblings)) in page.rows {
+            if size.bytes >= query.bytes_min.max(1)
+                && query.bucket.is_none_or(|bucket| bucket == row.bucket())
+            {
+                largest.keys.push(KeySize::new(row.bucket(), row.key().clone(), size.bytes, siblings));
+            }
+        }
+        KeySize::keep_largest(&mut largest.keys, query.limit.min(LARGEST_KEYS_MAX));
+        largest.next = page.next.map(|row| (row.bucket(), row.key().clone()));
+        Ok(largest)
+    }
+
+    fn size_page(
+        &self,
+        partitions: Partitions,
+        partition: PartitionId,
+        after: Option<&Row>,
+        limits: (usize, usize),
+    ) -> Result<Page, Damaged> {
+        let measure = |row: &Row, record: &Record| (usage_of(row, record), record.siblings.len() as u64);
+        let bytes = |(usage, _): &(Usage, u64)| usize::try_from(usage.bytes).unwrap_or(limits.1);
+        let range =
+            ScanRange::objects(partitions.first_token(partition), partitions.last_token(partition), after);
+        let overlaid = self.overlaid(&range, |overlay| &overlay.objects).into_iter().map(|(row, last)| {
+            let size = last.map(|object| measure(&row, &object.record));
+            (row, size)
+        });
+        let rows = self.scan_page(&range, overlaid.collect(), limits, bytes, |row, value| {
+            encoding::decode_record(value).map(|record| measure(row, &record))
+        })?;
+        let is_full =
+            rows.len() >= limits.0 || rows.iter().map(|(_, size)| bytes(size)).sum::<usize>() >= limits.1;
+        Ok(Page { next: rows.last().filter(|_| is_full).map(|(row, _)| row.clone()), rows })
+    }
+}

@@ -1,0 +1,69 @@
+//! Saves the counters in the file `USAGE`, each partition with its Merkle root.
+//!
+//! Counts whose root still matches are exact, whatever happened in between: a crash, data loss, or a release
+//! that ignores the file. The others serve as estimates until they are recounted.
+
+use std::collections::BTreeMap;
+
+use dynamo_core::store::change::leaf_of;
+use shared::token::{PartitionId, Partitions};
+use shared::wire::protocol::{decode_plain, encode_plain};
+
+use crate::store::StoreState;
+use crate::store::format::encoding;
+use crate::store::index::usage::{ByBucket, ShardUsage};
+
+const FILE: &str = "USAGE";
+
+/// Estimates have no root.
+pub(super) type Saved = BTreeMap<PartitionId, (Option<u128>, ByBucket)>;
+
+impl StoreState {
+    /// Call this before the shards start. A missing or corrupt file only causes a recount.
+    pub(in crate::store) fn load_usage(&self) {
+        if let Ok(file) = std::fs::read(self.dir.join(FILE))
+            && let Ok(bytes) = encoding::decode_hashed(&file)
+            && let Ok((partitions, saved)) = decode_plain("usage", bytes)
+        {
+            self.reset_usage(partitions, saved);
+        }
+    }
+
+    pub(super) fn reset_usage(&self, partitions: Partitions, mut saved: Saved) {
+        let _running = self.repair.running();
+        for shard in 0..self.usage.len() {
+            let mut usage = self.usage(shard);
+            *usage = ShardUsage { partitions: Some(partitions), ..ShardUsage::default() };
+            for partition in
+                partitions.iter().filter(|&id| self.shard_of(partitions.first_token(id)) == shard)
+            {
+                let root = self.root(partitions, partition);
+                if root != 0 {
+                    let (saved_root, counts) = saved.remove(&partition).unwrap_or_default();
+                    usage.counts.insert(partition, counts);
+                    if saved_root != Some(root) {
+                        usage.invalidate(partitions.first_token(partition));
+                    }
+                }
+            }
+        }
+    }
+
+    pub(in crate::store) fn save_usage(&self) {
+        let Some(partitions) = self.usage(0).partitions.filter(|_| self.has_space()) else { return };
+        let of_partition = |partition| {
+            let usage = self.usage(self.shard_of(partitions.first_token(partition)));
+            let root = (!usage.recounts.contains_key(&partition)).then(|| self.root(partitions, partition));
+            (partition, (root, usage.counts.get(&partition).cloned().unwrap_or_default()))
+        };
+        let saved: Saved = partitions.iter().map(of_partition).collect();
+        let bytes = encoding::encode_hashed(&encode_plain(&(partitions, saved)));
+        if let Err(error) = self.directory.replace_by(FILE, |_| bytes) {
+            tracing::warn!(%error, "cannot save the bucket usage; it will be recounted after a restart");
+        }
+    }
+
+    fn root(&self, partitions: Partitions, partition: PartitionId) -> u128 {
+        self.leaves.sum(leaf_of(partitions.first_token(partition)), leaf_of(partitions.last_token(partition)))
+    }
+}
