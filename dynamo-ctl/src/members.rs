@@ -137,7 +137,12 @@ impl Members {
     /// The same for a command.
     pub async fn command(&self, app: &mut App, command: &Command) -> Result<Done, Stop> {
         let asked = self.administrator(app).await?.command(&self.order, command).await;
-        asked.map_err(|error| change_failed(error, "`dynamo-ctl cluster show`"))
+        let shows = match command {
+            Command::SetBucket { .. } => "`dynamo-ctl bucket list`",
+            Command::SetToken { .. } => "`dynamo-ctl token list`",
+            _ => "`dynamo-ctl cluster show`",
+        };
+        asked.map_err(|error| change_failed(error, shows))
     }
 
     async fn administrator(&self, app: &mut App) -> Result<Administrator, Stop> {

@@ -4,10 +4,12 @@ use serde::Serialize;
 use shared::id::BucketId;
 use shared::level::Durability;
 use shared::map::{Bucket, ClusterMap, ConflictPolicy};
+use shared::wire::options::BucketOptions;
+use shared::wire::usage::UsageReport;
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{aligned, becomes, variant_name};
-use crate::units::{bytes_for_people, duration_for_people};
+use crate::units::{bytes_for_people, count, duration_for_people};
 
 /// Where a setting comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -46,6 +48,16 @@ pub struct BucketForm {
     pub time_to_live_from: Source,
     pub siblings_max: u32,
     pub siblings_max_from: Source,
+    pub linearizable: bool,
+    /// Null: unlimited.
+    pub quota_bytes: Option<u64>,
+    pub quota_keys: Option<u64>,
+    /// This and the following are null if the usage is unknown.
+    pub keys: Option<u64>,
+    pub bytes: Option<u64>,
+    pub expiring_keys: Option<u64>,
+    pub over_quota: Option<bool>,
+    pub estimated: Option<bool>,
 }
 
 fn of<T>(own: Option<T>, otherwise: T, from: Source) -> (T, Source) {
@@ -83,7 +95,56 @@ impl BucketForm {
             time_to_live_from: bucket.time_to_live_ms.map_or(Source::Default, |_| Source::Bucket),
             siblings_max,
             siblings_max_from,
+            linearizable: false,
+            quota_bytes: None,
+            quota_keys: None,
+            keys: None,
+            bytes: None,
+            expiring_keys: None,
+            over_quota: None,
+            estimated: None,
         }
+    }
+
+    /// Adds the bucket's options. A linearizable bucket always uses a synced majority.
+    #[must_use]
+    pub fn with_options(mut self, options: BucketOptions) -> Self {
+        if options.linearizable {
+            let majority = self.n / 2 + 1;
+            (self.r, self.w, self.overlaps) = (majority, majority, true);
+            (self.strict, self.durability) = (true, Durability::Synced);
+            [self.r_from, self.w_from, self.strict_from, self.durability_from] = [Source::Bucket; 4];
+        }
+        Self {
+            linearizable: options.linearizable,
+            quota_bytes: options.quota.bytes,
+            quota_keys: options.quota.keys,
+            ..self
+        }
+    }
+
+    /// Adds the bucket's usage and options, if the report has them.
+    #[must_use]
+    pub fn with_usage(self, id: BucketId, report: &UsageReport) -> Self {
+        let Some(bucket) = report.buckets.iter().find(|bucket| bucket.id == id) else { return self };
+        Self {
+            keys: Some(bucket.usage.keys),
+            bytes: Some(bucket.usage.bytes),
+            expiring_keys: Some(bucket.usage.expiring),
+            over_quota: Some(bucket.is_over_quota()),
+            estimated: Some(report.is_estimate),
+            ..self.with_options(bucket.options)
+        }
+    }
+
+    fn quota(&self) -> Option<String> {
+        let limits = [self.quota_bytes.map(bytes_for_people), self.quota_keys.map(|keys| count(keys, "key"))];
+        limits.into_iter().flatten().reduce(|bytes, keys| format!("{bytes}, {keys}"))
+    }
+
+    /// A figure of the usage, marked if it is an estimate.
+    fn figure(&self, value: Option<impl std::fmt::Display>) -> Option<String> {
+        value.map(|value| format!("{}{value}", if self.estimated == Some(true) { "~" } else { "" }))
     }
 
     /// What whoever chose these settings should know; `None`: nothing.
@@ -98,7 +159,11 @@ impl BucketForm {
         [
             ("r", self.r.to_string(), self.r_from),
             ("w", self.w.to_string(), self.w_from),
-            ("quorum", strictness(self.strict).to_owned(), self.strict_from),
+            (
+                "quorum",
+                if self.linearizable { "linearizable" } else { strictness(self.strict) }.to_owned(),
+                self.strict_from,
+            ),
             ("durability", self.durability.to_string(), self.durability_from),
             ("conflicts", variant_name(&self.conflict_policy), Source::Bucket),
             ("value-max", bytes_for_people(self.value_bytes_max), self.value_bytes_max_from),
@@ -109,11 +174,23 @@ impl BucketForm {
 
     /// One setting a line, below the bucket's name.
     pub fn lines(&self) -> Vec<String> {
-        let rows =
-            self.settings().map(|(name, value, from)| vec![name.to_owned(), value, variant_name(&from)]);
+        let mut rows = self
+            .settings()
+            .map(|(name, value, from)| vec![name.to_owned(), value, variant_name(&from)])
+            .to_vec();
+        let usage = [
+            ("quota", self.quota()),
+            ("keys", self.figure(self.keys)),
+            ("expiring", self.figure(self.expiring_keys)),
+            ("size", self.figure(self.bytes.map(bytes_for_people))),
+        ];
+        rows.extend(usage.into_iter().filter_map(|(name, value)| Some(vec![name.to_owned(), value?])));
         let mut lines = vec![self.title()];
         lines.extend(aligned(&rows));
         lines.extend(self.warning().map(|warning| format!("! {warning}")));
+        if self.over_quota == Some(true) {
+            lines.push("! over quota: writes fail until keys are deleted or the quota is raised".to_owned());
+        }
         lines
     }
 
@@ -123,7 +200,11 @@ impl BucketForm {
             before.settings().into_iter().zip(self.settings()).map(|((name, was, _), (_, is, from))| {
                 vec![name.to_owned(), becomes(&was, &is), variant_name(&from)]
             });
-        let rows: Vec<Vec<String>> = rows.collect();
+        let mut rows: Vec<Vec<String>> = rows.collect();
+        if before.quota().or(self.quota()).is_some() {
+            let [was, is] = [before, self].map(|form| form.quota().unwrap_or("none".to_owned()));
+            rows.push(vec!["quota".to_owned(), becomes(&was, &is)]);
+        }
         let mut lines = vec![self.title()];
         lines.extend(aligned(&rows));
         lines
@@ -167,6 +248,13 @@ impl Item for BucketForm {
         Column::new("VALUE MAX", |row| row.setting("value-max")),
         Column::new("TTL", |row| row.setting("ttl")),
         Column::new("SIBLINGS MAX", |row| row.setting("siblings-max")),
+        Column::new("KEYS", |row| or_dash(row.figure(row.keys))),
+        Column::new("SIZE", |row| or_dash(row.figure(row.bytes.map(bytes_for_people)))),
+        Column::new("QUOTA", |row| {
+            let is_over = row.over_quota == Some(true);
+            or_dash(row.quota().map(|quota| if is_over { quota + " (exceeded)" } else { quota }))
+                .bad_if(is_over)
+        }),
         Column::<Self>::wide("R+W>N", |row| if row.overlaps { cell("yes") } else { cell("no").warning() })
             .formerly("READS MEET WRITES"),
         Column::wide("ID", |row| cell(&row.id)),

@@ -15,17 +15,24 @@ use crate::problem::Problem;
 const PROGRESS_TIMEOUT: Duration = Duration::from_millis(700);
 
 impl Members {
-    /// The settings, from the first member that answers.
-    pub async fn tuning(&self) -> Result<Tuning, Problem> {
+    /// The report of the first member that answers.
+    pub async fn query_any(&self, query: &Query) -> Result<Report, Problem> {
         let mut problem = strange();
         for &address in &self.order {
-            match self.observer.query(address, &Query::Tuning).await {
-                Ok(Report::Tuning(tuning)) => return Ok(tuning),
-                Ok(_) => {}
+            match self.observer.query(address, query).await {
+                Ok(report) => return Ok(report),
                 Err(error) => problem = error.into(),
             }
         }
         Err(problem)
+    }
+
+    /// The settings, from the first member that answers.
+    pub async fn tuning(&self) -> Result<Tuning, Problem> {
+        match self.query_any(&Query::Tuning).await? {
+            Report::Tuning(tuning) => Ok(tuning),
+            _ => Err(strange()),
+        }
     }
 
     /// The same, for display; `None` until the upgrade to protocol 3 is finished.

@@ -1,12 +1,15 @@
 //! `backup create`: plans the slices of a backup, and keeps its manifest.
 
 use std::cell::RefCell;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use futures_util::{StreamExt, stream};
+use shared::id::BucketId;
 use shared::token::PartitionId;
+use shared::wire::options::BucketOptions;
 
+use super::announce::announce;
 use super::copier::{Copied, Copier, Task};
 use super::folder::{FORMAT, Folder, Manifest, Roots, SavedBucket, Scope};
 use super::inspect::BackupRow;
@@ -31,6 +34,8 @@ const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 /// six hours; keys already copied are not read again. A bucket deleted during the backup is skipped, or fails
 /// the backup if --bucket names it. The command needs memory for 1/16 of the keys, without values. The files
 /// are not encrypted.
+///
+/// The nodes record each completed backup in their audit logs and metrics.
 #[derive(Debug, Args)]
 pub(super) struct BackupCreate {
     /// The backup directory; created if missing.
@@ -76,6 +81,7 @@ impl Verb for BackupCreate {
         let mut manifest = begin(
             &folder,
             &map,
+            &members.bucket_options().await?,
             Scope { lineage, node: node.map(|node| node.name.clone()), buckets },
             &mut app.output,
         )?;
@@ -126,6 +132,8 @@ impl Verb for BackupCreate {
         app.output.detail(&format!("read {read} from the cluster"));
         manifest.ended_ms = now_ms();
         folder.save(&manifest, true)?;
+        app.if_interrupted = None;
+        announce(&members, &manifest, &mut app.output).await;
         app.output.list("backups", (), vec![BackupRow::new(&manifest, "taken")])?;
         Ok(Exit::Ok)
     }
@@ -182,13 +190,24 @@ fn append(manifest: &mut Manifest, mut copied: Copied) {
 }
 
 /// The backup that was interrupted, if it can go on; else a new one.
-fn begin(folder: &Folder, map: &ClusterMap, scope: Scope, output: &mut Output) -> Result<Manifest, Problem> {
+fn begin(
+    folder: &Folder,
+    map: &ClusterMap,
+    options: &BTreeMap<BucketId, BucketOptions>,
+    scope: Scope,
+    output: &mut Output,
+) -> Result<Manifest, Problem> {
     let wanted = map
         .buckets
         .iter()
         .filter(|(_, bucket)| scope.buckets.is_empty() || scope.buckets.contains(&bucket.name));
     let buckets: Vec<_> = wanted
-        .map(|(id, bucket)| SavedBucket { id: id.to_string(), settings: bucket.clone(), slices: Vec::new() })
+        .map(|(id, bucket)| SavedBucket {
+            id: id.to_string(),
+            settings: bucket.clone(),
+            options: options.get(id).copied().unwrap_or_default(),
+            slices: Vec::new(),
+        })
         .collect();
     let ids = folder.ids()?;
     let goes_on = |left: &Manifest| {

@@ -22,6 +22,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::Deserialize;
 use shared::map::{Bucket, ClusterSettings};
+use shared::wire::options::BucketOptions;
 use tempfile::NamedTempFile;
 
 use super::lock::Locking;
@@ -67,6 +68,8 @@ pub(super) struct Scope {
 pub(super) struct SavedBucket {
     pub(super) id: String,
     pub(super) settings: Bucket,
+    #[serde(default)]
+    pub(super) options: BucketOptions,
     pub(super) slices: Vec<Slice>,
 }
 

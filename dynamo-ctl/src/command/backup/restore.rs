@@ -159,12 +159,13 @@ impl Verb for Restore {
         for saved in &manifest.buckets {
             let name = self.into.as_ref().unwrap_or(&saved.settings.name);
             let mut how = self.options(saved, is_origin && *name == saved.settings.name);
-            let mut destination = Destination::new(&members, &client, name, &saved.settings);
+            let mut destination = Destination::new(&members, &client, name, saved);
             destination.prepare(app, !self.dry_run && how.absent != Absent::Left).await?;
             how.get.r = destination.current().map(|bucket| read_quorum(&map, &bucket));
             let row = run.bucket(app, saved, &mut destination, &how).await;
             if may_write(&how) {
                 destination.reset_limits(app).await?;
+                destination.restore_options(app).await?;
             }
             items.push(row?);
         }

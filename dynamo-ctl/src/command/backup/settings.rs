@@ -2,11 +2,14 @@
 //!
 //! Lowering a limit does not remove data, so a backup can hold keys that exceed the limits saved with it. The restore then lifts
 //! both limits to their maximum and resets them at the end. A later run recognises that pair, and resets it after an interruption.
+//! A bucket can also be over its quota, so that is set only after the data.
 
 use dynamo_client::Client;
 use shared::map::{Bucket, SIBLINGS_MAX_MOST};
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
+use shared::wire::admin::{BucketExpects, BucketPatch, Done};
+use shared::wire::options::{BucketOptions, BucketOptionsPatch};
 
+use super::folder::SavedBucket;
 use crate::dump::sibling::Wanted;
 use crate::members::{strange, until_known};
 use crate::prelude::*;
@@ -24,12 +27,15 @@ pub(super) struct Destination<'a> {
     client: &'a Client,
     /// The backup's settings, as far as this cluster allows them.
     saved: Bucket,
+    options: BucketOptions,
+    was_created: bool,
     lifted: Limits,
     has_tried_to_lift: bool,
 }
 
 impl<'a> Destination<'a> {
-    pub(super) fn new(members: &'a Members, client: &'a Client, name: &Name, saved: &Bucket) -> Self {
+    pub(super) fn new(members: &'a Members, client: &'a Client, name: &Name, saved: &SavedBucket) -> Self {
+        let (options, saved) = (saved.options, &saved.settings);
         let ClusterMap { quorum, value_bytes_max, .. } = *client.map();
         let saved = Bucket {
             name: name.clone(),
@@ -39,7 +45,7 @@ impl<'a> Destination<'a> {
             ..saved.clone()
         };
         let lifted = (Some(value_bytes_max), Some(SIBLINGS_MAX_MOST));
-        Self { members, client, saved, lifted, has_tried_to_lift: false }
+        Self { members, client, saved, options, was_created: false, lifted, has_tried_to_lift: false }
     }
 
     pub(super) fn name(&self) -> &Name {
@@ -52,7 +58,7 @@ impl<'a> Destination<'a> {
     }
 
     /// Creates it if it is missing and `may_create`. An existing bucket keeps its settings.
-    pub(super) async fn prepare(&self, app: &mut App, may_create: bool) -> Result<(), Stop> {
+    pub(super) async fn prepare(&mut self, app: &mut App, may_create: bool) -> Result<(), Stop> {
         let saved = &self.saved;
         if may_create && self.current().is_none() {
             let patch = BucketPatch {
@@ -65,8 +71,12 @@ impl<'a> Destination<'a> {
                 time_to_live_ms: Some(saved.time_to_live_ms),
                 siblings_max: Some(saved.siblings_max),
             };
+            let mut options = BucketOptionsPatch::default();
+            options.linearizable = self.options.linearizable.then_some(true);
+            let created = self.change(app, BucketExpects::Absent, patch, options).await;
+            self.was_created = created.is_ok();
             // An application's first write to a Redis database may have created it meanwhile.
-            if let Err(stop) = self.change(app, BucketExpects::Absent, patch).await
+            if let Err(stop) = created
                 && self.client.refresh().await?.bucket_named(self.name()).is_none()
             {
                 return Err(stop);
@@ -77,6 +87,27 @@ impl<'a> Destination<'a> {
                 "the settings of bucket {} were not changed; the backup has {}",
                 saved.name,
                 serde_json::json!(saved)
+            ));
+        }
+        Ok(())
+    }
+
+    /// Sets the quota of a bucket that this run created, and reports options that differ from the backup's.
+    pub(super) async fn restore_options(&self, app: &mut App) -> Result<(), Stop> {
+        let quota = self.options.quota;
+        if self.was_created && quota.is_set() && self.members.supports_tuning() {
+            let mut options = BucketOptionsPatch::default();
+            (options.quota_bytes, options.quota_keys) = (Some(quota.bytes), Some(quota.keys));
+            return self.change(app, BucketExpects::Present, BucketPatch::default(), options).await;
+        }
+        if self.options != BucketOptions::default()
+            && let Some(id) = self.client.map().bucket_named(self.name()).map(|(id, _)| id)
+            && self.members.bucket_options().await?.get(&id) != Some(&self.options)
+        {
+            app.output.note(&format!(
+                "the options of bucket {} were not changed; the backup has {}",
+                self.name(),
+                serde_json::json!(self.options)
             ));
         }
         Ok(())
@@ -142,12 +173,18 @@ impl<'a> Destination<'a> {
             siblings_max: Some(siblings),
             ..BucketPatch::default()
         };
-        self.change(app, BucketExpects::Present, patch).await
+        self.change(app, BucketExpects::Present, patch, BucketOptionsPatch::default()).await
     }
 
-    async fn change(&self, app: &mut App, expects: BucketExpects, patch: BucketPatch) -> Result<(), Stop> {
-        let change = Admin::SetBucket { name: self.name().clone(), expects, patch: Box::new(patch) };
-        let Done::BucketSet { version, .. } = self.members.change(app, &change).await? else {
+    async fn change(
+        &self,
+        app: &mut App,
+        expects: BucketExpects,
+        patch: BucketPatch,
+        options: BucketOptionsPatch,
+    ) -> Result<(), Stop> {
+        let done = self.members.set_bucket(app, self.name(), expects, patch, options).await?;
+        let Done::BucketSet { version, .. } = done else {
             return Err(strange().into());
         };
         until_known(app, self.members, version).await;

@@ -1,12 +1,17 @@
 //! `bucket list`: all buckets and their effective settings.
 
+use shared::wire::usage::UsageReport;
+
 use crate::form::bucket::BucketForm;
 use crate::prelude::*;
 
-/// List buckets and their settings.
+/// List buckets with their settings, keys and size.
 ///
 /// An asterisk marks a setting that the bucket overrides. The others are cluster settings or defaults. JSON
 /// and CSV output include the origin of every setting.
+///
+/// Keys and sizes come from counters, without a scan. The size is that of keys and values before replication and
+/// compression. Expired keys count until they are collected; deleted keys do not count.
 #[derive(Debug, Args)]
 pub(super) struct BucketList {}
 
@@ -19,8 +24,10 @@ impl Verb for BucketList {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let map = Members::find(app).await?.map().await?;
-        app.output.document(&document(&map))?;
+        let members = Members::find(app).await?;
+        let map = members.map().await?;
+        let usage = members.bucket_usage(&mut app.output).await;
+        app.output.document(&document(&map, &usage))?;
         Ok(Exit::Ok)
     }
 }
@@ -32,9 +39,12 @@ struct BucketsHead {
     version: u64,
 }
 
-fn document(map: &ClusterMap) -> Document<BucketsHead, BucketForm> {
-    let mut items: Vec<BucketForm> =
-        map.buckets.iter().map(|(id, bucket)| BucketForm::new(Some(*id), bucket, map)).collect();
+fn document(map: &ClusterMap, usage: &UsageReport) -> Document<BucketsHead, BucketForm> {
+    let mut items: Vec<BucketForm> = map
+        .buckets
+        .iter()
+        .map(|(id, bucket)| BucketForm::new(Some(*id), bucket, map).with_usage(*id, usage))
+        .collect();
     items.sort_by(|one, other| one.bucket.cmp(&other.bucket));
     let head = BucketsHead { cluster: map.name.to_string(), version: map.version };
     Document { kind: "buckets", head, lines: Vec::new(), items }
@@ -62,7 +72,7 @@ mod tests {
         };
         map.buckets.insert(BucketId(0xca), own);
         let (mut output, out, _) = captured(Some(Format::Wide), false);
-        output.document(&document(&map)).unwrap();
+        output.document(&document(&map, &UsageReport::default())).unwrap();
         insta::assert_snapshot!(out.text());
     }
 }

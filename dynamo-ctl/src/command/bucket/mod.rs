@@ -1,7 +1,9 @@
 //! The `bucket` commands.
 
 mod delete;
+mod largest;
 mod list;
+mod options;
 mod set;
 mod setting;
 mod show;
@@ -10,10 +12,11 @@ use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "bucket",
-    "Create, configure and delete buckets",
+    "Create, configure, measure and delete buckets",
     &[
         verb::<list::BucketList>("list"),
         verb::<show::BucketShow>("show"),
+        verb::<largest::BucketLargest>("largest"),
         verb::<set::BucketSet>("set"),
         verb::<delete::BucketDelete>("delete"),
     ],

@@ -1,7 +1,9 @@
 //! `bucket set`: creates a bucket, or changes how it is read and written.
 
+use shared::id::BucketId;
 use shared::map::{Bucket, ConflictPolicy};
-use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
+use shared::wire::admin::{BucketExpects, BucketPatch, Done};
+use shared::wire::options::{BucketOptions, BucketOptionsPatch};
 
 use crate::command::bucket::setting::{Settings, check, patched};
 use crate::command::place::unknown_bucket;
@@ -39,10 +41,12 @@ impl Verb for BucketSet {
         "dynamo-ctl bucket set sessions --ttl 1h --r 1 --create",
         "dynamo-ctl bucket set clicks --conflicts lww --durability buffered --dry-run",
         "dynamo-ctl bucket set carts --w default --strict=default --no-create",
+        "dynamo-ctl bucket set uploads --quota-bytes 10GiB --quota-keys 1000000",
+        "dynamo-ctl bucket set locks --linearizable",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let patch = self.settings.patch();
+        let (patch, options) = (self.settings.patch(), self.settings.options());
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let before = map.bucket_named(&self.bucket);
@@ -52,25 +56,27 @@ impl Verb for BucketSet {
         if before.is_some() && self.create {
             return Err(self.exists().into());
         }
-        if before.is_some() && patch == BucketPatch::default() {
+        if before.is_some() && patch == BucketPatch::default() && options == BucketOptionsPatch::default() {
             let nothing = format!("no settings given for existing bucket {}", self.bucket);
             return Err(Problem::usage(nothing).try_this("see `dynamo-ctl bucket set --help`").into());
         }
         check(&patch, &map)?;
         let was = before.map_or_else(|| Bucket::plain(self.bucket.clone()), |(_, bucket)| bucket.clone());
         let is = patched(&was, &patch);
+        let old_options = self.current_options(&members, before.map(|(id, _)| id)).await?;
+        let new_options = options.apply(old_options);
         let mut change = BucketChange {
             dry_run: self.dry_run,
             created: before.is_none(),
-            changed: before.is_none() || was != is,
+            changed: before.is_none() || was != is || old_options != new_options,
             version: None,
-            before: before.map(|(id, bucket)| BucketForm::new(Some(id), bucket, &map)),
-            after: BucketForm::new(before.map(|(id, _)| id), &is, &map),
+            before: before
+                .map(|(id, bucket)| BucketForm::new(Some(id), bucket, &map).with_options(old_options)),
+            after: BucketForm::new(before.map(|(id, _)| id), &is, &map).with_options(new_options),
         };
         if change.changed && !self.dry_run {
-            let expects = self.expects();
-            let set = Admin::SetBucket { name: self.bucket.clone(), expects, patch: Box::new(patch) };
-            let Done::BucketSet { version, id, is_new } = members.change(app, &set).await? else {
+            let done = members.set_bucket(app, &self.bucket, self.expects(), patch, options).await?;
+            let Done::BucketSet { version, id, is_new } = done else {
                 return Err(strange().into());
             };
             change.version = Some(version);
@@ -86,6 +92,29 @@ impl Verb for BucketSet {
 }
 
 impl BucketSet {
+    /// The bucket's options, after checking that they can be changed as requested.
+    async fn current_options(
+        &self,
+        members: &Members,
+        id: Option<BucketId>,
+    ) -> Result<BucketOptions, Problem> {
+        let patch = self.settings.options();
+        let all = if patch == BucketOptionsPatch::default() {
+            // They are only displayed.
+            members.bucket_options().await.unwrap_or_default()
+        } else {
+            members.require_bucket_options()?;
+            members.bucket_options().await?
+        };
+        let current = id.and_then(|id| all.get(&id).copied()).unwrap_or_default();
+        if id.is_some() && patch.apply(current).linearizable != current.linearizable {
+            let error = format!("existing bucket {} cannot become linearizable", self.bucket);
+            return Err(Problem::new(Exit::Refused, "refused", error)
+                .try_this("create a new bucket with --linearizable, and import the data"));
+        }
+        Ok(current)
+    }
+
     fn expects(&self) -> BucketExpects {
         match (self.create, self.no_create) {
             (true, _) => BucketExpects::Absent,

@@ -5,6 +5,7 @@ use shared::key::VALUE_BYTES_MAX;
 use shared::level::Durability;
 use shared::map::{Bucket, ClusterMap, ConflictPolicy, SIBLINGS_MAX_MOST};
 use shared::wire::admin::BucketPatch;
+use shared::wire::options::BucketOptionsPatch;
 
 use crate::exit::Exit;
 use crate::problem::Problem;
@@ -58,9 +59,28 @@ pub(super) struct Settings {
     /// Maximum siblings per key, or `default` for the cluster setting.
     #[arg(long, value_name = "COUNT", value_parser = siblings, allow_negative_numbers = true)]
     siblings_max: Option<Override<u32>>,
+    /// Soft limit on the size of all keys and values, or `none`. Above it, writes fail and deletes work.
+    #[arg(long, value_name = "SIZE", value_parser = quota_bytes)]
+    quota_bytes: Option<Override<u64>>,
+    /// Soft limit on the number of keys, or `none`.
+    #[arg(long, value_name = "COUNT", value_parser = quota_keys, allow_negative_numbers = true)]
+    quota_keys: Option<Override<u64>>,
+    /// Make every read and write of a key linearizable; each needs a majority of the key's replicas. Can be
+    /// chosen only when the bucket is created.
+    #[arg(long, conflicts_with_all = ["r", "w", "sloppy", "durability", "conflicts"])]
+    linearizable: bool,
 }
 
 impl Settings {
+    /// The options to change.
+    pub(super) fn options(&self) -> BucketOptionsPatch {
+        let mut options = BucketOptionsPatch::default();
+        options.quota_bytes = self.quota_bytes.map(|own| own.0);
+        options.quota_keys = self.quota_keys.map(|own| own.0);
+        options.linearizable = self.linearizable.then_some(true);
+        options
+    }
+
     /// What is to change.
     pub(super) fn patch(&self) -> BucketPatch {
         let own = |own: Override<u8>| own.0;
@@ -151,6 +171,20 @@ fn time_to_live(text: &str) -> Result<Override<u64>, String> {
     })
 }
 
+fn quota_bytes(text: &str) -> Result<Override<u64>, String> {
+    own(text, "none", |text| match size(text)? {
+        0 => Err("must be greater than zero; use `none` for no quota".to_owned()),
+        bytes => Ok(bytes),
+    })
+}
+
+fn quota_keys(text: &str) -> Result<Override<u64>, String> {
+    own(text, "none", |text| match text.parse() {
+        Ok(0) | Err(_) => Err("expected a positive number, or `none`".to_owned()),
+        Ok(keys) => Ok(keys),
+    })
+}
+
 fn siblings(text: &str) -> Result<Override<u32>, String> {
     own(text, "default", |text| match text.parse() {
         Ok(count) if (1..=SIBLINGS_MAX_MOST).contains(&count) => Ok(count),
@@ -213,6 +247,9 @@ mod tests {
             "--conflicts keep",
             "--value-max 0",
             "--value-max 17MiB",
+            "--quota-bytes 0",
+            "--quota-keys -1",
+            "--linearizable --sloppy",
             "--ttl 0s",
             "--ttl 1us",
             "--siblings-max 0",

@@ -4,7 +4,7 @@ use crate::command::place::known;
 use crate::form::bucket::BucketForm;
 use crate::prelude::*;
 
-/// Show a bucket's settings, and the origin of each: bucket, cluster or default.
+/// Show a bucket's keys, size and settings, and the origin of each setting: bucket, cluster or default.
 #[derive(Debug, Args)]
 pub(super) struct BucketShow {
     /// The bucket.
@@ -18,9 +18,11 @@ impl Verb for BucketShow {
         &["dynamo-ctl bucket show carts", "dynamo-ctl bucket show carts -o json | jq '{r, w, overlaps}'"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let map = Members::find(app).await?.map().await?;
+        let members = Members::find(app).await?;
+        let map = members.map().await?;
         let (id, bucket) = known(&map, &self.bucket)?;
-        let form = BucketForm::new(Some(id), bucket, &map);
+        let form = BucketForm::new(Some(id), bucket, &map)
+            .with_usage(id, &members.bucket_usage(&mut app.output).await);
         let lines = form.lines();
         app.output.fact("bucket", form, lines, self.bucket.as_str())?;
         Ok(Exit::Ok)
