@@ -1,5 +1,8 @@
 //! Confirmation of changes, by a prompt on a terminal or by a flag. An empty answer never confirms.
 
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, IsTerminal};
+
 use clap::Args;
 use shared::id::Name;
 
@@ -50,6 +53,19 @@ pub async fn agreed(output: &mut Output, is_given: bool, question: &str) -> Resu
     }
     output.ask(&format!("{question} [y/N]"));
     if is_yes(&stdio::line().await?) { Ok(()) } else { Err(declined()) }
+}
+
+/// Like [`agreed`], but also prompts when standard input is a pipe or a file.
+pub async fn agreed_at_terminal(output: &mut Output, is_given: bool, question: &str) -> Result<(), Problem> {
+    let is_redirected = !is_given && !output.is_interactive && io::stderr().is_terminal();
+    let Some(Ok(terminal)) = is_redirected.then(|| File::open("/dev/tty")) else {
+        return agreed(output, is_given, question).await;
+    };
+    output.ask(&format!("{question} [y/N]"));
+    match tokio::task::spawn_blocking(|| BufReader::new(terminal).lines().next()).await {
+        Ok(Some(Ok(answer))) if is_yes(answer.trim()) => Ok(()),
+        _ => Err(declined()),
+    }
 }
 
 fn is_yes(answer: &str) -> bool {

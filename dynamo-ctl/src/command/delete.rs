@@ -1,23 +1,45 @@
 //! `delete`: replaces the versions that were read with a tombstone.
 
+mod bulk;
+mod list;
+mod selection;
+
 use dynamo_client::{DeleteOptions, GetOptions};
 
+use crate::command::backup::throttle::Limits;
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, WriteArgs};
 use crate::command::put::{Done, would_write};
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
 
-/// Delete a key.
+/// Delete a key, all keys with a prefix, or a list of keys.
 ///
 /// Reads the key and deletes the versions that it read. With `--context-in` it deletes the versions that an
 /// earlier get returned. A concurrent write survives, and is reported on standard error. Exits 4 if the key
 /// does not exist, unless `--if-exists` is given.
+///
+/// With --prefix or --from, all keys are selected first, and then confirmed, read and deleted in batches. A
+/// value written after its key was read survives, even under last-writer-wins. Missing keys are only counted.
+/// Exits 3 if some keys failed; run the command again to retry them.
 #[derive(Debug, Args)]
 pub(super) struct Delete {
     /// The key.
-    #[arg(value_name = "KEY")]
-    key: OsString,
+    #[arg(value_name = "KEY", required_unless_present_any = ["prefix", "from"])]
+    #[arg(conflicts_with_all = ["prefix", "from", "format", "Limits"])]
+    key: Option<OsString>,
+    /// Delete all keys with this prefix, which must not be empty.
+    #[arg(long, value_name = "PREFIX", conflicts_with_all = ["from", "format", "context_in", "context_out"])]
+    prefix: Option<OsString>,
+    /// Delete the keys listed in this file, in any output format of `keys`; `-` for standard input.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["context_in", "context_out"])]
+    from: Option<PathBuf>,
+    /// The format of that list [default: detected].
+    #[arg(long, value_name = "FORMAT")]
+    format: Option<list::ListFormat>,
+    /// Do not ask for confirmation of --prefix or --from.
+    #[arg(short, long)]
+    yes: bool,
     #[command(flatten)]
     place: Place,
     #[command(flatten)]
@@ -32,9 +54,11 @@ pub(super) struct Delete {
     /// Succeed even if the key does not exist.
     #[arg(long)]
     if_exists: bool,
-    /// Show where the tombstone would be written, without writing it.
+    /// Show where the tombstone would be written, or count the keys, without deleting anything.
     #[arg(short = 'n', long)]
     dry_run: bool,
+    #[command(flatten)]
+    limits: Limits,
 }
 
 impl Verb for Delete {
@@ -43,10 +67,13 @@ impl Verb for Delete {
         "dynamo-ctl delete cart:42",
         "dynamo-ctl delete cart:42 --if-exists",
         "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl delete cart:42 --context-in seen",
+        "dynamo-ctl delete --prefix session: --dry-run",
+        "dynamo-ctl keys --prefix tmp: -o jsonl | dynamo-ctl delete --from - --yes",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let key = self.place.key(&self.key)?;
+        let Some(key) = &self.key else { return self.run_bulk(app).await };
+        let key = self.place.key(key)?;
         let bucket = &self.place.bucket;
         let given = match &self.context_in {
             Some(path) => Some(stdio::context_in(path).await?),

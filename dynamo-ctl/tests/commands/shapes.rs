@@ -88,6 +88,8 @@ fn data(lab: &Lab, book: &mut Book) {
     book.note_lines("conflict watch", &watched.expect_code(0));
     book.note(lab, "conflict resolve", 0, &["conflict", "resolve", "shared", "--newest"]);
     book.note(lab, "bucket set", 0, &["bucket", "set", "carts", "--create", "--r", "1", "--w", "1"]);
+    book.note(lab, "bucket largest", 0, &["bucket", "largest"]);
+    book.note(lab, "delete", 0, &["delete", "--prefix", "gone", "--yes"]);
     book.note(lab, "bucket list", 0, &["bucket", "list"]);
     book.note(lab, "bucket show", 0, &["bucket", "show", "carts"]);
 }
@@ -131,10 +133,12 @@ fn looking(lab: &Lab, book: &mut Book) {
     book.note(lab, "status", 0, &["status"]);
     book.note(lab, "status --from", 0, &["status", "--from", "all"]);
     book.note(lab, "health", 0, &["health"]);
-    book.note(lab, "doctor", 0, &["doctor", "--except", "late,slow-replica,objective"]);
+    book.note(lab, "doctor", 0, &["doctor", "--except", "late,slow-replica,objective,lossy-link"]);
     book.note(lab, "doctor --thresholds", 0, &["doctor", "--thresholds"]);
     book.note(lab, "cluster show", 0, &["cluster", "show"]);
     book.note(lab, "node list", 0, &["node", "list", "--all"]);
+    book.note(lab, "node config", 0, &["node", "config", "node-1"]);
+    book.note(lab, "node reload", 0, &["node", "reload", "node-1"]);
     book.note(lab, "node show", 0, &["node", "show", "node-1"]);
     book.note(lab, "ring show", 0, &["ring", "show"]);
     book.note(lab, "ring owners", 0, &["ring", "owners", "cart:1"]);

@@ -1,5 +1,6 @@
 //! The `backup` commands and `restore`. `folder` describes the format.
 
+mod announce;
 mod copier;
 mod create;
 mod delta;
@@ -12,7 +13,7 @@ mod salvage;
 mod selection;
 mod settings;
 mod source;
-mod throttle;
+pub(super) mod throttle;
 
 use crate::verb::{Entry, group, verb};
 

@@ -1,4 +1,4 @@
-//! Rate limits and progress for backups and restores.
+//! Rate limits and progress for backups, restores and bulk deletes.
 
 use std::time::Instant;
 
@@ -8,9 +8,9 @@ use crate::dump::window::{DEFAULT_CONCURRENCY, Window};
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 
-// The options of both.
+// Their common options.
 #[derive(Debug, Args)]
-pub(super) struct Limits {
+pub(crate) struct Limits {
     /// Maximum keys per second, such as 500/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
@@ -19,7 +19,7 @@ pub(super) struct Limits {
     rate_bytes: Option<f64>,
     /// Maximum keys in flight [default: 128].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=4096))]
-    pub(super) concurrency: Option<u16>,
+    pub(crate) concurrency: Option<u16>,
     /// Progress display on standard error; `auto` shows progress only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
@@ -27,15 +27,15 @@ pub(super) struct Limits {
 
 impl Limits {
     /// The pages that a backup has in flight.
-    pub(super) fn read_window(&self) -> Window {
+    pub(crate) fn read_window(&self) -> Window {
         // The size of a line is not known yet. A wrong guess only makes the rate less even.
         let rate = self.rate.into_iter().chain(self.rate_bytes.map(|bytes| bytes / 1024.0)).reduce(f64::min);
         Window::new(self.concurrency.unwrap_or(DEFAULT_CONCURRENCY), rate)
     }
 }
 
-pub(super) struct Throttle {
-    pub(super) level: Level,
+pub(crate) struct Throttle {
+    pub(crate) level: Level,
     name: &'static str,
     began: Instant,
     shown: Duration,
@@ -46,7 +46,7 @@ pub(super) struct Throttle {
 }
 
 impl Throttle {
-    pub(super) fn new(name: &'static str, limits: &Limits, output: &Output) -> Self {
+    pub(crate) fn new(name: &'static str, limits: &Limits, output: &Output) -> Self {
         Self {
             level: Level::default(),
             name,
@@ -60,7 +60,7 @@ impl Throttle {
     }
 
     /// Counts keys of so many bytes in all. The returned future waits if that was too fast.
-    pub(super) fn count(
+    pub(crate) fn count(
         &mut self,
         keys: u64,
         bytes: u64,

@@ -1,0 +1,194 @@
+//! Deletes many keys, with a batch of reads and a batch of tombstones at a time.
+
+use dynamo_client::{BatchWrite, Client, ClientError, ConflictPolicy, GetOptions, Origin, PutOptions};
+use futures_util::{StreamExt, stream};
+use shared::token::Token;
+
+use super::{Delete, selection};
+use crate::command::backup::throttle::Throttle;
+use crate::command::place::known;
+use crate::consent::agreed_at_terminal;
+use crate::prelude::*;
+use crate::text::preview;
+
+/// After so many keys have failed, the cause is not theirs.
+const FAILURES_MAX: u64 = 100;
+
+const EXAMPLES_MAX: usize = 5;
+
+const RESUME: &str = "some keys may have been deleted; run the same command to delete the rest";
+
+enum Outcome {
+    Deleted,
+    NotFound,
+    Kept,
+}
+
+#[derive(Debug, Default, Serialize)]
+struct Summary {
+    bucket: String,
+    dry_run: bool,
+    selected: u64,
+    deleted: u64,
+    not_found: u64,
+    /// Keys that another client wrote between the read and the delete.
+    kept: u64,
+    failed: u64,
+}
+
+impl Summary {
+    fn line(&self) -> String {
+        let verb = if self.dry_run { "would delete" } else { "deleted" };
+        let mut parts = vec![format!("{verb} {} from bucket {}", count(self.deleted, "key"), self.bucket)];
+        let others =
+            [(self.not_found, "not found"), (self.kept, "written concurrently"), (self.failed, "failed")];
+        parts
+            .extend(others.iter().filter(|(keys, _)| *keys > 0).map(|(keys, what)| format!("{keys} {what}")));
+        parts.join("; ")
+    }
+}
+
+impl Delete {
+    pub(super) async fn run_bulk(&self, app: &mut App) -> Result<Exit, Stop> {
+        let (client, name) = (app.client_to_change(self.dry_run).await?, &self.place.bucket);
+        let map = client.map();
+        let (id, bucket) = known(&map, name)?;
+        map.quorum.with(None, self.write.w).map_err(|error| Problem::usage(error.to_string()))?;
+        let mut keys = match (&self.from, &self.prefix) {
+            (Some(path), _) => selection::listed(&client, &self.place, path, self.format).await?,
+            (None, prefix) => {
+                selection::with_prefix(app, &client, &self.place, &prefix.clone().unwrap_or_default()).await?
+            }
+        };
+        // Neighbours on the ring share owners and disk blocks.
+        keys.sort_by_cached_key(|key| Token::of(id, key));
+        if !keys.is_empty() {
+            self.confirm(app, &map, bucket.conflict_policy, &keys).await?;
+        }
+        let summary = self.delete_all(app, &client, bucket.conflict_policy, &keys).await?;
+        let (lines, failed) = (vec![summary.line()], summary.failed);
+        app.output.fact("delete-keys", summary, lines, name.as_str())?;
+        if failed > 0 {
+            let aborted = if failed >= FAILURES_MAX { "aborted: " } else { "" };
+            let problem = Problem::new(
+                Exit::Partly,
+                "keys-failed",
+                format!("{aborted}{} failed", count(failed, "key")),
+            );
+            return Err(if self.dry_run { problem } else { problem.after_a_change().try_this(RESUME) }.into());
+        }
+        Ok(Exit::Ok)
+    }
+
+    async fn confirm(
+        &self,
+        app: &mut App,
+        map: &ClusterMap,
+        policy: ConflictPolicy,
+        keys: &[Key],
+    ) -> Result<(), Stop> {
+        let selected = count(keys.len() as u64, "key");
+        let examples: Vec<_> = keys.iter().take(EXAMPLES_MAX).map(|key| self.shown(key)).collect();
+        let more = if keys.len() > EXAMPLES_MAX { ", ..." } else { "" };
+        app.output.note(&format!("{selected} selected: {}{more}", examples.join(", ")));
+        if policy == ConflictPolicy::Lww && !Members::find(app).await?.supports_tuning() {
+            app.output.note("until all nodes run release 0.3, a concurrent write to this last-writer-wins bucket may be deleted too");
+        }
+        if !self.dry_run {
+            let question = format!("delete {selected} from bucket {} of {}?", self.place.bucket, map.name);
+            agreed_at_terminal(&mut app.output, self.yes, &question).await?;
+            app.if_interrupted = Some(RESUME.to_owned());
+        }
+        Ok(())
+    }
+
+    async fn delete_all(
+        &self,
+        app: &mut App,
+        client: &Client,
+        policy: ConflictPolicy,
+        keys: &[Key],
+    ) -> Result<Summary, Stop> {
+        let (bucket, selected) = (self.place.bucket.to_string(), keys.len() as u64);
+        let mut summary = Summary { bucket, dry_run: self.dry_run, selected, ..Summary::default() };
+        let (window, timeout) = (self.limits.read_window(), Some(app.timeout()));
+        let mut throttle = Throttle::new("delete", &self.limits, &app.output);
+        let mut batches = stream::iter(keys.chunks(window.keys.into()))
+            .map(|keys| self.delete_batch(client, policy, timeout, keys))
+            .buffer_unordered(window.requests);
+        while summary.failed < FAILURES_MAX
+            && let Some((outcomes, bytes)) = batches.next().await
+        {
+            for (key, outcome) in &outcomes {
+                match outcome {
+                    Ok(Outcome::Deleted) => summary.deleted += 1,
+                    Ok(Outcome::NotFound) => summary.not_found += 1,
+                    Ok(Outcome::Kept) => {
+                        summary.kept += 1;
+                        app.output.note(&format!("{}: kept a concurrent write", self.shown(key)));
+                    }
+                    Err(error) => {
+                        summary.failed += 1;
+                        app.output.note(&format!("{}: {error}", self.shown(key)));
+                    }
+                }
+            }
+            throttle.level.failed = summary.failed;
+            throttle.level.parts = Some((throttle.level.records + outcomes.len() as u64, selected));
+            throttle.count(outcomes.len() as u64, bytes, &mut app.output)?.await;
+        }
+        Ok(summary)
+    }
+
+    /// Returns the outcome for each key, and the size of the values that were read.
+    async fn delete_batch<'a>(
+        &self,
+        client: &Client,
+        policy: ConflictPolicy,
+        timeout: Option<Duration>,
+        keys: &'a [Key],
+    ) -> (Vec<(&'a Key, Result<Outcome, ClientError>)>, u64) {
+        let (bucket, strict) = (&self.place.bucket, self.write.strictness.wanted());
+        let options = PutOptions {
+            w: self.write.w,
+            strict,
+            durability: self.write.durability,
+            timeout,
+            ..PutOptions::default()
+        };
+        let named: Vec<_> = keys.iter().map(|key| (bucket.clone(), key.clone())).collect();
+        let (mut outcomes, mut found, mut writes, mut bytes) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        // Under last-writer-wins a tombstone must rank just above what was read, or it would defeat a concurrent write.
+        let origin = Origin::new(if policy == ConflictPolicy::Lww { 0 } else { now_ms() }, policy);
+        for (key, got) in
+            keys.iter().zip(client.get_batch(&named, &GetOptions { r: None, strict, timeout }).await)
+        {
+            let values = || got.iter().flat_map(|got| &got.siblings).flat_map(|sibling| &sibling.value);
+            bytes += values().map(|value| value.len() as u64).sum::<u64>();
+            match (values().count(), got) {
+                (_, Err(error)) => outcomes.push((key, Err(error))),
+                (0, _) => outcomes.push((key, Ok(Outcome::NotFound))),
+                _ if self.dry_run => outcomes.push((key, Ok(Outcome::Deleted))),
+                (_, Ok(got)) => {
+                    let options = PutOptions { context: Some(got.context), ..options };
+                    let mut write = BatchWrite::new(bucket.clone(), key.clone(), None, options);
+                    write.origin = Some(origin);
+                    writes.push(write);
+                    found.push(key);
+                }
+            }
+        }
+        for (key, written) in found.into_iter().zip(client.write_batch(writes).await) {
+            // There is a context only if the tombstone is all that is left.
+            outcomes.push((
+                key,
+                written.map(|written| written.context.map_or(Outcome::Kept, |_| Outcome::Deleted)),
+            ));
+        }
+        (outcomes, bytes)
+    }
+
+    fn shown(&self, key: &Key) -> String {
+        format!("`{}`", preview(&self.place.key_encoding.encode(key.as_bytes()), 80))
+    }
+}

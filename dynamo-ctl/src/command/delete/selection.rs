@@ -1,0 +1,71 @@
+//! The keys of a bulk delete. All are known before the first is deleted, so bad input changes nothing.
+
+use dynamo_client::{Client, GetOptions, ScanOptions};
+
+use super::list::{ListFormat, Parser};
+use crate::command::place::Place;
+use crate::prelude::*;
+use crate::stdio;
+use crate::text::preview;
+
+const LIST_BYTES_MAX: usize = 1 << 30;
+
+/// How many lines are looked up to check a guessed format.
+const PROBES_MAX: usize = 256;
+
+pub(super) async fn with_prefix(
+    app: &App,
+    client: &Client,
+    place: &Place,
+    prefix: &OsString,
+) -> Result<Vec<Key>, Problem> {
+    let mut options = ScanOptions::default();
+    options.timeout = Some(app.timeout());
+    options.prefix =
+        place.key_encoding.decode(prefix).map_err(|wrong| Problem::usage("invalid prefix").because(wrong))?;
+    if options.prefix.is_empty() {
+        let bucket = &place.bucket;
+        return Err(Problem::usage("the prefix is empty; nothing was deleted").try_this(format!(
+            "to delete every key, run `dynamo-ctl keys -b {bucket} -o jsonl | dynamo-ctl delete -b {bucket} --from -`"
+        )));
+    }
+    let (mut stream, mut keys) = (client.scan(&place.bucket, &options).await?, Vec::new());
+    while let Some(key) = stream.next().await {
+        keys.push(key.map_err(|missing| missing.error)?);
+    }
+    Ok(keys)
+}
+
+pub(super) async fn listed(
+    client: &Client,
+    place: &Place,
+    path: &Path,
+    format: Option<ListFormat>,
+) -> Result<Vec<Key>, Problem> {
+    let invalid = |cause| {
+        Problem::usage("cannot read the list of keys; nothing was deleted")
+            .because(cause)
+            .try_this("correct the list, or name its format: --format lines takes each line byte for byte")
+    };
+    let input = stdio::bytes(path, LIST_BYTES_MAX).await?;
+    let parser = Parser { bucket: &place.bucket, encoding: place.key_encoding };
+    let chosen = format.unwrap_or_else(|| ListFormat::guess(&input));
+    let mut keys = parser.parse(&input, chosen).map_err(invalid)?;
+    keys.sort_unstable();
+    keys.dedup();
+    if format.is_some() || chosen == ListFormat::Lines {
+        return Ok(keys);
+    }
+    // A key may end with a carriage return or look like JSON. A wrong guess would then delete another key.
+    let literal = parser.split(&input, b'\n').flatten().filter(|line| keys.binary_search(line).is_err());
+    let probes: Vec<_> = literal.take(PROBES_MAX).map(|line| (place.bucket.clone(), line)).collect();
+    for ((_, line), got) in probes.iter().zip(client.get_batch(&probes, &GetOptions::default()).await) {
+        if got?.siblings.iter().any(|sibling| sibling.value.is_some()) {
+            let (format, line) = (format!("{chosen:?}").to_lowercase(), preview(line.as_bytes(), 80));
+            return Err(invalid(format!(
+                "it looks like --format {format}, but its line `{line}` is itself a key"
+            )));
+        }
+    }
+    Ok(keys)
+}
