@@ -3,15 +3,17 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::findings::evidence::{NOTICED_MS, PRESENT_SECONDS};
+use dynamo_client::findings::evidence::{NOTICED_MS, PRESENT_SECONDS, QUERIES};
 use dynamo_client::findings::viewpoint::summary;
-use dynamo_client::findings::{Evidence, Facts, Finding, Severity, Thresholds, Viewpoint, absence};
+use dynamo_client::findings::{Criteria, Diagnosis, Evidence, Facts, Severity, Viewpoint, absence};
 use dynamo_client::shell::quoted;
 use dynamo_client::{Answers, ClientError, Observer, census};
+use futures_util::future::join_all;
 use shared::error::Failure;
 use shared::map::ClusterMap;
 use shared::wire::Plane;
 use shared::wire::cluster::NodeView;
+use shared::wire::control::{Query, Report};
 use shared::wire::look::{Liveness, Look, NodeStatus, Seen};
 use shared::wire::telemetry::{Resolution, Since, Start};
 use shared::wire::vitals::CertificateSummary;
@@ -35,16 +37,16 @@ pub(crate) struct Survey {
     pub(crate) nodes: Vec<NodeView>,
     pub(crate) statuses: Answers<NodeStatus>,
     pub(crate) facts: Facts,
-    pub(crate) findings: Vec<Finding>,
+    pub(crate) findings: Vec<Diagnosis>,
 }
 
 impl Survey {
     /// With the thresholds of the file of profiles.
     pub(crate) async fn take(app: &App, members: &Members) -> Result<Self, Stop> {
-        Self::with(app, members, &Thresholds::default().with(app.profiles()?.thresholds())).await
+        Self::with(app, members, &Criteria::default().with(app.profiles()?.thresholds())).await
     }
 
-    pub(crate) async fn with(app: &App, members: &Members, thresholds: &Thresholds) -> Result<Self, Stop> {
+    pub(crate) async fn with(app: &App, members: &Members, thresholds: &Criteria) -> Result<Self, Stop> {
         let (began_ms, within) = (now_ms(), app.global.timeout.unwrap_or(PATIENCE));
         let mut nodes: Vec<NodeView> = members.with_lost().cloned().collect();
         nodes.sort_by(|one, other| one.name.cmp(&other.name));
@@ -66,11 +68,32 @@ impl Survey {
             let left = Duration::from_millis((began_ms + NOTICED_MS).saturating_sub(now_ms()));
             tokio::time::sleep(left.min(within)).await;
         }
-        ask_again(observer, began_ms, &mut statuses, &mut evidence).await;
-        let facts = evidence.facts(now_ms(), thresholds, &viewpoint(app)?).ok_or_else(strange)?;
+        let responding: Vec<SocketAddr> =
+            statuses.iter().filter(|(_, status)| status.is_ok()).map(|(address, _)| *address).collect();
+        let (reports, ()) = tokio::join!(
+            reports(observer, &responding),
+            ask_again(observer, began_ms, &mut statuses, &mut evidence)
+        );
+        reports.iter().for_each(|(at_ms, from, report)| evidence.hear_report(*at_ms, *from, report));
+        let facts = evidence.facts(now_ms(), &thresholds.into(), &viewpoint(app)?).ok_or_else(strange)?;
         acquaintances(map.cluster).see(absence::last_seen(&facts));
-        Ok(Self { findings: evidence.findings(&facts), map, nodes, statuses, facts })
+        Ok(Self { findings: evidence.diagnose_facts(&facts, thresholds), map, nodes, statuses, facts })
     }
+}
+
+/// The reports that checks use, with their arrival times. Nodes before release 0.3 have none.
+async fn reports(observer: &Observer, addresses: &[SocketAddr]) -> Vec<(u64, SocketAddr, Report)> {
+    let ask = |address, query| async move {
+        observer.query(address, query).await.ok().map(|report| (now_ms(), address, report))
+    };
+    let per_node = QUERIES.iter().filter(|query| **query != Query::BucketUsage);
+    let asked: Vec<_> =
+        per_node.flat_map(|query| addresses.iter().map(move |&address| ask(address, query))).collect();
+    let mut reports: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
+    if let Some(&(_, fastest, _)) = reports.iter().min_by_key(|(at_ms, ..)| *at_ms) {
+        reports.extend(ask(fastest, &Query::BucketUsage).await);
+    }
+    reports
 }
 
 fn is_silent(status: &Result<NodeStatus, ClientError>) -> bool {
@@ -134,8 +157,8 @@ fn viewpoint(app: &App) -> Result<Viewpoint, Problem> {
 }
 
 /// A line for each finding, symptoms indented under their cause.
-pub(crate) fn outline(findings: &[Finding]) -> Vec<String> {
-    let line = |finding: &Finding| match finding.severity {
+pub(crate) fn outline(findings: &[Diagnosis]) -> Vec<String> {
+    let line = |finding: &Diagnosis| match finding.severity {
         _ if finding.is_symptom => format!("    {}", finding.what),
         Severity::Note => format!("- {}", finding.what),
         _ => format!("! {}", finding.what),

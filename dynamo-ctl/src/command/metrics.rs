@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 
-use dynamo_client::findings::{Code, Finding, Severity};
+use dynamo_client::findings::{Check, Diagnosis, Severity};
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -63,14 +63,14 @@ async fn judge(app: &mut App) -> Result<String, Stop> {
     let findings = match Members::find_within(app, app.global.timeout.unwrap_or(PATIENCE)).await {
         Ok(members) => Survey::take(app, &members).await?.findings,
         Err(Stop::Problem(problem)) if ["no-node-reachable", "no-answer"].contains(&problem.code) => {
-            vec![Finding::new(Severity::Critical, Code::AllDown, "", "")]
+            vec![Diagnosis::new(Severity::Critical, Check::AllDown, "", "")]
         }
         Err(stop) => return Err(stop),
     };
     // The profile's name is known even when no node answers.
     let (cluster, _) = app.profile()?;
     let mut series: BTreeMap<String, usize> = BTreeMap::new();
-    for Finding { code, node, severity, is_symptom, .. } in
+    for Diagnosis { code, node, severity, is_symptom, .. } in
         findings.iter().filter(|finding| !finding.is_past())
     {
         let (node, severity) = (node.as_deref().unwrap_or_default(), serde_json::json!(severity));

@@ -6,7 +6,7 @@ mod waiting;
 
 use dynamo_client::ClientError;
 use dynamo_client::findings::background::Activity;
-use dynamo_client::findings::{Code, Finding};
+use dynamo_client::findings::{Check, Diagnosis};
 use dynamo_client::health::PartitionHealth;
 use shared::wire::cluster::{ClusterView, NodeView, Status as Standing};
 use shared::wire::look::NodeStatus;
@@ -194,8 +194,8 @@ impl NodeReport {
 }
 
 /// Whether a finding means that a member does not do its part.
-fn degrades(finding: &Finding) -> bool {
-    use Code::{
+fn degrades(finding: &Diagnosis) -> bool {
+    use Check::{
         AllDown, CutOff, Down, EmptyMember, NoQuorum, OldState, Refill, Refuses, ShortQuorum, Twin,
         Uncompared, Unreachable,
     };

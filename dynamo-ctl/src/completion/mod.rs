@@ -12,8 +12,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use dynamo_client::Profiles;
-use dynamo_client::findings::Code;
-use dynamo_client::findings::thresholds::{KNOBS, Knob};
+use dynamo_client::findings::thresholds::Knob;
+use dynamo_client::findings::{Check, Criteria};
 use dynamo_handouts::{Candidate, Wanted, script};
 use serde::Serialize;
 use shared::id::Name;
@@ -45,6 +45,8 @@ enum Kind {
     /// Of a finding.
     Finding,
     Threshold,
+    /// An output field of the command.
+    Column,
 }
 
 /// What is asked for at once, and kept together.
@@ -67,6 +69,7 @@ impl Kind {
             (["node", "join"] | ["cluster", "init"], _, "NODE") | (["node", "replace"], "by", _) => {
                 Self::Waiting
             }
+            (_, "columns" | "sort_by" | "sort-by", _) => Self::Column,
             (["explain"], _, "CODE") => Self::Code,
             (["doctor"], "only" | "except", _) => Self::Finding,
             (["doctor"], "threshold", _) => Self::Threshold,
@@ -84,7 +87,7 @@ impl Kind {
 
     fn subject(self) -> Option<Subject> {
         match self {
-            Self::Profile | Self::Code | Self::Finding | Self::Threshold => None,
+            Self::Profile | Self::Code | Self::Finding | Self::Threshold | Self::Column => None,
             Self::Member | Self::Waiting | Self::Zone | Self::Bucket | Self::Operation | Self::Staged => {
                 Some(Subject::Cluster)
             }
@@ -101,19 +104,28 @@ pub fn serve(arguments: &[OsString]) -> Option<ExitCode> {
 
 /// What there is of a kind; nothing, where that cannot be found out.
 fn known(wanted: &Wanted<'_>, kind: Kind) -> Vec<Candidate> {
-    let mut words = own(kind).or_else(|| found(wanted, kind)).unwrap_or_default();
+    let mut words = own(wanted, kind).or_else(|| found(wanted, kind)).unwrap_or_default();
     words.retain(|candidate| !wanted.before.contains(&candidate.word.as_str()));
     words
 }
 
 /// What this program itself has names for.
-fn own(kind: Kind) -> Option<Vec<Candidate>> {
+fn own(wanted: &Wanted<'_>, kind: Kind) -> Option<Vec<Candidate>> {
     Some(match kind {
+        Kind::Column => crate::change::fields_named(&wanted.path.join(" "))
+            .iter()
+            .map(|field| Candidate::new(field, ""))
+            .collect(),
         Kind::Code => explain::all().map(|entry| Candidate::new(entry.code, entry.what)).collect(),
-        Kind::Finding => Code::ALL.iter().map(|code| Candidate::new(code.as_str(), code.meaning())).collect(),
+        Kind::Finding => {
+            Check::ALL.iter().map(|code| Candidate::new(code.as_str(), code.meaning())).collect()
+        }
         Kind::Threshold => {
             let about = |knob: &Knob| format!("{} by default; {}", knob.unit.text(knob.default), knob.about);
-            KNOBS.iter().map(|knob| Candidate::new(format!("{}=", knob.name), about(knob))).collect()
+            Criteria::KNOBS
+                .iter()
+                .map(|knob| Candidate::new(format!("{}=", knob.name), about(knob)))
+                .collect()
         }
         _ => return None,
     })
@@ -190,6 +202,8 @@ mod tests {
             ("dynamo-ctl op wait ", Kind::Operation),
             ("dynamo-ctl plan clear ", Kind::Staged),
             ("dynamo-ctl explain ", Kind::Code),
+            ("dynamo-ctl node list --columns name,", Kind::Column),
+            ("dynamo-ctl status --sort-by ", Kind::Column),
             ("dynamo-ctl doctor --node ", Kind::Member),
             ("dynamo-ctl status --from ", Kind::Member),
             ("dynamo-ctl health --if-lost a,", Kind::Member),

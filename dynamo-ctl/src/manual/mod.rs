@@ -8,8 +8,7 @@ mod others;
 mod recipes;
 
 use clap::Command;
-use dynamo_client::findings::Code;
-use dynamo_client::findings::thresholds::KNOBS;
+use dynamo_client::findings::{Check, Criteria};
 use dynamo_handouts::{Manual, Page, Section, Shell};
 
 use crate::exit;
@@ -138,8 +137,8 @@ fn sections(page: &str) -> Vec<Section> {
 /// Every finding and threshold.
 fn doctor_sections() -> Vec<Section> {
     let found =
-        Code::ALL.iter().map(|code| (code.to_string(), format!("{} {}", code.meaning(), code.mend())));
-    let thresholds = KNOBS.iter().map(|knob| {
+        Check::ALL.iter().map(|code| (code.to_string(), format!("{} {}", code.meaning(), code.mend())));
+    let thresholds = Criteria::KNOBS.iter().map(|knob| {
         (knob.name.to_owned(), format!("{} [default: {}]", knob.about, knob.unit.text(knob.default)))
     });
     vec![Section::List("FINDINGS", found.collect()), Section::List("THRESHOLDS", thresholds.collect())]

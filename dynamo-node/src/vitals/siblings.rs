@@ -8,7 +8,7 @@ use shared::id::BucketId;
 use shared::key::Key;
 use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictsAsked, ConflictsPage};
 
-const KEYS_MAX: usize = 5;
+const KEYS_MAX: usize = 64;
 
 /// The length of a page while background work is throttled: requests wait while it is read.
 const SHORT_PAGE: u32 = 128;
@@ -55,14 +55,16 @@ impl SiblingScan {
         self.rests_until = now.plus_ms(took_ms.saturating_mul(REST_TIMES).min(REST_MS_MAX));
         let Some((page, state)) = page else { return };
         self.found.extend(page.conflicts);
+        let limit = |conflict: &Conflict| {
+            let own = state.buckets.get(&conflict.bucket).and_then(|bucket| bucket.siblings_max);
+            own.unwrap_or(state.siblings_max).max(1)
+        };
         self.found.sort_by_cached_key(|conflict| {
-            let limit = state.buckets.get(&conflict.bucket).and_then(|bucket| bucket.siblings_max);
-            Reverse(
-                u64::from(conflict.note.siblings) * 10_000
-                    / u64::from(limit.unwrap_or(state.siblings_max).max(1)),
-            )
+            Reverse(u64::from(conflict.note.siblings) * 10_000 / u64::from(limit(conflict)))
         });
-        self.found.truncate(KEYS_MAX);
+        // One key below half its limit shows `doctor` that the count of the others is exact.
+        let near = self.found.iter().filter(|conflict| conflict.note.siblings >= limit(conflict) / 2).count();
+        self.found.truncate((near + 1).min(KEYS_MAX));
         self.after = page.next;
         if self.after.is_none() {
             self.crowded = std::mem::take(&mut self.found);

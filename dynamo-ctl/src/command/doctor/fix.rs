@@ -1,6 +1,6 @@
 //! `doctor --fix`: runs the steps of a finding after confirmation.
 
-use dynamo_client::findings::{Code, Finding, Risk, Step};
+use dynamo_client::findings::{Check, Diagnosis, Risk, Step};
 use tokio::process::Command;
 
 use crate::consent::agreed;
@@ -19,20 +19,20 @@ pub(super) struct FixOptions {
     yes: bool,
     /// With --fix: approve the fixes for these findings, even if they are irreversible.
     #[arg(long, value_name = "CODE,...", value_delimiter = ',', requires = "fixes")]
-    confirm: Vec<Code>,
+    confirm: Vec<Check>,
     /// With --fix: how long to wait for each finding to clear.
     #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = units::duration, requires = "fixes")]
     pub(super) wait: Duration,
 }
 
 /// The worst cause that has steps and was not tried yet.
-pub(super) fn next<'a>(findings: &'a [Finding], tried: &[Finding]) -> Option<&'a Finding> {
+pub(super) fn next<'a>(findings: &'a [Diagnosis], tried: &[Diagnosis]) -> Option<&'a Diagnosis> {
     let mut fixable = findings.iter().filter(|finding| !finding.is_symptom && !finding.steps.is_empty());
     fixable.find(|finding| !tried.iter().any(|earlier| is_same(earlier, finding)))
 }
 
 /// Whether a later finding is the same trouble, still there. Without a node, its steps tell which key or file it is about.
-pub(super) fn is_same(earlier: &Finding, later: &Finding) -> bool {
+pub(super) fn is_same(earlier: &Diagnosis, later: &Diagnosis) -> bool {
     !later.is_past()
         && (earlier.code, &earlier.node) == (later.code, &later.node)
         && (earlier.node.is_some() || earlier.steps == later.steps)
@@ -44,7 +44,7 @@ impl FixOptions {
     }
 
     /// Runs or shows the steps. `false`: there was no consent, so there is nothing to wait for.
-    pub(super) async fn apply(&self, app: &mut App, finding: &Finding) -> Result<bool, Stop> {
+    pub(super) async fn apply(&self, app: &mut App, finding: &Diagnosis) -> Result<bool, Stop> {
         let options = app.cluster_options();
         let ctl = format!("dynamo-ctl{options}");
         let (own, manual): (Vec<&Step>, Vec<_>) =

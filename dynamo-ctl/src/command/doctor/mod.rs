@@ -4,7 +4,7 @@ mod fix;
 mod report;
 mod thresholds;
 
-use dynamo_client::findings::{Adjustment, Code, Finding, Severity, Thresholds};
+use dynamo_client::findings::{Adjustment, Check, Criteria, Diagnosis, Severity};
 
 use self::thresholds::Overrides;
 use crate::poll::Poller;
@@ -36,10 +36,10 @@ pub(super) struct Doctor {
     node: Vec<Name>,
     /// Only findings with these codes.
     #[arg(long, value_name = "CODE,...", value_delimiter = ',')]
-    only: Vec<Code>,
+    only: Vec<Check>,
     /// Exclude findings with these codes.
     #[arg(long, value_name = "CODE,...", value_delimiter = ',', conflicts_with = "only")]
-    except: Vec<Code>,
+    except: Vec<Check>,
     /// Set a threshold, such as hints-age=10m. May be given more than once.
     #[arg(long, value_name = "NAME=VALUE")]
     threshold: Vec<Adjustment>,
@@ -118,7 +118,7 @@ impl Verb for Doctor {
 
 impl Doctor {
     /// Looks at the cluster. Returns all of it, and the findings that were asked for.
-    async fn examine(&self, app: &mut App, thresholds: &Thresholds) -> Result<(Survey, Vec<Finding>), Stop> {
+    async fn examine(&self, app: &mut App, thresholds: &Criteria) -> Result<(Survey, Vec<Diagnosis>), Stop> {
         let members = Members::find_within(app, app.global.timeout.unwrap_or(PATIENCE)).await?;
         let nodes = self.node.iter().map(|typed| Ok(members.member(typed)?.name.clone()));
         let nodes: Vec<Name> = nodes.collect::<Result<_, Problem>>()?;
@@ -130,13 +130,15 @@ impl Doctor {
                 is_cause_told = is_wanted;
             }
             if is_wanted {
-                told.push(Finding { is_symptom: finding.is_symptom && is_cause_told, ..finding.clone() });
+                let mut finding = finding.clone();
+                finding.is_symptom &= is_cause_told;
+                told.push(finding);
             }
         }
         Ok((survey, told))
     }
 
-    fn is_wanted(&self, finding: &Finding, nodes: &[Name]) -> bool {
+    fn is_wanted(&self, finding: &Diagnosis, nodes: &[Name]) -> bool {
         let is_of_node = || nodes.iter().any(|name| finding.node.as_deref() == Some(name.as_str()));
         self.severity.covers(finding.severity)
             && (nodes.is_empty() || is_of_node())
@@ -145,11 +147,11 @@ impl Doctor {
     }
 }
 
-fn exit(findings: &[Finding]) -> Exit {
-    if findings.iter().any(|finding| finding.code == Code::NoQuorum) {
+fn exit(findings: &[Diagnosis]) -> Exit {
+    if findings.iter().any(|finding| finding.code == Check::NoQuorum) {
         return Exit::Unavailable;
     }
-    let is_problem = |finding: &Finding| finding.severity != Severity::Note;
+    let is_problem = |finding: &Diagnosis| finding.severity != Severity::Note;
     if findings.iter().any(is_problem) { Exit::Degraded } else { Exit::Ok }
 }
 
@@ -160,8 +162,10 @@ mod tests {
     use super::*;
     use crate::cli;
 
-    fn finding(severity: Severity, code: Code, node: Option<&str>) -> Finding {
-        Finding { node: node.map(str::to_owned), ..Finding::new(severity, code, "", "health") }
+    fn finding(severity: Severity, code: Check, node: Option<&str>) -> Diagnosis {
+        let mut finding = Diagnosis::new(severity, code, "", "health");
+        finding.node = node.map(str::to_owned);
+        finding
     }
 
     fn doctor(line: &[&str]) -> Result<Doctor, String> {
@@ -174,18 +178,18 @@ mod tests {
     fn notes_are_no_reason_to_fail_and_a_lost_quorum_is_worst() {
         let of = |severity, code| finding(severity, code, None);
         assert_eq!(exit(&[]), Exit::Ok);
-        assert_eq!(exit(&[of(Severity::Note, Code::NotAdmitted)]), Exit::Ok);
-        assert_eq!(exit(&[of(Severity::Critical, Code::Down)]), Exit::Degraded);
+        assert_eq!(exit(&[of(Severity::Note, Check::NotAdmitted)]), Exit::Ok);
+        assert_eq!(exit(&[of(Severity::Critical, Check::Down)]), Exit::Degraded);
         assert_eq!(
-            exit(&[of(Severity::Warning, Code::Hints), of(Severity::Critical, Code::NoQuorum)]),
+            exit(&[of(Severity::Warning, Check::Hints), of(Severity::Critical, Check::NoQuorum)]),
             Exit::Unavailable
         );
     }
 
     #[test]
     fn what_is_told_is_what_was_asked_for() {
-        let hints = finding(Severity::Warning, Code::Hints, Some("node-3"));
-        let overlap = finding(Severity::Note, Code::NoOverlap, None);
+        let hints = finding(Severity::Warning, Check::Hints, Some("node-3"));
+        let overlap = finding(Severity::Note, Check::NoOverlap, None);
         for (line, hints_told, overlap_told) in [
             (&[][..], true, true),
             (&["--severity", "warning"][..], true, false),

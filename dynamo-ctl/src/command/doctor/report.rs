@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_client::findings::{Finding, Severity, Step};
+use dynamo_client::findings::{Diagnosis, Severity, Step};
 
 use crate::output::{Format, Shape};
 use crate::prelude::*;
@@ -48,7 +48,7 @@ struct StepRow {
 }
 
 impl FindingRow {
-    fn new(finding: &Finding, ctl: &str) -> Self {
+    fn new(finding: &Diagnosis, ctl: &str) -> Self {
         let step = |step: &Step| StepRow { host: step.host().map(str::to_owned), line: step.line(ctl) };
         Self {
             severity: finding.severity,
@@ -68,7 +68,7 @@ impl FindingRow {
 
 /// Builds the report. `left_out` is the number of findings that were filtered out.
 pub(super) fn document(
-    findings: &[Finding],
+    findings: &[Diagnosis],
     ctl: &str,
     silent: &[String],
     members: usize,
@@ -87,7 +87,7 @@ pub(super) fn document(
     let items: Vec<FindingRow> = findings.iter().map(|finding| FindingRow::new(finding, ctl)).collect();
     let asked = count(members as u64, "node");
     let others = if left_out == 0 { String::new() } else { format!(", {left_out} filtered out") };
-    let lines = vec![if findings.iter().all(Finding::is_past) {
+    let lines = vec![if findings.iter().all(Diagnosis::is_past) {
         let nothing = if left_out == 0 { "no problems found" } else { "no matching problems" };
         format!("{nothing} ({asked} checked{others})")
     } else {
@@ -185,26 +185,25 @@ impl Item for FindingRow {
 #[cfg(test)]
 mod tests {
 
-    use dynamo_client::findings::Code;
+    use dynamo_client::findings::Check;
 
     use super::*;
     use crate::cli;
     use crate::output::tests::captured;
 
-    fn finding(severity: Severity, code: Code) -> Finding {
-        Finding {
-            node: Some("node-3".into()),
-            evidence: vec!["no answer".into(), "down for node-1".into()],
-            advice: "start it again",
-            ..Finding::new(severity, code, "node-3 is down for 3m12s", "node show node-3")
-        }
+    fn finding(severity: Severity, code: Check) -> Diagnosis {
+        let mut finding = Diagnosis::new(severity, code, "node-3 is down for 3m12s", "node show node-3");
+        finding.node = Some("node-3".into());
+        finding.evidence = vec!["no answer".into(), "down for node-1".into()];
+        finding.advice = "start it again";
+        finding
     }
 
     #[test]
     fn people_get_a_paragraph_with_the_command_and_programs_all_of_it() {
         let written = |format| {
             let (mut output, out, _) = captured(Some(format), false);
-            let all = vec![finding(Severity::Critical, Code::Down), finding(Severity::Note, Code::Drained)];
+            let all = vec![finding(Severity::Critical, Check::Down), finding(Severity::Note, Check::Drained)];
             print(&mut output, &document(&all, "dynamo-ctl", &["node-3".to_owned()], 3, 0)).unwrap();
             out.text()
         };

@@ -1,7 +1,6 @@
 //! `doctor --thresholds`: every threshold, and where it was set.
 
-use dynamo_client::findings::thresholds::KNOBS;
-use dynamo_client::findings::{Adjustment, Adjustments, Thresholds};
+use dynamo_client::findings::{Adjustment, Adjustments, Criteria};
 use serde::Serialize;
 
 use crate::app::Origin;
@@ -19,8 +18,8 @@ impl Overrides {
         Self { file: file.clone(), flags: flags.iter().copied().collect() }
     }
 
-    pub(super) fn thresholds(&self) -> Thresholds {
-        Thresholds::default().with(&self.file).with(&self.flags)
+    pub(super) fn thresholds(&self) -> Criteria {
+        Criteria::default().with(&self.file).with(&self.flags)
     }
 
     fn origin(&self, name: &str) -> Origin {
@@ -46,7 +45,12 @@ impl Overrides {
                 about: knob.about,
             }
         };
-        Document { kind: "thresholds", head: (), lines: Vec::new(), items: KNOBS.iter().map(form).collect() }
+        Document {
+            kind: "thresholds",
+            head: (),
+            lines: Vec::new(),
+            items: Criteria::KNOBS.iter().map(form).collect(),
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use dynamo_client::Answers;
 use dynamo_client::Attempts;
-use dynamo_client::findings::{Evidence, Thresholds, Viewpoint, findings};
+use dynamo_client::findings::{Criteria, Evidence, Thresholds, Viewpoint};
 use shared::id::{Boot, ClusterId, NodeId};
 use shared::level::Durability;
 use shared::map::Member;
@@ -122,7 +122,16 @@ fn result_of(
         }
     }
     let facts = evidence.facts(NOW_MS, &Thresholds::default(), &Viewpoint::default()).unwrap();
-    document(&Survey { map: map(), nodes, statuses, findings: findings(&facts), facts }, &view)
+    document(
+        &Survey {
+            map: map(),
+            nodes,
+            statuses,
+            findings: evidence.diagnose_facts(&facts, &Criteria::default()),
+            facts,
+        },
+        &view,
+    )
 }
 
 fn printed(answers: Answers<NodeStatus>, format: Format) -> String {

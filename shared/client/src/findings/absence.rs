@@ -9,14 +9,14 @@ use shared::wire::vitals::LastWords;
 
 use super::facts::{Facts, NodeFacts};
 use super::viewpoint::Viewpoint;
-use super::{Code, Finding, Severity, Step, certificates, count, few, quorums, remedy, time};
+use super::{Check, Diagnosis, Finding, Severity, Step, certificates, count, few, quorums, remedy, time};
 use crate::acquaintances::LastSeen;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let members = facts.nodes.iter().filter(|node| node.status != Status::Lost);
     let mut silent: Vec<_> = members.filter_map(|node| Some((node, node.told.as_ref().err()?))).collect();
     if facts.told().next().is_none() {
-        findings.push(nobody(&facts.viewpoint, facts.now_ms, &last_seen(facts)));
+        findings.push(all_down(&facts.viewpoint, facts.now_ms, &last_seen(facts)));
     }
     let regained =
         if silent.len() > 1 { quorums::regained(facts) } else { std::collections::BTreeMap::new() };
@@ -50,8 +50,12 @@ pub fn last_seen(facts: &Facts) -> Vec<LastSeen> {
 
 /// No member answers.
 pub fn nobody(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Finding {
+    all_down(viewpoint, now_ms, members).frozen().expect("all-down has a `Code`")
+}
+
+pub(super) fn all_down(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Diagnosis {
     let what = "no node responds: all are down, or unreachable from this host";
-    let mut finding = Finding::new(Severity::Critical, Code::AllDown, what, "profile show")
+    let mut finding = Diagnosis::new(Severity::Critical, Check::AllDown, what, "profile show")
         .advise("start the nodes in any order; acknowledged writes are on their disks");
     for LastSeen { name, address, at_ms, host, start } in members {
         let seen = at_ms.map_or_else(String::new, |at_ms| {
@@ -65,15 +69,7 @@ pub fn nobody(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Findi
     finding
 }
 
-impl Finding {
-    /// Whether it says that this node is down, and not merely that it has not answered.
-    pub fn calls_down(&self, node: &str) -> bool {
-        self.code == Code::Down
-            && self.what.strip_prefix(node).is_some_and(|rest| rest.starts_with(" is down"))
-    }
-}
-
-fn silence(facts: &Facts, node: &NodeFacts) -> Finding {
+fn silence(facts: &Facts, node: &NodeFacts) -> Diagnosis {
     let (name, known) = (&node.name, &node.background);
     let (up, down) = (facts.seen_by(node.node, Liveness::Up), facts.seen_by(node.node, Liveness::Down));
     let expired = facts.certificate_of(name).filter(|certificate| certificate.is_expired(facts.now_ms));
@@ -82,9 +78,9 @@ fn silence(facts: &Facts, node: &NodeFacts) -> Finding {
     };
     if known.is_heard_by_others {
         let what = format!("{name} is unreachable from this host, but its peers see it");
-        return Finding::new(
+        return Diagnosis::new(
             Severity::Warning,
-            Code::Unreachable,
+            Check::Unreachable,
             what,
             command("status --from all".to_owned()),
         )
@@ -102,8 +98,8 @@ fn silence(facts: &Facts, node: &NodeFacts) -> Finding {
         None => format!("{name} is down{since}"),
     };
     let severity = if down.is_empty() { Severity::Warning } else { Severity::Critical };
-    let mut finding =
-        Finding::new(severity, Code::Down, what, command(format!("node show {name}"))).since(known.heard_ms);
+    let mut finding = Diagnosis::new(severity, Check::Down, what, command(format!("node show {name}")))
+        .since(known.heard_ms);
     if !down.is_empty() {
         finding = finding.shown_by(format!("reported down by {}", few(&down)));
     }

@@ -1,7 +1,7 @@
 //! Findings about CA expiry and CA rotation.
 
 use super::facts::{AuthorityFacts, CertificateFacts, Facts};
-use super::{Code, Finding, Severity, date, few, time};
+use super::{Check, Diagnosis, Severity, date, few, time};
 use crate::shell::quoted;
 
 /// How many times earlier than of a certificate the end of an authority is told: every certificate has to be issued anew before it.
@@ -12,7 +12,7 @@ pub fn newest<T>(all: &[T], since: impl Fn(&T) -> u64) -> Option<&T> {
     all.iter().rev().max_by_key(|authority| since(authority))
 }
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let Some(newest) = newest(&facts.authorities, |authority| authority.since_ms) else { return };
     findings.extend(ending(facts, newest));
     let is_other = |authority: &&AuthorityFacts| authority.name != newest.name;
@@ -22,7 +22,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     }
 }
 
-fn ending(facts: &Facts, authority: &AuthorityFacts) -> Option<Finding> {
+fn ending(facts: &Facts, authority: &AuthorityFacts) -> Option<Diagnosis> {
     let left_ms = authority.until_ms.saturating_sub(facts.now_ms);
     let is_within = |threshold_ms: u64| left_ms < threshold_ms.saturating_mul(EARLIER);
     let severity = match &facts.thresholds {
@@ -33,14 +33,14 @@ fn ending(facts: &Facts, authority: &AuthorityFacts) -> Option<Finding> {
     let when = if left_ms == 0 { "has expired".to_owned() } else { format!("expires in {}", time(left_ms)) };
     let file = quoted(&authority.file.to_string_lossy());
     let command = format!("cert init --successor-of {file} --dir successor");
-    let finding = Finding::new(severity, Code::AuthorityEnds, format!("the cluster CA {when}"), command)
+    let finding = Diagnosis::new(severity, Check::AuthorityEnds, format!("the cluster CA {when}"), command)
         .shown_by(format!("valid until {}; all its certificates expire with it", date(authority.until_ms)))
         .advise("create a new CA and reissue every certificate: see dynamo-authority(7)");
     Some(finding)
 }
 
 /// Several are believed: who still needs those before the newest.
-fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Finding {
+fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Diagnosis {
     let is_behind = |certificate: &&CertificateFacts| {
         before.iter().any(|authority| certificate.authority.as_ref() == Some(&authority.name))
     };
@@ -55,16 +55,16 @@ fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Finding {
         let whose: Vec<&String> = behind.iter().map(|certificate| &certificate.whose).collect();
         let what = format!("CA rotation in progress: the old CA issued the certificate of {}", few(&whose));
         let command = super::certificates::renewal_by(facts, first, "successor");
-        Finding::new(Severity::Note, Code::AuthorityChange, what, command)
+        Diagnosis::new(Severity::Note, Check::AuthorityChange, what, command)
             .advise("reissue these certificates with the new CA and install them")
     } else if unseen.is_empty() {
         let what = "CA rotation is nearly complete: all known certificates are from the new CA";
-        Finding::new(Severity::Note, Code::AuthorityChange, what, "cert retire --dir successor").advise(
+        Diagnosis::new(Severity::Note, Check::AuthorityChange, what, "cert retire --dir successor").advise(
             "once all other clients have new certificates, retire the old CA and copy ca.pem to every node and profile",
         )
     } else {
         let what = format!("CA rotation in progress: the certificate of {} is unknown", few(&unseen));
-        Finding::new(Severity::Note, Code::AuthorityChange, what, "status --from all")
+        Diagnosis::new(Severity::Note, Check::AuthorityChange, what, "status --from all")
             .advise("bring the missing nodes back and give them certificates from the new CA")
     };
     let of_all = facts.certificates.len();

@@ -2,24 +2,25 @@
 
 use std::cmp::Reverse;
 
-use super::{Code, Finding, Severity};
+use super::{Check, Diagnosis, Severity};
+
+/// Whether the text of a finding names the node that another is about.
+fn mentions(finding: &Diagnosis, other: &Diagnosis) -> bool {
+    let lines = finding.evidence.iter().chain([&finding.what]);
+    lines.flat_map(|line| line.split([' ', ',', ';', ':'])).any(|word| other.node.as_deref() == Some(word))
+}
 
 /// Whether one finding is the reason for another.
-fn explains(cause: &Finding, symptom: &Finding) -> bool {
-    use Code::{
-        AllDown, CertificateEnds, ComparisonOverdue, CutOff, Disk, Down, EmptyMember, Failures, Hints,
-        HotKey, HotRange, Late, ManySiblings, NoQuorum, Objective, OldState, Paused, Reaping, Refill,
-        Refuses, Restarts, ShortQuorum, SiblingLimit, SlowReplica, Stalled, StalledRepair, StalledTransfer,
-        Uncompared, Unreachable,
+fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
+    use Check::{
+        AllDown, CertificateEnds, ClientErrors, ComparisonOverdue, Connections, CutOff, Descriptors, Disk,
+        Down, EmptyMember, Failures, Hints, HotKey, HotRange, Late, LossyLink, ManySiblings, MtuBlackHole,
+        NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill, Refuses, RejectedRequests, Restarts,
+        ShortQuorum, SiblingLimit, SlowReplica, Stalled, StalledRepair, StalledTransfer, Uncompared,
+        Unreachable,
     };
     let is_same_node = cause.node.is_some() && cause.node == symptom.node;
-    let is_named = || {
-        let lines = symptom.evidence.iter().chain([&symptom.what]);
-        is_same_node
-            || lines
-                .flat_map(|line| line.split([' ', ',', ';', ':']))
-                .any(|word| cause.node.as_deref() == Some(word))
-    };
+    let is_named = || is_same_node || mentions(symptom, cause);
     if cause.is_past() || symptom.is_past() {
         return is_same_node && (cause.code, symptom.code) == (Refill, Restarts) && symptom.is_past();
     }
@@ -30,32 +31,40 @@ fn explains(cause: &Finding, symptom: &Finding) -> bool {
             Down | CutOff | EmptyMember | Refill | Refuses,
             NoQuorum | ShortQuorum | Stalled | Reaping | ComparisonOverdue,
         ) => is_named(),
-        (Down | CutOff | Refuses, Hints | OldState | EmptyMember) | (Refuses, Disk) | (Late, SlowReplica) => {
-            is_same_node
-        }
+        (Down | CutOff | Refuses, Hints | OldState | EmptyMember)
+        | (Refuses, Disk)
+        | (Late, SlowReplica)
+        | (Descriptors, Connections)
+        | (MtuBlackHole, Down) => is_same_node,
+        (MtuBlackHole, CutOff) => symptom.node.is_none() || mentions(cause, symptom),
+
+        // Only a slow disk says since when, and the network does not explain that.
+        (LossyLink, SlowReplica) => symptom.since_ms.is_none() && mentions(cause, symptom),
+        (ClientErrors | RejectedRequests, Failures) => cause.severity != Severity::Note,
+        (Quota, Failures) => cause.severity == Severity::Critical,
         (Down | CutOff, Uncompared) => symptom.severity != Severity::Note,
         (Down | CutOff | Refuses, StalledTransfer | StalledRepair | Failures | Objective)
         | (AllDown, Down | NoQuorum)
         | (SiblingLimit, ManySiblings | Failures)
         | (Paused | Stalled, StalledTransfer)
-        | (SlowReplica | Late, Objective)
+        | (SlowReplica | Late | LossyLink, Objective)
         | (HotKey, HotRange) => true,
         _ => false,
     }
 }
 
 /// The same findings, each cause followed by its symptoms. A cause ranks by the worst that follows from it; the past comes last.
-pub(super) fn ordered(mut findings: Vec<Finding>) -> Vec<Finding> {
+pub(super) fn ordered(mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
     findings.sort_by_key(|finding| finding.severity);
     let causes: Vec<Option<usize>> =
         findings.iter().map(|symptom| findings.iter().position(|cause| explains(cause, symptom))).collect();
-    let mut groups: Vec<Vec<(usize, Finding)>> = vec![Vec::new(); findings.len()];
+    let mut groups: Vec<Vec<(usize, Diagnosis)>> = vec![Vec::new(); findings.len()];
     for (place, finding) in findings.into_iter().enumerate() {
         let chain = std::iter::successors(Some(place), |place| *causes.get(*place)?).take(causes.len());
         if let Some((depth, root)) = chain.enumerate().last()
             && let Some(group) = groups.get_mut(root)
         {
-            group.push((depth, Finding { is_symptom: depth > 0, ..finding }));
+            group.push((depth, Diagnosis { is_symptom: depth > 0, ..finding }));
         }
     }
     groups.iter_mut().for_each(|group| group.sort_by_key(|(depth, _)| *depth));

@@ -1,10 +1,10 @@
 //! Findings about certificate expiry.
 
 use super::facts::{CertificateFacts, Facts, NodeFacts};
-use super::{Code, Finding, Risk, Severity, Step, date, remedy, time};
+use super::{Check, Diagnosis, Risk, Severity, Step, date, remedy, time};
 use crate::shell::quoted;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let thresholds = &facts.thresholds;
     let is_given_up = |certificate: &CertificateFacts| {
         let whose = facts.nodes.iter().find(|node| certificate.node.as_ref() == Some(&node.name));
@@ -36,7 +36,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
             || "this host rejects it".to_owned(),
             |until_ms| format!("valid until {}", date(until_ms)),
         );
-        let finding = Finding::new(severity, Code::CertificateEnds, what, renewal(facts, certificate))
+        let finding = Diagnosis::new(severity, Check::CertificateEnds, what, renewal(facts, certificate))
             .since(certificate.is_expired(facts.now_ms).then(|| certificate.until_ms.unwrap_or(facts.now_ms)))
             .shown_by(shown)
             .advise(advice)
@@ -61,8 +61,8 @@ fn installed(
     facts: &Facts,
     node: &NodeFacts,
     certificate: &CertificateFacts,
-    mut finding: Finding,
-) -> Finding {
+    mut finding: Diagnosis,
+) -> Diagnosis {
     let Some(machine) = &node.background.machine else { return finding };
     let is_elsewhere = certificate.file.as_os_str().is_empty();
     let made = if is_elsewhere { format!("{0}/{0}.pem", node.name).into() } else { certificate.file.clone() };

@@ -5,7 +5,7 @@
 
 use shared::map::ConflictPolicy;
 
-use super::{Code, Facts, Finding, NodeFacts, Severity};
+use super::{Check, Diagnosis, Facts, NodeFacts, Severity};
 
 /// The threshold is `clock-difference` divided by this: 100 ms by default.
 const THRESHOLD_DIVISOR: u64 = 50;
@@ -26,7 +26,7 @@ impl Offset {
 }
 
 /// Reports the nodes whose clock is certainly too far from the median, unless `findings` has their clock already.
-pub(super) fn look(facts: &Facts, offsets: &[(&NodeFacts, Offset)], findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, offsets: &[(&NodeFacts, Offset)], findings: &mut Vec<Diagnosis>) {
     let median = |bound: fn(&Offset) -> i64| {
         let mut bounds: Vec<i64> = offsets.iter().map(|(_, offset)| bound(offset)).collect();
         bounds.sort_unstable();
@@ -45,14 +45,14 @@ pub(super) fn look(facts: &Facts, offsets: &[(&NodeFacts, Offset)], findings: &m
             (offset.min_ms.saturating_sub(max_ms), min_ms.saturating_sub(offset.max_ms));
         let skew_ms = ahead_ms.max(behind_ms).max(0).unsigned_abs();
         let is_same =
-            |known: &Finding| known.code == Code::Clock && known.node.as_deref() == Some(name.as_str());
+            |known: &Diagnosis| known.code == Check::Clock && known.node.as_deref() == Some(name.as_str());
         if skew_ms <= limit_ms || findings.iter().any(is_same) {
             continue;
         }
         let way = if ahead_ms > 0 { "ahead of" } else { "behind" };
         let what = format!("the clock of {name} is at least {skew_ms} ms {way} the others");
         findings.push(
-            Finding::new(Severity::Warning, Code::Clock, what, "doctor --only clock")
+            Diagnosis::new(Severity::Warning, Check::Clock, what, "doctor --only clock")
                 .of(name)
                 .shown_by(format!(
                     "bucket {} is last-writer-wins, so the threshold is {limit_ms} ms",

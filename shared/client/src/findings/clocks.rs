@@ -4,7 +4,7 @@
 use shared::id::Name;
 use shared::wire::telemetry::Sample;
 
-use super::{Code, Facts, Finding, Severity, time};
+use super::{Check, Diagnosis, Facts, Severity, time};
 
 /// What can be seen of a clock is a second that has ended within the last one: on average so long ago.
 const SEEN_AGO_MS: i64 = 1_500;
@@ -51,7 +51,7 @@ pub fn wrong(ahead: &[(Name, i64)], difference_ms: u64) -> Vec<WrongClock> {
     wrong.map(|(node, ahead_ms)| WrongClock { node: node.clone(), ahead_ms: *ahead_ms, middle_ms }).collect()
 }
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let ahead = facts.told().filter_map(|(node, told)| Some((node.name.clone(), told.recent.ahead_ms?)));
     let ahead: Vec<(Name, i64)> = ahead.collect();
     let limit_ms = facts.thresholds.clock_difference_ms;
@@ -63,13 +63,13 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
         let way = if *ahead_ms < 0 { "ahead" } else { "behind" };
         let what = format!("this machine's clock is about {} {way}", time(ahead_ms.unsigned_abs()));
         findings.push(
-            Finding::new(Severity::Note, Code::OwnClock, what, "doctor --only own-clock")
+            Diagnosis::new(Severity::Note, Check::OwnClock, what, "doctor --only own-clock")
                 .shown_by("the clocks of all members agree"),
         );
     }
     findings.extend(wrong(&ahead, facts.thresholds.clock_difference_ms).into_iter().map(|clock| {
         let WrongClock { node, ahead_ms, middle_ms } = &clock;
-        Finding::new(Severity::Warning, Code::Clock, clock.what(), "doctor --only clock")
+        Diagnosis::new(Severity::Warning, Check::Clock, clock.what(), "doctor --only clock")
             .of(node)
             .shown_by(format!(
                 "its offset from this host is {ahead_ms} ms; the cluster median is {middle_ms} ms"

@@ -5,20 +5,21 @@ use std::str::FromStr;
 
 use crate::near::near_text;
 
-/// The stable name of a finding.
-macro_rules! codes {
-    ($($variant:ident $name:literal: $meaning:literal, $look:literal, $mend:literal;)+) => {
-        /// What can be found.
+macro_rules! code_enum {
+    ($(#[$attribute:meta])* $type:ident {
+        $($variant:ident $name:literal: $meaning:literal, $look:literal, $fix:literal;)+
+    }) => {
+        $(#[$attribute])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum Code {
+        pub enum $type {
             $(#[doc = $meaning] $variant,)+
         }
 
-        impl Code {
-            /// All of them, in the order in which they are looked for.
+        impl $type {
+            /// All codes.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
-            /// The name: small letters and dashes.
+            /// The name: lowercase letters and dashes.
             pub const fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $name,)+ }
             }
@@ -33,15 +34,46 @@ macro_rules! codes {
                 match self { $(Self::$variant => $look,)+ }
             }
 
-            /// What mends it.
+            /// How to fix it.
             pub const fn mend(self) -> &'static str {
-                match self { $(Self::$variant => $mend,)+ }
+                match self { $(Self::$variant => $fix,)+ }
+            }
+        }
+
+        impl fmt::Display for $type {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str(self.as_str())
+            }
+        }
+
+        impl FromStr for $type {
+            type Err = NotACode;
+
+            fn from_str(name: &str) -> Result<Self, NotACode> {
+                Self::ALL.iter().copied().find(|code| code.as_str() == name).ok_or_else(|| {
+                    let near = near_text(name, Self::ALL.iter().map(ToString::to_string));
+                    NotACode { name: name.to_owned(), near: near.into_iter().next() }
+                })
             }
         }
     };
 }
 
-codes! {
+macro_rules! codes {
+    (frozen { $($frozen:tt)+ } extensible { $($added:tt)+ }) => {
+        code_enum! {
+            /// The subset of [`Check`] that release 0.2 had.
+            Code { $($frozen)+ }
+        }
+        code_enum! {
+            /// The kind of a [`Diagnosis`](super::Diagnosis).
+            #[non_exhaustive]
+            Check { $($frozen)+ $($added)+ }
+        }
+    };
+}
+
+codes! { frozen {
     NoQuorum "no-quorum":
         "Some partitions have fewer live replicas than the R or W of the cluster or a bucket, so requests for their keys fail.",
         "`dynamo-ctl health` lists the partitions and missing replicas; `health --bucket` uses a bucket's own R and W.",
@@ -204,7 +236,7 @@ codes! {
         "Fix the finding it is listed under. Otherwise the usual causes are overload and invalid requests.";
     Objective "objective":
         "The p99 latency exceeds the objective.",
-        "`dynamo-ctl latency --by replica` shows which replica is slow.",
+        "`dynamo-ctl slowlog` shows where slow requests spent their time; `latency --by replica` shows which replica is slow.",
         "Fix the slow host, or add a node.";
     Notice "notice":
         "Something failed in `dynamo-top` itself, such as writing its recording.",
@@ -226,13 +258,56 @@ codes! {
         "Nodes run different releases, or an upgrade has not been finished.",
         "`dynamo-ctl upgrade show` lists each node's release.",
         "Install the newest release on every node, then run `dynamo-ctl upgrade finish`: see `dynamo-upgrade`(7).";
-}
-
-impl fmt::Display for Code {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
-    }
-}
+} extensible {
+    Flapping "flapping":
+        "A node or a link keeps going down and coming back, without a restart.",
+        "`dynamo-ctl node show NODE` shows its links. Check its network interface, and its host for pauses.",
+        "Fix the network or the host. The finding clears when the outages stop recurring.";
+    LossyLink "lossy-link":
+        "A link between nodes keeps losing packets, which adds latency.",
+        "`dynamo-ctl node show NODE` shows loss and round-trip time per peer.",
+        "Check interfaces and switches for errors and congestion, and the hosts for UDP receive buffer overflows.";
+    MtuBlackHole "mtu-black-hole":
+        "A path between nodes carries small packets, but drops the 1,200-byte UDP payloads that QUIC requires.",
+        "Compare `ping -M do -s 1200 HOST` with a plain ping, in both directions.",
+        "Raise the MTU of every interface and tunnel on the path to at least 1,280.";
+    Connections "connections":
+        "A client port is at or near its connection limit. At the limit, new clients are rejected.",
+        "`dynamo-ctl client list` shows who holds the connections.",
+        "Fix the connection leak, or raise `connections_max`. A gateway port uses at most a quarter of the open file limit.";
+    Descriptors "descriptors":
+        "A node is running out of file descriptors. Without them it accepts no connections, and its store fails.",
+        "`dynamo-ctl node show NODE` shows the count; `client list` shows who holds connections.",
+        "Raise the limit of the running process with `prlimit`, and permanently with `LimitNOFILE` in its unit.";
+    RejectedTokens "rejected-tokens":
+        "Requests are rejected because their token is missing, unknown or revoked, or lacks a permission.",
+        "`dynamo-ctl client errors` shows the callers; `token list` shows the valid tokens.",
+        "Give the application a token from `dynamo-ctl token issue`, or stop it.";
+    RejectedRequests "rejected-requests":
+        "An application sends oversized values or unsupported commands, or exceeds its rate limit.",
+        "`dynamo-ctl client errors` shows the errors of each client.",
+        "Change the application, or raise the limit that the finding names.";
+    Quota "quota":
+        "A bucket is near or over its quota. Over it, writes are rejected and deletes still work.",
+        "`dynamo-ctl bucket list` shows the usage; `bucket largest` finds the largest keys.",
+        "Remove keys with `dynamo-ctl delete --prefix`, or raise the quota with `bucket set`.";
+    ClientErrors "client-errors":
+        "Applications are getting errors that no other finding explains.",
+        "The finding names the top client, bucket, node and error. `dynamo-ctl client errors` and `slowlog` show more.",
+        "Look for the full error in the application's log.";
+    StaleBackup "stale-backup":
+        "Backups have stopped, or the last one is older than the `backup-age` threshold.",
+        "Check the job that runs `dynamo-ctl backup create`. Tools before release 0.3 do not report their backups.",
+        "Fix the job and take a backup, or set the `backup-age` threshold to match your schedule.";
+    ReplicationFactor "replication-factor":
+        "The replication factor is too low. At 1, a lost disk loses data however many nodes there are.",
+        "`dynamo-ctl cluster show` shows N, which is fixed when the cluster is created.",
+        "Stop writes, take a backup, and restore it into a new cluster created with `--replicas 3`. If one copy is intended, set the threshold `replicas-least` to 1.";
+    PendingRestart "pending-restart":
+        "A node's configuration file has changes that are not in effect: they need a restart, or the reload failed.",
+        "`dynamo-ctl node config NODE` shows the effective and pending values.",
+        "Drain and restart the node. After a failed reload, correct the file and run `dynamo-ctl node reload NODE`.";
+} }
 
 /// There is no finding of that name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -240,17 +315,6 @@ impl fmt::Display for Code {
 pub struct NotACode {
     name: String,
     near: Option<String>,
-}
-
-impl FromStr for Code {
-    type Err = NotACode;
-
-    fn from_str(name: &str) -> Result<Self, NotACode> {
-        Self::ALL.iter().copied().find(|code| code.as_str() == name).ok_or_else(|| {
-            let near = near_text(name, Self::ALL.iter().map(ToString::to_string));
-            NotACode { name: name.to_owned(), near: near.into_iter().next() }
-        })
-    }
 }
 
 #[cfg(test)]
@@ -261,9 +325,9 @@ mod tests {
 
     #[test]
     fn names_are_told_apart_and_explained_in_whole_sentences() {
-        let names: BTreeSet<&str> = Code::ALL.iter().map(|code| code.as_str()).collect();
-        assert_eq!(names.len(), Code::ALL.len());
-        for code in Code::ALL {
+        let names: BTreeSet<&str> = Check::ALL.iter().map(|code| code.as_str()).collect();
+        assert_eq!(names.len(), Check::ALL.len());
+        for code in Check::ALL {
             assert_eq!(code.as_str().parse(), Ok(*code));
             assert!(
                 code.as_str().chars().all(|letter| letter.is_ascii_lowercase() || letter == '-'),
@@ -273,7 +337,7 @@ mod tests {
                 assert!(text.ends_with('.') || text.ends_with('?'), "{code}: {text}");
             }
         }
-        let unknown = "hot-kye".parse::<Code>().unwrap_err().to_string();
+        let unknown = "hot-kye".parse::<Check>().unwrap_err().to_string();
         assert_eq!(unknown, "unknown finding code `hot-kye`; did you mean hot-key?");
     }
 }

@@ -4,22 +4,18 @@
 use std::collections::BTreeMap;
 
 use shared::id::NodeId;
-use shared::wire::conflict::Cause;
 use shared::wire::look::Liveness;
 use shared::wire::repair::{RepairStatus, Round, TaskKind};
 
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Code, Finding, Risk, Severity, Step, count, few, time, typed};
+use super::{Check, Diagnosis, Risk, Severity, count, few, sibling_limit, time};
 
 pub(super) const COMPARING: Risk =
     Risk::Reversible("extra disk reads on the replicas; client requests take priority");
 
-/// A key is told of when it has half as many siblings as it may, and at least so many.
-const CROWDED_LEAST: u32 = 8;
-
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     hints(facts, findings);
-    crowded(facts, findings);
+    findings.extend(sibling_limit::check(facts));
     siblings(facts, findings);
     for (node, told) in facts.told() {
         damage(node, told, findings);
@@ -37,7 +33,7 @@ struct Kept {
     by: Vec<String>,
 }
 
-fn hints(facts: &Facts, findings: &mut Vec<Finding>) {
+fn hints(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let mut kept: BTreeMap<NodeId, Kept> = BTreeMap::new();
     for (holder, told) in facts.told() {
         for peer in told.peers.iter().filter(|peer| peer.hints > 0) {
@@ -65,7 +61,7 @@ fn hints(facts: &Facts, findings: &mut Vec<Finding>) {
                 "hinted handoff resumes when the node is back; if it is permanently lost, use `node replace` or `node remove`",
             )
         };
-        let finding = Finding::new(Severity::Warning, Code::Hints, what, command)
+        let finding = Diagnosis::new(Severity::Warning, Check::Hints, what, command)
             .of(&name)
             .since(facts.now_ms.checked_sub(age_ms))
             .shown_by(by.join(", "))
@@ -78,49 +74,7 @@ fn hints(facts: &Facts, findings: &mut Vec<Finding>) {
     }
 }
 
-/// The key that is nearest to its limit of siblings.
-fn crowded(facts: &Facts, findings: &mut Vec<Finding>) {
-    let keys = facts.told().flat_map(|(_, told)| &told.vitals).flat_map(|vitals| &vitals.crowded);
-    let keys = keys.filter_map(|conflict| {
-        let bucket = facts.bucket(conflict.bucket)?;
-        let limit = bucket.siblings_max.unwrap_or(facts.siblings_max).max(1);
-        (conflict.note.siblings >= (limit / 2).max(CROWDED_LEAST).min(limit)).then_some((
-            conflict,
-            &bucket.name,
-            limit,
-        ))
-    });
-    let fullest = keys.max_by_key(|(conflict, _, limit)| {
-        (u64::from(conflict.note.siblings) * 1000 / u64::from(*limit), conflict.key.as_bytes())
-    });
-    let Some((conflict, bucket, limit)) = fullest else { return };
-    let (key, siblings) = (String::from_utf8_lossy(conflict.key.as_bytes()), conflict.note.siblings);
-    let (severity, effect) = if siblings >= limit {
-        (Severity::Critical, ": writes without a context are rejected")
-    } else {
-        (Severity::Warning, "")
-    };
-    let what = format!("`{key}` in {bucket} has {siblings} siblings (limit {limit}){effect}");
-    let mut finding = Finding::new(severity, Code::SiblingLimit, what, format!("conflict list --all-buckets --siblings-min {siblings}"))
-        .since(Some(conflict.note.since_ms))
-        .shown_by(match conflict.note.cause {
-            Cause::NoContext => "a client writes it without a context",
-            _ => "clients write it concurrently without merging",
-        })
-        .advise("make clients write with the context they read; these commands save all siblings and keep the newest (use --with to merge instead)");
-    if let Some(key) = typed(conflict.key.as_bytes()) {
-        finding.steps = vec![
-            Step::Ctl(format!("get {key} --bucket {bucket} --all -o json >> siblings.json")),
-            Step::Ctl(format!("conflict resolve {key} --bucket {bucket} --newest")),
-        ];
-        finding.risk = Some(Risk::Irreversible(
-            "deletes all but the newest sibling, after saving the current ones to siblings.json",
-        ));
-    }
-    findings.push(finding);
-}
-
-fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
+fn siblings(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let told = || facts.told().map(|(_, told)| told);
     let most =
         told().max_by_key(|told| told.store.conflicts).map(|told| (told.store.conflicts, told.store.records));
@@ -128,7 +82,7 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
     let by: Vec<String> =
         holders.map(|(node, told)| format!("{} on {}", told.store.conflicts, node.name)).collect();
     // A node with very many conflicts finds the key late, and an older release never.
-    let is_unnamed = !findings.iter().any(|finding| finding.code == Code::SiblingLimit);
+    let is_unnamed = !findings.iter().any(|finding| finding.code == Check::SiblingLimit);
     let refusing =
         told().filter(|told| is_unnamed && (told.vitals.is_none() || told.store.conflicts > 1_000));
     let refused: u64 = refusing.map(|told| told.recent.sum.counters.sibling_refusals).sum();
@@ -142,9 +96,9 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
         && conflicts.saturating_mul(1000) >= records.saturating_mul(facts.thresholds.conflicts_share_permille)
     {
         findings.push(
-            Finding::new(
+            Diagnosis::new(
                 Severity::Warning,
-                Code::ManySiblings,
+                Check::ManySiblings,
                 format!("{} of {} on one node have siblings", conflicts, count(records, "key")),
                 "conflict stats",
             )
@@ -154,9 +108,9 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
     }
     if refused > 0 {
         findings.push(
-            Finding::new(
+            Diagnosis::new(
                 Severity::Critical,
-                Code::SiblingLimit,
+                Check::SiblingLimit,
                 format!("{} rejected at the sibling limit", count(refused, "write")),
                 format!("conflict list --all-buckets --siblings-min {least}"),
             )
@@ -166,9 +120,9 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
     }
     if cut > 0 {
         findings.push(
-            Finding::new(
+            Diagnosis::new(
                 Severity::Warning,
-                Code::TruncatedClocks,
+                Check::TruncatedClocks,
                 format!(
                     "vector clocks were truncated {}, which can create false siblings",
                     count(cut, "time")
@@ -181,16 +135,16 @@ fn siblings(facts: &Facts, findings: &mut Vec<Finding>) {
     }
 }
 
-fn damage(node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
+fn damage(node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Diagnosis>) {
     if told.damaged_records == 0 {
         return;
     }
     let name = &node.name;
     let what = format!("{name} has found {} since it started", count(told.damaged_records, "corrupt record"));
     findings.push(
-        Finding::new(
+        Diagnosis::new(
             Severity::Warning,
-            Code::DamagedRecords,
+            Check::DamagedRecords,
             what,
             format!("repair verify --node {name} --wait"),
         )
@@ -202,7 +156,7 @@ fn damage(node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
     );
 }
 
-fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
+fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Diagnosis>) {
     let Some(repair) = &told.repair else { return };
     let overdue_ms = repair.interval_ms.saturating_mul(facts.thresholds.comparison_intervals_permille) / 1000;
     let is_up = |peer: NodeId| facts.nodes.iter().any(|known| known.node == peer && known.told.is_ok());
@@ -223,9 +177,9 @@ fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mu
         time(overdue_ms)
     );
     findings.push(
-        Finding::new(
+        Diagnosis::new(
             Severity::Warning,
-            Code::ComparisonOverdue,
+            Check::ComparisonOverdue,
             what,
             format!("repair start --node {name} --wait"),
         )
@@ -253,7 +207,7 @@ fn uncompared_ms(facts: &Facts, told: &SelfReport, repair: &RepairStatus, round:
     moments.map(since).fold(scheduled, u64::min)
 }
 
-fn quarantine(facts: &Facts, findings: &mut Vec<Finding>) {
+fn quarantine(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let holders: Vec<(&NodeFacts, u64)> = facts
         .told()
         .filter(|(_, told)| told.store.quarantined > 0)
@@ -266,9 +220,9 @@ fn quarantine(facts: &Facts, findings: &mut Vec<Finding>) {
     let by: Vec<String> =
         holders.iter().map(|(node, records)| format!("{records} on {}", node.name)).collect();
     findings.push(
-        Finding::new(
+        Diagnosis::new(
             Severity::Warning,
-            Code::Quarantine,
+            Check::Quarantine,
             format!("{} in quarantine, awaiting review", count(all, "record")),
             "repair quarantine list",
         )
@@ -277,7 +231,7 @@ fn quarantine(facts: &Facts, findings: &mut Vec<Finding>) {
     );
 }
 
-fn reaping(facts: &Facts, findings: &mut Vec<Finding>) {
+fn reaping(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let mut known: BTreeMap<(Option<NodeId>, &str), (u64, u64)> = BTreeMap::new();
     for (_, told) in facts.told().filter(|(_, told)| !told.reaping.held_up.is_empty()) {
         for held in &told.reaping.held_up {
@@ -297,7 +251,7 @@ fn reaping(facts: &Facts, findings: &mut Vec<Finding>) {
         );
         let severity =
             if waiting_ms > facts.thresholds.reaping_age_ms { Severity::Warning } else { Severity::Note };
-        let mut finding = Finding::new(severity, Code::Reaping, what, command).shown_by(reason);
+        let mut finding = Diagnosis::new(severity, Check::Reaping, what, command).shown_by(reason);
         finding.node = who;
         findings.push(finding);
     }

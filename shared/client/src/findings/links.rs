@@ -6,7 +6,7 @@ use shared::id::NodeId;
 use shared::wire::look::Liveness;
 
 use super::facts::{Facts, NodeFacts};
-use super::{Code, Finding, Severity, certificates, date, few};
+use super::{Check, Details, Diagnosis, Severity, certificates, date, few};
 
 /// More cuts than this are told as one split.
 const PAIRS_MAX: usize = 3;
@@ -16,7 +16,7 @@ const LATER_MS: u64 = 1_500;
 
 const ADVICE: &str = "check firewalls and routes between the nodes (UDP, from and to their listen ports)";
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     let (alone, others): (Vec<&NodeFacts>, Vec<_>) =
         facts.told().map(|(node, _)| node).partition(|node| facts.is_shut_out(node));
     // Whom nobody hears hears nobody: that is said once, of the one who is alone.
@@ -31,19 +31,19 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
         })
         .collect();
     let pairs = others.iter().flat_map(|&deaf| others.iter().map(move |&unheard| (deaf, unheard)));
-    let cuts: Vec<Finding> = pairs
+    let cuts: Vec<Diagnosis> = pairs
         .filter(|(deaf, unheard)| misses.contains(&(deaf.node, unheard.node)))
         .map(|(deaf, unheard)| (deaf, unheard, misses.contains(&(unheard.node, deaf.node))))
         .filter(|&(deaf, unheard, is_mutual)| {
             !is_mutual || (heard_ms(deaf, unheard), &deaf.name) < (heard_ms(unheard, deaf), &unheard.name)
         })
-        .map(|(deaf, unheard, is_mutual)| cut(facts, deaf, unheard, is_mutual))
+        .map(|(deaf, unheard, is_mutual)| cut(facts, details, deaf, unheard, is_mutual))
         .collect();
     if cuts.len() <= PAIRS_MAX {
         return findings.extend(cuts);
     }
     let what = format!("network partition: {} pairs of nodes cannot reach each other", cuts.len());
-    let split = Finding::new(Severity::Critical, Code::CutOff, what, "status --from all").advise(ADVICE);
+    let split = Diagnosis::new(Severity::Critical, Check::CutOff, what, "status --from all").advise(ADVICE);
     findings.push(
         cuts.into_iter()
             .take(PAIRS_MAX)
@@ -55,11 +55,19 @@ fn heard_ms(witness: &NodeFacts, of: &NodeFacts) -> Option<u64> {
     Some(witness.told.as_ref().ok()?.absentee(of.node)?.heard_ms)
 }
 
-fn cut(facts: &Facts, deaf: &NodeFacts, unheard: &NodeFacts, is_mutual: bool) -> Finding {
+fn cut(
+    facts: &Facts,
+    details: &Details<'_>,
+    deaf: &NodeFacts,
+    unheard: &NodeFacts,
+    is_mutual: bool,
+) -> Diagnosis {
     let (from, to) = (&unheard.name, &deaf.name);
     let since_ms = heard_ms(deaf, unheard);
     let since = facts.since(since_ms);
+    let is_black_hole = details.is_black_hole(deaf, unheard);
     let what = match (since_ms, heard_ms(unheard, deaf)) {
+        _ if is_black_hole => format!("{to} reports {from} down{since}, although it is running"),
         (Some(since_ms), Some(back_ms)) if back_ms > since_ms + LATER_MS => {
             format!(
                 "{to} has received nothing from {from}{since}; the other direction worked until their connection closed"
@@ -70,10 +78,13 @@ fn cut(facts: &Facts, deaf: &NodeFacts, unheard: &NodeFacts, is_mutual: bool) ->
         }
         _ => format!("{to} and {from} cannot reach each other{since}"),
     };
-    let finding = Finding::new(Severity::Warning, Code::CutOff, what, "status --from all")
+    let finding = Diagnosis::new(Severity::Warning, Check::CutOff, what, "status --from all")
         .of(from)
         .since(since_ms)
         .advise(ADVICE);
+    if is_black_hole {
+        return finding.shown_by("only small packets pass between them");
+    }
     let Some((source, target)) = unheard.background.address.zip(deaf.background.address) else {
         return finding;
     };
@@ -86,7 +97,7 @@ fn cut(facts: &Facts, deaf: &NodeFacts, unheard: &NodeFacts, is_mutual: bool) ->
     )
 }
 
-fn shut_out(facts: &Facts, node: &NodeFacts) -> Finding {
+fn shut_out(facts: &Facts, node: &NodeFacts) -> Diagnosis {
     let name = &node.name;
     let down = facts.seen_by(node.node, Liveness::Down);
     let finding = if let Some((certificate, revoked)) =
@@ -94,7 +105,7 @@ fn shut_out(facts: &Facts, node: &NodeFacts) -> Finding {
     {
         let what = format!("{name} is rejected by its peers: its certificate was revoked");
         // No steps: somebody revoked it for a reason.
-        Finding::new(Severity::Critical, Code::CutOff, what, certificates::renewal(facts, certificate))
+        Diagnosis::new(Severity::Critical, Check::CutOff, what, certificates::renewal(facts, certificate))
             .since(Some(revoked.at_ms))
             .shown_by(format!("{} was revoked on {} by {}", revoked.serial, date(revoked.at_ms), revoked.by))
             .advise(
@@ -104,7 +115,7 @@ fn shut_out(facts: &Facts, node: &NodeFacts) -> Finding {
         let since_ms = facts.nodes.iter().filter_map(|witness| heard_ms(witness, node)).max();
         let what =
             format!("{name} responds to this host, but is cut off from its peers{}", facts.since(since_ms));
-        Finding::new(Severity::Critical, Code::CutOff, what, "status --from all").since(since_ms).advise(
+        Diagnosis::new(Severity::Critical, Check::CutOff, what, "status --from all").since(since_ms).advise(
             "check addresses, firewalls and routes between the nodes, and that its certificate is trusted",
         )
     };

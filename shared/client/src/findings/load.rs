@@ -10,13 +10,13 @@ use shared::wire::vitals::{EpisodeKind, Machine};
 
 use super::evidence::PRESENT_SECONDS;
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Code, Finding, Severity, Thresholds, few, ms, size, time, typed};
+use super::{Check, Diagnosis, Severity, Thresholds, few, ms, size, time, typed};
 use crate::shell::quoted;
 
 /// A healthy store has one or two journals, and a few more while flushes are behind.
 const JOURNALS_MAX: u32 = 7;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     for (node, told) in facts.told() {
         findings.extend(disk(&facts.thresholds, node, told).or_else(|| journals(node, told)));
         findings.extend(slow_disk(facts, node, told));
@@ -28,11 +28,11 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     service(facts, findings);
 }
 
-fn journals(node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+fn journals(node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis> {
     let (name, store) = (&node.name, &told.store);
     (store.compaction.journals > JOURNALS_MAX).then(|| {
         let what = format!("{} journals have accumulated on {name}", store.compaction.journals);
-        Finding::new(Severity::Warning, Code::Disk, what, "node list -o wide")
+        Diagnosis::new(Severity::Warning, Check::Disk, what, "node list -o wide")
             .of(name)
             .shown_by(format!(
                 "the store uses {} for {} of records",
@@ -43,7 +43,7 @@ fn journals(node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
     })
 }
 
-fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis> {
     let (used, free) = (told.store.disk_used_bytes, told.store.disk_free_bytes);
     if used == 0 {
         return None;
@@ -81,7 +81,7 @@ fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<
             "files outside the store are filling the disk: find what writes them, or give the store its own disk",
         )
     };
-    let mut finding = Finding::new(severity, Code::Disk, what, command)
+    let mut finding = Diagnosis::new(severity, Check::Disk, what, command)
         .of(name)
         .shown_by(format!("{} free, {} used by the store", size(free), size(used)))
         .advise(advice);
@@ -95,7 +95,7 @@ fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<
 }
 
 /// How much more than its share a node holds: of bytes, which keys bring about, and of replicas, which the ring does.
-fn skew(facts: &Facts, findings: &mut Vec<Finding>) {
+fn skew(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     if facts.operation.as_ref().is_some_and(|operation| !operation.state.is_over()) {
         return;
     }
@@ -122,7 +122,7 @@ fn skew(facts: &Facts, findings: &mut Vec<Finding>) {
     let name = &node.name;
     let what = format!("{name} holds {}.{} times its share", permille / 1000, permille % 1000 / 100);
     findings.push(
-        Finding::new(Severity::Warning, Code::Skew, what, "plan propose --objective bytes")
+        Diagnosis::new(Severity::Warning, Check::Skew, what, "plan propose --objective bytes")
             .of(name)
             .shown_by(format!("{} of {} in total", size(told.store.stored_bytes), size(all)))
             .shown_by(format!(
@@ -144,7 +144,7 @@ fn together<K: Ord>(facts: &Facts, of: impl Fn(&Sample) -> Vec<(K, u64)>) -> BTr
     all
 }
 
-fn hot_range(facts: &Facts, findings: &mut Vec<Finding>) {
+fn hot_range(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let seconds = facts.told().map(|(_, told)| u64::from(told.recent.sum.seconds)).max().unwrap_or(0);
     let ranges = together(facts, |sum| {
         sum.ranges.iter().map(|range| (range.range, range.gets + range.puts)).collect()
@@ -170,14 +170,14 @@ fn hot_range(facts: &Facts, findings: &mut Vec<Finding>) {
         owners.unwrap_or_default().into_iter().map(|owner| facts.name_of(owner)).collect();
     let what = format!("1/{RANGES} of the ring receives {} times the median load", most / middle);
     findings.push(
-        Finding::new(Severity::Warning, Code::HotRange, what, "plan propose --objective load")
+        Diagnosis::new(Severity::Warning, Check::HotRange, what, "plan propose --objective load")
             .shown_by(format!("range {range}: {} ops/s", most / seconds))
             .shown_by(format!("replicas of its first partition: {}", few(&owners)))
             .advise("check for a hot key; otherwise move partitions off these nodes"),
     );
 }
 
-fn hot_key(facts: &Facts, findings: &mut Vec<Finding>) {
+fn hot_key(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let sum = |told: &SelfReport| {
         (told.recent.sum.gets.count() + told.recent.sum.puts.count(), told.recent.sum.seconds)
     };
@@ -217,14 +217,14 @@ fn hot_key(facts: &Facts, findings: &mut Vec<Finding>) {
     let command =
         whole.map_or_else(|| "ring show".to_owned(), |key| format!("ring owners {key} --bucket {bucket}"));
     findings.push(
-        Finding::new(Severity::Warning, Code::HotKey, what, command)
+        Diagnosis::new(Severity::Warning, Check::HotKey, what, command)
             .shown_by(format!("`{key}` in bucket {bucket}, in the last {PRESENT_SECONDS}s"))
             .advise("rebalancing cannot fix a hot key: shard or cache it"),
     );
 }
 
 /// Requests that nodes turn away, and requests that take longer than the objective.
-fn service(facts: &Facts, findings: &mut Vec<Finding>) {
+fn service(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let failing = facts.told().filter(|(_, told)| told.recent.failing_seconds >= PRESENT_SECONDS as usize);
     // Refused writes have a finding of their own, and stay in the counts for a moment.
     let failing = failing.filter(|(_, told)| {
@@ -237,7 +237,7 @@ fn service(facts: &Facts, findings: &mut Vec<Finding>) {
         .collect();
     if !names.is_empty() {
         let what = format!("requests are being rejected by {}; clients retry on other nodes", few(&names));
-        let finding = Finding::new(Severity::Warning, Code::Failures, what, "latency");
+        let finding = Diagnosis::new(Severity::Warning, Check::Failures, what, "latency");
         findings.push(finding.shown_by(format!("in each of the last {PRESENT_SECONDS} seconds")));
     }
     let objective_ms = facts.thresholds.objective_ms;
@@ -250,19 +250,19 @@ fn service(facts: &Facts, findings: &mut Vec<Finding>) {
         let p99_us = all.quantile_us(990_000).filter(|_| all.count() >= 100).unwrap_or(0);
         if u64::from(p99_us) > objective_ms.saturating_mul(1000) {
             let what = format!("{kind} p99 {}, objective {objective_ms}ms", ms(p99_us));
-            let finding = Finding::new(Severity::Warning, Code::Objective, what, "latency");
+            let finding = Diagnosis::new(Severity::Warning, Check::Objective, what, "latency");
             findings
                 .push(finding.shown_by(format!("{} requests in the last {PRESENT_SECONDS}s", all.count())));
         }
     }
 }
 
-fn slow_disk(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+fn slow_disk(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis> {
     let since_ms = Some(told.began_ms(EpisodeKind::SlowDisk)?);
     let sync_us = |told: &SelfReport| u32::try_from(told.vitals.as_ref()?.sync_us).ok().filter(|us| *us > 0);
     let (name, own_us) = (&node.name, sync_us(told)?);
     let what = format!("the disk of {name} is slow{}: a sync takes {}", facts.since(since_ms), ms(own_us));
-    let finding = Finding::new(Severity::Warning, Code::SlowReplica, what, "latency --by replica")
+    let finding = Diagnosis::new(Severity::Warning, Check::SlowReplica, what, "latency --by replica")
         .shown_by(format!("the fastest member takes {}", ms(facts.told().filter_map(|(_, told)| sync_us(told)).min()?)))
         .advise("clients are unaffected while the other replicas are healthy; check the device and what else writes to it");
     let look =
@@ -271,7 +271,7 @@ fn slow_disk(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Findi
 }
 
 /// How one node's answers compare with those of all others.
-fn slow(facts: &Facts, findings: &mut Vec<Finding>) {
+fn slow(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let mut answers: BTreeMap<NodeId, [Histogram; 2]> = BTreeMap::new();
     for (_, told) in facts.told() {
         for peer in &told.recent.sum.peers {
@@ -309,9 +309,9 @@ fn slow(facts: &Facts, findings: &mut Vec<Finding>) {
         }
         let name = facts.name_of(slowest);
         findings.push(
-            Finding::new(
+            Diagnosis::new(
                 Severity::Warning,
-                Code::SlowReplica,
+                Check::SlowReplica,
                 format!("{name} serves {what} more slowly than its peers"),
                 "latency --by replica",
             )

@@ -1,16 +1,24 @@
 //! Cluster diagnostics, shared by `status`, `health`, `doctor` and `dynamo-top`. [`Evidence`] turns node
-//! responses into [`Facts`], and [`findings`] is a pure function of those.
+//! responses into [`Facts`], and the checks are pure functions of those.
+//!
+//! [`Check`], [`Diagnosis`] and [`Criteria`] are extensible. [`Code`], [`Finding`] and [`Thresholds`] are their
+//! frozen subsets from release 0.2, generated from the same tables. A new check needs a row in [`codes`], any
+//! thresholds in [`thresholds`], and a rule. Inputs that [`Facts`] lacks go into `details`.
 //!
 //! | Module | Purpose |
 //! |---|---|
-//! | [`evidence`], [`viewpoint`], [`facts`] | Inputs: node responses and the observer's local state |
+//! | [`evidence`], [`viewpoint`], [`facts`], `details` | Inputs: node responses and the observer's local state |
 //! | `causes`, `remedy` | Grouping by root cause; commands that fix a finding |
 //! | [`absence`], `links` | Down nodes; network partitions |
 //! | `nodes` | Outdated, empty, full and pending nodes |
+//! | `paths`, `outages` | Packet loss and MTU black holes; flapping and crash loops |
+//! | `capacity` | Connection limits, file descriptors and quotas |
+//! | `requests` | Errors and latency that applications see |
+//! | `maintenance` | Backups, the replication factor and unapplied settings |
 //! | `past` | Resolved findings |
 //! | [`clocks`], `clock_skew` | Clock skew |
 //! | `quorums` | Unavailable and under-replicated partitions |
-//! | `data` | Hints, siblings, corruption, quarantine, repair and tombstones |
+//! | `data`, `sibling_limit` | Hints, siblings, corruption, quarantine, repair and tombstones |
 //! | `load` | Data skew, hot spots, latency and disk space |
 //! | `work`, [`background`] | Ring changes, transfers and other background work |
 //! | `certificates`, [`authorities`] | Certificate expiry; CA expiry and rotation |
@@ -21,38 +29,48 @@
 pub mod absence;
 pub mod authorities;
 pub mod background;
+mod capacity;
 mod causes;
 mod certificates;
 mod clock_skew;
 pub mod clocks;
 pub mod codes;
 mod data;
+mod details;
+mod diagnosis;
 pub mod evidence;
 pub mod facts;
 mod links;
 mod load;
+mod maintenance;
 mod nodes;
+mod outages;
 mod past;
+mod paths;
 mod quorums;
 mod releases;
 mod remedy;
 #[cfg(test)]
+mod report_tests;
+mod requests;
+#[cfg(test)]
 mod sample;
+mod sibling_limit;
 pub mod thresholds;
 pub mod units;
 pub mod viewpoint;
 mod work;
 
-use shared::wire::vitals::Machine;
-
-use crate::shell::{printable, quoted};
-pub use codes::Code;
+use crate::shell::quoted;
+pub use codes::{Check, Code};
+use details::Details;
+pub use diagnosis::{Diagnosis, Finding};
 pub use evidence::Evidence;
 #[expect(deprecated, reason = "programs of release 0.1 find it here")]
 pub use facts::Told;
 pub use facts::{AuthorityFacts, CertificateFacts, DiskTrend, Facts, NodeFacts, Recent, SelfReport};
 pub use remedy::{Risk, Step};
-pub use thresholds::{Adjustment, Adjustments, Thresholds};
+pub use thresholds::{Adjustment, Adjustments, Criteria, Thresholds};
 pub use viewpoint::Viewpoint;
 
 /// How bad something is; the worst first.
@@ -67,126 +85,37 @@ pub enum Severity {
     Note,
 }
 
-/// Something that an operator should know.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Finding {
-    /// How bad.
-    pub severity: Severity,
-    /// What kind of finding; its name is stable, for scripts.
-    pub code: Code,
-    /// The node that it is about.
-    pub node: Option<String>,
-    /// What, in one line.
-    pub what: String,
-    /// What shows it, line by line.
-    pub evidence: Vec<String>,
-    /// What to do, in words; empty: the command says it.
-    pub advice: &'static str,
-    /// The `dynamo-ctl` command that mends it, or that shows what has to be known first; without the program's name.
-    pub command: String,
-    /// What mends it, in order. Empty: nothing can be typed that does, and `command` shows more.
-    pub steps: Vec<Step>,
-    /// What the steps risk. `None`: no tool runs them.
-    pub risk: Option<Risk>,
-    /// Whether it follows from the nearest finding before it that is no symptom.
-    pub is_symptom: bool,
-    /// When it began, where that is known, in milliseconds since 1970.
-    pub since_ms: Option<u64>,
-    /// When it ended; `None` while it lasts.
-    pub until_ms: Option<u64>,
-}
-
-impl Finding {
-    /// A finding without details.
-    pub fn new(severity: Severity, code: Code, what: impl Into<String>, command: impl Into<String>) -> Self {
-        Self {
-            severity,
-            code,
-            node: None,
-            what: printable(&what.into()),
-            evidence: Vec::new(),
-            advice: "",
-            command: printable(&command.into()),
-            steps: Vec::new(),
-            risk: None,
-            is_symptom: false,
-            since_ms: None,
-            until_ms: None,
-        }
-    }
-
-    /// Whether it is over.
-    pub fn is_past(&self) -> bool {
-        self.until_ms.is_some()
-    }
-
-    /// The commands to show: the steps that mend it, else the one that tells more.
-    pub fn commands(&self) -> Vec<Step> {
-        if self.steps.is_empty() { vec![Step::Ctl(self.command.clone())] } else { self.steps.clone() }
-    }
-
-    fn since(self, since_ms: Option<u64>) -> Self {
-        Self { since_ms, ..self }
-    }
-
-    /// Its command mends it.
-    fn mends(mut self, risk: Risk) -> Self {
-        self.steps.push(Step::Ctl(self.command.clone()));
-        Self { risk: Some(risk), ..self }
-    }
-
-    /// Adds a line to type at a node's machine, if that is known.
-    fn at_machine(
-        mut self,
-        facts: &Facts,
-        node: &NodeFacts,
-        line: impl FnOnce(&Machine) -> Option<String>,
-    ) -> Self {
-        let machine = node.background.machine.as_ref();
-        self.steps.extend(
-            machine.and_then(|machine| Some(Step::at(&facts.viewpoint, &machine.host, &line(machine)?))),
-        );
-        self
-    }
-
-    fn of(mut self, node: &impl ToString) -> Self {
-        self.node = Some(node.to_string());
-        self
-    }
-
-    fn shown_by(mut self, evidence: impl Into<String>) -> Self {
-        self.evidence.push(printable(&evidence.into()));
-        self
-    }
-
-    fn advise(mut self, advice: &'static str) -> Self {
-        self.advice = advice;
-        self
-    }
-}
-
-/// Everything that is amiss, the worst cause first, each followed by its symptoms. What is over comes last.
+/// The findings that have a [`Code`]: the worst cause first, each followed by its symptoms, and resolved ones
+/// last. [`Evidence::diagnose`] reports all.
 pub fn findings(facts: &Facts) -> Vec<Finding> {
-    causes::ordered(unordered(facts))
+    frozen(unordered(facts, &Details::new(&Criteria::from(&facts.thresholds))))
 }
 
-fn unordered(facts: &Facts) -> Vec<Finding> {
+/// Filters before ordering, so that no symptom loses its cause.
+fn frozen(mut findings: Vec<Diagnosis>) -> Vec<Finding> {
+    findings.retain(|finding| finding.frozen().is_some());
+    causes::ordered(findings).iter().filter_map(Diagnosis::frozen).collect()
+}
+
+/// Runs the checks. Findings of equal severity keep this order.
+fn unordered(facts: &Facts, details: &Details<'_>) -> Vec<Diagnosis> {
     let mut findings = Vec::new();
-    for look in [
-        absence::look,
-        links::look,
-        nodes::look,
-        quorums::look,
-        clocks::look,
-        work::look,
-        data::look,
-        load::look,
-        certificates::look,
-        authorities::look,
-        releases::look,
-        past::look,
-    ] {
+    absence::look(facts, &mut findings);
+    for look in [paths::look, links::look, capacity::look] {
+        look(facts, details, &mut findings);
+    }
+    for look in [nodes::look, quorums::look, clocks::look, work::look, data::look] {
         look(facts, &mut findings);
+    }
+    requests::errors(details, &mut findings);
+    outages::look(facts, details, &mut findings);
+    load::look(facts, &mut findings);
+    requests::latency(details, &mut findings);
+    for look in [certificates::look, authorities::look, releases::look] {
+        look(facts, &mut findings);
+    }
+    for look in [maintenance::look, past::look] {
+        look(facts, details, &mut findings);
     }
     findings
 }
@@ -200,6 +129,11 @@ fn typed(key: &[u8]) -> Option<String> {
 /// So many of them: `1 partition`, `2 partitions`.
 fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Whether `part` is at least so many thousandths of `whole`.
+fn reaches(part: u64, whole: u64, permille: u64) -> bool {
+    u128::from(part) * 1000 >= u128::from(whole) * u128::from(permille)
 }
 
 /// The first few of many, and how many more there are.

@@ -7,14 +7,14 @@ use shared::wire::vitals::{EpisodeKind, Loss};
 
 use super::data::COMPARING;
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Code, Finding, Severity, count, few, size, time};
+use super::{Check, Diagnosis, Severity, count, few, size, time};
 use crate::near::free_name;
 use crate::shell::quoted;
 
 /// A member that starts with an empty store has found the others within this time.
 const FOUND_MS: u64 = 10_000;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     for node in &facts.nodes {
         findings.extend(twin(facts, node));
         match &node.told {
@@ -40,9 +40,9 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
             continue;
         }
         findings.push(
-            Finding::new(
+            Diagnosis::new(
                 Severity::Note,
-                Code::NotAdmitted,
+                Check::NotAdmitted,
                 format!("{name} is waiting to join"),
                 format!("node join {name}"),
             )
@@ -53,7 +53,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
 }
 
 /// The others hear two machines by turns, and both say that they are this member.
-fn twin(facts: &Facts, node: &NodeFacts) -> Option<Finding> {
+fn twin(facts: &Facts, node: &NodeFacts) -> Option<Diagnosis> {
     let name = &node.name;
     let told = facts.told().flat_map(|(witness, told)| told.peers.iter().map(move |peer| (witness, peer)));
     let heard = told
@@ -63,9 +63,9 @@ fn twin(facts: &Facts, node: &NodeFacts) -> Option<Finding> {
         heard.map(|(witness, machines)| (&witness.name, machines)).unzip();
     let [one, other] = machines.first()?;
     Some(
-        Finding::new(
+        Diagnosis::new(
             Severity::Critical,
-            Code::Twin,
+            Check::Twin,
             format!("two hosts are running as {name}, at {one} and {other}"),
             format!("node show {name}"),
         )
@@ -78,11 +78,11 @@ fn twin(facts: &Facts, node: &NodeFacts) -> Option<Finding> {
 }
 
 /// A machine was set up anew under its old name, and is another node by its certificate.
-fn stranger(facts: &Facts, member: &NodeFacts) -> Finding {
+fn stranger(facts: &Facts, member: &NodeFacts) -> Diagnosis {
     let (name, id) = (&member.name, member.node);
-    Finding::new(
+    Diagnosis::new(
         Severity::Warning,
-        Code::Stranger,
+        Check::Stranger,
         format!("a pending node has the name of member {name} but a different node id"),
         format!("cert issue --dir {} --role node --name {name} --node-id {id} --out {name}", facts.viewpoint.authority_word()),
     )
@@ -92,13 +92,13 @@ fn stranger(facts: &Facts, member: &NodeFacts) -> Finding {
 }
 
 /// A machine was set up anew under the name of a member that left.
-fn namesake(facts: &Facts, name: &Name) -> Finding {
+fn namesake(facts: &Facts, name: &Name) -> Diagnosis {
     let members = facts.nodes.iter().map(|node| &node.name);
     let known: Vec<&Name> = members.chain(&facts.waiting).chain(&facts.former).collect();
     let free = free_name(name, &known);
-    Finding::new(
+    Diagnosis::new(
         Severity::Note,
-        Code::Stranger,
+        Check::Stranger,
         format!("pending node {name} has the name of a former member"),
         format!(
             "cert issue --dir {} --role node --name {free} --out {free}",
@@ -111,15 +111,15 @@ fn namesake(facts: &Facts, name: &Name) -> Finding {
 }
 
 /// It never comes back under its name, and nobody has to do anything about that.
-fn given_up(facts: &Facts, node: &NodeFacts) -> Finding {
+fn given_up(facts: &Facts, node: &NodeFacts) -> Diagnosis {
     let name = &node.name;
     let command = facts
         .operation
         .as_ref()
         .map_or_else(|| format!("node show {name}"), |operation| format!("op show {}", operation.id));
-    Finding::new(
+    Diagnosis::new(
         Severity::Note,
-        Code::Down,
+        Check::Down,
         format!("{name} is marked as lost, and other nodes are taking over its replicas"),
         command,
     )
@@ -127,21 +127,21 @@ fn given_up(facts: &Facts, node: &NodeFacts) -> Finding {
     .shown_by(format!("it is still in the preference lists of {}", count(node.replicas.into(), "partition")))
 }
 
-fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Finding>) {
+fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Diagnosis>) {
     let name = &node.name;
     match told.state_version {
         None if told.uptime_ms < FOUND_MS => {
             let what = format!("{name} {} and is contacting its peers", Loss::Empty.words());
             findings.push(
-                Finding::new(Severity::Warning, Code::Refill, what, "repair status")
+                Diagnosis::new(Severity::Warning, Check::Refill, what, "repair status")
                     .of(name)
                     .shown_by("it will rebuild automatically"),
             );
         }
         None => findings.push(
-            Finding::new(
+            Diagnosis::new(
                 Severity::Critical,
-                Code::EmptyMember,
+                Check::EmptyMember,
                 format!("{name} is a member but has an empty store"),
                 format!("node show {name}"),
             )
@@ -150,9 +150,9 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
             .shown_by("it has no cluster metadata and no data"),
         ),
         Some(version) if version < facts.state_version => findings.push(
-            Finding::new(
+            Diagnosis::new(
                 Severity::Warning,
-                Code::OldState,
+                Check::OldState,
                 format!(
                     "{name} has cluster metadata version {version}; the latest is {}",
                     facts.state_version
@@ -176,7 +176,7 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
             count(drain.hints, "hint")
         );
         findings.push(
-            Finding::new(Severity::Note, Code::Drained, what, format!("node drain {name} --undo"))
+            Diagnosis::new(Severity::Note, Check::Drained, what, format!("node drain {name} --undo"))
                 .of(name)
                 .shown_by(left)
                 .advise("before you stop it, check the quorums with `node drain --dry-run`"),
@@ -190,24 +190,24 @@ fn told_by(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Ve
             time(told.uptime_ms)
         );
         let finding =
-            Finding::new(Severity::Note, Code::Uncompared, what, format!("repair start --node {name}"))
+            Diagnosis::new(Severity::Note, Check::Uncompared, what, format!("repair start --node {name}"))
                 .of(name)
                 .shown_by("its \"not found\" responses for them do not count towards R");
         let is_overdue = told.uptime_ms > facts.thresholds.compared_within_ms;
         findings.push(if is_overdue {
-            Finding { severity: Severity::Warning, ..finding }.mends(COMPARING)
+            Diagnosis { severity: Severity::Warning, ..finding }.mends(COMPARING)
         } else {
             finding
         });
     }
 }
 
-fn refusal(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+fn refusal(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis> {
     let (name, why) = (&node.name, told.store.refuses_writes.as_ref()?);
     let since_ms = told.began_ms(EpisodeKind::RefusedWrites);
     let what = format!("{name} is rejecting writes{}", facts.since(since_ms));
     let finding = |what| {
-        Finding::new(Severity::Critical, Code::Refuses, what, format!("node show {name}"))
+        Diagnosis::new(Severity::Critical, Check::Refuses, what, format!("node show {name}"))
             .of(name)
             .since(since_ms)
     };
@@ -226,20 +226,20 @@ fn refusal(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding
     Some(finding.at_machine(facts, node, |_| Some(largest)))
 }
 
-fn refill(node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+fn refill(node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis> {
     let (name, lacking) = (&node.name, told.lacking.len() as u64);
     let loss = node.background.machine.as_ref().and_then(|machine| machine.loss);
     let owned = u64::from(told.partitions_owned).max(lacking);
     let percent = ((owned - lacking) * 100).checked_div(owned).filter(|_| lacking > 0)?;
     let what =
         format!("{name} {} and is rebuilding: {percent}%", loss.map_or("is missing data", Loss::words));
-    let finding = Finding::new(Severity::Warning, Code::Refill, what, "repair status")
+    let finding = Diagnosis::new(Severity::Warning, Check::Refill, what, "repair status")
         .shown_by(format!("its responses do not count yet for {}", count(lacking, "partition")))
         .advise("keep the other replicas running; `status` shows the rate and time remaining");
     Some(finding.of(name).since(loss.and_then(|loss| told.began_ms(EpisodeKind::Refill(loss)))))
 }
 
-fn late(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
+fn late(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis> {
     let (name, late_ms) = (&node.name, told.recent.sum.late_us / 1000);
     let standstills = told.episodes().filter(|episode| episode.kind == EpisodeKind::Standstill);
     let is_often =
@@ -247,9 +247,9 @@ fn late(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Finding> {
     // A single standstill is over by the time that it can be told.
     let is_over = !is_often && told.has_just_had(EpisodeKind::Standstill, facts.now_ms);
     (late_ms > facts.thresholds.late_ms && !is_over).then(|| {
-        Finding::new(
+        Diagnosis::new(
             Severity::Warning,
-            Code::Late,
+            Check::Late,
             format!("{name} is CPU-starved"),
             format!("latency --node {name}"),
         )
@@ -272,7 +272,7 @@ mod tests {
     use shared::wire::look::DrainStatus;
 
     use super::super::facts::CertificateFacts;
-    use super::super::findings;
+    use super::super::sample::findings;
     use super::super::sample::{NOON_MS, facts, gist, none, only, operation, told};
     use super::*;
 
@@ -359,7 +359,7 @@ mod tests {
         assert_eq!(only(&facts, "cut-off").node.as_deref(), Some("node-3"));
         facts.nodes.truncate(2);
         (1..=2).for_each(|number| hears_nobody(told(&mut facts, number)));
-        let both = findings(&facts).into_iter().filter(|finding| finding.code == Code::CutOff);
+        let both = findings(&facts).into_iter().filter(|finding| finding.code == Check::CutOff);
         assert_eq!(both.count(), 2, "of two, nobody knows who is to blame");
     }
 

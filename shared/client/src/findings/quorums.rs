@@ -8,10 +8,10 @@ use shared::quorum::Quorum;
 use shared::token::PartitionId;
 
 use super::facts::Facts;
-use super::{Code, Finding, Severity, count, few};
+use super::{Check, Diagnosis, Severity, count, few};
 use crate::health::{Demand, PartitionHealth, Service};
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let all = Asked { whose: None, demand: facts.demand(), partitions: facts.partitions(facts.demand()) };
     let buckets: Vec<Asked<'_>> =
         facts.buckets.iter().filter_map(|bucket| of_bucket(facts, bucket)).collect();
@@ -70,7 +70,7 @@ fn of_bucket<'a>(facts: &Facts, bucket: &'a Bucket) -> Option<Asked<'a>> {
     Some(Asked { whose: Some(bucket), demand, partitions: facts.partitions(demand) })
 }
 
-fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Finding {
+fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Diagnosis {
     let lost: Vec<&PartitionHealth> = asked.lost().collect();
     let of = |what: &str, is: &dyn Fn(&PartitionHealth) -> bool| {
         let these: Vec<PartitionId> =
@@ -93,7 +93,7 @@ fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Finding {
             format!("health --bucket {name}"),
         ),
     };
-    Finding::new(Severity::Critical, Code::NoQuorum, what, command)
+    Diagnosis::new(Severity::Critical, Check::NoQuorum, what, command)
         .shown_by(of("reads fail in", &|partition| partition.reads == Service::Refused))
         .shown_by(of("writes fail in", &|partition| partition.writes == Service::Refused))
         .shown_by(format!("missing: {}", missing(facts, &lost)))
@@ -117,7 +117,7 @@ fn remedy(lost: &[&PartitionHealth]) -> &'static str {
 }
 
 /// Owners are the same for every bucket: it is said once, with what it means for those that ask for more than others.
-fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut Vec<Finding>) {
+fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut Vec<Diagnosis>) {
     let short: Vec<&PartitionHealth> = all.short().collect();
     if short.is_empty() {
         return;
@@ -130,7 +130,7 @@ fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut V
     let what = format!("{} of {} partitions are under-replicated{up}", short.len(), all.partitions.len());
     let would_lose =
         |edge: u64| format!("{} would lose quorum if another replica failed", count(edge, "partition"));
-    let mut finding = Finding::new(Severity::Warning, Code::ShortQuorum, what, "health")
+    let mut finding = Diagnosis::new(Severity::Warning, Check::ShortQuorum, what, "health")
         .shown_by(would_lose(all.on_the_edge()));
     for (asked, edge) in
         buckets.iter().map(|asked| (asked, asked.on_the_edge())).filter(|(_, edge)| *edge > 0)
@@ -161,11 +161,11 @@ fn few_numbers(partitions: &[PartitionId]) -> String {
 }
 
 /// R+W<=N: a read may miss the newest write, though nothing is down.
-fn overlap(facts: &Facts, findings: &mut Vec<Finding>) {
+fn overlap(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let of = |whose: String, quorum: Quorum, command: String| {
         let what = format!("{whose} has {quorum}: reads may miss the newest write");
         let sum = u32::from(quorum.r()) + u32::from(quorum.w());
-        Finding::new(Severity::Note, Code::NoOverlap, what, command)
+        Diagnosis::new(Severity::Note, Check::NoOverlap, what, command)
             .shown_by(format!("R+W={sum} does not exceed N={}", quorum.n()))
     };
     if !facts.quorum.overlaps() {

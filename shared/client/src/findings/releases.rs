@@ -3,9 +3,9 @@
 use shared::wire::cluster::Program;
 
 use super::facts::{Facts, NodeFacts};
-use super::{Code, Finding, Severity, few};
+use super::{Check, Diagnosis, Severity, few};
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let runs = |node: &NodeFacts| Some((node.name.clone(), node.told.as_ref().ok()?.program.clone()?));
     let programs: Vec<_> = facts.nodes.iter().filter_map(runs).collect();
     let Some(newest) = programs.iter().map(|(_, program)| program.speaks).max() else { return };
@@ -14,14 +14,14 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     let runs = programs.iter().map(|(name, program)| format!("{name} runs release {}", program.version));
     if !old.is_empty() {
         let what = format!("upgrade in progress: {} an older release", runs_or_run(&old));
-        let mut finding = Finding::new(Severity::Note, Code::Upgrade, what, "upgrade show")
+        let mut finding = Diagnosis::new(Severity::Note, Check::Upgrade, what, "upgrade show")
             .advise("install the newest release on every node; until then the cluster uses only features that all nodes support");
         finding.evidence.extend(runs);
         findings.push(finding);
     } else if facts.protocol < newest && programs.len() == facts.nodes.len() {
         let what = "every node runs the new release, but the upgrade has not been finished";
         findings.push(
-            Finding::new(Severity::Note, Code::Upgrade, what, "upgrade finish")
+            Diagnosis::new(Severity::Note, Check::Upgrade, what, "upgrade finish")
                 .shown_by(format!("the cluster uses protocol {}; its nodes support {newest}", facts.protocol))
                 .advise("finish the upgrade once you no longer need to roll back"),
         );
@@ -55,6 +55,6 @@ mod tests {
         facts.protocol = Protocol::FIRST;
         assert_eq!(only(&facts, "upgrade").command, "upgrade finish");
         facts.nodes[0].told = Err("no answer".into());
-        assert!(super::super::findings(&facts).iter().all(|finding| finding.code != Code::Upgrade));
+        assert!(super::super::sample::findings(&facts).iter().all(|finding| finding.code != Check::Upgrade));
     }
 }

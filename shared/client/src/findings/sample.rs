@@ -10,7 +10,7 @@ use shared::wire::operation::{Operation, OperationState};
 use shared::wire::plan::Author;
 
 use super::facts::{Background, Facts, NodeFacts, SelfReport};
-use super::{Finding, Severity, Thresholds, Viewpoint};
+use super::{Criteria, Details, Diagnosis, Severity, Thresholds, Viewpoint};
 
 /// 2026-11-22T12:00:00Z.
 pub(super) const NOON_MS: u64 = 1_795_348_800_000;
@@ -119,21 +119,26 @@ pub(super) fn dies(facts: &mut Facts, number: usize) {
     peers.filter(|peer| peer.node.0 == number as u64).for_each(|peer| peer.liveness = Liveness::Down);
 }
 
+/// The findings without any reports.
+pub(super) fn findings(facts: &Facts) -> Vec<Diagnosis> {
+    super::causes::ordered(super::unordered(facts, &Details::new(&Criteria::from(&facts.thresholds))))
+}
+
 /// The only finding of that code.
-pub(super) fn only(facts: &Facts, code: &str) -> Finding {
-    let mut found: Vec<Finding> =
-        super::findings(facts).into_iter().filter(|finding| finding.code.as_str() == code).collect();
-    assert_eq!(found.len(), 1, "{code}: {found:?} of {:?}", super::findings(facts));
+pub(super) fn only(facts: &Facts, code: &str) -> Diagnosis {
+    let mut found: Vec<Diagnosis> =
+        findings(facts).into_iter().filter(|finding| finding.code.as_str() == code).collect();
+    assert_eq!(found.len(), 1, "{code}: {found:?} of {:?}", findings(facts));
     found.remove(0)
 }
 
 /// Whether nothing of that code is found.
 pub(super) fn none(facts: &Facts, code: &str) -> bool {
-    super::findings(facts).iter().all(|finding| finding.code.as_str() != code)
+    findings(facts).iter().all(|finding| finding.code.as_str() != code)
 }
 
 /// Severity, node and command of the only finding of that code.
 pub(super) fn gist(facts: &Facts, code: &str) -> (Severity, Option<String>, String) {
-    let Finding { severity, node, command, .. } = only(facts, code);
+    let Diagnosis { severity, node, command, .. } = only(facts, code);
     (severity, node, command)
 }

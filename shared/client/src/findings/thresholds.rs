@@ -23,43 +23,68 @@ pub struct Knob {
     pub about: &'static str,
 }
 
-macro_rules! thresholds {
-    ($($field:ident $name:literal $unit:ident $default:expr, $about:literal;)+) => {
-        /// The values at which findings are reported.
+macro_rules! threshold_struct {
+    ($(#[$attribute:meta])* $type:ident {
+        $($field:ident $name:literal $unit:ident $default:expr, $about:literal;)+
+    }) => {
+        $(#[$attribute])*
         #[derive(Debug, Clone, PartialEq, Eq)]
-        pub struct Thresholds {
+        pub struct $type {
             $(#[doc = $about] pub $field: u64,)+
         }
 
-        impl Default for Thresholds {
+        impl Default for $type {
             fn default() -> Self {
                 Self { $($field: $default,)+ }
             }
         }
 
-        /// All thresholds.
-        pub const KNOBS: &[Knob] =
-            &[$(Knob { name: $name, unit: Unit::$unit, default: $default, about: $about },)+];
+        impl $type {
+            /// A description of each field.
+            pub const KNOBS: &'static [Knob] =
+                &[$(Knob { name: $name, unit: Unit::$unit, default: $default, about: $about },)+];
 
-        impl Thresholds {
             /// The value of the threshold of that name.
             pub fn get(&self, name: &str) -> Option<u64> {
                 match name { $($name => Some(self.$field),)+ _ => None }
             }
 
-            fn place(&mut self, name: &str) -> Option<&mut u64> {
-                match name { $($name => Some(&mut self.$field),)+ _ => None }
+            /// Applies the overrides.
+            #[must_use]
+            pub fn with(self, adjustments: &Adjustments) -> Self {
+                self.overridden(|name| adjustments.0.get(name).copied())
+            }
+
+            fn overridden(self, value: impl Fn(&str) -> Option<u64>) -> Self {
+                Self { $($field: value($name).unwrap_or(self.$field),)+ }
             }
         }
     };
 }
+
+macro_rules! thresholds {
+    (frozen { $($frozen:tt)+ } extensible { $($added:tt)+ }) => {
+        threshold_struct! {
+            /// The subset of [`Criteria`] that release 0.2 had.
+            Thresholds { $($frozen)+ }
+        }
+        threshold_struct! {
+            /// The thresholds at which findings are reported.
+            #[non_exhaustive]
+            Criteria { $($frozen)+ $($added)+ }
+        }
+    };
+}
+
+/// The thresholds of release 0.2. [`Criteria::KNOBS`] has all.
+pub const KNOBS: &[Knob] = Thresholds::KNOBS;
 
 const SECOND_MS: u64 = 1_000;
 const MINUTE_MS: u64 = 60 * SECOND_MS;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-thresholds! {
+thresholds! { frozen {
     recent_ms "recent" Time 5 * MINUTE_MS,
         "How long resolved findings stay visible. Nodes keep them for an hour.";
     compared_within_ms "compared-within" Time 5 * MINUTE_MS,
@@ -110,13 +135,48 @@ thresholds! {
         "certificate-ends: time before expiry that triggers a warning.";
     certificate_urgent_ms "certificate-urgent" Time 3 * DAY_MS,
         "certificate-ends: time before expiry that is critical. The default covers a weekend.";
+} extensible {
+    outages_least "outages-least" Count 3,
+        "flapping, restarts: minimum number of outages or crashes. Planned restarts do not count.";
+    outages_within_ms "outages-within" Time HOUR_MS,
+        "flapping, restarts: the period in which they are counted, at most an hour.";
+    packet_loss_permille "packet-loss" Share 50,
+        "lossy-link: minimum share of packets lost in the last 30 seconds.";
+    packet_loss_for_ms "packet-loss-for" Time 8 * SECOND_MS,
+        "lossy-link: for how many of those seconds at least 5% were lost. This excludes bursts.";
+    connections_permille "connections" Share 900,
+        "connections: share of a port's connection limit in use.";
+    descriptors_permille "descriptors" Share 850,
+        "descriptors: share of the open file limit in use.";
+    errors_least "errors-least" Count 10,
+        "client-errors, rejected-requests, rejected-tokens: recent errors that make a warning. Fewer are a note. Also the slow requests of one client for objective.";
+    errors_quiet_ms "errors-quiet" Time 30 * SECOND_MS,
+        "client-errors, connections, rejected-requests, rejected-tokens: time without an error until they clear, at most a minute.";
+    quota_permille "quota" Share 900,
+        "quota: share of a bucket's quota in use.";
+    backup_age_ms "backup-age" Time 0,
+        "stale-backup: maximum age of the last backup. 0 infers it from earlier backups, and accepts a cluster without any.";
+    replicas_least "replicas-least" Count 2,
+        "replication-factor: the lowest acceptable N.";
+} }
+
+impl From<&Thresholds> for Criteria {
+    fn from(thresholds: &Thresholds) -> Self {
+        Self::default().overridden(|name| thresholds.get(name))
+    }
+}
+
+impl From<&Criteria> for Thresholds {
+    fn from(criteria: &Criteria) -> Self {
+        Self::default().overridden(|name| criteria.get(name))
+    }
 }
 
 impl Knob {
     /// Looks up a threshold by name. The error suggests a similar name.
     pub fn named(name: &str) -> Result<&'static Self, NotAThreshold> {
-        KNOBS.iter().find(|knob| knob.name == name).ok_or_else(|| {
-            let near = near_text(name, KNOBS.iter().map(|knob| knob.name.to_owned()));
+        Criteria::KNOBS.iter().find(|knob| knob.name == name).ok_or_else(|| {
+            let near = near_text(name, Criteria::KNOBS.iter().map(|knob| knob.name.to_owned()));
             NotAThreshold::Unknown { name: name.to_owned(), near: near.into_iter().next() }
         })
     }
@@ -209,19 +269,6 @@ impl FromIterator<Adjustment> for Adjustments {
     }
 }
 
-impl Thresholds {
-    /// Applies the overrides.
-    #[must_use]
-    pub fn with(mut self, adjustments: &Adjustments) -> Self {
-        for Adjustment { knob, value } in adjustments.iter() {
-            if let Some(place) = self.place(knob.name) {
-                *place = value;
-            }
-        }
-        self
-    }
-}
-
 impl Serialize for Adjustments {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_map(self.iter().map(|one| (one.knob.name, one.knob.unit.text(one.value))))
@@ -308,16 +355,16 @@ mod tests {
 
     #[test]
     fn every_threshold_has_a_name_of_its_own_and_its_default() {
-        let defaults = Thresholds::default();
-        for knob in KNOBS {
+        let defaults = Criteria::default();
+        for knob in Criteria::KNOBS {
             assert_eq!(defaults.get(knob.name), Some(knob.default), "{}", knob.name);
             let text = knob.unit.text(knob.default);
             assert_eq!(knob.unit.parse(&text), Ok(knob.default), "{} is {text}", knob.name);
         }
-        let mut names: Vec<&str> = KNOBS.iter().map(|knob| knob.name).collect();
+        let mut names: Vec<&str> = Criteria::KNOBS.iter().map(|knob| knob.name).collect();
         names.sort_unstable();
         names.dedup();
-        assert_eq!(names.len(), KNOBS.len());
+        assert_eq!(names.len(), Criteria::KNOBS.len());
     }
 
     #[test]

@@ -4,12 +4,12 @@ use shared::wire::operation::{Operation, OperationState, TransferStage};
 use shared::wire::repair::TaskKind;
 
 use super::facts::Facts;
-use super::{Code, Finding, Risk, Severity, count, few};
+use super::{Check, Diagnosis, Risk, Severity, count, few};
 
 /// An operation that has taken a step within this time moves on, whoever is missing.
 const STEP_MS: u64 = 3_000;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
+pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     operation(facts, findings);
     if !is_moving(facts) {
         transfers(facts, findings);
@@ -17,29 +17,29 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Finding>) {
     if !facts.staged.is_empty() {
         let what = format!("staged: {}", few(&facts.staged));
         findings.push(
-            Finding::new(Severity::Note, Code::Staged, what, "plan show")
+            Diagnosis::new(Severity::Note, Check::Staged, what, "plan show")
                 .shown_by("no data moves until `plan commit`"),
         );
     }
     repairs(facts, findings);
 }
 
-fn operation(facts: &Facts, findings: &mut Vec<Finding>) {
+fn operation(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let Some(operation) = facts.operation.as_ref().filter(|operation| !operation.state.is_over()) else {
         return;
     };
     if facts.is_paused {
         let what = format!("transfers are paused, blocking operation {}", operation.id);
         findings.push(
-            Finding::new(Severity::Warning, Code::Paused, what, "transfer resume")
+            Diagnosis::new(Severity::Warning, Check::Paused, what, "transfer resume")
                 .shown_by(done(operation))
                 .mends(Risk::Reversible("data starts moving again; undo with `transfer pause`")),
         );
     } else if let Some(why) = operation.stalled.as_ref().filter(|_| !is_moving(facts)) {
         findings.push(
-            Finding::new(
+            Diagnosis::new(
                 Severity::Warning,
-                Code::Stalled,
+                Check::Stalled,
                 format!("operation {} is stalled", operation.id),
                 format!("op show {}", operation.id),
             )
@@ -57,7 +57,7 @@ fn operation(facts: &Facts, findings: &mut Vec<Finding>) {
             permille / 10,
             permille % 10
         );
-        let finding = Finding::new(Severity::Note, Code::Operation, what, format!("op wait {id}"));
+        let finding = Diagnosis::new(Severity::Note, Check::Operation, what, format!("op wait {id}"));
         findings.push(finding.since(Some(operation.started_ms)).shown_by(done(operation)));
     }
 }
@@ -79,7 +79,7 @@ fn done(operation: &Operation) -> String {
     format!("{} of {} partitions handed off", operation.handed_over + operation.settled, operation.partitions)
 }
 
-fn transfers(facts: &Facts, findings: &mut Vec<Finding>) {
+fn transfers(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let stalled = facts.told().flat_map(|(node, told)| told.transfers.iter().map(move |one| (node, one)));
     let stalled: Vec<_> = stalled
         .filter_map(|(node, transfer)| match &transfer.stage {
@@ -93,9 +93,9 @@ fn transfers(facts: &Facts, findings: &mut Vec<Finding>) {
         .map(|(node, transfer, _)| format!("partition {} on {}", transfer.partition.0, node.name))
         .collect();
     findings.push(
-        Finding::new(
+        Diagnosis::new(
             Severity::Warning,
-            Code::StalledTransfer,
+            Check::StalledTransfer,
             format!("{} stalled", count(stalled.len() as u64, "transfer")),
             "transfer list",
         )
@@ -104,7 +104,7 @@ fn transfers(facts: &Facts, findings: &mut Vec<Finding>) {
     );
 }
 
-fn repairs(facts: &Facts, findings: &mut Vec<Finding>) {
+fn repairs(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     for (node, told) in facts.told() {
         let tasks = told.repair.iter().flat_map(|repair| &repair.tasks);
         for task in tasks.filter(|task| task.ended_ms.is_none()) {
@@ -114,9 +114,9 @@ fn repairs(facts: &Facts, findings: &mut Vec<Finding>) {
                 TaskKind::Verify => "verification",
             };
             findings.push(
-                Finding::new(
+                Diagnosis::new(
                     Severity::Warning,
-                    Code::StalledRepair,
+                    Check::StalledRepair,
                     format!("the {what} on {} is stalled", node.name),
                     "repair status",
                 )

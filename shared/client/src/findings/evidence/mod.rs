@@ -1,6 +1,7 @@
 //! Builds [`Facts`] from timestamped node responses, without I/O. `dynamo-ctl` supplies one round of
 //! responses, and `dynamo-top` a stream or a recording.
 
+mod reports;
 mod source;
 mod weigh;
 
@@ -11,17 +12,20 @@ use std::path::PathBuf;
 use shared::id::Name;
 use shared::map::ClusterMap;
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingView, Status};
+use shared::wire::control::Report;
 use shared::wire::look::Seen;
 use shared::wire::plan::Change;
 use shared::wire::vitals::CertificateSummary;
 
+use self::reports::Latest;
+pub use self::reports::QUERIES;
 use self::source::Source;
 pub use self::weigh::NOTICED_MS;
 use self::weigh::Reports;
 use super::clock_skew::{self, Offset};
 use super::facts::{Background, CertificateFacts, Facts, NodeFacts};
 use super::viewpoint::Viewpoint;
-use super::{Finding, Thresholds, absence, causes, unordered};
+use super::{Criteria, Diagnosis, Finding, Thresholds, absence, causes, frozen, unordered};
 
 /// Rates and latencies are those of so many seconds.
 pub const PRESENT_SECONDS: u32 = 5;
@@ -36,6 +40,7 @@ pub struct Evidence {
     cluster: Option<ClusterView>,
     ring: Option<RingView>,
     sources: BTreeMap<SocketAddr, Source>,
+    latest: Latest,
 }
 
 impl Evidence {
@@ -70,13 +75,22 @@ impl Evidence {
         }
     }
 
-    /// The [`findings`](super::findings) of these facts, and any clock skew that timed answers prove.
-    pub fn findings(&self, facts: &Facts) -> Vec<Finding> {
+    /// Takes in the answer to one of [`QUERIES`]. Other reports are ignored.
+    pub fn hear_report(&mut self, at_ms: u64, from: SocketAddr, report: &Report) {
+        self.latest.insert(at_ms, from, report);
+    }
+
+    /// Like [`Self::diagnose`], for a caller that already has the [`Self::facts`].
+    pub fn diagnose_facts(&self, facts: &Facts, criteria: &Criteria) -> Vec<Diagnosis> {
+        causes::ordered(self.check_facts(facts, criteria))
+    }
+
+    fn check_facts(&self, facts: &Facts, criteria: &Criteria) -> Vec<Diagnosis> {
         let offset = |node: &NodeFacts| self.sources.get(&node.background.address?)?.clock_offset;
         let offsets: Vec<_> = facts.told().filter_map(|(node, _)| Some((node, offset(node)?))).collect();
-        let mut findings = unordered(facts);
+        let mut findings = unordered(facts, &self.latest.details(facts, criteria));
         clock_skew::look(facts, &offsets, &mut findings);
-        causes::ordered(findings)
+        findings
     }
 
     /// Takes in that an address did not answer, and why.
@@ -89,14 +103,29 @@ impl Evidence {
         self.sources.entry(from).or_default().certificate = Some(certificate);
     }
 
-    /// The findings at this moment. `None` while a member has neither answered nor failed to.
+    /// The findings at this moment: the worst cause first, each followed by its symptoms, and resolved ones
+    /// last. `None` while a member has neither answered nor failed to.
+    pub fn diagnose(
+        &self,
+        now_ms: u64,
+        criteria: &Criteria,
+        viewpoint: &Viewpoint,
+    ) -> Option<Vec<Diagnosis>> {
+        self.check(now_ms, criteria, viewpoint).map(causes::ordered)
+    }
+
+    /// Like [`Self::diagnose`], but only the findings that have a [`Code`](super::Code).
     pub fn judge(&self, now_ms: u64, thresholds: &Thresholds, viewpoint: &Viewpoint) -> Option<Vec<Finding>> {
+        self.check(now_ms, &thresholds.into(), viewpoint).map(frozen)
+    }
+
+    fn check(&self, now_ms: u64, criteria: &Criteria, viewpoint: &Viewpoint) -> Option<Vec<Diagnosis>> {
         if self.cluster.is_some() {
-            return self.facts(now_ms, thresholds, viewpoint).map(|facts| self.findings(&facts));
+            return Some(self.check_facts(&self.facts(now_ms, &criteria.into(), viewpoint)?, criteria));
         }
         let silent = self.sources.values().map(|source| Some(source.silence.as_ref()?.why.clone()));
         let silent = silent.collect::<Option<Vec<String>>>().filter(|silent| !silent.is_empty())?;
-        Some(vec![absence::nobody(viewpoint, now_ms, &viewpoint.last_seen).shown_by(super::few(&silent))])
+        Some(vec![absence::all_down(viewpoint, now_ms, &viewpoint.last_seen).shown_by(super::few(&silent))])
     }
 
     /// The facts at this moment. `None` while a member has neither answered nor failed to.

@@ -14,7 +14,7 @@ use crate::findings::clocks;
 use crate::findings::facts::{DiskTrend, Recent, SelfReport};
 
 /// A clock that is off by less is taken for right, so that all tools name the same second.
-const CLOCK_RIGHT_MS: u64 = 2_500;
+pub(super) const CLOCK_RIGHT_MS: u64 = 2_500;
 
 /// A status that is so much older than the newest sample gives way to it.
 const STATUS_OLD_MS: u64 = 1_500;

@@ -1,0 +1,198 @@
+//! The checks on node and client reports, in cases that would take too long on real processes.
+
+use std::net::SocketAddr;
+
+use shared::id::NodeId;
+use shared::quorum::Quorum;
+use shared::wire::clients::{ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port};
+use shared::wire::control::Report;
+use shared::wire::node::{BackupRecord, NodeReport, Outage, OutageKind, PeerLink};
+use shared::wire::telemetry::Histogram;
+
+use super::sample::{NOON_MS, dies, facts};
+use super::{Check, Criteria, Diagnosis, Evidence, Facts, Severity, findings};
+
+const MINUTE_MS: u64 = 60_000;
+const DAY_MS: u64 = 86_400_000;
+
+/// `report` gives the answer of each node, by number.
+fn diagnose(mut facts: Facts, report: impl Fn(u64) -> Report) -> Vec<Diagnosis> {
+    let mut evidence = Evidence::default();
+    for (port, node) in (1..).zip(&mut facts.nodes) {
+        let address = *node.background.address.insert(SocketAddr::from(([127, 0, 0, 1], port)));
+        evidence.hear_report(NOON_MS, address, &report(node.node.0));
+    }
+    evidence.diagnose_facts(&facts, &Criteria::default())
+}
+
+fn active(findings: &[Diagnosis]) -> Vec<&str> {
+    findings.iter().filter(|finding| !finding.is_past()).map(|finding| finding.what.as_str()).collect()
+}
+
+fn links(from: u64, edit: impl Fn(u64, &mut PeerLink)) -> Report {
+    let mut report = NodeReport::default();
+    report.wall_ms = NOON_MS;
+    report.peers =
+        (1..=4).filter(|to| *to != from).map(|to| PeerLink::new(NodeId(to), String::new())).collect();
+    report.peers.iter_mut().for_each(|link| edit(link.node.0, link));
+    Report::Node(Box::new(report))
+}
+
+fn outages(
+    facts: Facts,
+    kind: OutageKind,
+    ago_ms: &[u64],
+    is_affected: fn([u64; 2]) -> bool,
+) -> Vec<Diagnosis> {
+    let outage = |ago_ms| Outage::new(kind, NOON_MS - ago_ms - 7_000, Some(NOON_MS - ago_ms));
+    diagnose(facts, |from| {
+        links(from, |to, link| {
+            link.outages.extend(ago_ms.iter().filter(|_| is_affected([from, to])).map(outage))
+        })
+    })
+}
+
+#[test]
+fn a_slow_crash_loop_can_alert_throughout_its_cycle_and_planned_restarts_never() {
+    let alerts = |facts, kind, ago_ms: [u64; 3]| {
+        let found = outages(facts, kind, &ago_ms, |[_, to]| to == 3);
+        found.iter().any(|one| {
+            (one.code, one.severity, one.is_symptom) == (Check::Restarts, Severity::Warning, false)
+        })
+    };
+    let mut down = facts();
+    dies(&mut down, 3);
+    for period_ms in [90_000, 10 * MINUTE_MS] {
+        let ago = |last_ms| [2, 1, 0].map(|cycles| last_ms + cycles * period_ms);
+        assert!((0..=period_ms).step_by(15_000).all(|last_ms| alerts(
+            facts(),
+            OutageKind::Crash,
+            ago(last_ms)
+        )));
+        assert!(alerts(down.clone(), OutageKind::Crash, ago(period_ms)));
+        assert!(!alerts(facts(), OutageKind::Crash, ago(21 * MINUTE_MS)));
+        assert!(!alerts(facts(), OutageKind::Stopped, ago(0)));
+    }
+}
+
+#[test]
+fn flapping_is_blamed_on_the_node_or_link_that_has_it() {
+    let ago_ms = [4, 3, 2].map(|minutes| minutes * MINUTE_MS);
+    let node = outages(facts(), OutageKind::Unreachable, &ago_ms, |ends| ends.contains(&3));
+    assert_eq!(active(&node), ["node-3 is flapping: it went down 3 times since 11:55:53"]);
+    let link =
+        outages(facts(), OutageKind::Unreachable, &ago_ms, |ends| ends.contains(&3) && ends.contains(&1));
+    assert_eq!(
+        active(&link),
+        ["the link between node-1 and node-3 is flapping: it went down 3 times since 11:55:53"]
+    );
+    let once = outages(facts(), OutageKind::Unreachable, &[MINUTE_MS], |ends| ends.contains(&3));
+    assert_eq!((once.len(), once[0].is_past(), once[0].node.as_deref()), (1, true, Some("node-3")));
+}
+
+#[test]
+fn a_burst_of_loss_is_not_a_lossy_link() {
+    let lose = |seconds, lost| {
+        diagnose(facts(), |from| {
+            links(from, |to, link| {
+                (0..30).for_each(|second| {
+                    link.recent.add_second(100, if to == 3 && second < seconds { lost } else { 0 })
+                });
+            })
+        })
+    };
+    assert_eq!(lose(6, 100), []);
+    assert_eq!(active(&lose(30, 20)), ["20% packet loss between node-3 and 3 of its peers"]);
+}
+
+#[test]
+fn the_backup_schedule_is_inferred_whatever_the_clock_of_the_node() {
+    for (days_ago, is_stale) in [
+        (&[][..], false),
+        (&[3, 2, 1], false),
+        (&[5, 4, 3], true),
+        (&[20, 13, 6], false),
+        (&[6], false),
+        (&[9], true),
+    ] {
+        let mut report = NodeReport::default();
+        report.wall_ms = NOON_MS - 30 * DAY_MS;
+        for days in days_ago {
+            let mut backup = BackupRecord::default();
+            backup.at_ms = report.wall_ms - days * DAY_MS;
+            report.backups.push(backup);
+        }
+        let found = diagnose(facts(), |_| Report::Node(Box::new(report.clone())));
+        assert_eq!(found.len(), usize::from(is_stale), "{days_ago:?}");
+    }
+}
+
+fn shop(port: Port) -> ClientId {
+    ClientId::new(Credential::Token("shop".parse().unwrap()), None, port)
+}
+
+fn on_node_2(facts: Facts, edit: impl Fn(&mut ClientsReport)) -> Vec<Diagnosis> {
+    diagnose(facts, |node| {
+        let mut report = ClientsReport::default();
+        (report.now_ms, report.recent_ms) = (NOON_MS, MINUTE_MS);
+        if node == 2 {
+            edit(&mut report);
+        }
+        Report::Clients(report)
+    })
+}
+
+fn failing(facts: Facts, port: Port, code: &str, recent: u64) -> Vec<Diagnosis> {
+    let mut errors = ClientErrors::default();
+    (errors.client, errors.code, errors.bucket) = (shop(port), code.into(), "carts".parse().ok());
+    (errors.recent, errors.last_ms) = (recent, NOON_MS);
+    on_node_2(facts, |report| report.errors.push(errors.clone()))
+}
+
+#[test]
+fn every_error_is_reported_unless_a_related_finding_explains_it() {
+    for code in ["over-quota", "connection-limit", "too-many-siblings", "full", "stopping", "from-the-future"]
+    {
+        assert_eq!(failing(facts(), Port::Http, code, 1)[0].severity, Severity::Note, "{code}");
+    }
+    assert_eq!(failing(facts(), Port::Quic, "stopping", 500), [], "a rolling restart");
+    let mut outage = facts();
+    [3, 4].into_iter().for_each(|node| dies(&mut outage, node));
+    outage.strict = true;
+    let general = |code| {
+        failing(outage.clone(), Port::Http, code, 40).into_iter().find(|one| one.code == Check::ClientErrors)
+    };
+    assert_eq!(general("quorum-not-met"), None);
+    let unrelated = general("malformed").unwrap();
+    assert_eq!(
+        unrelated.what,
+        "token:shop (http) gets `malformed` errors in bucket carts on node-2: 40 requests failed in 1m0s"
+    );
+    assert_eq!((unrelated.severity, unrelated.is_symptom), (Severity::Warning, false));
+}
+
+#[test]
+fn a_slow_client_with_little_traffic_is_named_and_one_stall_is_not() {
+    let with = |fast| {
+        let mut client = ClientStats::default();
+        (client.id, client.last_ms, client.bucket) = (shop(Port::Redis), NOON_MS, "carts".parse().ok());
+        client.latency = Histogram::new(vec![(1_000, fast), (2_000_000, 30)]).unwrap();
+        on_node_2(facts(), |report| report.clients.push(client.clone()))
+    };
+    assert_eq!(with(5_000), []);
+    assert_eq!(
+        active(&with(30)),
+        [
+            "client p99 2000.0ms, objective 1000ms; most affected: token:shop (redis) in bucket carts on node-2"
+        ]
+    );
+}
+
+#[test]
+fn the_released_interface_omits_newer_kinds() {
+    let mut facts = facts();
+    facts.quorum = Quorum::new(1, 1, 1).unwrap();
+    assert_eq!(findings(&facts), []);
+    let found = on_node_2(facts, |_| ());
+    assert_eq!((found[0].code, found[0].severity), (Check::ReplicationFactor, Severity::Warning));
+}

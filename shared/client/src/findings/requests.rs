@@ -1,0 +1,249 @@
+//! Findings about the errors and latency that applications see. Every current error ends up in a finding: one
+//! that explains it, one for its kind, or `client-errors`.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use shared::id::Name;
+use shared::wire::clients::{ClientErrors, ClientStats, ClientsReport, Credential, Port, code};
+
+use super::{Check, Details, Diagnosis, Severity, count, few, ms, reaches, time};
+
+/// The share of one client's requests above which retries or slow requests are more than noise.
+const NOTICEABLE_PERMILLE: u64 = 50;
+
+/// Where an error is reported.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Class {
+    Unauthenticated,
+    Forbidden,
+    Oversized,
+    Unsupported,
+    RateLimited,
+    Unexplained,
+}
+
+/// Errors, each with the node that returned it.
+#[derive(Default)]
+struct Errors<'a>(Vec<(&'a Name, &'a ClientErrors)>);
+
+impl<'a> Errors<'a> {
+    fn total(&self) -> u64 {
+        self.0.iter().map(|(_, errors)| errors.recent).fold(0, u64::saturating_add)
+    }
+
+    /// Counts by some property, the highest first.
+    fn ranked<K: Ord>(&self, key: impl Fn(&'a Name, &'a ClientErrors) -> Option<K>) -> Vec<(K, u64)> {
+        let mut counts = BTreeMap::<K, u64>::new();
+        for (key, recent) in
+            self.0.iter().filter_map(|(node, errors)| Some((key(node, errors)?, errors.recent)))
+        {
+            let sum = counts.entry(key).or_default();
+            *sum = sum.saturating_add(recent);
+        }
+        let mut counts = Vec::from_iter(counts);
+        counts.sort_by_key(|(_, count)| Reverse(*count));
+        counts
+    }
+
+    fn breakdown<K: Ord + std::fmt::Display>(
+        &self,
+        title: &str,
+        key: impl Fn(&'a Name, &'a ClientErrors) -> Option<K>,
+    ) -> Option<String> {
+        let counts: Vec<String> =
+            self.ranked(key).iter().map(|(key, count)| format!("{key}: {count}")).collect();
+        (!counts.is_empty()).then(|| format!("by {title}: {}", few(&counts)))
+    }
+
+    fn by_client(&self) -> Option<String> {
+        self.breakdown("client", |_, errors| Some(&errors.client))
+    }
+
+    /// The most frequent combination of client and code, where it happens most.
+    fn top(&self) -> Option<(&'a Name, &'a ClientErrors)> {
+        let (top, _) = *self.ranked(|_, errors| Some((&errors.client, &errors.code))).first()?;
+        self.0
+            .iter()
+            .copied()
+            .filter(|(_, errors)| (&errors.client, &errors.code) == top)
+            .max_by_key(|(_, errors)| errors.recent)
+    }
+}
+
+/// Must run after the checks that can explain errors.
+pub(super) fn errors(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+    let (mut explained, mut classes) =
+        (BTreeMap::<usize, Errors<'_>>::new(), BTreeMap::<Class, Errors<'_>>::new());
+    for (node, report) in &details.clients {
+        let current =
+            report.errors.iter().filter(|errors| details.is_current(report, errors.recent, errors.last_ms));
+        for errors in current.filter(|errors| !is_retried(report, errors)) {
+            let group = match findings.iter().position(|finding| explains(finding, &node.name, errors)) {
+                Some(place) => explained.entry(place).or_default(),
+                None => classes.entry(class(errors)).or_default(),
+            };
+            group.0.push((&node.name, errors));
+        }
+    }
+    for (place, finding) in findings.iter_mut().enumerate() {
+        finding
+            .evidence
+            .extend(explained.get(&place).and_then(Errors::by_client).map(|line| format!("errors {line}")));
+    }
+    let mut classes = Vec::from_iter(classes);
+    classes.sort_by_key(|(_, errors)| Reverse(errors.total()));
+    findings.extend(classes.iter().filter_map(|(class, errors)| report(details, *class, errors)));
+}
+
+/// The native client hides restarts and occasional backpressure from the application.
+fn is_retried(report: &ClientsReport, errors: &ClientErrors) -> bool {
+    let is_rare = |client: &ClientStats| {
+        client.id == errors.client && !reaches(errors.recent, client.recent.requests, NOTICEABLE_PERMILLE)
+    };
+    errors.client.port == Port::Quic
+        && match errors.code.as_str() {
+            "stopping" | "waiting" | "left" => true,
+            "busy" => report.clients.iter().any(is_rare),
+            _ => false,
+        }
+}
+
+fn explains(finding: &Diagnosis, node: &Name, errors: &ClientErrors) -> bool {
+    let is_its_bucket = || {
+        errors
+            .bucket
+            .as_ref()
+            .is_none_or(|bucket| finding.command.split(' ').any(|word| word == bucket.as_str()))
+    };
+    match (finding.code, errors.code.as_str()) {
+        (Check::Connections | Check::Descriptors, code::CONNECTION_LIMIT) => {
+            finding.node.as_deref() == Some(node.as_str())
+        }
+        (Check::Quota, code::OVER_QUOTA) | (Check::SiblingLimit, "too-many-siblings") => is_its_bucket(),
+        (
+            Check::NoQuorum,
+            "quorum-not-met" | "outcome-unknown" | "deadline-passed" | "partition-unreachable",
+        ) => !finding.command.contains("--bucket") || is_its_bucket(),
+        (Check::Refuses, "full") => true,
+        _ => false,
+    }
+}
+
+fn class(errors: &ClientErrors) -> Class {
+    match errors.code.as_str() {
+        code::UNAUTHENTICATED => Class::Unauthenticated,
+        "not-authorised" => Class::Forbidden,
+        "value-too-long" => Class::Oversized,
+        code::REFUSED_COMMAND => Class::Unsupported,
+        code::RATE_LIMITED => Class::RateLimited,
+        _ => Class::Unexplained,
+    }
+}
+
+fn in_bucket(bucket: Option<&Name>) -> String {
+    bucket.map_or_else(String::new, |bucket| format!(" in bucket {bucket}"))
+}
+
+fn report(details: &Details<'_>, class: Class, errors: &Errors<'_>) -> Option<Diagnosis> {
+    let (node, top) = errors.top()?;
+    let (client, bucket, total) = (&top.client, in_bucket(top.bucket.as_ref()), errors.total());
+    let (check, cause, advice) = match class {
+        Class::Unauthenticated => (
+            Check::RejectedTokens,
+            match &client.credential {
+                Credential::RevokedToken(name) => format!("the revoked token {name} is still in use"),
+                _ => format!("{client} has no valid token"),
+            },
+            "give the application a token from `token issue`, or stop it",
+        ),
+        Class::Forbidden => (
+            Check::RejectedTokens,
+            format!("{client} lacks permission{bucket}"),
+            "`token list` shows the buckets and rights of each token",
+        ),
+        Class::Oversized => (
+            Check::RejectedRequests,
+            format!("{client} writes oversized values{bucket}"),
+            "compress or split the values; the error that the application gets has the limit",
+        ),
+        Class::Unsupported => {
+            let commands =
+                errors.ranked(|_, errors| errors.command.as_ref().filter(|_| errors.client == *client));
+            let names: Vec<String> = commands.iter().map(|(name, _)| name.to_uppercase()).collect();
+            (
+                Check::RejectedRequests,
+                format!("{client} sends unsupported commands or options ({})", few(&names)),
+                "dynamo-applications(7) lists the supported commands",
+            )
+        }
+        Class::RateLimited => (
+            Check::RejectedRequests,
+            format!("{client} exceeds its rate limit"),
+            "slow the application down, or raise the limit with `token set NAME --rate`",
+        ),
+        Class::Unexplained => (
+            Check::ClientErrors,
+            format!("{client} gets `{}` errors{bucket} on {node}", top.code),
+            "no specific check explains this: look for the full error in the application's log",
+        ),
+    };
+    let severity = if total >= details.criteria.errors_least { Severity::Warning } else { Severity::Note };
+    let window = time(details.clients.iter().map(|(_, report)| report.recent_ms).max()?);
+    let has_others = errors.0.iter().any(|(_, other)| (&other.client, &other.code) != (client, &top.code));
+    let others = if has_others { ", among others" } else { "" };
+    let what = format!("{cause}{others}: {} failed in {window}", count(total, "request"));
+    let lines = [
+        errors.breakdown("error", |_, errors| Some(&errors.code)),
+        errors.by_client(),
+        errors.breakdown("bucket", |_, errors| errors.bucket.as_ref()),
+        errors.breakdown("node", |node, _| Some(node)),
+    ];
+    Some(
+        Diagnosis::new(severity, check, what, "client errors")
+            .shown_by_all(lines.into_iter().flatten())
+            .advise(advice),
+    )
+}
+
+/// Names the client that misses the latency objective most often. Also reports one whose traffic is too light
+/// to move the cluster's p99.
+pub(super) fn latency(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+    let objective_ms = details.criteria.objective_ms;
+    let is_missed = findings.iter().any(|finding| finding.code == Check::Objective);
+    let clients =
+        details.clients.iter().flat_map(|(node, report)| {
+            report.clients.iter().filter_map(move |client| {
+                let slow = client
+                    .latency
+                    .buckets()
+                    .iter()
+                    .filter(|(us, _)| u64::from(*us) > objective_ms.saturating_mul(1000));
+                let slow = slow.map(|(_, count)| *count).fold(0, u64::saturating_add);
+                let is_noticeable = slow >= details.criteria.errors_least
+                    && reaches(slow, client.latency.count(), NOTICEABLE_PERMILLE);
+                (details.is_current(report, slow, client.last_ms) && (is_missed || is_noticeable))
+                    .then_some((slow, client, &node.name, report.recent_ms))
+            })
+        });
+    let Some((slow, client, node, window_ms)) = clients.max_by_key(|(slow, ..)| *slow) else { return };
+    if !is_missed {
+        let p99 = ms(client.latency.quantile_us(990_000).unwrap_or(0));
+        let what = format!("client p99 {p99}, objective {objective_ms}ms");
+        findings.push(Diagnosis::new(Severity::Warning, Check::Objective, what, ""));
+    }
+    for finding in findings.iter_mut().filter(|finding| finding.code == Check::Objective) {
+        finding.what = format!(
+            "{}; most affected: {}{} on {node}",
+            finding.what,
+            client.id,
+            in_bucket(client.bucket.as_ref())
+        );
+        finding.evidence.push(format!(
+            "{slow} of its {} requests in {} were too slow",
+            client.latency.count(),
+            time(window_ms)
+        ));
+        "slowlog --since 5m".clone_into(&mut finding.command);
+    }
+}
