@@ -93,7 +93,7 @@ pub fn answer(tree: &Command, words: &[String], begun: &str, knows: Knows<'_>) -
 
 impl<'a> Reading<'a> {
     fn read(&mut self, word: &'a str) {
-        if let Some(option) = self.pending.take() {
+        if let Some(option) = self.pending.take().filter(|option| accepts(option, word)) {
             self.given.push((option.get_id().as_str(), word));
         } else if self.only_positionals {
             self.before.push(word);
@@ -146,7 +146,7 @@ impl<'a> Reading<'a> {
     }
 
     fn answer(&self, begun: &str, knows: Knows<'_>) -> Answer {
-        if let Some(option) = self.pending {
+        if let Some(option) = self.pending.filter(|option| accepts(option, begun)) {
             return self.values(option, "", begun, knows);
         }
         if self.only_positionals {
@@ -259,7 +259,12 @@ fn long_names(option: &Arg) -> impl Iterator<Item = &str> {
 
 /// Whether the word behind an option is its value: not where the value is optional and comes with an equals sign.
 fn wants_a_word(option: &Arg) -> bool {
-    option.get_action().takes_values() && option.get_num_args().is_none_or(|range| range.min_values() > 0)
+    option.get_action().takes_values() && !option.is_require_equals_set()
+}
+
+/// An optional value is omitted if another option follows.
+fn accepts(option: &Arg, word: &str) -> bool {
+    !word.starts_with('-') || option.get_num_args().is_none_or(|range| range.min_values() > 0)
 }
 
 fn may_be_repeated(argument: &Arg) -> bool {
@@ -301,9 +306,10 @@ mod tests {
             .args([many, null, watch, from, lost]);
         let file = Arg::new("file").value_name("FILE").value_parser(value_parser!(PathBuf));
         let folder = Arg::new("into").long("into").value_name("DIR").value_parser(value_parser!(PathBuf));
+        let demo = Arg::new("demo").long("demo").num_args(0..=1).value_parser(["tour"]);
         let hidden = Command::new("secret").hide(true);
         let node = Command::new("node").about("Nodes").subcommand(join);
-        let write = Command::new("write").about("Write\n\nand more").args([file, folder]);
+        let write = Command::new("write").about("Write\n\nand more").args([file, folder, demo]);
         let mut tree = Command::new("tool").args([profile, output]).subcommands([node, write, hidden]);
         tree.build();
         tree
@@ -382,6 +388,13 @@ mod tests {
         assert_eq!(words("tool --profile prod node join x "), ["n1-prod"]);
         assert_eq!(words("tool node join --profile=prod -- "), ["n0-prod"]);
         assert_eq!(words("tool node join -0ojson --watch x "), ["n1-here"], "an optional value needs its =");
+    }
+
+    #[test]
+    fn an_optional_value_is_completed_and_may_be_omitted() {
+        assert_eq!(words("tool write --demo "), ["tour"]);
+        assert_eq!(words("tool write --demo --in"), ["--into"]);
+        assert_eq!(words("tool write --demo --output j"), ["json"]);
     }
 
     #[test]
