@@ -38,14 +38,14 @@ fn main() -> Result<(), Failure> {
     // From the end, as the last word on anything is the one that counts.
     for response in all.iter_mut().rev() {
         match &mut response.answer {
-            Ok(Seen::Telemetry(page)) => trim(page, &mut has_stored)?,
+            Some(Ok(Seen::Telemetry(page))) => trim(page, &mut has_stored)?,
             // Older rings are for other tools.
-            Ok(Seen::Cluster(view)) => view.history.clear(),
+            Some(Ok(Seen::Cluster(view))) => view.history.clear(),
             _ => {}
         }
     }
     all.reverse();
-    all.retain(|response| match rest_ms(&response.answer) {
+    all.retain(|response| match response.answer.as_ref().and_then(rest_ms) {
         Some((what, rest_ms)) => is_due(last_ms.entry(what).or_insert(u64::MAX), response.at_ms, rest_ms),
         None => true,
     });

@@ -6,7 +6,7 @@ pub mod ui;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use dynamo_client::findings::{Thresholds, Viewpoint};
+use dynamo_client::findings::{Criteria, Viewpoint};
 use jiff::tz::TimeZone;
 
 use crate::app::ui::Ui;
@@ -19,6 +19,7 @@ use crate::state::diagnostics::Diagnostics;
 use crate::state::scale::Scale;
 use crate::stats::freshness::DOWN_AFTER_MS;
 use crate::stats::usage::ResourceUsage;
+use crate::tui::pane::Pane;
 use crate::tui::widget::Skin;
 
 /// What does not change while the program runs.
@@ -33,7 +34,7 @@ pub struct Settings {
     /// What no operation should take longer than, microseconds.
     pub objective_us: u64,
     /// From where on something is worth saying, as for `dynamo-ctl doctor`.
-    pub thresholds: Thresholds,
+    pub thresholds: Criteria,
     /// What this machine knows, for findings.
     pub viewpoint: Viewpoint,
     /// Where times are told.
@@ -106,7 +107,14 @@ impl App {
             Event::Response(response) => {
                 self.diagnostics.ingest(&response);
                 self.state.background.ingest(&response, |address| self.state.sources.contains_key(address));
-                self.state.ingest(response.at_ms, response.from, response.answer);
+                let Response { at_ms, from, answer, reports, scan } = response;
+                if let Some(answer) = answer {
+                    self.state.ingest(at_ms, from, answer);
+                }
+                self.state.reports.ingest(at_ms, from, reports, &self.state.sources);
+                if let Some(scan) = scan {
+                    self.state.reports.scans.record(at_ms, &(at_ms, scan));
+                }
                 // What is declared is often told before the first samples are.
                 if self.state.newest_ms > 0 {
                     self.clock.note(self.state.newest_ms);
@@ -146,6 +154,14 @@ impl App {
             up: self.up(),
             map: known.is_none() || newest > known,
             ring: moves || ring < state.cluster.as_ref().map(|view| view.ring_version),
+            detail: self
+                .ui
+                .node
+                .as_ref()
+                .filter(|_| self.ui.pane == Pane::NodeDetail)
+                .and_then(|address| address.parse().ok()),
+            slow_log: self.ui.pane == Pane::Slowlog,
+            largest_keys: (self.ui.pane == Pane::LargestKeys).then_some(self.ui.scope),
         }
     }
 

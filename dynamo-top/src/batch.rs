@@ -6,6 +6,8 @@ pub mod sheet;
 use std::io::{self, Write};
 use std::time::Duration;
 
+use dynamo_client::shell::printable;
+use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout_at};
@@ -17,6 +19,8 @@ use crate::input::poller::Response;
 use crate::input::recorder::Recorder;
 use crate::model::Model;
 use crate::tui::pane::Pane;
+use crate::view::conditional;
+use crate::view::listing::Listing;
 
 /// The version of the JSON objects; it grows when a field changes its meaning, not when one is added.
 const SCHEMA: u32 = 1;
@@ -75,7 +79,8 @@ pub struct Batch {
 
 impl Batch {
     /// Nothing is written yet.
-    pub fn new(input: Input, app: App, options: Options, recorder: Option<Recorder>) -> Self {
+    pub fn new(input: Input, mut app: App, options: Options, recorder: Option<Recorder>) -> Self {
+        app.ui.pane = options.pane;
         Self { input, app, options, recorder, written: 0 }
     }
 
@@ -128,6 +133,9 @@ impl Batch {
                 tokio::time::sleep(WARM_UP_DELAY).await;
                 self.poll().await;
             }
+            if self.written == 0 {
+                self.first_reports().await;
+            }
             if self.written == 0 && self.options.pane == Pane::Events {
                 self.backfill().await;
             }
@@ -176,6 +184,25 @@ impl Batch {
         self.app.update(Event::Ticked { now_ms: self.input.now_ms() });
         if let Some(error) = self.recorder.as_mut().and_then(|recorder| recorder.flush().err()) {
             self.stop_recording(error.to_string());
+        }
+    }
+
+    /// Waits for the first reports. The second round asks for bucket usage, of a node that answered the first.
+    async fn first_reports(&mut self) {
+        let began = Instant::now();
+        for _ in 0..2 {
+            if let Input::Live(poller) = &mut self.input {
+                poller.query(&self.app.wanted());
+            }
+            while matches!(&self.input, Input::Live(poller) if poller.is_querying())
+                && let Some(response) = self.input.next().await
+            {
+                self.ingest(response);
+            }
+        }
+        // After a long scan, the samples would look stale.
+        if began.elapsed() > POLL_TIMEOUT {
+            self.poll().await;
         }
     }
 
@@ -259,13 +286,22 @@ impl Batch {
 
     fn table(&self, model: &Model) -> String {
         let mut text = sheet::headline(model);
-        if self.options.pane == Pane::Overview {
-            for finding in &model.findings {
-                text += &sheet::finding(finding);
-            }
-            return text + &sheet::of(model, Pane::Nodes).table() + "\n";
+        let pane = self.options.pane;
+        if pane == Pane::Overview {
+            text.extend(model.findings.iter().map(sheet::finding));
         }
-        text + &sheet::of(model, self.options.pane).table() + "\n"
+        if let (Pane::Overview | Pane::Latency, Some(stats)) = (pane, &model.conditional) {
+            text.extend(["conditional writes: ", &conditional::lines(stats).join(" "), "\n"]);
+        }
+        if pane.is_listing() {
+            let listing = Listing::of(model, pane, &TimeZone::UTC);
+            let title = format!("{} {}", listing.title, listing.description);
+            text.extend([title].iter().chain(&listing.summary).map(|line| printable(line.trim_end()) + "\n"));
+            if listing.rows.is_empty() {
+                return text + &printable(&listing.empty) + "\n\n";
+            }
+        }
+        text + &sheet::of(model, if pane == Pane::Overview { Pane::Nodes } else { pane }).table() + "\n"
     }
 }
 
@@ -284,12 +320,17 @@ fn json(model: &Model, pane: Pane) -> io::Result<String> {
         Pane::Overview => return serde_json::to_string(&update).map_err(io::Error::other),
         Pane::Ring => &["ring"],
         Pane::Nodes => &["nodes"],
-        Pane::Latency => &["reads", "writes"],
+        Pane::Latency => &["reads", "writes", "conditional"],
         Pane::Matrix => &["matrix"],
         Pane::Moves => &["moves"],
         Pane::Maintenance => &["upkeep"],
         Pane::Events => &["events"],
         Pane::Findings => &["findings", "is_judged"],
+        Pane::Clients => &["clients"],
+        Pane::Buckets => &["buckets"],
+        Pane::Slowlog => &["slowlog"],
+        Pane::NodeDetail => &["node_detail"],
+        Pane::LargestKeys => &["largest_keys"],
     };
     if let Value::Object(object) = &mut value {
         object.retain(|name, _| {

@@ -31,8 +31,8 @@ pub struct Cli {
     #[arg(short, long, value_name = "SECS", default_value = "1", value_parser = interval)]
     pub delay: Duration,
 
-    /// Latency objective in milliseconds; if given, also the threshold of the `objective` finding [default:
-    /// 20]
+    /// Latency objective in milliseconds, for the charts and the `objective` finding [default: that finding's
+    /// threshold]
     #[arg(long, value_name = "MS", value_parser = milliseconds)]
     pub objective: Option<Duration>,
 
@@ -165,7 +165,7 @@ mod tests {
             let parsed = Cli::try_parse_from(["dynamo-top", "--pane", name]);
             parsed.map(|cli| cli.pane).map_err(|error| error.to_string())
         };
-        for known in Pane::ALL {
+        for known in Pane::all() {
             assert_eq!(pane(known.name()), Ok(known));
             assert_eq!(pane(known.id()), Ok(known));
         }

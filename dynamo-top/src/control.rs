@@ -5,6 +5,7 @@ use crossterm::event::KeyEvent;
 use crate::app::App;
 use crate::app::time_input::{self, TimeBounds};
 use crate::app::ui::Ui;
+use crate::input::poller::Scope;
 use crate::model::Model;
 use crate::model::axis::describe;
 use crate::state::clock::Mode;
@@ -44,6 +45,39 @@ pub enum Effect {
 impl Ui {
     fn show(&mut self, pane: Pane) {
         (self.pane, self.line, self.row) = (pane, 0, None);
+        (self.parent, self.listing_sort, self.scope) = (None, None, Scope::default());
+    }
+
+    /// Opens the details of what is selected. Where there are none, it zooms.
+    fn open(&mut self, model: &Model) {
+        let mut scope = Scope::default();
+        let detail = match self.focused() {
+            Pane::Nodes if self.pane == Pane::Nodes || self.node.is_some() => {
+                self.go(model, 0, 0);
+                Pane::NodeDetail
+            }
+            Pane::Latency => Pane::Slowlog,
+            Pane::Buckets => {
+                let Some(bucket) = view::buckets::selected(model, self) else { return };
+                scope.bucket = Some(bucket.id);
+                Pane::LargestKeys
+            }
+            _ => return self.zoom(),
+        };
+        let parent = (self.pane, self.line, self.listing_sort);
+        self.show(detail);
+        (self.parent, self.scope) = (Some(parent), scope);
+    }
+
+    /// Returns to the pane from which this one was opened, or else to the overview.
+    fn close(&mut self) {
+        let (pane, line, sort) = self.parent.unwrap_or_default();
+        self.show(pane);
+        (self.line, self.listing_sort) = (line, sort);
+    }
+
+    fn sort_mut(&mut self) -> &mut Option<Sort> {
+        if self.pane.is_listing() { &mut self.listing_sort } else { &mut self.sort }
     }
 
     fn turn_focus(&mut self, forward: bool) {
@@ -61,20 +95,21 @@ impl Ui {
     fn zoom(&mut self) {
         match self.pane {
             Pane::Overview => self.show(self.focus),
-            _ => self.show(Pane::Overview),
+            _ => self.close(),
         }
     }
 
     /// By the next column that is shown; behind the last comes the usual order.
     fn sort_on(&mut self) {
-        let at = self.sort.map_or(0, |sort| sort.column);
+        let at = self.sort_mut().map_or(0, |sort| sort.column);
         let next = self.columns.iter().find(|column| **column > at);
-        self.sort = next.map(|column| Sort { column: *column, descends: true });
+        *self.sort_mut() = next.map(|column| Sort { column: *column, descends: true });
     }
 
     /// Sorts by a column, or turns the order.
     fn sort_by(&mut self, column: usize) {
-        self.sort = Some(self.sort.unwrap_or(USUAL).by(column));
+        let sort = self.sort_mut();
+        *sort = Some(sort.unwrap_or(USUAL).by(column));
     }
 
     /// This lies on the screen now.
@@ -151,10 +186,10 @@ impl Ui {
             self.shows_help = false;
         } else if self.row.is_some() {
             self.row = None;
-        } else if !self.filter.is_empty() {
+        } else if !self.filter.is_empty() && self.pane.tab() == self.pane {
             self.filter.clear();
         } else if self.pane != Pane::Overview {
-            self.show(Pane::Overview);
+            self.close();
         } else {
             return false;
         }
@@ -168,9 +203,13 @@ impl Ui {
             Action::NextPane => self.turn_focus(true),
             Action::PreviousPane => self.turn_focus(false),
             Action::Zoom => self.zoom(),
+            Action::Open => self.open(model),
             Action::Other => self.switch(),
             Action::Sort => self.sort_on(),
-            Action::SortTurn => self.sort_by(self.sort.unwrap_or(USUAL).column),
+            Action::SortTurn => {
+                let column = self.sort_mut().unwrap_or(USUAL).column;
+                self.sort_by(column);
+            }
             Action::Theme => self.next_theme(),
             Action::Cost => self.shows_cost = !self.shows_cost,
             _ if self.shows_help => self.scroll_help(action),

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
 use dynamo_client::acquaintances::Acquaintances;
-use dynamo_client::findings::{Thresholds, Viewpoint};
+use dynamo_client::findings::{Criteria, Viewpoint};
 use dynamo_client::shell::quoted;
 use dynamo_client::{ClientError, Profiles};
 use dynamo_handouts::{Candidate, Wanted, environment, script};
@@ -128,7 +128,7 @@ struct Origin {
     input: Input,
     name: String,
     ctl: String,
-    thresholds: Thresholds,
+    thresholds: Criteria,
     viewpoint: Viewpoint,
     addresses: Vec<String>,
 }
@@ -172,7 +172,7 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     if let Some(replay) = recording {
         let (name, viewpoint) = (replay.header().profile.clone(), replay.header().viewpoint());
         let input = Input::Replay(Box::new(Player::new(replay, cli.speed.unwrap_or(1.0))));
-        let (ctl, thresholds) = ("dynamo-ctl".to_owned(), Thresholds::default());
+        let (ctl, thresholds) = ("dynamo-ctl".to_owned(), Criteria::default());
         return Ok(Origin { input, ctl, thresholds, viewpoint, name, addresses: Vec::new() });
     }
     let profiles = Profiles::load(cli.config.as_deref()).map_err(ClientError::from)?;
@@ -188,7 +188,7 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     Ok(Origin {
         input: Input::Live(Box::new(poller)),
         ctl: format!("dynamo-ctl{file}{chosen}"),
-        thresholds: Thresholds::default().with(profiles.thresholds()),
+        thresholds: Criteria::default().with(profiles.thresholds()),
         viewpoint: Viewpoint { last_seen, ..Viewpoint::read(&name, &profile, 0) },
         name: name.to_string(),
         addresses: profile.addresses.clone(),
@@ -200,13 +200,15 @@ fn settings(cli: &Cli, origin: &Origin) -> Settings {
     let began = jiff::Timestamp::from_millisecond(origin.input.now_ms().cast_signed()).unwrap_or_default();
     let objective_us = cli.objective.and_then(|objective| u64::try_from(objective.as_micros()).ok());
     let objective_ms = objective_us.map_or(origin.thresholds.objective_ms, |us| us.div_ceil(1000));
+    let mut thresholds = origin.thresholds.clone();
+    thresholds.objective_ms = objective_ms;
     Settings {
         profile: origin.name.clone(),
         ctl: origin.ctl.clone(),
-        thresholds: Thresholds { objective_ms, ..origin.thresholds.clone() },
+        thresholds,
         viewpoint: Viewpoint { utc_offset_s: zone.to_offset(began).seconds(), ..origin.viewpoint.clone() },
         delay: cli.delay,
-        objective_us: objective_us.unwrap_or(20_000),
+        objective_us: objective_us.unwrap_or(objective_ms.saturating_mul(1_000)),
         is_replay: cli.replay.is_some() || cli.demo.is_some(),
         demo: cli.demo,
         zone,

@@ -4,6 +4,9 @@
 //! There is one submodule per pane. All are computed from a [`Scene`] and share one time [`Axis`].
 
 pub mod axis;
+pub mod buckets;
+pub mod clients;
+pub mod conditional;
 pub mod events;
 pub mod findings;
 pub mod head;
@@ -11,9 +14,11 @@ pub mod latency;
 pub mod maintenance;
 pub mod matrix;
 pub mod moves;
+pub mod node_detail;
 pub mod nodes;
 pub mod ring;
 pub mod scene;
+pub mod slow_log;
 
 use serde::Serialize;
 
@@ -62,6 +67,18 @@ pub struct Model {
     pub maintenance: Maintenance,
     /// What happened, the newest first.
     pub events: Vec<EventRow>,
+    /// Conditional writes, while there are any.
+    pub conditional: Option<conditional::Conditional>,
+    /// Load and errors by client.
+    pub clients: Option<clients::Clients>,
+    /// Usage by bucket.
+    pub buckets: Option<buckets::Buckets>,
+    /// Slow requests; only in their own pane, like the next two.
+    pub slowlog: Option<slow_log::SlowRequests>,
+    /// Resources and links of nodes.
+    pub node_detail: Option<Vec<node_detail::NodeDetail>>,
+    /// The largest keys.
+    pub largest_keys: Option<buckets::LargestKeys>,
 }
 
 impl Model {
@@ -79,8 +96,15 @@ impl Model {
     fn made(scene: &Scene<'_>) -> Self {
         let nodes = Nodes::of(scene);
         let (findings, is_judged) = findings::of(scene);
+        let is_open = |pane| scene.app.ui.pane == pane;
         Self {
             head: Headline::of(scene, &nodes),
+            conditional: conditional::Conditional::of(scene),
+            clients: scene.shows(Pane::Clients).then(|| clients::Clients::of(scene)).flatten(),
+            buckets: scene.shows(Pane::Buckets).then(|| buckets::Buckets::of(scene)).flatten(),
+            slowlog: is_open(Pane::Slowlog).then(|| slow_log::SlowRequests::of(scene)).flatten(),
+            node_detail: is_open(Pane::NodeDetail).then(|| node_detail::of(scene, &nodes)),
+            largest_keys: is_open(Pane::LargestKeys).then(|| buckets::LargestKeys::of(scene)),
             findings,
             is_judged,
             ring: Ring::of(scene),

@@ -9,5 +9,7 @@ pub mod event_log;
 pub mod history;
 pub mod node;
 pub mod replica_stats;
+pub mod reports;
 pub mod scale;
+pub mod slow_log;
 pub mod timeline;

@@ -104,6 +104,14 @@ pub fn short_millis(duration_us: f64) -> String {
     }
 }
 
+/// A key, with everything escaped that is not printable text.
+pub fn key(bytes: &[u8]) -> String {
+    let escaped = |chunk: std::str::Utf8Chunk<'_>| {
+        format!("{}{}", chunk.valid().escape_debug(), chunk.invalid().escape_ascii())
+    };
+    bytes.utf8_chunks().map(escaped).collect()
+}
+
 /// The name that machine output gives to a value of an enum without fields.
 pub fn variant_name(value: &impl Serialize) -> String {
     let value = serde_json::to_value(value).unwrap_or_default();

@@ -2,19 +2,28 @@
 //!
 //! There is one submodule per pane. All draw on a [`Canvas`], below the header drawn by [`head`].
 
+pub mod buckets;
 pub mod canvas;
+pub mod clients;
+pub mod conditional;
 pub mod events;
 pub mod findings;
 pub mod head;
 pub mod help;
 pub mod latency;
+pub mod listing;
 pub mod maintenance;
 pub mod matrix;
 pub mod moves;
+pub mod node_detail;
 pub mod nodes;
 pub mod overview;
 pub mod ring;
+pub mod slow_log;
+pub mod tabs;
+pub mod value;
 
+use jiff::tz::TimeZone;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
@@ -72,7 +81,9 @@ pub fn draw(
     let is_spoken = (ui.prompt.is_some() || ui.message.is_some()) && area.height > 1;
     let footer = u16::from(is_spoken || area.height >= HEIGHT_WITH_FOOTER);
     let body = head::draw(&mut canvas, Rect { height: area.height - footer, ..area });
+    let (body, tab_bar) = canvas::split(body, body.height.saturating_sub(tabs::fits(area).into()));
     pane(&mut canvas, body, ui.pane);
+    tabs::draw(&mut canvas, keymap, tab_bar);
     if canvas.ui.shows_help {
         help::draw(&mut canvas, keymap, Rect { height: area.height - footer, ..area });
     }
@@ -89,14 +100,14 @@ pub fn lines(model: &Model, ui: &Ui, pane: Pane) -> usize {
         Pane::Maintenance => maintenance::shown(model, ui).count(),
         Pane::Events => events::shown(model, ui).count(),
         Pane::Findings => findings::shown(model, ui).count(),
-        _ => 0,
+        _ => listing::Listing::of(model, pane, &TimeZone::UTC).shown(ui).len(),
     }
 }
 
 /// The command for what is on the screen.
 pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
     let command = match ui.focused() {
-        Pane::Overview | Pane::Nodes => {
+        Pane::Overview | Pane::Nodes | Pane::NodeDetail => {
             let chosen = nodes::chosen(model, ui);
             chosen.map_or_else(|| "status".to_owned(), NodeRow::command)
         }
@@ -107,6 +118,13 @@ pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
         Pane::Maintenance if !model.maintenance.hints.is_empty() => "hint list".to_owned(),
         Pane::Maintenance => "repair status".to_owned(),
         Pane::Events => "audit list".to_owned(),
+        Pane::Clients => "client list".to_owned(),
+        Pane::Buckets => "bucket list".to_owned(),
+        Pane::Slowlog => "slowlog".to_owned(),
+        Pane::LargestKeys => {
+            let bucket = model.largest_keys.as_ref().and_then(|scan| scan.bucket.as_ref());
+            bucket.map_or_else(|| "bucket largest".to_owned(), |bucket| format!("bucket largest {bucket}"))
+        }
         Pane::Findings => {
             let found = findings::shown(model, ui).nth(ui.line);
             return found.map_or_else(|| format!("{ctl} doctor"), |finding| finding.line.clone());
@@ -126,6 +144,9 @@ fn pane(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
         Pane::Maintenance => maintenance::draw(canvas, area),
         Pane::Events => events::draw(canvas, area),
         Pane::Findings => findings::draw(canvas, area),
+        Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::NodeDetail | Pane::LargestKeys => {
+            listing::draw(canvas, area, pane);
+        }
     }
 }
 

@@ -62,11 +62,21 @@ fn the_maintenance_pane_keeps_its_released_names_in_json_and_csv() {
     }
 }
 
+#[test]
+fn an_old_recording_says_which_panes_it_lacks() {
+    for pane in Pane::all().filter(|pane| pane.is_listing()) {
+        let mut top = std::process::Command::new(env!("CARGO_BIN_EXE_dynamo-top"));
+        top.env_clear().args(["--demo", "--batch", "-n", "1", "--pane", pane.name()]);
+        let text = String::from_utf8(top.output().unwrap().stdout).unwrap();
+        assert!(text.contains("no data: not in the recording"), "{text}");
+    }
+}
+
 #[tokio::test]
 async fn time_goes_on_while_nobody_answers() {
     let silent = (10..40)
         .flat_map(fixture::response)
-        .map(|response| Response { answer: Err("no answer".into()), ..response });
+        .map(|response| Response { answer: Some(Err("no answer".into())), ..response });
     let rows = rows((0..10).flat_map(fixture::response).chain(silent), 10).await;
     let told: Vec<(u64, &str)> = rows.iter().map(|(at_s, freshness)| (*at_s, freshness.as_str())).collect();
     assert_eq!(told, [(11, "LIVE"), (21, "DOWN"), (31, "DOWN"), (40, "DOWN")]);

@@ -29,7 +29,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "latency",
-                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum.",
+                "Heat maps of read and write latency, the latency of each replica response in arrival order, and how often each replica completed the quorum. While there are conditional writes, their latency and contention appear below.",
             ),
             (
                 "matrix",
@@ -45,6 +45,26 @@ const SECTIONS: &[Section] = &[
                 "findings",
                 "The findings of dynamo-ctl doctor, in the same order: each cause, its symptoms and the command that fixes it.",
             ),
+            (
+                "clients",
+                "Connections, requests, errors, bytes and latency by credential, address and protocol, and the recent errors of the selected client. This pane and those below need nodes of release 0.3 or later.",
+            ),
+            (
+                "buckets",
+                "Keys, bytes and quota of each bucket. Sizes count one replica, uncompressed, without tombstones.",
+            ),
+            (
+                "slowlog",
+                "Slow requests with their time in queue, disk and network, and the replica that completed the quorum. While time is frozen, it shows those of the heat map's last column, slowest first.",
+            ),
+            (
+                "node-detail",
+                "Disk, memory, file descriptors, connections, uptime and compaction backlog of the selected node (or of all), and round-trip time, packet loss and MTU for each peer.",
+            ),
+            (
+                "largest-keys",
+                "The 50 largest keys of the selected bucket (or of all). Opening this pane scans the data once; leaving it cancels the scan.",
+            ),
         ],
     ),
     Section::Terms(
@@ -53,8 +73,12 @@ const SECTIONS: &[Section] = &[
             ("?", "Show all current key bindings."),
             ("q, Ctrl-C", "Quit."),
             (
-                "1 to 9, Tab, Enter",
-                "Open a pane by number; go to the next pane; toggle zoom on the focused pane.",
+                "1 to 9, C, B, L, Tab, z",
+                "Open a pane (the letters are clients, buckets and slowlog); go to the next pane; toggle zoom on the focused pane.",
+            ),
+            (
+                "Enter, Esc",
+                "Open a node's detail, a bucket's largest keys or the heat map's slow requests, and otherwise toggle zoom; go back.",
             ),
             (
                 "Space, Left, Right, Home, End",
@@ -92,7 +116,7 @@ const SECTIONS: &[Section] = &[
             ),
             (
                 "following lines",
-                "A JSON object with \"at_ms\" (Unix time in milliseconds), \"from\" (the node's address) and either \"seen\" (its response in wire encoding, as base64) or \"silent\" (the error, if the request failed).",
+                "A JSON object with \"at_ms\" (Unix time in milliseconds), \"from\" (the node's address) and either \"seen\" (its response in wire encoding, as base64) or \"silent\" (the error, if the request failed). Lines with \"reports\" or \"scan\", encoded like \"seen\", may have neither.",
             ),
             (
                 "--demo",

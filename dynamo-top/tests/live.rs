@@ -59,6 +59,22 @@ fn a_cluster_is_looked_at_and_a_dead_node_is_named() {
 }
 
 #[test]
+fn the_first_batch_update_has_clients_buckets_keys_and_links() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&[]);
+    lab.ctl(&["put", "cart:1", "apples"]).expect_code(0);
+    let first = |pane: &str| {
+        let output = lab.run("dynamo-top", &["-b", "-n", "1", "-o", "json", "--pane", pane]).expect_code(0);
+        updates(output.text())[0][pane.replace('-', "_")].clone()
+    };
+    assert_eq!(first("clients")["rows"][0]["protocol"], "quic");
+    assert_eq!(first("buckets")["rows"][0]["name"], "default");
+    assert_eq!(first("slowlog")["threshold_us"], 100_000);
+    assert_eq!(first("node-detail")[0]["peers"].as_array().unwrap().len(), 2);
+    assert_eq!(first("largest-keys")["rows"][0]["key"], "cart:1");
+}
+
+#[test]
 fn it_starts_while_nobody_is_there_and_says_so_in_the_end() {
     let lab = Lab::new();
     let cluster = lab.dev(&["--nodes", "1"]);

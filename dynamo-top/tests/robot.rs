@@ -19,7 +19,7 @@ use ratatui::layout::Rect;
 const SIZES: [(u16, u16); 6] = [(80, 24), (20, 5), (150, 45), (33, 9), (3, 2), (60, 16)];
 
 /// Keys that mean something somewhere, and some that do not.
-const LETTERS: &str = "123456789?/:@yzkjgGsSo ,.<>[]+-btihlxq";
+const LETTERS: &str = "123456789CBL?/:@yzkjgGsSo ,.<>[]+-btihlxq";
 
 /// A sequence that is the same in every run.
 struct Dice(u64);

@@ -3,6 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "what fails in a test is a finding")]
 
 mod fixture;
+#[path = "screens/reports.rs"]
+mod reports;
 
 use dynamo_top::app::{App, Event};
 use dynamo_top::input::poller::Response;
@@ -52,7 +54,7 @@ fn the_overview_shows_at_any_size_what_is_wrong() {
 
 #[test]
 fn every_pane_alone() {
-    for pane in Pane::ALL {
+    for pane in Pane::all().filter(|pane| !pane.is_listing()) {
         let mut app = one_died();
         act(&mut app, &[Action::Show(pane), Action::Down]);
         insta::assert_snapshot!(format!("pane_{}", pane.name()), screen_of(&app, 100, 30));
@@ -73,7 +75,7 @@ const CONSOLE: &str = "░▒▓█▄▌│─├┤·○♦▲▼►←→↑�
 
 #[test]
 fn the_font_of_a_console_is_enough() {
-    for pane in Pane::ALL {
+    for pane in Pane::all() {
         let mut app = one_died();
         app.ui.skin.glyphs = Glyphs::Console;
         act(&mut app, &[Action::Show(pane), Action::Down]);
@@ -128,8 +130,8 @@ fn help_lies_over_everything_and_goes_again() {
 
 #[test]
 fn every_size_shows_something_and_none_panics() {
-    for pane in Pane::ALL {
-        let mut app = one_died();
+    for pane in Pane::all() {
+        let mut app = reports::busy();
         act(&mut app, &[Action::Show(pane)]);
         for width in [1, 5, 20, 79, 300] {
             for height in [1, 2, 5, 10, 100] {
@@ -177,7 +179,7 @@ fn who_does_not_answer_here_but_others_is_not_missed_in_a_quorum() {
     for second in 0..12 {
         for mut response in fixture::response(second) {
             if response.from == address(3) {
-                response.answer = Err("no response within 2 s".to_owned());
+                response.answer = Some(Err("no response within 2 s".to_owned()));
             }
             app.update(Event::Response(response));
         }
@@ -320,7 +322,7 @@ fn the_command_is_that_of_what_is_chosen() {
 fn without_hearing_node_3(app: &mut App, observers: &[u64]) {
     for second in 10..16 {
         for mut response in fixture::response(second) {
-            if let Ok(Seen::Telemetry(page)) = &mut response.answer
+            if let Some(Ok(Seen::Telemetry(page))) = &mut response.answer
                 && observers.contains(&page.node.0)
             {
                 let mut sample = fixture::sample(page.node.0, second);
@@ -356,6 +358,9 @@ fn who_answers_here_and_not_to_the_other_members_is_down() {
     let by_one = model(&app);
     assert_eq!((by_one.head.up, by_one.findings[0].severity), (3, Severity::Warning));
     assert_eq!(by_one.findings[0].text, "node-1 has received nothing from node-3; the other direction works");
+    assert_eq!(by_one.events[0].text, "became unreachable from node-1");
+    fixture::play(&mut app, 16);
+    assert_eq!(model(&app).events[0].text, "is reachable again from node-1");
 }
 
 #[test]
@@ -524,7 +529,9 @@ fn a_node_that_starts_over_and_over_has_an_event_each_time() {
     let mut app = empty();
     for second in 0..24 {
         for mut response in fixture::response(second) {
-            if let (Ok(Seen::Telemetry(page)), true) = (&mut response.answer, response.from == address(2)) {
+            if let (Some(Ok(Seen::Telemetry(page))), true) =
+                (&mut response.answer, response.from == address(2))
+            {
                 // A life of six seconds, in the first of which it has nothing to say yet.
                 page.boot = Boot(second / 6 + 1);
                 let sequence = second % 6;
@@ -562,7 +569,9 @@ fn what_happened_is_told_with_the_node_however_narrow() {
 fn slow_writes_miss_the_objective() {
     let mut app = one_died();
     for response in fixture::response(60) {
-        let Response { at_ms, from, answer: Ok(Seen::Telemetry(mut page)), .. } = response else { continue };
+        let Response { at_ms, from, answer: Some(Ok(Seen::Telemetry(mut page))), .. } = response else {
+            continue;
+        };
         let mut sample = page.unpack().unwrap().remove(0);
         sample.puts.latencies = Histogram::new(vec![(2_100_000, 1_000)]).unwrap();
         page.samples = vec![Packed::new(&sample)];

@@ -1,5 +1,6 @@
 //! UI state: the selected pane, cursor, sort order, filter and theme.
 
+use crate::input::poller::Scope;
 use crate::stats::op_kind::OpKind;
 use crate::tui::keymap::Context;
 use crate::tui::pane::{NODE_COLUMNS, Pane};
@@ -28,6 +29,12 @@ pub struct Ui {
     pub filter: String,
     /// The order of the nodes; `None`: the usual one.
     pub sort: Option<Sort>,
+    /// The order of the open listing; `None`: its default.
+    pub listing_sort: Option<Sort>,
+    /// The pane from which this one was opened, with its selected line and order.
+    pub parent: Option<(Pane, usize, Option<Sort>)>,
+    /// Whose largest keys are shown.
+    pub scope: Scope,
     /// By which columns they can be sorted: those that were shown last.
     pub columns: Vec<usize>,
     /// The address of the chosen node.
@@ -63,6 +70,9 @@ impl Ui {
             shows_cost: false,
             filter: String::new(),
             sort: None,
+            listing_sort: None,
+            parent: None,
+            scope: Scope::default(),
             columns: (0..NODE_COLUMNS.len()).collect(),
             node: None,
             range: 0,
@@ -98,7 +108,7 @@ impl Ui {
 
     /// The filter, where it leaves anything out: not where only sums are shown, or each node beside each.
     pub fn filter_in_force(&self) -> Option<&str> {
-        let is_obeyed = !matches!(self.pane, Pane::Latency | Pane::Matrix);
+        let is_obeyed = !matches!(self.pane, Pane::Latency | Pane::Matrix | Pane::NodeDetail);
         (is_obeyed && !self.filter.is_empty()).then_some(self.filter.as_str())
     }
 }

@@ -3,6 +3,8 @@
 
 use std::fmt::Write as _;
 
+use jiff::tz::TimeZone;
+
 use crate::model::latency::Latency;
 use crate::model::maintenance::rate_label;
 use crate::model::nodes::NodeRow;
@@ -10,19 +12,8 @@ use crate::model::{Finding, Model};
 use crate::text;
 use crate::tui::pane::Pane;
 use crate::view::findings::sign;
-
-/// What stands in a cell.
-#[derive(Debug, Clone, PartialEq)]
-enum Value {
-    Text(String),
-    /// A stable id for CSV, and its label for tables.
-    Labelled(&'static str, &'static str),
-    Rate(Option<f64>),
-    Share(Option<f64>),
-    Count(Option<u64>),
-    Us(Option<u64>),
-    Ms(Option<u64>),
-}
+use crate::view::listing::Listing;
+use crate::view::value::Value;
 
 /// Rows and columns.
 #[derive(Debug, Clone, PartialEq)]
@@ -43,6 +34,13 @@ pub fn of(model: &Model, pane: Pane) -> Sheet {
         Pane::Maintenance => maintenance(model),
         Pane::Events => events(model),
         Pane::Findings => findings(model),
+        Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::NodeDetail | Pane::LargestKeys => {
+            let listing = Listing::of(model, pane, &TimeZone::UTC);
+            Sheet {
+                columns: listing.columns.iter().map(|(name, _)| *name).collect(),
+                rows: listing.rows.into_iter().map(|row| row.values).collect(),
+            }
+        }
     }
 }
 
@@ -153,6 +151,8 @@ fn nodes(model: &Model) -> Sheet {
         "disk_free_bytes",
         "zone",
         "address",
+        "memory_bytes",
+        "uptime_ms",
     ];
     Sheet { columns, rows: model.nodes.rows.iter().map(node).collect() }
 }
@@ -177,6 +177,8 @@ fn node(row: &NodeRow) -> Vec<Value> {
         Value::Count(row.disk_free_bytes),
         words(row.zone.clone().unwrap_or_default()),
         words(row.address.clone()),
+        Value::Count(row.resident_bytes),
+        Value::Ms(row.uptime_ms),
     ]
 }
 
@@ -197,6 +199,10 @@ fn latency(model: &Model) -> Sheet {
             let decides = Value::Share(Some(replica.decides_share));
             rows.push([of, [Value::Us(replica.p50_us), Value::Us(replica.p99_us), decides]].concat());
         }
+    }
+    if let Some(stats) = &model.conditional {
+        let of = [words("conditional"), words("all"), Value::Rate(Some(stats.requests_per_s))];
+        rows.push([of, [Value::Us(stats.p50_us), Value::Us(stats.p99_us), Value::Share(None)]].concat());
     }
     Sheet { columns: vec!["kind", "of", "per_s", "p50_us", "p99_us", "decides"], rows }
 }
@@ -328,36 +334,6 @@ fn findings(model: &Model) -> Sheet {
     Sheet { columns, rows: model.findings.iter().map(row).collect() }
 }
 
-impl Value {
-    /// For people.
-    fn human(&self) -> String {
-        match self {
-            Self::Text(text) => text.clone(),
-            Self::Labelled(_, label) => (*label).to_owned(),
-            Self::Rate(rate) => text::amount(*rate),
-            Self::Share(share) => text::percent(*share),
-            Self::Count(count) => text::count(*count),
-            Self::Us(us) => text::millis(*us),
-            Self::Ms(ms) => ms.map_or_else(|| text::UNKNOWN.to_owned(), text::duration),
-        }
-    }
-
-    /// For programs.
-    fn machine(&self) -> String {
-        match self {
-            Self::Text(text) if text.contains(['"', ',', '\n', '\r']) => {
-                format!("\"{}\"", text.replace('"', "\"\""))
-            }
-            Self::Text(text) => text.clone(),
-            Self::Labelled(id, _) => (*id).to_owned(),
-            Self::Rate(rate) | Self::Share(rate) => rate.map(|rate| rate.to_string()).unwrap_or_default(),
-            Self::Count(count) | Self::Us(count) | Self::Ms(count) => {
-                count.map(|count| count.to_string()).unwrap_or_default()
-            }
-        }
-    }
-}
-
 impl Sheet {
     /// With headings, columns as wide as they need to be; numbers end where their column ends.
     pub fn table(&self) -> String {
@@ -373,7 +349,7 @@ impl Sheet {
             self.rows
                 .first()
                 .and_then(|row| row.get(place))
-                .is_some_and(|value| matches!(value, Value::Text(_) | Value::Labelled(..)))
+                .is_some_and(|value| matches!(value, Value::Text(_) | Value::Labelled(..) | Value::Time(_)))
         };
         let mut text = String::new();
         for row in std::iter::once(&heads).chain(&rows) {

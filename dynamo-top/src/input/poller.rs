@@ -2,8 +2,10 @@
 //! node and topic is in flight.
 //!
 //! Telemetry is read by cursor: the latest samples first, to fill the screen quickly, then older history two
-//! pages at a time. [`schedule`] lists the polling intervals.
+//! pages at a time. [`schedule`] and [`queries`] list the polling intervals.
 
+pub mod largest;
+pub mod queries;
 pub mod schedule;
 pub mod wall_clock;
 
@@ -19,6 +21,8 @@ use shared::wire::control::{Query, Report};
 use shared::wire::look::{Look, Seen};
 use tokio::task::JoinSet;
 
+pub use largest::{Scan, Scope};
+pub use queries::QuerySchedule;
 pub use schedule::{PollTargets, Schedule, Topic};
 pub use wall_clock::WallClock;
 
@@ -32,16 +36,23 @@ pub struct Response {
     pub at_ms: u64,
     /// Who.
     pub from: SocketAddr,
-    /// What.
-    pub answer: Result<Seen, String>,
-    /// What came with a status; older nodes send none.
+    /// The response to a [`Look`]; `None` if only reports or a scan were requested.
+    pub answer: Option<Result<Seen, String>>,
+    /// The responses to queries; nodes before release 0.3 send none.
     pub reports: Vec<Report>,
+    /// The result of a scan for the largest keys.
+    pub scan: Option<Scan>,
 }
 
 impl Response {
     /// An answer without reports.
     pub fn new(at_ms: u64, from: SocketAddr, answer: Result<Seen, String>) -> Self {
-        Self { at_ms, from, answer, reports: Vec::new() }
+        Self { answer: Some(answer), ..Self::of_reports(at_ms, from, Vec::new()) }
+    }
+
+    /// Reports alone.
+    pub fn of_reports(at_ms: u64, from: SocketAddr, reports: Vec<Report>) -> Self {
+        Self { at_ms, from, answer: None, reports, scan: None }
     }
 }
 
@@ -54,6 +65,10 @@ pub struct Poller {
     wall: WallClock,
     schedule: Schedule,
     asked: JoinSet<Completed>,
+    queries: QuerySchedule,
+    queried: JoinSet<(SocketAddr, Vec<Query>, Vec<Report>)>,
+    scope: Option<Scope>,
+    scan: JoinSet<(SocketAddr, Scan)>,
 }
 
 impl Poller {
@@ -71,6 +86,10 @@ impl Poller {
             wall: WallClock::new(WallClock::machine_ms()),
             schedule: Schedule::default(),
             asked: JoinSet::new(),
+            queries: QuerySchedule::default(),
+            queried: JoinSet::new(),
+            scope: None,
+            scan: JoinSet::new(),
         })
     }
 
@@ -89,6 +108,42 @@ impl Poller {
         self.wall.follow(WallClock::machine_ms());
         let due = self.schedule.due(self.now_ms(), wanted);
         due.into_iter().for_each(|(address, topic, look)| self.spawn(address, topic, look));
+        self.query(wanted);
+    }
+
+    /// Sends the queries that are due, and starts or cancels the scan for the largest keys.
+    pub fn query(&mut self, wanted: &PollTargets) {
+        for (address, queries) in self.queries.due(self.now_ms(), wanted) {
+            let observer = self.observer.clone();
+            self.queried.spawn(async move {
+                let mut reports = Vec::new();
+                for query in &queries {
+                    match observer.query(address, query).await {
+                        Ok(report) => reports.push(report),
+                        Err(error) if error.failure().is_some() => {}
+                        // The node is silent or too old, so the other queries would fail too.
+                        Err(_) => break,
+                    }
+                }
+                (address, queries, reports)
+            });
+        }
+        if wanted.largest_keys != self.scope {
+            // Dropping the set aborts its task.
+            (self.scope, self.scan) = (None, JoinSet::new());
+            if let (Some(scope), Some(&from)) = (wanted.largest_keys, wanted.up.first()) {
+                let (observer, up) = (self.observer.clone(), wanted.up.clone());
+                self.scan.spawn(async move {
+                    (from, Scan { scope, keys: largest::scan(observer, up, scope).await })
+                });
+                self.scope = Some(scope);
+            }
+        }
+    }
+
+    /// Whether a query or a scan is in flight.
+    pub fn is_querying(&self) -> bool {
+        !self.queried.is_empty() || !self.scan.is_empty()
     }
 
     /// The nodes whose latest samples or status are pending.
@@ -108,7 +163,19 @@ impl Poller {
     /// The next answer; `None` when no request is in flight. Cancel safe.
     pub async fn next(&mut self) -> Option<Response> {
         loop {
-            let Ok((from, topic, answer, reports)) = self.asked.join_next().await? else {
+            let completed = tokio::select! {
+                Some(completed) = self.asked.join_next() => completed,
+                Some(Ok((from, queries, reports))) = self.queried.join_next() => {
+                    self.queries.answered(from, &queries, &reports);
+                    return Some(Response::of_reports(self.now_ms(), from, reports));
+                }
+                Some(Ok((from, scan))) = self.scan.join_next() => {
+                    let response = Response::of_reports(self.now_ms(), from, Vec::new());
+                    return Some(Response { scan: Some(scan), ..response });
+                }
+                else => return None,
+            };
+            let Ok((from, topic, answer, reports)) = completed else {
                 // A question that broke off is not owed any more; which one it was is not known.
                 self.schedule.clear_in_flight();
                 continue;
@@ -125,13 +192,15 @@ impl Poller {
                 }
                 Err(_) => continue,
             };
-            return Some(Response { at_ms: self.now_ms(), from, answer, reports });
+            return Some(Response { reports, ..Response::new(self.now_ms(), from, answer) });
         }
     }
 
     /// Closes the connections.
     pub async fn close(&mut self) {
         self.asked.abort_all();
+        self.queried.abort_all();
+        self.scan.abort_all();
         self.observer.close(Duration::from_millis(200)).await;
     }
 

@@ -16,7 +16,8 @@
 //! | `began_ms`, `at_ms` | Unix milliseconds on the recording host; never decreasing |
 //! | `from` | the node's address |
 //! | `seen` | the response ([`Seen`]) in wire encoding, as base64 |
-//! | `reports` | [`Report`](shared::wire::control::Report)s sent with a status, encoded likewise; optional |
+//! | `reports` | [`Report`](shared::wire::control::Report)s, encoded likewise; optional, and valid without `seen` |
+//! | `scan` | a [`Scan`](super::poller::Scan) for the largest keys, encoded likewise; optional |
 //! | `silent` | replaces `seen` if the request failed: the error text |
 //!
 //! A truncated recording is valid up to its last complete line.
@@ -27,6 +28,7 @@ use std::net::SocketAddr;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use dynamo_client::findings::Viewpoint;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use shared::wire::look::Seen;
 use shared::wire::protocol::{Protocol, decode_from};
@@ -85,6 +87,8 @@ struct Line<'a> {
     silent: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none", default)]
     reports: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    scan: Option<String>,
 }
 
 impl Header {
@@ -136,31 +140,37 @@ impl Header {
 /// An answer as a line, without its end.
 pub fn write(response: &Response) -> String {
     let (seen, silent) = match &response.answer {
-        Ok(seen) => (STANDARD.encode(wire::encode(seen)), None),
-        Err(trouble) => (String::new(), Some(trouble.clone())),
+        Some(Ok(seen)) => (STANDARD.encode(wire::encode(seen)), None),
+        Some(Err(trouble)) => (String::new(), Some(trouble.clone())),
+        None => (String::new(), None),
     };
-    let reports = (!response.reports.is_empty()).then(|| STANDARD.encode(wire::encode(&response.reports)));
-    json(&Line { at_ms: response.at_ms, from: response.from, seen: seen.into(), silent, reports })
+    let reports = (!response.reports.is_empty() || response.answer.is_none())
+        .then(|| STANDARD.encode(wire::encode(&response.reports)));
+    let scan = response.scan.as_ref().map(|scan| STANDARD.encode(wire::encode(scan)));
+    json(&Line { at_ms: response.at_ms, from: response.from, seen: seen.into(), silent, reports, scan })
 }
 
 /// The answer that a line is, of a recording in this protocol.
 pub fn read(protocol: Protocol, line: &str) -> Result<Response, ParseError> {
     let line: Line<'_> = serde_json::from_str(line).map_err(malformed)?;
-    let answer = match (line.seen.as_bytes(), line.silent) {
-        (seen @ [_, ..], None) => {
-            let bytes = STANDARD.decode(seen).map_err(malformed)?;
-            Ok(decode_from::<Seen>(protocol, "answer", &bytes).map_err(malformed)?)
-        }
-        ([], Some(silent)) => Err(silent),
+    let answer = match (&*line.seen, line.silent) {
+        ("", Some(silent)) => Some(Err(silent)),
+        ("", None) if line.reports.is_some() => None,
+        (seen, None) if !seen.is_empty() => Some(Ok(decode::<Seen>(protocol, "answer", seen)?)),
         _ => return Err(ParseError::Malformed("expected exactly one of `seen` and `silent`".to_owned())),
     };
-    let reports = match line.reports {
-        Some(text) => {
-            decode_from(protocol, "reports", &STANDARD.decode(text).map_err(malformed)?).map_err(malformed)?
-        }
-        None => Vec::new(),
-    };
-    Ok(Response { at_ms: line.at_ms, from: line.from, answer, reports })
+    let reports =
+        line.reports.map(|text| decode(protocol, "reports", &text)).transpose()?.unwrap_or_default();
+    let scan = line.scan.map(|text| decode(protocol, "scan", &text)).transpose()?;
+    Ok(Response { at_ms: line.at_ms, from: line.from, answer, reports, scan })
+}
+
+fn decode<T: DeserializeOwned>(
+    protocol: Protocol,
+    what: &'static str,
+    base64: &str,
+) -> Result<T, ParseError> {
+    decode_from(protocol, what, &STANDARD.decode(base64).map_err(malformed)?).map_err(malformed)
 }
 
 fn wire_name() -> String {

@@ -81,7 +81,7 @@ pub fn markers(state: &ClusterState, axis: &Axis) -> Vec<Marker> {
 /// What happened, in words, with the node that it happened to.
 pub fn describe(state: &ClusterState, entry: &Entry) -> String {
     let name = entry.node.map(|node| state.name_of(node) + " ").unwrap_or_default();
-    name + &entry.text
+    name + &super::events::text(state, entry)
 }
 
 #[cfg(test)]

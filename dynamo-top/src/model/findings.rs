@@ -1,7 +1,7 @@
 //! Findings at the displayed time, including dynamo-top's own errors.
 
 pub use dynamo_client::findings::Severity;
-use dynamo_client::findings::{self as judged, Code, Step};
+use dynamo_client::findings::{Check, Diagnosis, Step};
 use dynamo_client::shell::quoted;
 use serde::Serialize;
 
@@ -36,7 +36,7 @@ pub struct Finding {
 }
 
 impl Finding {
-    fn new(finding: &judged::Finding, ctl: &str) -> Self {
+    fn new(finding: &Diagnosis, ctl: &str) -> Self {
         let commands = finding.commands();
         let from_here = |step: &Step| match (step.host(), step.line(ctl)) {
             (Some(host), line) => format!("ssh -t -- {} {}", quoted(host), quoted(&line)),
@@ -71,7 +71,7 @@ pub fn of(scene: &Scene<'_>) -> (Vec<Finding>, bool) {
     let notices: Vec<_> = app
         .notices
         .iter()
-        .map(|notice| judged::Finding::new(Severity::Note, Code::Notice, notice, "explain notice"))
+        .map(|notice| Diagnosis::new(Severity::Note, Check::Notice, notice, "explain notice"))
         .collect();
     let all = verdict.unwrap_or_default().iter().chain(&notices);
     (all.map(|finding| Finding::new(finding, &app.settings.ctl)).collect(), verdict.is_some())

@@ -50,7 +50,7 @@ pub struct Headline {
     pub gets_per_s: Option<f64>,
     /// Puts and deletes a second, of all nodes.
     pub puts_per_s: Option<f64>,
-    /// Requests a second that failed, or of which nobody knows how they ended.
+    /// Requests a second that failed, were rejected or have an unknown outcome.
     pub failures_per_s: Option<f64>,
     /// When the window ended that everything is compared with, in Unix milliseconds; `None`: there is none.
     pub baseline_ms: Option<u64>,
@@ -100,7 +100,8 @@ impl Headline {
             puts_per_s: sum(|sample| sample.puts.count()),
             failures_per_s: sum(|sample| {
                 sample.gets.count() - sample.gets.done + (sample.puts.count() - sample.puts.done)
-            }),
+            })
+            .map(|failed| failed + per_second(scene.rates.rejected.values().sum(), 1_000)),
             baseline_ms: scene.app.baseline.as_ref().map(|baseline| baseline.end_ms),
             cost: scene.app.cost,
         }

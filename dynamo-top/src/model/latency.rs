@@ -16,6 +16,9 @@ use crate::stats::op_kind::OpKind;
 /// From how many times the average share on a replica decides too often.
 const DECIDES_TIMES: f64 = 2.0;
 
+/// A higher objective does not stretch the heat map, which would squeeze the data into a few rows.
+const OBJECTIVE_IN_VIEW_US: f64 = 100_000.0;
+
 /// Gets or puts, of all coordinators.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Latency {
@@ -107,7 +110,10 @@ impl Latency {
         let objective_us = scene.app.settings.objective_us;
         #[expect(clippy::cast_precision_loss, reason = "shares and times")]
         let (limit_us, count) = (objective_us as f64, all.count() as f64);
-        let needed = all.extent_us().map(|(low, high)| Scale::over(low.min(limit_us), high.max(limit_us)));
+        let needed = all.extent_us().map(|(low, high)| {
+            let top = if limit_us <= OBJECTIVE_IN_VIEW_US { high.max(limit_us) } else { high };
+            Scale::over(low.min(limit_us), top)
+        });
         let acks = kind.of(&scene.acks);
         Self {
             kind,

@@ -76,7 +76,7 @@ pub struct NodeRow {
     pub gets_per_s: Option<f64>,
     /// Puts and deletes a second that it coordinates.
     pub puts_per_s: Option<f64>,
-    /// Of these, how many a second failed or ended unknown.
+    /// Requests a second that failed, were rejected or have an unknown outcome.
     pub failures_per_s: Option<f64>,
     /// The 99th percentile of the gets that it coordinates, microseconds.
     pub read_p99_us: Option<u64>,
@@ -215,9 +215,9 @@ impl NodeRow {
             row.take_series(scene, node);
         }
         if let Some(sample) = sample {
-            row.take_sample(sample);
+            row.take_sample(sample, scene.rates.rejected.get(&address).copied().unwrap_or(0));
         }
-        row.uptime_ms = scene.status(source).map(|status| status.uptime_ms);
+        row.uptime_ms = scene.status(source).filter(|_| sample.is_some()).map(|status| status.uptime_ms);
         row.program = source.status.as_ref().map(|status| status.whoami.program.clone());
         row.take_baseline(scene);
         row
@@ -246,13 +246,14 @@ impl NodeRow {
             (!scene.moment.samples.is_empty()).then(|| work.hinted.get(&node).copied().unwrap_or(0));
     }
 
-    fn take_sample(&mut self, sample: &Sample) {
+    fn take_sample(&mut self, sample: &Sample, rejected_per_kilosecond: u64) {
         let (gets, puts) = (sample.gets.count(), sample.puts.count());
         let failures = gets.saturating_sub(sample.gets.done) + puts.saturating_sub(sample.puts.done);
         self.ops_per_s = Some(per_second(gets.saturating_add(puts), sample.seconds));
         self.gets_per_s = Some(per_second(gets, sample.seconds));
         self.puts_per_s = Some(per_second(puts, sample.seconds));
-        self.failures_per_s = Some(per_second(failures, sample.seconds));
+        self.failures_per_s =
+            Some(per_second(failures, sample.seconds) + per_second(rejected_per_kilosecond, 1_000));
         self.read_p99_us = sample.gets.latencies.quantile_us(990_000).map(u64::from);
         self.write_p99_us = sample.puts.latencies.quantile_us(990_000).map(u64::from);
         self.late_us = Some(sample.late_us);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_client::findings::Thresholds;
+use dynamo_client::findings::Criteria;
 use dynamo_client::shell::is_plain;
 use serde::Serialize;
 use shared::id::NodeId;
@@ -230,7 +230,7 @@ fn is_moving(scene: &Scene<'_>, partition: PartitionId) -> bool {
 
 /// The range that is asked for far more often than the others, as `dynamo-ctl doctor` judges that.
 #[expect(clippy::cast_precision_loss, reason = "thresholds are small numbers")]
-fn hottest(ranges: &[RangeCell], thresholds: &Thresholds) -> Option<HotRange> {
+fn hottest(ranges: &[RangeCell], thresholds: &Criteria) -> Option<HotRange> {
     let busy = || ranges.iter().filter_map(|range| range.ops_per_s).filter(|ops_per_s| *ops_per_s > 0.0);
     // One busy range of very few says nothing: everybody asks for a few keys only.
     if (busy().count() as u64) < thresholds.hot_ranges_least {

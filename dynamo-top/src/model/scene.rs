@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::findings::Finding;
+use dynamo_client::findings::Diagnosis;
 use dynamo_client::findings::background::Activity;
 use dynamo_client::health::is_cut_off;
 use shared::id::NodeId;
@@ -19,6 +19,7 @@ use crate::state::clock::Mode;
 use crate::state::cluster::Moment;
 use crate::state::history::{Acks, Column};
 use crate::state::node::NodeState;
+use crate::state::reports::Rates;
 use crate::stats::freshness::Freshness;
 use crate::tui::pane::Pane;
 
@@ -47,6 +48,10 @@ pub struct Scene<'a> {
     pub nodes: Vec<(SocketAddr, &'a NodeState)>,
     /// In which ranges keys had siblings then.
     pub siblings: BTreeSet<u8>,
+    /// Reports that arrived up to this time belong to the moment.
+    pub reported_ms: u64,
+    /// Rejected and conditional requests.
+    pub rates: Rates,
 }
 
 impl<'a> Scene<'a> {
@@ -73,7 +78,23 @@ impl<'a> Scene<'a> {
         let (cluster, ring) = metadata(app);
         let nodes = nodes(app, cluster.as_deref(), &moment);
         let siblings = siblings(app, &moment);
-        Self { app, pane, at_ms, moment, axis, columns, acks, cluster, ring, nodes, siblings }
+        let reported_ms = if app.clock.mode() == Mode::Live { u64::MAX } else { heard_ms(app) };
+        let rates = app.state.reports.rates(reported_ms);
+        Self {
+            app,
+            pane,
+            at_ms,
+            moment,
+            axis,
+            columns,
+            acks,
+            cluster,
+            ring,
+            nodes,
+            siblings,
+            reported_ms,
+            rates,
+        }
     }
 
     /// Whether everything is wanted, and not only what one pane draws.
@@ -112,7 +133,7 @@ impl<'a> Scene<'a> {
     }
 
     /// The findings at that time; `None`: no checks ran.
-    pub fn verdict(&self) -> Option<&'a [Finding]> {
+    pub fn verdict(&self) -> Option<&'a [Diagnosis]> {
         match self.app.clock.mode() {
             // A second is heard of in the one after it.
             Mode::Frozen if self.at_ms < self.app.state.newest_ms => {
@@ -151,8 +172,7 @@ impl<'a> Scene<'a> {
 
     /// The background work that was running then.
     pub fn background(&self) -> Vec<Activity> {
-        let is_live = self.app.clock.mode() == Mode::Live;
-        self.app.state.background.at(if is_live { u64::MAX } else { heard_ms(self.app) })
+        self.app.state.background.at(self.reported_ms)
     }
 
     /// Whether it is known who owned what then: it was told then, or has not changed since.

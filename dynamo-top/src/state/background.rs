@@ -21,8 +21,8 @@ pub struct Background {
 impl Background {
     /// Ingests an answer. A node that is silent, or no longer polled, has no work.
     pub fn ingest(&mut self, response: &Response, is_polled: impl Fn(&SocketAddr) -> bool) {
-        if response.reports.is_empty()
-            && !matches!(response.answer, Err(_) | Ok(Seen::Status(_) | Seen::Whoami(_)))
+        if !response.reports.iter().any(|report| matches!(report, Report::Background(_)))
+            && !matches!(response.answer, Some(Err(_) | Ok(Seen::Status(_) | Seen::Whoami(_))))
         {
             return;
         }

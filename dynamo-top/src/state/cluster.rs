@@ -15,6 +15,7 @@ use crate::state::event_log::EventLog;
 use crate::state::history::{History, Insertion};
 use crate::state::node::NodeState;
 use crate::state::replica_stats::{Latencies, ReplicaWindow};
+use crate::state::reports::Reports;
 use crate::state::timeline::Timeline;
 use crate::stats::op_kind::OpKind;
 
@@ -39,6 +40,8 @@ pub struct ClusterState {
     pub departed: BTreeMap<NodeId, (SocketAddr, NodeState)>,
     /// Rebuilds, hinted handoff, transfers and repairs.
     pub background: Background,
+    /// Clients, buckets, resources and slow requests.
+    pub reports: Reports,
     /// What was measured.
     pub history: History,
     /// What happened.

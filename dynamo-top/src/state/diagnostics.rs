@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::VecDeque;
 
-use dynamo_client::findings::{Evidence, Finding, Thresholds, Viewpoint};
+use dynamo_client::findings::{Criteria, Diagnosis, Evidence, Viewpoint};
 
 use crate::input::poller::Response;
 
@@ -19,19 +19,19 @@ const STANDS_MS: u64 = 5_000;
 /// The collected evidence and the findings derived from it.
 #[derive(Debug, Clone, Default)]
 pub struct Diagnostics {
-    thresholds: Thresholds,
+    thresholds: Criteria,
     viewpoint: Viewpoint,
     evidence: Evidence,
     heard_ms: u64,
     round_ms: u64,
     judged_ms: u64,
-    present: OnceCell<Option<Vec<Finding>>>,
-    past: VecDeque<(u64, Vec<Finding>)>,
+    present: OnceCell<Option<Vec<Diagnosis>>>,
+    past: VecDeque<(u64, Vec<Diagnosis>)>,
 }
 
 impl Diagnostics {
     /// Nothing was heard yet.
-    pub fn new(thresholds: Thresholds, viewpoint: Viewpoint) -> Self {
+    pub fn new(thresholds: Criteria, viewpoint: Viewpoint) -> Self {
         Self { thresholds, viewpoint, ..Self::default() }
     }
 
@@ -42,30 +42,34 @@ impl Diagnostics {
             self.keep();
         }
         match &response.answer {
-            Ok(seen) => self.evidence.hear(response.at_ms, response.from, seen),
-            Err(why) => self.evidence.miss(response.at_ms, response.from, why),
+            Some(Ok(seen)) => self.evidence.hear(response.at_ms, response.from, seen),
+            Some(Err(why)) => self.evidence.miss(response.at_ms, response.from, why),
+            None => {}
+        }
+        for report in &response.reports {
+            self.evidence.hear_report(response.at_ms, response.from, report);
         }
         (self.heard_ms, self.present) = (response.at_ms, OnceCell::new());
     }
 
     /// The findings of now; `None`: not everybody has answered yet.
-    pub fn present(&self) -> Option<&[Finding]> {
+    pub fn present(&self) -> Option<&[Diagnosis]> {
         self.verdict().or_else(|| self.at(u64::MAX).filter(|_| self.heard_ms < self.judged_ms + STANDS_MS))
     }
 
     /// The findings of an earlier moment; `None`: nobody looked then.
-    pub fn at(&self, at_ms: u64) -> Option<&[Finding]> {
+    pub fn at(&self, at_ms: u64) -> Option<&[Diagnosis]> {
         self.past.iter().rfind(|(since_ms, _)| *since_ms <= at_ms).map(|(_, findings)| findings.as_slice())
     }
 
-    fn verdict(&self) -> Option<&[Finding]> {
+    fn verdict(&self) -> Option<&[Diagnosis]> {
         self.present
-            .get_or_init(|| self.evidence.judge(self.heard_ms, &self.thresholds, &self.viewpoint))
+            .get_or_init(|| self.evidence.diagnose(self.heard_ms, &self.thresholds, &self.viewpoint))
             .as_deref()
     }
 
     fn keep(&mut self) {
-        let Some(findings) = self.verdict().map(<[Finding]>::to_vec) else { return };
+        let Some(findings) = self.verdict().map(<[Diagnosis]>::to_vec) else { return };
         self.judged_ms = self.heard_ms;
         if self.at(u64::MAX) != Some(&findings) {
             self.past.push_back((self.heard_ms, findings));

@@ -53,6 +53,8 @@ pub struct Entry {
     pub node: Option<NodeId>,
     /// In words; the node is not named in them.
     pub text: String,
+    /// The nodes that reported it down or up.
+    pub observers: BTreeSet<NodeId>,
 }
 
 /// Everything that is known to have happened.
@@ -83,7 +85,13 @@ impl EntryKind {
 impl EventLog {
     /// Everything between two moments, in order.
     pub fn between(&self, from_ms: u64, to_ms: u64) -> impl DoubleEndedIterator<Item = &Entry> {
-        let first = |at_ms| Entry { at_ms, kind: EntryKind::Down, node: None, text: String::new() };
+        let first = |at_ms| Entry {
+            at_ms,
+            kind: EntryKind::Down,
+            node: None,
+            text: String::new(),
+            observers: BTreeSet::new(),
+        };
         self.entries.range(first(from_ms)..first(to_ms.max(from_ms)))
     }
 
@@ -109,11 +117,11 @@ impl EventLog {
             if !before.contains(node) {
                 let heard_ms = heard_ms(*node, *since_ms).map(|heard_ms| heard_ms.min(*since_ms));
                 let heard_ms = heard_ms.filter(|heard_ms| since_ms - heard_ms <= SILENT_MAX_MS);
-                self.note_once(heard_ms.unwrap_or(*since_ms), EntryKind::Down, *node, resolution);
+                self.note_once(heard_ms.unwrap_or(*since_ms), EntryKind::Down, *node, (observer, resolution));
             }
         }
         for node in before.iter().filter(|node| !down.contains_key(node)) {
-            self.note_once(end_ms, EntryKind::Up, *node, resolution);
+            self.note_once(end_ms, EntryKind::Up, *node, (observer, resolution));
         }
     }
 
@@ -168,7 +176,13 @@ impl EventLog {
     }
 
     /// Notes that a node went down or came back, unless somebody has said so.
-    fn note_once(&mut self, at_ms: u64, kind: EntryKind, node: NodeId, resolution: Resolution) {
+    fn note_once(
+        &mut self,
+        at_ms: u64,
+        kind: EntryKind,
+        node: NodeId,
+        (observer, resolution): (NodeId, Resolution),
+    ) {
         let (opposite, text) = if kind == EntryKind::Down {
             (EntryKind::Up, "went down")
         } else {
@@ -177,21 +191,31 @@ impl EventLog {
         let moments = |wanted: EntryKind| {
             let near = self.between(at_ms.saturating_sub(SAME_MS), at_ms.saturating_add(SAME_MS));
             near.filter(move |entry| entry.kind == wanted && entry.node == Some(node))
-                .map(|entry| entry.at_ms)
         };
         // A node that fell twice came back in between. Tens are too coarse to tell.
         let is_another = |known_ms: u64| {
             let between = known_ms.min(at_ms)..known_ms.max(at_ms);
-            resolution == Resolution::Second
-                && moments(opposite).any(|moment_ms| between.contains(&moment_ms))
+            resolution == Resolution::Second && moments(opposite).any(|entry| between.contains(&entry.at_ms))
         };
-        if moments(kind).all(is_another) {
-            self.note(at_ms, kind, Some(node), text.to_owned());
-        }
+        let known = moments(kind).find(|entry| !is_another(entry.at_ms)).cloned();
+        let mut entry = known.unwrap_or_else(|| Entry {
+            at_ms,
+            kind,
+            node: Some(node),
+            text: text.to_owned(),
+            observers: BTreeSet::new(),
+        });
+        self.entries.remove(&entry);
+        entry.observers.insert(observer);
+        self.insert(entry);
     }
 
     fn note(&mut self, at_ms: u64, kind: EntryKind, node: Option<NodeId>, text: String) {
-        self.entries.insert(Entry { at_ms, kind, node, text });
+        self.insert(Entry { at_ms, kind, node, text, observers: BTreeSet::new() });
+    }
+
+    fn insert(&mut self, entry: Entry) {
+        self.entries.insert(entry);
         if self.entries.len() > KEPT {
             self.entries.pop_first();
         }

@@ -38,9 +38,19 @@ impl<T: Serialize + DeserializeOwned> Timeline<T> {
 
     /// What was last told by a moment, Unix milliseconds; `None`: nothing is known of then.
     pub fn at(&self, at_ms: u64) -> Option<T> {
+        self.dated(at_ms).map(|(_, what)| what)
+    }
+
+    /// The same, with the time at which it was recorded.
+    pub fn dated(&self, at_ms: u64) -> Option<(u64, T)> {
         let place = self.entries.partition_point(|(entry_ms, _)| *entry_ms <= at_ms).checked_sub(1)?;
-        let (_, packed) = self.entries.get(place)?;
-        wire::decode("timeline entry", packed).ok()
+        let (entry_ms, packed) = self.entries.get(place)?;
+        Some((*entry_ms, wire::decode("timeline entry", packed).ok()?))
+    }
+
+    /// All versions that are kept.
+    pub fn newest_first(&self) -> impl Iterator<Item = T> {
+        self.entries.iter().rev().filter_map(|(_, packed)| wire::decode("timeline entry", packed).ok())
     }
 
     /// Lets go the moment whose loss leaves the smallest gap, beside how long ago that is.

@@ -33,7 +33,7 @@ pub enum Context {
 impl Context {
     /// All of them.
     pub fn all() -> impl Iterator<Item = Self> {
-        [Self::Everywhere, Self::Help].into_iter().chain(Pane::ALL.map(Self::Pane))
+        [Self::Everywhere, Self::Help].into_iter().chain(Pane::all().map(Self::Pane))
     }
 
     /// Looks a context up by its name in the file.
@@ -117,8 +117,10 @@ impl Keymap {
         let here = self.bindings.iter().filter(|binding| binding.context == context);
         let wanted = here.map(|binding| binding.action).filter(|action| *action != Action::Help);
         let mut said = Vec::new();
+        // One hint is enough where `open` is bound: it zooms if there is nothing to open.
+        let zoom = if self.chords(context, Action::Open).is_empty() { Action::Zoom } else { Action::Open };
         let mut hints = Vec::new();
-        for action in action::BEFORE.into_iter().chain(wanted).chain(action::AFTER) {
+        for action in action::BEFORE.into_iter().chain([zoom]).chain(wanted).chain(action::AFTER) {
             if said.contains(&action) {
                 continue;
             }
@@ -128,7 +130,7 @@ impl Keymap {
             let keys: Vec<String> = first.map(|chord| chord.short(glyphs)).collect();
             said.extend(both);
             if !keys.is_empty() {
-                hints.push((Hint { key: joined(&keys), does: action.word().to_owned() }, action));
+                hints.push((Hint { key: joined(&keys), does: action.word_in(context).to_owned() }, action));
             }
         }
         hints

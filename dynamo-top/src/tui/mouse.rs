@@ -53,7 +53,7 @@ pub enum Target {
     Node(String),
     /// What a key does.
     Key(Action),
-    /// The heading of a column of the nodes.
+    /// The heading of a sortable column.
     Heading(usize),
     /// The strip, laid out so.
     Strip(StripLayout),

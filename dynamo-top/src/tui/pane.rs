@@ -25,11 +25,21 @@ pub enum Pane {
     Events,
     /// Problems and the commands that fix them.
     Findings,
+    /// Connections, load, errors and latency by client.
+    Clients,
+    /// Keys, bytes and quota by bucket.
+    Buckets,
+    /// Slow requests and where their time went.
+    Slowlog,
+    /// Resources of nodes and their links to peers.
+    NodeDetail,
+    /// The largest keys. Opening it scans the data.
+    LargestKeys,
 }
 
 impl Pane {
-    /// All of them, in the order of their digits.
-    pub const ALL: [Self; 9] = [
+    /// The panes that have a key, in the order of the tab bar.
+    pub const TABS: [Self; 12] = [
         Self::Overview,
         Self::Ring,
         Self::Nodes,
@@ -39,7 +49,30 @@ impl Pane {
         Self::Maintenance,
         Self::Events,
         Self::Findings,
+        Self::Clients,
+        Self::Buckets,
+        Self::Slowlog,
     ];
+
+    /// The tabs, then the panes that are opened from them.
+    pub fn all() -> impl Iterator<Item = Self> {
+        Self::TABS.into_iter().chain([Self::NodeDetail, Self::LargestKeys])
+    }
+
+    /// The tab that it belongs to.
+    #[must_use]
+    pub const fn tab(self) -> Self {
+        match self {
+            Self::NodeDetail => Self::Nodes,
+            Self::LargestKeys => Self::Buckets,
+            _ => self,
+        }
+    }
+
+    /// Whether it is one table, which is the same on the screen and in batch mode.
+    pub const fn is_listing(self) -> bool {
+        matches!(self, Self::Clients | Self::Buckets | Self::Slowlog | Self::NodeDetail | Self::LargestKeys)
+    }
 
     /// Its name in the keymap and in the palette.
     pub const fn name(self) -> &'static str {
@@ -53,6 +86,11 @@ impl Pane {
             Self::Maintenance => "maintenance",
             Self::Events => "events",
             Self::Findings => "findings",
+            Self::Clients => "clients",
+            Self::Buckets => "buckets",
+            Self::Slowlog => "slowlog",
+            Self::NodeDetail => "node-detail",
+            Self::LargestKeys => "largest-keys",
         }
     }
 
@@ -78,12 +116,12 @@ impl Pane {
     /// The previous pane, wrapping around.
     #[must_use]
     pub fn previous(self) -> Self {
-        self.skipped(Self::ALL.len() - 1)
+        self.skipped(Self::TABS.len() - 1)
     }
 
     fn skipped(self, by: usize) -> Self {
-        let at = Self::ALL.iter().position(|pane| *pane == self).unwrap_or(0);
-        Self::ALL.get((at + by) % Self::ALL.len()).copied().unwrap_or_default()
+        let at = Self::TABS.iter().position(|pane| *pane == self.tab()).unwrap_or(0);
+        Self::TABS.get((at + by) % Self::TABS.len()).copied().unwrap_or_default()
     }
 }
 
@@ -118,7 +156,7 @@ mod tests {
     #[test]
     fn they_go_round() {
         assert_eq!(Pane::Overview.next(), Pane::Ring);
-        assert_eq!(Pane::Overview.previous(), Pane::Findings);
-        assert!(Pane::ALL.iter().all(|pane| pane.next().previous() == *pane));
+        assert_eq!(Pane::Overview.previous(), Pane::Slowlog);
+        assert!(Pane::TABS.iter().all(|pane| pane.next().previous() == *pane));
     }
 }

@@ -134,7 +134,7 @@ fn wrapped(lead: &str, text: &str, columns: u16, role: Role) -> Vec<StyledText> 
 }
 
 /// Cuts text into pieces of at most so many columns, after a space where there is one. No character is lost.
-fn pieces(text: &str, columns: u16) -> Vec<String> {
+pub(super) fn pieces(text: &str, columns: u16) -> Vec<String> {
     let (mut pieces, mut piece) = (Vec::new(), String::new());
     for letter in text.chars() {
         if !piece.is_empty() && width(&piece).saturating_add(width(letter.encode_utf8(&mut [0; 4]))) > columns

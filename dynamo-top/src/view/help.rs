@@ -19,7 +19,7 @@ const SIGNS: [&str; 12] = [
     "p50 p99  latency in ms over the last 5 seconds;",
     "         in titles, over the visible time range",
     "...      no data",
-    "events   D down, U up, S started,",
+    "events   D down or unreachable, U up, S started,",
     "         P staged, C committed, E operation ended",
 ];
 

@@ -24,6 +24,7 @@ const TICK_COLUMNS: usize = 15;
 
 /// The pane alone.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
+    let area = super::conditional::draw(canvas, area, 5);
     let (first, second) = match canvas.ui.kind {
         OpKind::Writes => (OpKind::Writes, OpKind::Reads),
         OpKind::Reads => (OpKind::Reads, OpKind::Writes),

@@ -51,7 +51,17 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
         };
         canvas.line(below(rest, 1), why, Role::Dim);
     }
-    let columns = columns(&shown, rest.width);
+    let mut columns = columns(&shown, rest.width);
+    if canvas.ui.pane == Pane::Nodes {
+        // The overview favours load; the pane of its own favours resources.
+        for column in &mut columns {
+            match column.title {
+                "fail/s" | "DISK" | "FREE" | "MEM" | "UPTIME" => column.drop_order = 2,
+                "own/load/target" | "DECIDED" => column.drop_order = 5,
+                _ => {}
+            }
+        }
+    }
     canvas.table(rest, &columns, &rows, (canvas.ui.sort, chosen), |hit| match hit {
         Hit::Heading(column) => Some(Target::Heading(column)),
         Hit::Row(row) => shown.get(row).map(|row| Target::Node(row.address.clone())),

@@ -21,6 +21,7 @@ const HEIGHT_OF_THREE: u16 = 15;
 
 /// Draws everything.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
+    let area = super::conditional::draw(canvas, area, HEIGHT_OF_THREE);
     if area.width >= TWO_COLUMNS_WIDTH && area.height >= TWO_COLUMNS_HEIGHT {
         return beside(canvas, area);
     }

@@ -70,6 +70,12 @@ pub struct PollTargets {
     pub map: bool,
     /// Whether the ring is wanted.
     pub ring: bool,
+    /// The node whose detail is open.
+    pub detail: Option<SocketAddr>,
+    /// Whether the slow log is open.
+    pub slow_log: bool,
+    /// What to scan, while the largest keys are open.
+    pub largest_keys: Option<super::Scope>,
 }
 
 /// The cursors and due times of all topics.

@@ -1,5 +1,6 @@
 //! Bindable actions, with their names, footer labels and help descriptions.
 
+use super::Context;
 use crate::tui::pane::Pane;
 
 /// Something that a key, a click or a command does. None of them changes the cluster.
@@ -23,6 +24,8 @@ pub enum Action {
     PreviousPane,
     /// Shows the pane alone, or all again.
     Zoom,
+    /// Opens the details of the selection.
+    Open,
     /// Moves the cursor up.
     Up,
     /// Moves the cursor down.
@@ -84,7 +87,7 @@ pub enum Action {
 }
 
 /// What the footer names before a pane's own keys, the most wanted first.
-pub(super) const BEFORE: [Action; 4] = [Action::Palette, Action::Filter, Action::Sort, Action::Zoom];
+pub(super) const BEFORE: [Action; 3] = [Action::Palette, Action::Filter, Action::Sort];
 
 /// What it names behind them.
 pub(super) const AFTER: [Action; 11] = [
@@ -106,10 +109,11 @@ impl Action {
     pub fn all() -> impl Iterator<Item = Self> {
         const BEFORE: [Action; 6] =
             [Action::Help, Action::Quit, Action::Back, Action::Palette, Action::Filter, Action::Copy];
-        const AFTER: [Action; 30] = [
+        const AFTER: [Action; 31] = [
             Action::NextPane,
             Action::PreviousPane,
             Action::Zoom,
+            Action::Open,
             Action::Up,
             Action::Down,
             Action::Left,
@@ -138,7 +142,7 @@ impl Action {
             Action::Cost,
             Action::Redraw,
         ];
-        let panes = Pane::ALL.into_iter().map(Action::Show);
+        let panes = Pane::TABS.into_iter().map(Action::Show);
         BEFORE.into_iter().chain(panes).chain(AFTER).chain([Action::Suspend])
     }
 
@@ -159,6 +163,7 @@ impl Action {
             Self::NextPane => "next-pane",
             Self::PreviousPane => "previous-pane",
             Self::Zoom => "zoom",
+            Self::Open => "open",
             Self::Up => "up",
             Self::Down => "down",
             Self::Left => "left",
@@ -211,6 +216,17 @@ impl Action {
         }
     }
 
+    /// The footer's label, which says what `open` leads to.
+    pub const fn word_in(self, context: Context) -> &'static str {
+        match (self, context) {
+            (Self::Open, Context::Pane(Pane::Nodes)) => "detail",
+            (Self::Open, Context::Pane(Pane::Latency)) => "slow requests",
+            (Self::Open, Context::Pane(Pane::Buckets)) => "largest keys",
+            (Self::Zoom, Context::Pane(pane)) if pane.is_listing() => "back",
+            _ => self.word(),
+        }
+    }
+
     /// The other direction of the same thing.
     pub const fn pair(self) -> Option<Self> {
         Some(match self {
@@ -251,6 +267,12 @@ impl Action {
             Self::Show(Pane::Maintenance) => "Maintenance: hints, repair, siblings, tombstones",
             Self::Show(Pane::Events) => "Event log",
             Self::Show(Pane::Findings) => "Findings and their fixes",
+            Self::Show(Pane::Clients) => "Clients: connections, load, errors, latency",
+            Self::Show(Pane::Buckets) => "Buckets: keys, bytes, quota",
+            Self::Show(Pane::Slowlog) => "Slow requests",
+            Self::Show(Pane::NodeDetail) => "Node detail",
+            Self::Show(Pane::LargestKeys) => "Largest keys",
+            Self::Open => "Open node detail, slow requests or largest keys",
             Self::NextPane => "Next pane",
             Self::PreviousPane => "Previous pane",
             Self::Zoom => "Toggle zoom on the focused pane",

@@ -8,8 +8,10 @@ use crate::tui::pane::Pane;
 /// Arrows along time are the same everywhere; cursors that go sideways have letters.
 pub(super) fn bindings() -> Vec<Binding> {
     let everywhere = everywhere().into_iter().map(|(chord, action)| (Context::Everywhere, chord, action));
-    let digits = ('1'..='9').zip(Pane::ALL);
-    let panes = digits.map(|(digit, pane)| (Context::Everywhere, Chord::letter(digit), Action::Show(pane)));
+    let keys = "123456789CBL".chars().zip(Pane::TABS);
+    let open = [Pane::Overview, Pane::Nodes, Pane::Latency, Pane::Buckets]
+        .map(|pane| (Context::Pane(pane), Chord::key(KeyCode::Enter), Action::Open));
+    let panes = keys.map(|(key, pane)| (Context::Everywhere, Chord::letter(key), Action::Show(pane)));
     let sideways = [Pane::Overview, Pane::Ring, Pane::Matrix].into_iter().flat_map(|pane| {
         [(Chord::letter('h'), Action::Left), (Chord::letter('l'), Action::Right)]
             .map(|(chord, action)| (Context::Pane(pane), chord, action))
@@ -20,8 +22,16 @@ pub(super) fn bindings() -> Vec<Binding> {
         (Chord::key(KeyCode::Enter), Action::Back),
     ]
     .map(|(chord, action)| (Context::Help, chord, action));
-    let all = everywhere.chain(panes).chain(sideways).chain(help);
+    let all = everywhere.chain(panes).chain(open).chain(sideways).chain(help);
     all.map(|(context, chord, action)| Binding { context, chord, action }).collect()
+}
+
+/// Whether a default gives way to a binding of the user's. Those added after release 0.2 do, so that older
+/// files keep their meaning.
+pub(super) fn yields_to(default: &Binding, wanted: &Binding) -> bool {
+    matches!(default.action, Action::Open | Action::Show(Pane::Clients | Pane::Buckets | Pane::Slowlog))
+        && default.chord == wanted.chord
+        && [default.context, Context::Everywhere].contains(&wanted.context)
 }
 
 fn everywhere() -> Vec<(Chord, Action)> {

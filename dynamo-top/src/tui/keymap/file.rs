@@ -183,6 +183,8 @@ impl Reader<'_> {
         let mut bindings = super::defaults::bindings();
         bindings.retain(|binding| !self.replaced.contains(&(binding.context, binding.action)));
         let mut ours = std::mem::take(&mut self.rebound);
+        bindings
+            .retain(|default| !ours.iter().any(|ours| super::defaults::yields_to(default, &ours.binding)));
         ours.sort_by_key(|rebound| rebound.line);
         for Rebound { binding, line } in ours {
             let taken: Vec<&Binding> = bindings.iter().filter(|other| self.takes(other, &binding)).collect();

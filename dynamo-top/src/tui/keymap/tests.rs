@@ -69,6 +69,15 @@ fn the_maintenance_pane_keeps_its_released_name() {
 }
 
 #[test]
+fn a_file_from_an_older_release_keeps_keys_that_now_have_a_default() {
+    let keymap = Keymap::parse("[everywhere]\nzoom = 'z'\nfreeze = 'enter'\ncopy = 'C'\n").unwrap();
+    let nodes = Context::Pane(Pane::Nodes);
+    assert_eq!(keymap.action(nodes, KeyCode::Enter.into()), Some(Action::Freeze));
+    assert_eq!(keymap.action(nodes, press("C")), Some(Action::Copy));
+    assert_eq!(keymap.action(nodes, press("B")), Some(Action::Show(Pane::Buckets)));
+}
+
+#[test]
 fn two_keys_can_be_swapped() {
     let keymap = Keymap::parse("[everywhere]\nsort = 'b'\nbaseline = 's'\n").unwrap();
     assert_eq!(keymap.action(Context::Everywhere, press("s")), Some(Action::Baseline));

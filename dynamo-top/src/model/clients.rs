@@ -1,0 +1,90 @@
+//! Load and errors by client, summed over all nodes.
+
+use serde::Serialize;
+use shared::wire::clients::{ClientErrors, ClientStats};
+
+use crate::model::scene::{Scene, per_second};
+
+/// The cluster's clients.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Clients {
+    /// When they were reported, in Unix milliseconds.
+    pub at_ms: u64,
+    /// How many nodes reported.
+    pub nodes: usize,
+    /// The top clients, busiest first.
+    pub rows: Vec<ClientRow>,
+    /// How many others there are.
+    pub omitted: usize,
+}
+
+/// All connections with the same credential, address and protocol.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct ClientRow {
+    /// The credential, such as `token:shop`.
+    pub client: String,
+    /// The IP address; `None` in a sum over addresses.
+    pub address: Option<String>,
+    /// `quic`, `http` or `redis`.
+    pub protocol: &'static str,
+    /// Open connections.
+    pub connections: u64,
+    /// Requests, including those that failed.
+    pub requests_per_s: f64,
+    /// Requests that failed.
+    pub errors_per_s: f64,
+    /// Bytes received from it.
+    pub bytes_in_per_s: f64,
+    /// Bytes sent to it.
+    pub bytes_out_per_s: f64,
+    /// The 99th percentile of the last minute.
+    pub p99_us: Option<u64>,
+    /// The bucket on which it spends most time.
+    pub bucket: Option<String>,
+    /// The errors of the last minute, most frequent first.
+    pub errors: Vec<ErrorCount>,
+}
+
+/// How often a client got one error.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct ErrorCount {
+    /// The error code.
+    pub code: String,
+    /// The Redis command.
+    pub command: Option<String>,
+    /// The bucket.
+    pub bucket: Option<String>,
+    /// In the last minute.
+    pub count: u64,
+}
+
+impl Clients {
+    /// `None` if no node had reported any.
+    pub fn of(scene: &Scene<'_>) -> Option<Self> {
+        let (at_ms, summary) = scene.app.state.reports.clients(scene.reported_ms);
+        let rows = summary.clients.iter().map(|client| row(client, &summary.errors)).collect();
+        (summary.nodes > 0).then_some(Self { at_ms, nodes: summary.nodes, rows, omitted: summary.omitted })
+    }
+}
+
+fn row(client: &ClientStats, errors: &[ClientErrors]) -> ClientRow {
+    let errors = errors.iter().filter(|errors| errors.client == client.id).map(|errors| ErrorCount {
+        code: errors.code.clone(),
+        command: errors.command.clone(),
+        bucket: errors.bucket.as_ref().map(ToString::to_string),
+        count: errors.recent,
+    });
+    ClientRow {
+        client: client.id.credential.to_string(),
+        address: client.id.address.map(|address| address.to_string()),
+        protocol: client.id.port.as_str(),
+        connections: client.connections,
+        requests_per_s: per_second(client.per_kilosecond.requests, 1_000),
+        errors_per_s: per_second(client.per_kilosecond.errors, 1_000),
+        bytes_in_per_s: per_second(client.per_kilosecond.bytes_in, 1_000),
+        bytes_out_per_s: per_second(client.per_kilosecond.bytes_out, 1_000),
+        p99_us: client.latency.quantile_us(990_000).map(u64::from),
+        bucket: client.bucket.as_ref().map(ToString::to_string),
+        errors: errors.collect(),
+    }
+}

@@ -1,0 +1,59 @@
+//! Draws the line that names every pane and its key.
+
+use ratatui::layout::Rect;
+
+use super::canvas::Canvas;
+use crate::tui::keymap::{Action, Context, Keymap};
+use crate::tui::mouse::Target;
+use crate::tui::pane::Pane;
+use crate::tui::theme::Role;
+use crate::tui::widget::paint::{put, width};
+
+/// From this width on, names are spelled out.
+const FULL_NAMES: u16 = 102;
+
+/// From this width on, keys stand apart from names.
+const SPACED: u16 = 130;
+
+/// Whether a screen has space for the line.
+pub fn fits(area: Rect) -> bool {
+    area.width >= 79 && area.height >= 20
+}
+
+/// Draws the line.
+pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
+    let gap = if area.width >= SPACED { " " } else { "" };
+    let mut x = 0;
+    for pane in Pane::TABS {
+        let chords = keymap.chords(Context::Pane(canvas.ui.pane), Action::Show(pane));
+        let key = chords.first().map_or(":".to_owned(), |chord| chord.short(canvas.skin.glyphs));
+        let name = if area.width >= FULL_NAMES { pane.name() } else { abbreviation(pane) };
+        // A key that is a letter of the name replaces that letter.
+        let (before, after) =
+            name.split_once(&key.to_lowercase()).filter(|_| gap.is_empty()).unwrap_or(("", name));
+        let (of_key, of_name) = if canvas.ui.pane.tab() == pane {
+            (Role::Selected, Role::Selected)
+        } else {
+            (Role::Accent, Role::Dim)
+        };
+        let start = x;
+        for (text, role) in [(before, of_name), (&key, of_key), (gap, of_name), (after, of_name)] {
+            x = put(canvas.buf, area, (x, 0), text, canvas.skin.style(role));
+        }
+        canvas
+            .hits
+            .add(Rect { x: area.x + start, width: x - start, ..area }, Target::Key(Action::Show(pane)));
+        x += 1 + width(gap);
+    }
+}
+
+fn abbreviation(pane: Pane) -> &'static str {
+    match pane {
+        Pane::Overview => "all",
+        Pane::Latency => "lat",
+        Pane::Maintenance => "maint",
+        Pane::Findings => "find",
+        Pane::Slowlog => "slow",
+        _ => pane.name(),
+    }
+}

@@ -1,0 +1,92 @@
+//! A typed table cell, formatted for people or for programs.
+
+use dynamo_client::shell::printable;
+
+use crate::text;
+use crate::tui::widget::paint::number;
+
+/// The content of a cell. `None` is unknown.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Value {
+    /// Text.
+    Text(String),
+    /// A stable id for CSV, and its label for tables.
+    Labelled(&'static str, &'static str),
+    /// Per second.
+    Rate(Option<f64>),
+    /// A fraction of one.
+    Share(Option<f64>),
+    /// A number that tables round.
+    Count(Option<u64>),
+    /// A number that tables show in full.
+    Exact(Option<u64>),
+    /// A latency in microseconds.
+    Us(Option<u64>),
+    /// A duration in milliseconds.
+    Ms(Option<u64>),
+    /// Unix milliseconds.
+    Time(u64),
+    /// A limit that is not set.
+    Unset,
+}
+
+impl Value {
+    /// Text with its control characters escaped.
+    pub fn text(text: &str) -> Self {
+        Self::Text(printable(text))
+    }
+
+    /// The same, or an empty cell.
+    pub fn optional(text: Option<&str>) -> Self {
+        Self::text(text.unwrap_or_default())
+    }
+
+    /// Treats a missing number as unset rather than unknown.
+    #[must_use]
+    pub fn or_unset(self) -> Self {
+        if self.sort_key().is_some() { self } else { Self::Unset }
+    }
+
+    /// Its number, if it has one.
+    pub fn sort_key(&self) -> Option<f64> {
+        match self {
+            Self::Text(_) | Self::Labelled(..) | Self::Unset => None,
+            Self::Rate(value) | Self::Share(value) => *value,
+            Self::Count(value) | Self::Exact(value) | Self::Us(value) | Self::Ms(value) => value.map(number),
+            Self::Time(at_ms) => Some(number(*at_ms)),
+        }
+    }
+
+    /// For people.
+    pub fn human(&self) -> String {
+        match self {
+            Self::Text(text) => printable(text),
+            Self::Labelled(_, label) => (*label).to_owned(),
+            Self::Rate(rate) => text::amount(*rate),
+            Self::Share(share) => text::percent(*share),
+            Self::Count(count) => text::count(*count),
+            Self::Us(us) => text::millis(*us),
+            Self::Ms(ms) => ms.map_or_else(|| text::UNKNOWN.to_owned(), text::duration),
+            Self::Exact(count) => count.map_or_else(|| text::UNKNOWN.to_owned(), |count| count.to_string()),
+            Self::Time(at_ms) => text::stamp(*at_ms),
+            Self::Unset => "-".to_owned(),
+        }
+    }
+
+    /// For programs.
+    pub fn machine(&self) -> String {
+        match self {
+            Self::Text(text) if text.contains(['"', ',', '\n', '\r']) => {
+                format!("\"{}\"", text.replace('"', "\"\""))
+            }
+            Self::Text(text) => text.clone(),
+            Self::Labelled(id, _) => (*id).to_owned(),
+            Self::Rate(rate) | Self::Share(rate) => rate.map(|rate| rate.to_string()).unwrap_or_default(),
+            Self::Time(at_ms) => text::stamp(*at_ms),
+            Self::Unset => String::new(),
+            Self::Count(count) | Self::Exact(count) | Self::Us(count) | Self::Ms(count) => {
+                count.map(|count| count.to_string()).unwrap_or_default()
+            }
+        }
+    }
+}

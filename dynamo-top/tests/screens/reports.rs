@@ -1,0 +1,225 @@
+//! The panes that show reports. Every report passes through the recording format.
+
+use crossterm::event::KeyCode;
+use dynamo_top::app::{App, Event};
+use dynamo_top::batch::sheet;
+use dynamo_top::input::poller::{Response, Scan, Scope};
+use dynamo_top::input::recording;
+use dynamo_top::tui::keymap::Keymap;
+use dynamo_top::tui::pane::Pane;
+use shared::id::{BucketId, NodeId};
+use shared::key::Key;
+use shared::wire::Protocol;
+use shared::wire::clients::{
+    ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port, PortStats,
+};
+use shared::wire::conditional::ConditionalReport;
+use shared::wire::control::Report;
+use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::options::BucketOptions;
+use shared::wire::slowlog::{SlowLogPage, SlowRequest};
+use shared::wire::telemetry::Histogram;
+use shared::wire::usage::{BucketUsage, KeySize, Usage, UsageReport};
+
+use crate::fixture::{self, BEGAN_MS, address, screen_of};
+use crate::model;
+
+const AWKWARD_KEY: &[u8] = b"a\x1b[2J\n\xff";
+
+fn with<T: Default>(set: impl FnOnce(&mut T)) -> T {
+    let mut value = T::default();
+    set(&mut value);
+    value
+}
+
+fn replay(app: &mut App, response: &Response) {
+    app.update(Event::Response(recording::read(Protocol::NEWEST, &recording::write(response)).unwrap()));
+}
+
+fn press(app: &mut App, keys: &str) -> String {
+    for key in keys.chars() {
+        let code = match key {
+            '\n' => KeyCode::Enter,
+            '\x1b' => KeyCode::Esc,
+            key => KeyCode::Char(key),
+        };
+        app.press(code.into(), &Keymap::default(), &model(app));
+    }
+    screen_of(app, 80, 24)
+}
+
+fn client(credential: fn(shared::id::Name) -> Credential, name: &str, per_s: u64) -> ClientStats {
+    with(|client: &mut ClientStats| {
+        client.id = ClientId::new(credential(name.parse().unwrap()), Some([10, 0, 0, 7].into()), Port::Http);
+        (client.connections, client.per_kilosecond.requests) = (4, per_s * 1_000);
+        client.per_kilosecond.bytes_in = per_s * 512_000;
+        client.latency = Histogram::new(vec![(4_000, per_s)]).unwrap();
+    })
+}
+
+/// From second 15 on, a revoked token is rejected.
+fn clients(second: u64) -> ClientsReport {
+    let mut report = ClientsReport::default();
+    (report.now_ms, report.recent_ms) = (BEGAN_MS + second * 1_000, second * 1_000);
+    report
+        .ports
+        .push(with(|port: &mut PortStats| (port.port, port.open, port.max) = (Port::Http, 8, Some(1_024))));
+    report.clients.push(client(Credential::Token, "shop", 150));
+    if second >= 15 {
+        let mut revoked = client(Credential::RevokedToken, "cron", 20);
+        (revoked.per_kilosecond.errors, revoked.per_kilosecond.rejected) = (20_000, 20_000);
+        (revoked.recent.requests, revoked.recent.errors) = (100, 100);
+        report.errors.push(with(|errors: &mut ClientErrors| {
+            (errors.client, errors.code) = (revoked.id.clone(), "unauthenticated".into());
+            (errors.recent, errors.last_ms) = (100, report.now_ms);
+        }));
+        report.clients.push(revoked);
+    }
+    report
+}
+
+fn reports(second: u64) -> Vec<Report> {
+    let mut link = PeerLink::new(NodeId(2), "node-2".into());
+    (link.rtt_us, link.mtu) = (Some(420), Some(1_452));
+    link.recent.add_second(1_000, 12);
+    let node = with(|node: &mut NodeReport| {
+        (node.uptime_ms, node.compaction_backlog, node.peers) = (second * 1_000, 3, vec![link]);
+        (node.descriptors_open, node.descriptors_limit) = (Some(61), Some(4_096));
+        node.memory_limit_bytes = Some(8_000_000_000);
+    });
+    let bucket = |id, name: &str, bytes, quota| {
+        let options = with(|options: &mut BucketOptions| options.quota.bytes = quota);
+        BucketUsage::new(BucketId(id), name.parse().unwrap(), Usage::new(second, bytes, 0), options)
+    };
+    let buckets = vec![bucket(1, "default", 5_000, None), bucket(2, "logs", 2_000_000, Some(4_000_000))];
+    let slow = with(|slow: &mut SlowRequest| {
+        (slow.id, slow.at_ms, slow.node) = (second, BEGAN_MS + second * 1_000 - 500, "node-1".into());
+        (slow.client, slow.operation) = (client(Credential::Token, "shop", 1).id, "put".into());
+        (slow.bucket, slow.replica) = ("default".parse().ok(), Some("node-3".into()));
+        (slow.total_us, slow.disk_us, slow.network_us) = (250_000, 248_000, 2_000);
+        slow.key = (second == 10).then(|| AWKWARD_KEY.into());
+    });
+    let conditional = with(|report: &mut ConditionalReport| {
+        if second >= 15 {
+            (report.window_ms, report.recent.applied, report.recent.not_met) = (10_000, 300, 100);
+            (report.recent.queued, report.recent.retries) = (200, 40);
+            report.recent.latency = Histogram::new(vec![(6_000, 390), (40_000, 10)]).unwrap();
+        }
+    });
+    vec![
+        Report::Clients(clients(second)),
+        Report::Node(Box::new(node)),
+        Report::BucketUsage(with(|usage: &mut UsageReport| usage.buckets = buckets)),
+        Report::SlowLog(with(|page: &mut SlowLogPage| {
+            (page.entries, page.threshold_us) = (vec![slow], 100_000);
+        })),
+        Report::Conditional(conditional),
+    ]
+}
+
+/// Twenty seconds, with reports from node-1 every five. The other nodes are of an older release.
+pub(crate) fn busy() -> App {
+    let mut app = fixture::empty();
+    for second in 1..=20 {
+        fixture::play(&mut app, second - 1);
+        if second % 5 == 0 {
+            replay(
+                &mut app,
+                &Response::of_reports(BEGAN_MS + second * 1_000 + 60, address(1), reports(second)),
+            );
+        }
+    }
+    app
+}
+
+#[test]
+fn each_pane_fits_80x24() {
+    for (name, keys) in
+        [("clients", "Cj"), ("buckets", "B"), ("slowlog", "4\n"), ("detail", "j\n"), ("nodes", "3")]
+    {
+        insta::with_settings!({ snapshot_path => "../snapshots" }, {
+            insta::assert_snapshot!(name, press(&mut busy(), keys));
+        });
+    }
+}
+
+#[test]
+fn rejected_requests_are_failures_and_a_finding() {
+    let mut app = busy();
+    assert!(press(&mut app, "").contains("20 fail/s"));
+    let now = model(&app);
+    assert_eq!(now.nodes.rows[0].failures_per_s, Some(20.0));
+    assert!(now.findings.iter().any(|finding| finding.text.contains("cron")), "{:?}", now.findings);
+}
+
+#[test]
+fn rewinding_shows_the_reports_of_that_time() {
+    let mut app = busy();
+    let past = press(&mut app, "C<");
+    assert!(past.contains("token:shop") && !past.contains("cron") && !past.contains("fail/s"), "{past}");
+    assert_eq!(model(&app).buckets.unwrap().rows[0].keys, 10);
+    press(&mut app, "3\n");
+    assert_eq!(model(&app).node_detail.unwrap()[0].uptime_ms, Some(10_000));
+    assert!(press(&mut app, "C<").contains("no report at this time"));
+}
+
+#[test]
+fn enter_on_the_heat_map_opens_that_moment_and_keys_stay_text() {
+    let mut app = busy();
+    let screen = press(&mut app, "4<\n");
+    assert!(screen.contains("10:00:09 to 10:00:11") && screen.contains(r"a\u{1b}[2J\n\xff"), "{screen}");
+    let sheet = sheet::of(&model(&app), Pane::Slowlog);
+    assert_eq!(sheet.csv(0).matches(char::is_control).collect::<String>(), "\n");
+    assert_eq!(sheet.table().matches(char::is_control).collect::<String>(), "\n\n");
+    assert!(press(&mut app, "..").contains("the previous one was at 10:00:09"));
+    assert!(press(&mut app, "\x1b").contains("WRITE LATENCY"));
+    assert_eq!(app.ui.pane, Pane::Latency);
+}
+
+#[test]
+fn only_enter_on_a_bucket_scans_it() {
+    let mut app = busy();
+    press(&mut app, "B/default\n");
+    assert_eq!(app.wanted().largest_keys, None);
+    assert!(press(&mut app, "\n").contains("scanning"));
+    let scope = Scope { bucket: Some(BucketId(1)) };
+    assert_eq!(app.wanted().largest_keys, Some(scope));
+    let key = KeySize::new(BucketId(1), Key::new(AWKWARD_KEY).unwrap(), 900_000, 1);
+    for (keys, shown) in
+        [(Err("wrong role".into()), "scan failed: wrong role"), (Ok(vec![key]), r"default a\u{1b}")]
+    {
+        let response = Response::of_reports(BEGAN_MS + 20_100, address(1), Vec::new());
+        replay(&mut app, &Response { scan: Some(Scan { scope, keys }), ..response });
+        assert!(press(&mut app, "").contains(shown), "{shown}");
+    }
+    assert!(press(&mut app, "\x1b").contains("BUCKETS"));
+    assert_eq!(app.wanted().largest_keys, None);
+}
+
+#[test]
+fn among_ten_thousand_clients_an_idle_one_that_leaks_connections_is_found() {
+    let (mut app, mut report) = (busy(), ClientsReport::default());
+    report.clients = (1..=10_000).map(|n| client(Credential::Token, &format!("app-{n}"), n)).collect();
+    report.clients[0].connections = 900;
+    replay(&mut app, &Response::of_reports(BEGAN_MS + 20_100, address(1), vec![Report::Clients(report)]));
+    let screen = press(&mut app, "Csss");
+    assert!(screen.contains("▶ token:app-1 ") && screen.contains("9872 more not shown"), "{screen}");
+}
+
+#[test]
+fn old_and_silent_nodes_have_no_reports() {
+    let mut app = busy();
+    let old = press(&mut app, "3jj\n");
+    assert!(old.contains("41MB used") && old.contains("release 0.3"), "{old}");
+    replay(&mut app, &Response::new(BEGAN_MS + 21_000, address(1), Err("timeout".into())));
+    assert_eq!((model(&app).clients, model(&app).head.failures_per_s), (None, Some(0.0)));
+}
+
+#[test]
+fn conditional_writes_appear_only_while_there_are_any() {
+    let mut app = busy();
+    let screen = press(&mut app, "4");
+    assert!(screen.contains("CONDITIONAL WRITES 40/s  p50 6.0 ms  p99 40 ms"), "{screen}");
+    assert!(screen.contains("50.0% queued  0.10 retries/request  25.0% condition not met"), "{screen}");
+    assert!(!press(&mut app, "<").contains("CONDITIONAL"));
+}
