@@ -11,6 +11,7 @@ mod frame;
 mod jq;
 mod machine;
 mod shape;
+mod stream;
 mod table;
 
 pub use colour::Colour;
@@ -20,6 +21,7 @@ pub use format::Format;
 pub use frame::{Frame, terminal_columns};
 pub use jq::Filter;
 pub use shape::Shape;
+pub(crate) use table::table_lines;
 
 use std::io::{self, IsTerminal, Write};
 

@@ -111,6 +111,18 @@ pub fn millis_rounded(us: Option<u64>) -> String {
     us.map_or_else(|| "-".to_owned(), |us| format!("{:.2}ms", us as f64 / 1000.0))
 }
 
+/// A moment in milliseconds since 1970: a duration before now, or as RFC 3339 writes it.
+pub fn since(text: &str) -> Result<u64, String> {
+    if let Ok(before) = duration(text) {
+        return Ok(now_ms().saturating_sub(in_ms(before)));
+    }
+    let moment = text.parse::<jiff::Timestamp>();
+    let moment = moment.map_err(|_| {
+        format!("`{text}` is neither a duration (24h) nor a timestamp (2026-11-01T00:00:00Z)")
+    })?;
+    Ok(u64::try_from(moment.as_millisecond()).unwrap_or(0))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

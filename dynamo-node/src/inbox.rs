@@ -23,6 +23,7 @@ use shared::wire::vitals::CertificateSummary;
 use tokio::sync::mpsc::{self, Receiver, Sender, UnboundedReceiver, UnboundedSender};
 
 use crate::audit::Asked;
+use crate::clients::Operation;
 use crate::completions::Completions;
 use crate::store::Completion;
 
@@ -56,6 +57,8 @@ pub(crate) enum NodeEvent {
     Asked(Box<(Ask, ReplyTo)>),
     /// The node shows another certificate from now on.
     Renewed(CertificateSummary),
+    /// The configuration was reloaded.
+    Reconfigured(Box<dynamo_core::config::Config>),
     /// The node is about to stop, and leaves its work to others.
     Drain,
     /// No more is to be taken on: what is under way is finished, then the runtime ends.
@@ -97,6 +100,10 @@ pub(crate) enum Intake {
 pub(crate) enum ReplyTo {
     /// A caller over QUIC.
     Link(Responder),
+    /// The same for a read or write, which is accounted to its client.
+    Client(Responder, Operation),
+    /// The task that joins the answers to a batch.
+    Batch(tokio::sync::oneshot::Sender<Reply>, Operation),
     /// A task of this process.
     Gateway(tokio::sync::oneshot::Sender<Reply>),
 }
@@ -104,17 +111,36 @@ pub(crate) enum ReplyTo {
 impl ReplyTo {
     pub(crate) fn send(self, reply: Reply) {
         match (self, reply) {
-            (Self::Link(responder), Reply::Client(response)) => answer(responder, &response),
-            (Self::Link(responder), Reply::Look(result)) => answer(responder, &result),
-            (Self::Link(responder), Reply::Admin(result)) => answer(responder, &result),
-            (Self::Gateway(task), reply) => drop(task.send(reply)),
+            (Self::Client(responder, operation), Reply::Client(mut response)) => {
+                let timing = response.timing.take();
+                answer_counted(responder, &response, |bytes| {
+                    operation.end_request(&response.result, timing, bytes);
+                });
+            }
+            (Self::Batch(task, operation), Reply::Client(response)) => {
+                operation.end_request(&response.result, response.timing, 0);
+                _ = task.send(Reply::Client(response));
+            }
+            (Self::Link(responder) | Self::Client(responder, _), reply) => match reply {
+                Reply::Client(response) => answer(responder, &response),
+                Reply::Look(result) => answer(responder, &result),
+                Reply::Admin(result) => answer(responder, &result),
+            },
+            (Self::Gateway(task) | Self::Batch(task, _), reply) => drop(task.send(reply)),
         }
     }
 }
 
 /// Answers in the protocol of whoever asked.
 pub(crate) fn answer<T: Serialize>(responder: Responder, answer: &T) {
-    match encode_for(responder.protocol(), answer) {
+    answer_counted(responder, answer, drop);
+}
+
+/// The same, after passing the answer's size to `count`.
+pub(crate) fn answer_counted<T: Serialize>(responder: Responder, answer: &T, count: impl FnOnce(usize)) {
+    let encoded = encode_for(responder.protocol(), answer);
+    count(encoded.as_deref().map_or(0, <[u8]>::len));
+    match encoded {
         Ok(payload) => responder.answer(payload),
         Err(too_old) => responder.refuse(&too_old.to_string()),
     }

@@ -6,6 +6,7 @@ mod backup;
 mod bench;
 mod bucket;
 mod cert;
+mod client;
 mod cluster;
 mod completion;
 mod config;
@@ -30,6 +31,7 @@ mod profile;
 mod put;
 mod repair;
 mod ring;
+mod slowlog;
 mod status;
 mod token;
 mod trace;
@@ -45,6 +47,8 @@ pub(crate) const COMMANDS: &[Entry] = &[
     verb::<health::Health>("health"),
     verb::<doctor::Doctor>("doctor"),
     verb::<latency::Latency>("latency"),
+    verb::<slowlog::SlowLog>("slowlog"),
+    client::GROUP,
     verb::<metrics::Metrics>("metrics"),
     cluster::GROUP,
     verb::<get::Get>("get"),

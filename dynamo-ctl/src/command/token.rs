@@ -1,4 +1,8 @@
-//! `token`: issues, lists and revokes the access tokens of applications.
+//! `token`: issues, lists, limits and revokes the access tokens of applications.
+
+mod rate;
+
+use std::num::NonZeroU32;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -7,7 +11,9 @@ use shared::wire::access::{AccessToken, Grant, SECRET_PREFIX, SecretHash};
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
 use shared::wire::look::{Look, Seen};
 
+use self::rate::{Rate, TokenSet};
 use crate::command::cert::authority::random;
+use crate::command::client::reports::Reports;
 use crate::command::place::unknown_bucket;
 use crate::consent::agreed;
 use crate::members::{strange, until_known};
@@ -17,11 +23,19 @@ use crate::verb::{Entry, group, verb};
 pub(super) const GROUP: Entry = group(
     "token",
     "Manage access tokens for the HTTP and Redis APIs",
-    &[verb::<TokenIssue>("issue"), verb::<TokenList>("list"), verb::<TokenRevoke>("revoke")],
+    &[
+        verb::<TokenIssue>("issue"),
+        verb::<TokenList>("list"),
+        verb::<TokenSet>("set"),
+        verb::<TokenRevoke>("revoke"),
+    ],
 );
 
 /// The Redis port serves this many databases by default, from the buckets redis-0 and up.
 const REDIS_DATABASES: usize = 16;
+
+/// The list is useful without it, so it does not wait long for a node.
+const LAST_USE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Issue an access token, and print its secret.
 ///
@@ -38,6 +52,9 @@ struct TokenIssue {
     /// Allow reads only.
     #[arg(long)]
     read_only: bool,
+    /// Limit the token to N requests per second on each node; see `token set` [default: off].
+    #[arg(long, value_name = "N")]
+    rate: Option<Rate>,
     /// Only show what would be issued.
     #[arg(short = 'n', long)]
     dry_run: bool,
@@ -55,11 +72,15 @@ impl Verb for TokenIssue {
     const EFFECT: Effect = Effect::changes::<NoItem>();
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl token issue shop > shop.token",
-        "dynamo-ctl token issue reports --bucket default --read-only",
+        "dynamo-ctl token issue reports --bucket default --read-only --rate 100",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
+        let rate = self.rate.filter(|rate| rate.0.is_some());
+        if rate.is_some() {
+            rate::require_support(&members)?;
+        }
         self.prepare_buckets(app, &members).await?;
         let secret = format!("{SECRET_PREFIX}{}", URL_SAFE_NO_PAD.encode(random::<32>()?));
         let line = if dry_run {
@@ -77,6 +98,14 @@ impl Verb for TokenIssue {
             vec![line.clone()],
             &line,
         )?;
+        // After the secret is printed, which a failure here must not lose.
+        if let Some(rate) = rate.filter(|_| !dry_run) {
+            rate.apply(app, &members, name).await.inspect_err(|_| {
+                app.output.note(&format!(
+                    "the token may have no limit; repeat `dynamo-ctl token set {name} --rate N`"
+                ));
+            })?;
+        }
         Ok(Exit::Ok)
     }
 }
@@ -121,6 +150,9 @@ impl TokenIssue {
 }
 
 /// List the access tokens, without their secrets.
+///
+/// RATE is the limit in requests per second on each node. Nodes keep LAST USED in memory, so a dash means that
+/// no responding node has seen the token since it started.
 #[derive(Debug, Args)]
 struct TokenList;
 
@@ -129,15 +161,26 @@ impl Verb for TokenList {
     const EXAMPLES: &[&str] = &["dynamo-ctl token list", "dynamo-ctl token list -o name"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let members = Members::find(app).await?;
+        let (tokens, options) = (tokens(&members).await?, rate::options(&members).await?);
+        let reports = Reports::of_clients(&members.with_timeout(LAST_USE_TIMEOUT), None).await?;
+        if !tokens.is_empty() && !reports.failures.is_empty() {
+            app.output.note(&format!("the last use on {} is unknown", few(&reports.silent(), 5)));
+        }
+        let last_used = |name: &Name| {
+            let uses = reports.iter().flat_map(|report| &report.tokens_used);
+            uses.filter(|(token, _)| token == name).map(|(_, at_ms)| *at_ms).max().map(moment)
+        };
         let row = |AccessToken { grant, issued_ms, issued_by }| TokenRow {
+            rate: options.get(&grant.name).and_then(|options| options.requests_per_second),
+            last_used: last_used(&grant.name),
             name: grant.name,
             buckets: grant.buckets,
             read_only: grant.is_read_only,
             issued: moment(issued_ms),
             issued_by,
         };
-        let mut items: Vec<TokenRow> =
-            tokens(&Members::find(app).await?).await?.into_iter().map(row).collect();
+        let mut items: Vec<TokenRow> = tokens.into_iter().map(row).collect();
         items.sort_by(|one, other| one.name.cmp(&other.name));
         app.output.list("tokens", (), items)?;
         Ok(Exit::Ok)
@@ -152,6 +195,9 @@ struct TokenRow {
     read_only: bool,
     issued: String,
     issued_by: String,
+    /// Requests per second on each node; null: unlimited.
+    rate: Option<NonZeroU32>,
+    last_used: Option<String>,
 }
 
 impl Item for TokenRow {
@@ -164,6 +210,8 @@ impl Item for TokenRow {
         Column::new("ACCESS", |row| cell(if row.read_only { "read" } else { "read, write" })),
         Column::new("ISSUED", |row| cell(&row.issued)),
         Column::new("BY", |row| cell(&row.issued_by)),
+        Column::new("RATE", |row| or_dash(row.rate)),
+        Column::new("LAST USED", |row| or_dash(row.last_used.as_ref())),
     ];
 }
 
@@ -191,10 +239,7 @@ impl Verb for TokenRevoke {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
-        if !tokens(&members).await?.iter().any(|token| token.grant.name == *name) {
-            let problem = Problem::new(Exit::NotFound, "unknown-token", format!("unknown token {name}"));
-            return Err(problem.try_this("see `dynamo-ctl token list`").into());
-        }
+        require_token(&members, name).await?;
         if !dry_run {
             agreed(
                 &mut app.output,
@@ -213,6 +258,14 @@ impl Verb for TokenRevoke {
         )?;
         Ok(Exit::Ok)
     }
+}
+
+async fn require_token(members: &Members, name: &Name) -> Result<(), Problem> {
+    if tokens(members).await?.iter().any(|token| token.grant.name == *name) {
+        return Ok(());
+    }
+    let problem = Problem::new(Exit::NotFound, "unknown-token", format!("unknown token {name}"));
+    Err(problem.try_this("see `dynamo-ctl token list`"))
 }
 
 async fn tokens(members: &Members) -> Result<Vec<AccessToken>, Problem> {

@@ -7,7 +7,7 @@ use comfy_table::{Color, ContentArrangement, Table};
 use serde_json::{Map, Value};
 
 use super::column::{Cell, Tone, cell};
-use super::document::{Erased, Rows};
+use super::document::{Erased, Item, Rows};
 use super::shape::{Fields, Selector, Shape};
 use crate::text::{is_fit_for_a_terminal, visible};
 
@@ -21,9 +21,20 @@ pub(super) fn table(document: &Erased<'_>, wide: bool, colour: bool, shape: &Sha
         return Ok(text);
     }
     let (headings, rows) = rows(document.items, wide, shape)?;
+    Ok(text + &render((!shape.no_headers).then_some(headings), &rows, colour) + "\n")
+}
+
+/// A table for the lines of a document that is not itself a list.
+pub(crate) fn table_lines<T: Item>(items: &[T]) -> Vec<String> {
+    let headings = T::headings(false).iter().map(|heading| heading.text.to_owned()).collect();
+    let rows: Vec<_> = items.iter().map(|item| item.cells(false)).collect();
+    render(Some(headings), &rows, false).lines().map(str::to_owned).collect()
+}
+
+fn render(headings: Option<Vec<String>>, rows: &[Vec<Cell>], colour: bool) -> String {
     let mut table = Table::new();
     table.load_style(NOTHING).set_content_arrangement(ContentArrangement::Disabled);
-    if !shape.no_headers {
+    if let Some(headings) = headings {
         table.set_header(headings);
     }
     for row in rows {
@@ -37,13 +48,11 @@ pub(super) fn table(document: &Erased<'_>, wide: bool, colour: bool, shape: &Sha
     } else {
         table.force_no_tty()
     };
-    text.push_str(&table.trim_fmt());
-    text.push('\n');
-    Ok(text)
+    table.trim_fmt()
 }
 
 /// The headings and the rows that were asked for, in order.
-fn rows(items: &dyn Rows, wide: bool, shape: &Shape) -> io::Result<(Vec<String>, Vec<Vec<Cell>>)> {
+pub(super) fn rows(items: &dyn Rows, wide: bool, shape: &Shape) -> io::Result<(Vec<String>, Vec<Vec<Cell>>)> {
     let order = shape.order(items)?;
     if shape.columns.is_empty() {
         let headings = items.headings(wide).into_iter().map(|heading| heading.text.to_owned()).collect();

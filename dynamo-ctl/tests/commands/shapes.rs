@@ -14,7 +14,14 @@ use crate::book::Book;
 const OVER: &str = "10m";
 
 /// What other tests look at, which get into a state where there is something to be seen.
-const ELSEWHERE: [&str; 3] = ["cluster init", "repair quarantine restore", "repair quarantine drop"];
+const ELSEWHERE: [&str; 6] = [
+    "client list",
+    "client errors",
+    "slowlog",
+    "cluster init",
+    "repair quarantine restore",
+    "repair quarantine drop",
+];
 
 /// Commands whose result is words, a file, or another program's input, and why that is so.
 const WITHOUT: [(&str, &str); 8] = [
@@ -109,6 +116,7 @@ fn pipes(lab: &Lab, book: &mut Book) {
         ("backup prune", "backups --keep-last 1"),
         ("restore", "backups"),
         ("token issue", "shop --bucket carts"),
+        ("token set", "shop --rate 100"),
         ("token list", ""),
         ("token revoke", "shop --yes"),
     ] {

@@ -1,9 +1,11 @@
 //! Authentication and authorisation. Every request is checked, so revocation applies to open connections.
 
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
 
 use dynamo_core::state::ClusterState;
 use dynamo_transport::Identity;
@@ -11,8 +13,10 @@ use shared::error::Failure;
 use shared::id::Name;
 use shared::wire::Plane;
 use shared::wire::access::{Grant, SecretHash};
+use shared::wire::clients::Credential;
 
 use super::backend::{Backend, now_ms};
+use crate::clients::Meter;
 
 /// The other end of a connection.
 #[derive(Debug, Clone)]
@@ -21,6 +25,15 @@ pub(super) struct Caller {
     pub(super) proof: Proof,
     /// Set on authentication, which exempts the connection from the limits for unauthenticated ones.
     pub(super) is_known: Arc<AtomicBool>,
+    pub(super) meter: Arc<Meter>,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("token {token} is over its limit of {rate} requests per second on this node; nothing was changed: retry in {} ms", wait.as_millis() + 1)]
+pub(super) struct RateLimited {
+    token: Name,
+    rate: NonZeroU32,
+    pub(super) wait: Duration,
 }
 
 /// What a caller has shown.
@@ -45,13 +58,19 @@ impl Caller {
         Self { proof: Proof::Token(SecretHash::of(secret)), ..self.clone() }
     }
 
-    /// Whether it is let in at all.
+    /// Whether it is let in at all. From now on, the connection's requests count for this credential.
     pub(super) fn is_admitted(&self, backend: &Backend) -> bool {
         let is_admitted = match (&self.proof, backend.declared()) {
-            (Proof::Nothing, _) => backend.config.anonymous,
+            (Proof::Nothing, _) => {
+                self.meter.identify(Credential::Anonymous);
+                backend.config.anonymous
+            }
             (_, Err(_)) => false,
-            (Proof::Token(hash), Ok(declared)) => declared.state.access_tokens.contains_key(hash),
+            (Proof::Token(_), Ok(declared)) => {
+                self.grant(&declared.state).inspect(|grant| self.meter.identify_token(&grant.name)).is_some()
+            }
             (Proof::Certificate(identity), Ok(declared)) => {
+                self.meter.identify_certificate(&identity.name);
                 identity.cluster == declared.state.cluster
                     && identity.role.may_use(Plane::Client)
                     && now_ms() / 1000 <= identity.not_after
@@ -80,7 +99,42 @@ impl Caller {
         if !matches!(self.proof, Proof::Nothing) {
             backend.declared()?;
         }
-        Err(self.refuse(backend, "a valid token or client certificate is required".to_owned()))
+        let mut reason = "a valid token or client certificate is required".to_owned();
+        if let Proof::Token(hash) = &self.proof {
+            let name = backend.clients().tokens.former_name(hash);
+            if let Some(name) = &name {
+                reason = format!("token {name} was revoked; {reason}");
+            }
+            self.meter.identify(name.map_or(Credential::Anonymous, Credential::RevokedToken));
+        }
+        Err(self.refuse(backend, reason))
+    }
+
+    /// Charges so many requests to the rate limit of its token, if there is one.
+    pub(super) fn charge(&self, backend: &Backend, requests: u32) -> Result<(), RateLimited> {
+        if matches!(self.proof, Proof::Token(_))
+            && let Ok(declared) = backend.declared()
+            && let Some(Grant { name, .. }) = self.grant(&declared.state)
+            && let Some(rate) =
+                declared.state.token_options.get(name).and_then(|options| options.requests_per_second)
+            && let Err(wait) = backend.clients().tokens.take(name, rate, requests, Instant::now())
+        {
+            return Err(RateLimited { token: name.clone(), rate, wait });
+        }
+        Ok(())
+    }
+
+    /// Waits until the rate limit allows one more request.
+    pub(super) async fn pace(&self, backend: &Backend) {
+        while let Err(RateLimited { wait, .. }) = self.charge(backend, 1) {
+            // The limit may be raised meanwhile.
+            tokio::time::sleep(wait.min(Duration::from_secs(1))).await;
+        }
+    }
+
+    /// Whether it has access to every bucket.
+    pub(super) fn sees_all(&self, state: &ClusterState) -> bool {
+        self.grant(state).map_or(!matches!(self.proof, Proof::Token(_)), |grant| grant.buckets.is_empty())
     }
 
     /// Refuses what its token does not allow.

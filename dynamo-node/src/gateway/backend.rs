@@ -1,6 +1,7 @@
 //! Hands requests to this node's own core, as a client would over QUIC: with an id that stays the same at every retry.
 
 mod metadata;
+mod update;
 
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
@@ -18,6 +19,8 @@ use shared::sent_once::SentOnce;
 use shared::token::Token;
 use shared::wire::client::{Get, Got, Put, Sibling, Written};
 use shared::wire::rpc::{Answer, Request, Response, Stamping, Verb};
+use shared::wire::slowlog::Timing;
+use shared::wire::usage::UsageReport;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
@@ -26,8 +29,10 @@ use super::config::GatewayConfig;
 use super::http::Watches;
 use super::memory::Memory;
 use super::queue::Queue;
+use super::redis::Scripts;
 use super::stats::Stats;
 use crate::audit::{Caller, Refusal};
+use crate::clients::{Clients, Meter, Operation};
 use crate::inbox::{ClientAsk, Closed, Intake, ReplyTo};
 use crate::lifecycle::Lifecycle;
 use crate::server::ServerContext;
@@ -38,6 +43,11 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 /// A request that has less time left does not wait for its turn any longer.
 const ATTEMPT_MIN: Duration = Duration::from_secs(1);
 
+tokio::task_local! {
+    /// The connection that a task serves. Its reads and writes are timed for that client.
+    pub(super) static METER: Arc<Meter>;
+}
+
 /// What all connections share.
 #[derive(Debug)]
 pub(super) struct Backend {
@@ -45,6 +55,7 @@ pub(super) struct Backend {
     pub(super) memory: Memory,
     pub(super) stats: Stats,
     pub(super) watches: Watches,
+    pub(super) scripts: Scripts,
     server: Arc<ServerContext>,
     seed: u64,
     requests: AtomicU64,
@@ -121,8 +132,9 @@ impl Backend {
     pub(super) fn new(config: GatewayConfig, server: Arc<ServerContext>, seed: u64) -> Self {
         Self {
             memory: Memory::new(config.memory_bytes_max),
-            stats: Stats::new(),
+            stats: Stats::new(super::redis::command_count()),
             watches: Watches::default(),
+            scripts: Scripts::new(),
             config,
             server,
             seed,
@@ -136,6 +148,15 @@ impl Backend {
 
     pub(super) fn lifecycle(&self) -> &Lifecycle {
         &self.server.lifecycle
+    }
+
+    pub(super) fn clients(&self) -> &Arc<Clients> {
+        &self.server.clients
+    }
+
+    /// A few seconds old.
+    pub(super) fn usage(&self) -> Arc<UsageReport> {
+        self.server.usage.latest()
     }
 
     pub(super) fn note_refusal(&self, from: SocketAddr, code: &str, reason: &str) {
@@ -217,12 +238,28 @@ impl Backend {
     }
 
     async fn run(&self, request: Request) -> Result<Answer, Failure> {
-        let deadline = Instant::now() + TIMEOUT;
+        let (began, mut timing) = (Instant::now(), Timing::default());
+        let operation = METER.try_with(|meter| Operation::begin(meter, &request.verb, began.into_std()));
+        let result = self.retry(request, began + TIMEOUT, &mut timing).await;
+        if let Ok(Some(operation)) = operation {
+            operation.end(&result, timing);
+        }
+        result
+    }
+
+    /// `timing` becomes the sum over all attempts.
+    async fn retry(
+        &self,
+        request: Request,
+        deadline: Instant,
+        timing: &mut Timing,
+    ) -> Result<Answer, Failure> {
         let left_ms =
             || u64::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX);
         let token =
             if let Verb::Put(put) = &request.verb { Some(Token::of(put.bucket, &put.key)) } else { None };
-        let queue = if token.is_some() { &self.writes } else { &self.reads };
+        let queue =
+            if matches!(request.verb, Verb::Put(_) | Verb::Update(_)) { &self.writes } else { &self.reads };
         let (id, mut retries, mut is_first) = (request.id, Retries::new(request), true);
         loop {
             let Ok(turn) = queue.turn(deadline - ATTEMPT_MIN).await else {
@@ -235,7 +272,12 @@ impl Backend {
                 Some(_) => Intake::Unlimited,
                 None => Intake::Limited,
             };
-            let result = self.attempt(request, intake).await.and_then(|response| response.result);
+            let result = self.attempt(request, intake).await.and_then(|response| {
+                let earlier = std::mem::replace(timing, response.timing.unwrap_or_default());
+                timing.disk_us = timing.disk_us.saturating_add(earlier.disk_us);
+                timing.network_us = timing.network_us.saturating_add(earlier.network_us);
+                response.result
+            });
             drop(turn);
             match (&result, token) {
                 (Err(Failure::Busy { .. }), _) => queue.refused(),

@@ -53,10 +53,14 @@ pub struct GatewayConfig {
     /// first write.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<Name>,
+    /// Run a Redis transaction on several keys as a batch that is atomic per key only.
+    ///
+    /// Default `true`: many libraries send their batches this way. If disabled, such a transaction is rejected and writes nothing.
+    pub multi_key_transactions: bool,
     /// Maximum connections per port. Further clients get 503 or a Redis error.
     ///
-    /// Default 4,096: the limit is capped at a quarter of the open file limit, since the store needs the
-    /// rest.
+    /// Default 4,096: the limit is capped at a quarter of the open file limit, or less if that is under 4,096,
+    /// since the store needs the rest.
     pub connections_max: usize,
     /// Memory for the requests, replies and remembered contexts of all connections together. At the limit, requests wait and are then
     /// refused, and clients that do not read their replies are disconnected. Values below 16 MiB count as 16 MiB.
@@ -81,6 +85,7 @@ impl Default for GatewayConfig {
             anonymous_ping: false,
             optional: false,
             databases: Vec::new(),
+            multi_key_transactions: true,
             connections_max: 4_096,
             memory_bytes_max: 256 << 20,
             idle_ms: 600_000,

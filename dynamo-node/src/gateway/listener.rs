@@ -2,6 +2,7 @@
 //! it.
 
 use std::collections::VecDeque;
+use std::fs::File;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
@@ -12,7 +13,8 @@ use std::time::Duration;
 
 use dynamo_transport::Identity;
 use futures_util::FutureExt;
-use rustix::process::{Resource, getrlimit};
+use rustix::io::Errno;
+use shared::wire::clients::{Credential, Port, code};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -20,8 +22,10 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::access::{Caller, Proof};
-use super::backend::Backend;
+use super::backend::{Backend, METER};
 use super::{GatewayTls, http, linger, redis};
+use crate::clients::ErrorKey;
+use crate::descriptors::Budget;
 
 const STRANGER_MAX: Duration = Duration::from_secs(10);
 
@@ -32,11 +36,11 @@ const UNREAD_MAX: Duration = Duration::from_mins(1);
 /// How long a connection that is about to close waits for bytes in flight.
 const GRACE: Duration = Duration::from_secs(1);
 
-/// Connections over the limit that are sent their error at the same time.
-const REJECTIONS_MAX: usize = 64;
-
-/// How long one more waits for its turn before it replaces the oldest.
+/// How long a rejection waits for a descriptor before it replaces the oldest.
 const REJECTION_WAIT: Duration = Duration::from_millis(100);
+
+/// How long one rejection may hold the spare descriptor.
+const SPARE_MAX: Duration = Duration::from_millis(400);
 
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
@@ -54,6 +58,13 @@ pub(super) enum Protocol {
 }
 
 impl Protocol {
+    fn port(self) -> Port {
+        match self {
+            Self::Http => Port::Http,
+            Self::Redis => Port::Redis,
+        }
+    }
+
     fn tls_required(self) -> &'static str {
         match self {
             Self::Http => {
@@ -103,7 +114,8 @@ pub(super) struct Listener {
 /// The tasks of one port.
 #[derive(Default)]
 struct Connections {
-    limit: usize,
+    /// Closed to accept and reject a connection when the process has no descriptor left.
+    spare: Option<File>,
     served: JoinSet<()>,
     /// Served connections that have not authenticated, oldest first.
     strangers: VecDeque<(Weak<AtomicBool>, AbortHandle)>,
@@ -115,11 +127,11 @@ struct Connections {
 
 impl Connections {
     /// Whether one more can be served. At the limit, the oldest unauthenticated connection is closed for it.
-    async fn free_a_slot(&mut self) -> bool {
+    async fn free_a_slot(&mut self, limit: usize) -> bool {
         while self.served.try_join_next().is_some() {}
         self.strangers
             .retain(|(is_known, _)| is_known.upgrade().is_some_and(|is_known| !is_known.load(Relaxed)));
-        if self.served.len() >= self.limit {
+        if self.served.len() >= limit {
             let Some((_, oldest)) = self.strangers.pop_front() else { return false };
             oldest.abort();
             self.served.join_next().await;
@@ -131,7 +143,7 @@ impl Connections {
     async fn spawn_rejection(&mut self, rejection: impl Future<Output = ()> + Send + 'static) {
         while self.rejected.try_join_next().is_some() {}
         self.rejection_order.retain(|task| !task.is_finished());
-        if self.rejected.len() >= REJECTIONS_MAX
+        if self.rejected.len() >= Budget::current().rejections
             && timeout(REJECTION_WAIT, self.rejected.join_next()).await.is_err()
         {
             if let Some(oldest) = self.rejection_order.pop_front() {
@@ -154,11 +166,11 @@ impl Connections {
 impl Listener {
     /// Returns when the node is stopping and all connections have closed.
     pub(super) async fn accept(self, socket: TcpListener) {
-        let files = getrlimit(Resource::Nofile).current.and_then(|files| usize::try_from(files).ok());
-        let limit = self.backend.config.connections_max.min(files.unwrap_or(usize::MAX) / 4);
-        let mut connections = Connections { limit, ..Connections::default() };
+        let (clients, mut connections) = (self.backend.clients(), Connections::default());
+        clients.listens_on(self.protocol.port());
         let mut closing = pin!(self.backend.lifecycle().closing());
         loop {
+            connections.spare = connections.spare.take().or_else(|| File::open("/dev/null").ok());
             let accepted = tokio::select! {
                 biased;
                 () = &mut closing => break,
@@ -170,13 +182,25 @@ impl Listener {
                     if connections.should_warn() {
                         tracing::warn!(protocol = ?self.protocol, %error, "the gateway cannot accept connections");
                     }
-                    sleep(ACCEPT_BACKOFF).await;
+                    clients.accept_failed(self.protocol.port());
+                    let is_exhausted =
+                        matches!(Errno::from_io_error(&error), Some(Errno::MFILE | Errno::NFILE));
+                    if is_exhausted
+                        && connections.spare.take().is_some()
+                        && let Some(Ok((stream, from))) = socket.accept().now_or_never()
+                    {
+                        self.count_rejection(from);
+                        _ = timeout(SPARE_MAX, self.clone().reject(stream, from, SPARE_MAX / 2)).await;
+                    } else {
+                        sleep(ACCEPT_BACKOFF).await;
+                    }
                 }
             }
         }
         // Closing the socket resets connections in its backlog, which their clients consider established.
-        let backlog: Vec<_> =
-            std::iter::from_fn(|| socket.accept().now_or_never()?.ok()).take(limit).collect();
+        let backlog: Vec<_> = std::iter::from_fn(|| socket.accept().now_or_never()?.ok())
+            .take(clients.connections_max())
+            .collect();
         drop(socket);
         for (stream, from) in backlog {
             self.dispatch(&mut connections, stream, from).await;
@@ -185,7 +209,8 @@ impl Listener {
     }
 
     async fn dispatch(&self, connections: &mut Connections, stream: TcpStream, from: SocketAddr) {
-        if connections.free_a_slot().await {
+        let limit = self.backend.clients().connections_max();
+        if connections.free_a_slot(limit).await {
             let is_known = Arc::new(AtomicBool::new(false));
             connections.strangers.push_back((
                 Arc::downgrade(&is_known),
@@ -193,19 +218,30 @@ impl Listener {
             ));
             return;
         }
+        self.count_rejection(from);
         self.backend.note_refusal(from, "busy", "the gateway has reached `connections_max`");
         if connections.should_warn() {
             tracing::warn!(
-                protocol = ?self.protocol, limit = connections.limit, %from,
+                protocol = ?self.protocol, limit, %from,
                 "the gateway is at its connection limit and rejects clients; look for a connection leak, or raise \
                  gateway.connections_max and the limit on open files"
             );
         }
-        connections.spawn_rejection(timeout(STRANGER_MAX, self.clone().reject(stream, from)).map(drop)).await;
+        connections
+            .spawn_rejection(timeout(STRANGER_MAX, self.clone().reject(stream, from, GRACE)).map(drop))
+            .await;
     }
 
-    async fn reject(self, stream: TcpStream, from: SocketAddr) -> io::Result<()> {
-        let is_tls = match timeout(GRACE, starts_with_tls(&stream)).await {
+    fn count_rejection(&self, from: SocketAddr) {
+        self.backend.clients().refused_connection(self.protocol.port(), from);
+        if matches!(self.protocol, Protocol::Http) {
+            self.backend.clients().http_response(503);
+        }
+    }
+
+    /// `grace` is how long the client has to show whether it speaks TLS.
+    async fn reject(self, stream: TcpStream, from: SocketAddr, grace: Duration) -> io::Result<()> {
+        let is_tls = match timeout(grace, starts_with_tls(&stream)).await {
             Ok(is_tls) => is_tls?,
             Err(_) => !self.backend.config.plain_text,
         };
@@ -226,6 +262,7 @@ impl Listener {
     }
 
     async fn serve(&self, stream: TcpStream, from: SocketAddr, is_known: Arc<AtomicBool>) -> io::Result<()> {
+        let meter = self.backend.clients().connect(Credential::Anonymous, from, self.protocol.port());
         stream.set_nodelay(true)?;
         #[cfg(target_os = "linux")]
         socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_MAX))?;
@@ -238,16 +275,29 @@ impl Listener {
             () = self.backend.lifecycle().closing().then(|()| sleep(GRACE)) => return Ok(()),
         };
         let (mut stream, proof): (Box<dyn Stream>, _) = if is_tls {
-            self.handshake(stream, from).await?
+            self.handshake(stream, from).await.inspect_err(|error| {
+                // A port check that hangs up is no failure.
+                if error.kind() == io::ErrorKind::InvalidData {
+                    meter.count(1, Some(ErrorKey::new(code::UNAUTHENTICATED, None)));
+                }
+            })?
         } else if config.plain_text {
             (Box::new(stream), Proof::Nothing)
         } else {
             return reply_and_close(Box::new(stream), self.protocol.tls_required()).await;
         };
-        let (backend, caller) = (Arc::clone(&self.backend), Caller { from, proof, is_known });
+        if let Proof::Certificate(identity) = &proof {
+            meter.identify_certificate(&identity.name);
+        }
+        let (backend, caller) =
+            (Arc::clone(&self.backend), Caller { from, proof, is_known, meter: Arc::clone(&meter) });
         let served = match self.protocol {
-            Protocol::Http => http::serve(&mut stream, backend, caller).await,
-            Protocol::Redis => redis::serve(&mut stream, backend, caller).await,
+            Protocol::Http => {
+                METER.scope(Arc::clone(&meter), http::serve(&mut stream, backend, caller)).await
+            }
+            Protocol::Redis => {
+                METER.scope(Arc::clone(&meter), redis::serve(&mut stream, backend, caller)).await
+            }
         };
         served.and(linger::close(&mut stream).await)
     }

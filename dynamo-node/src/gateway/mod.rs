@@ -46,6 +46,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);
 pub(crate) struct Gateway {
     tls: watch::Sender<GatewayTls>,
     lifecycle: Arc<Lifecycle>,
+    backend: Arc<Backend>,
     listeners: JoinSet<()>,
 }
 
@@ -58,9 +59,11 @@ impl Gateway {
         seed: u64,
     ) -> Result<Self, (SocketAddr, std::io::Error)> {
         let backend = Arc::new(Backend::new(config.clone(), Arc::clone(server), seed));
+        server.clients.set_connections_max(config.connections_max);
         let mut gateway = Self {
             tls: watch::Sender::new(tls),
             lifecycle: Arc::clone(&server.lifecycle),
+            backend: Arc::clone(&backend),
             listeners: JoinSet::new(),
         };
         for (address, protocol) in
@@ -86,6 +89,12 @@ impl Gateway {
     /// New connections get this certificate.
     pub(crate) fn reload(&self, tls: GatewayTls) {
         self.tls.send_replace(tls);
+    }
+
+    /// Applies reloaded limits.
+    pub(crate) fn set_limits(&self, config: &GatewayConfig) {
+        self.backend.memory.set_limit(config.memory_bytes_max);
+        self.backend.clients().set_connections_max(config.connections_max);
     }
 
     /// Follows the TLS configuration across reloads.

@@ -2,36 +2,48 @@
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 #[derive(Debug)]
 pub(super) struct Stats {
     pub(super) started: Instant,
-    pub(super) connected: AtomicU64,
-    pub(super) connections: AtomicU64,
     pub(super) commands: AtomicU64,
+    pub(super) errors: AtomicU64,
     /// Connections that were closed to free memory.
     pub(super) evicted: AtomicU64,
+    /// The slow log's cursor at the last `SLOWLOG RESET`.
+    pub(super) slow_log_reset: AtomicU64,
+    /// In the order of the command table.
+    pub(super) by_command: Vec<CommandStats>,
 }
 
-/// Counts as an open connection until it is dropped.
-pub(super) struct Connected<'a>(&'a Stats);
+#[derive(Debug, Default)]
+pub(super) struct CommandStats {
+    pub(super) calls: AtomicU64,
+    pub(super) micros: AtomicU64,
+    pub(super) rejected: AtomicU64,
+    pub(super) failed: AtomicU64,
+}
 
 impl Stats {
-    pub(super) fn new() -> Self {
-        let [connected, connections, commands, evicted] = Default::default();
-        Self { started: Instant::now(), connected, connections, commands, evicted }
-    }
-
-    pub(super) fn connect(&self) -> Connected<'_> {
-        self.connections.fetch_add(1, Relaxed);
-        self.connected.fetch_add(1, Relaxed);
-        Connected(self)
+    pub(super) fn new(command_count: usize) -> Self {
+        let [commands, errors, evicted, slow_log_reset] = Default::default();
+        let by_command = (0..command_count).map(|_| CommandStats::default()).collect();
+        Self { started: Instant::now(), commands, errors, evicted, slow_log_reset, by_command }
     }
 }
 
-impl Drop for Connected<'_> {
-    fn drop(&mut self) {
-        self.0.connected.fetch_sub(1, Relaxed);
+impl CommandStats {
+    /// As in Redis, a command that is rejected before it runs is not a call.
+    pub(super) fn record(&self, took: Duration, is_rejected: bool, has_failed: bool) {
+        if is_rejected {
+            self.rejected.fetch_add(1, Relaxed);
+            return;
+        }
+        self.calls.fetch_add(1, Relaxed);
+        self.micros.fetch_add(u64::try_from(took.as_micros()).unwrap_or(0), Relaxed);
+        if has_failed {
+            self.failed.fetch_add(1, Relaxed);
+        }
     }
 }

@@ -16,5 +16,5 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
         Ok(Wanted::Change(author, admin))
     };
     let refusal = |failure: Failure| AdminResult::Err(failure);
-    converse(connection, server, "admin request", into_wanted, refusal).await;
+    converse(connection, server, None, "admin request", into_wanted, refusal).await;
 }

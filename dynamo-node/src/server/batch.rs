@@ -1,6 +1,8 @@
 //! Splits a batch into ordinary requests for the shards, and joins their answers.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
 
 use dynamo_core::effect::Reply;
 use dynamo_transport::Responder;
@@ -9,15 +11,22 @@ use shared::wire::rpc::{Answer, BatchItem, BatchOutcome, Options, Request, Respo
 use tokio::sync::oneshot;
 
 use super::ServerContext;
-use crate::inbox::{ClientAsk, Intake, ReplyTo, answer};
+use crate::clients::{Meter, Operation};
+use crate::inbox::{ClientAsk, Intake, ReplyTo, answer_counted};
 
 /// The most bytes of values in a response. The client repeats the gets that do not fit.
 const VALUE_BYTES_MAX: usize = 8 << 20;
 
 /// Adds a request for each item to `asks`, and answers once all have ended.
-pub(super) fn split(server: &ServerContext, batch: Request, responder: Responder, asks: &mut Vec<ClientAsk>) {
+pub(super) fn split(
+    server: &ServerContext,
+    meter: &Arc<Meter>,
+    batch: Request,
+    responder: Responder,
+    asks: &mut Vec<ClientAsk>,
+) {
     let Request { id, sent_ms, timeout_ms, verb: Verb::Batch(items), .. } = batch else { return };
-    let mut replies = Vec::with_capacity(items.len());
+    let (mut replies, arrived) = (Vec::with_capacity(items.len()), Instant::now());
     for item in items {
         let (sender, reply) = oneshot::channel();
         replies.push(reply);
@@ -26,13 +35,17 @@ pub(super) fn split(server: &ServerContext, batch: Request, responder: Responder
             BatchItem::Put(id, stamping, put) => (id, stamping.into(), Verb::Put(put)),
             _ => continue,
         };
+        let Some(operation) = Operation::begin(meter, &verb, arrived) else { continue };
         let mut request = Request::new(id, sent_ms, timeout_ms, verb);
         request.options = options;
         // A batch is a queue by design. The overload limit would refuse most of it, and other clients along with it.
-        asks.push(ClientAsk { request, intake: Intake::Unlimited, to: ReplyTo::Gateway(sender) });
+        asks.push(ClientAsk { request, intake: Intake::Unlimited, to: ReplyTo::Batch(sender, operation) });
     }
     let state_version = server.state_version.load(Relaxed);
-    tokio::spawn(async move { answer(responder, &join(state_version, replies).await) });
+    let meter = Arc::clone(meter);
+    tokio::spawn(async move {
+        answer_counted(responder, &join(state_version, replies).await, |bytes| meter.sent(bytes));
+    });
 }
 
 async fn join(state_version: u64, replies: Vec<oneshot::Receiver<Reply>>) -> Response {

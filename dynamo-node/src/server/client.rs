@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_transport::Connection;
 use shared::error::Failure;
+use shared::wire::clients::{Credential, Port};
 use shared::wire::rpc::{BATCH_ITEMS_MAX, Request, Response, Verb};
 
 use super::{ServerContext, Wanted, converse};
@@ -22,5 +23,7 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
         Verb::Batch(_) => Ok(Wanted::Batch(request)),
         _ => Ok(Wanted::Request(request)),
     };
-    converse(connection, server, "request", into_wanted, refusal).await;
+    let credential = Credential::Certificate(connection.identity().name.clone());
+    let meter = server.clients.connect(credential, connection.remote_addr(), Port::Quic);
+    converse(connection, server, Some(&meter), "request", into_wanted, refusal).await;
 }

@@ -5,7 +5,7 @@
 
 use dynamo_transport::{Connection, Responder, Role};
 use shared::error::Failure;
-use shared::wire::control::{Query, Received};
+use shared::wire::control::{Query, Received, Report};
 use shared::wire::look::{Look, LookResult, Seen};
 
 use super::{ServerContext, Wanted, answer, converse};
@@ -23,14 +23,28 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
     };
     let into_wanted = |request| match request {
         Received::Base(look) => of_look(look),
+        Received::Extension(query) if crate::usage::local::handles(&query) => {
+            Ok(Wanted::Ask(Ask::Query(query)))
+        }
+        Received::Extension(query @ Query::BackupCompleted(record)) => {
+            server.info.backups.record(record, connection, &server.auditor)?;
+            Ok(Wanted::Ask(Ask::Query(query)))
+        }
         Received::Extension(query) if role == Role::Client && query != Query::Tuning => {
             Err(not_for_clients("status"))
+        }
+        Received::Extension(Query::Clients) => {
+            Ok(Wanted::Report(Box::new(Report::Clients(server.clients.report()))))
+        }
+        // The remaining roles already see keys: hot ones, and those with conflicts.
+        Received::Extension(Query::SlowLog(query)) => {
+            Ok(Wanted::Report(Box::new(Report::SlowLog(server.clients.slow_log.page(&query)))))
         }
         Received::Extension(query) => Ok(Wanted::Ask(Ask::Query(query))),
     };
     // A failure has the same encoding in a `QueryResult`.
     let refusal = |failure: Failure| LookResult::Err(failure);
-    converse(connection, server, "look", into_wanted, refusal).await;
+    converse(connection, server, None, "look", into_wanted, refusal).await;
 }
 
 fn may_audit(role: Role) -> Result<(), Failure> {

@@ -12,6 +12,7 @@ pub(crate) mod rejections;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
+use std::time::Instant;
 
 use dynamo_core::state::Declared;
 use dynamo_transport::{Accepted, Connection, Counters, Endpoint, Incoming};
@@ -19,7 +20,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use shared::error::Failure;
 use shared::id::{Name, NodeId};
-use shared::wire::control::{AdminRequest, Received};
+use shared::wire::control::{AdminRequest, Received, Report};
 use shared::wire::plan::Author;
 use shared::wire::protocol::decode_from;
 use shared::wire::rpc::Request;
@@ -27,8 +28,11 @@ use shared::wire::{NotAMessage, Plane, Protocol};
 use tokio::sync::watch;
 
 use crate::audit::{Auditor, Caller, Refusal};
+use crate::clients::{Clients, ErrorKey, Meter, Operation};
 use crate::inbox::{Ask, ClientAsk, Dispatcher, Intake, ReplyTo, answer};
+use crate::info::NodeInfo;
 use crate::lifecycle::Lifecycle;
+use crate::usage::UsageService;
 
 /// The state shared by all connections.
 #[derive(Debug)]
@@ -47,20 +51,27 @@ pub(crate) struct ServerContext {
     pub(crate) is_stopping: AtomicBool,
     pub(crate) lifecycle: Arc<Lifecycle>,
     pub(crate) auditor: Auditor,
+    pub(crate) clients: Arc<Clients>,
+    pub(crate) info: NodeInfo,
+    pub(crate) usage: UsageService,
 }
 
 impl ServerContext {
     pub(crate) fn new(node: NodeId, name: Name, dispatcher: Dispatcher, auditor: Auditor) -> Self {
+        let declared = watch::Sender::new(None);
         Self {
+            clients: Clients::new(name.clone(), declared.subscribe()),
             node,
             name,
             dispatcher,
             state_version: AtomicU64::new(0),
-            declared: watch::Sender::new(None),
+            declared,
             clock_correction_ms: AtomicI64::new(0),
             refused_requests: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),
             lifecycle: Arc::new(Lifecycle::new()),
+            info: NodeInfo::default(),
+            usage: UsageService::default(),
             auditor,
         }
     }
@@ -113,6 +124,13 @@ pub(crate) fn refused_connections(seen: &Counters) -> u64 {
 
 /// Takes callers until the endpoint is closed.
 pub(crate) async fn accept(endpoint: Endpoint, server: Arc<ServerContext>) {
+    tokio::select! {
+        () = accept_connections(endpoint, Arc::clone(&server)) => {}
+        () = server.clients.maintain() => {}
+    }
+}
+
+async fn accept_connections(endpoint: Endpoint, server: Arc<ServerContext>) {
     while let Some(Accepted { identity, plane, remote_addr, connection }) = endpoint.accept().await {
         tracing::debug!(caller = %identity, remote = %remote_addr, ?plane, "connection accepted");
         let server = Arc::clone(&server);
@@ -152,6 +170,8 @@ enum Wanted {
     Batch(Request),
     /// Something that the node answers.
     Ask(Ask),
+    /// A report that needs nothing from the runtime.
+    Report(Box<Report>),
     /// The same, and it is to be written down first.
     Change(Author, AdminRequest),
     /// Lines of the audit, of which the core knows nothing.
@@ -163,13 +183,14 @@ enum Wanted {
 async fn converse<T: Decode, A: Serialize>(
     connection: &Connection,
     server: &ServerContext,
+    meter: Option<&Arc<Meter>>,
     what: &'static str,
     into_wanted: impl Fn(T) -> Result<Wanted, Failure>,
     refusal: impl Fn(Failure) -> A,
 ) {
     let (mut batch, mut is_open) = (Vec::new(), true);
     while is_open && connection.take_incoming(&mut batch).await {
-        let mut asks = Vec::with_capacity(batch.len());
+        let (mut asks, arrived, mut bytes) = (Vec::with_capacity(batch.len()), Instant::now(), 0);
         for incoming in batch.drain(..) {
             let Incoming::Ask { payload, responder } = incoming else {
                 let reason = "one-way messages are not allowed on this plane";
@@ -178,15 +199,26 @@ async fn converse<T: Decode, A: Serialize>(
                 is_open = false;
                 break;
             };
+            bytes += payload.len();
             let ask = match server.read(connection.protocol(), what, &payload).and_then(&into_wanted) {
                 Ok(Wanted::Request(request)) => {
                     let can_wait = responder.protocol() > Protocol::FIRST;
                     let intake = if can_wait { Intake::Limited } else { Intake::Unlimited };
-                    asks.push(ClientAsk { request, intake, to: ReplyTo::Link(responder) });
+                    let to = match meter.and_then(|meter| Operation::begin(meter, &request.verb, arrived)) {
+                        Some(operation) => ReplyTo::Client(responder, operation),
+                        None => ReplyTo::Link(responder),
+                    };
+                    asks.push(ClientAsk { request, intake, to });
                     continue;
                 }
                 Ok(Wanted::Batch(request)) => {
-                    batch::split(server, request, responder, &mut asks);
+                    if let Some(meter) = meter {
+                        batch::split(server, meter, request, responder, &mut asks);
+                    }
+                    continue;
+                }
+                Ok(Wanted::Report(report)) => {
+                    answer(responder, &Ok::<_, Failure>(report));
                     continue;
                 }
                 Ok(Wanted::Ask(ask)) => Ok(ask),
@@ -206,10 +238,16 @@ async fn converse<T: Decode, A: Serialize>(
                     tracing::debug!(caller = %connection.identity(), %failure, "request refused");
                     if matches!(failure, Failure::Malformed { .. } | Failure::NotAuthorised { .. }) {
                         server.refused(connection, what, failure.code(), &failure.to_string());
+                        if let Some(meter) = meter {
+                            meter.count(1, Some(ErrorKey::new(failure.code(), None)));
+                        }
                     }
                     answer(responder, &refusal(failure));
                 }
             }
+        }
+        if let Some(meter) = meter {
+            meter.received(bytes);
         }
         // A node that stops has no runtime any more, and its refusals still need the link.
         is_open &= server.dispatcher.request(asks).await.is_ok();

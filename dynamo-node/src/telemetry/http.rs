@@ -28,9 +28,6 @@ use tokio::task::{AbortHandle, JoinHandle};
 use crate::lifecycle::Lifecycle;
 use crate::telemetry::{ArchiveHandle, ArchiveInput};
 
-/// At this limit a new connection evicts the oldest, so idle connections cannot lock others out.
-const CONNECTIONS_MAX: usize = 256;
-
 /// The timeouts for the request headers and for the whole connection.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECTION_TIMEOUT: Duration = Duration::from_mins(1);
@@ -88,7 +85,8 @@ async fn accept(listener: TcpListener, archive: ArchiveHandle, lifecycle: Arc<Li
         match listener.accept().await {
             Ok((stream, _)) => {
                 connections.retain(|connection| !connection.is_finished());
-                if connections.len() >= CONNECTIONS_MAX
+                // A new connection evicts the oldest, so idle ones cannot lock others out.
+                if connections.len() >= crate::descriptors::Budget::current().metrics
                     && let Some(oldest) = connections.pop_front()
                 {
                     oldest.abort();

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::line::AuditRow;
 use super::read::{self, Audit, AuditLog, Summary};
 use crate::prelude::*;
-use crate::units::duration;
+use crate::units::since;
 
 /// How many lines are shown unless --limit says otherwise.
 const LINES: usize = 50;
@@ -158,18 +158,6 @@ impl AuditList {
             Ok(whole) => Some(format!("! {name}: hash chain broken: {}", whole.breaks.join("; "))),
         }
     }
-}
-
-/// A moment in milliseconds since 1970: a duration before now, or as RFC 3339 writes it.
-fn since(text: &str) -> Result<u64, String> {
-    if let Ok(before) = duration(text) {
-        return Ok(now_ms().saturating_sub(in_ms(before)));
-    }
-    let moment = text.parse::<jiff::Timestamp>();
-    let moment = moment.map_err(|_| {
-        format!("`{text}` is neither a duration (24h) nor a timestamp (2026-11-01T00:00:00Z)")
-    })?;
-    Ok(u64::try_from(moment.as_millisecond()).unwrap_or(0))
 }
 
 #[cfg(test)]

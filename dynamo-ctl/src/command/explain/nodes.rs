@@ -188,6 +188,36 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Check that /dev/urandom is available.",
     ),
     entry(
+        "unauthenticated",
+        "The token or certificate is missing, unknown or revoked (HTTP 401, Redis NOAUTH or WRONGPASS).",
+        UNCHANGED,
+        "`dynamo-ctl client errors` shows the address. Give that application a valid token.",
+    ),
+    entry(
+        "rate-limited",
+        "The token is over its rate limit (HTTP 429, Redis TRYAGAIN).",
+        UNCHANGED,
+        "Retry later, or raise the limit with `dynamo-ctl token set`.",
+    ),
+    entry(
+        "over-quota",
+        "The bucket is over its quota (HTTP 507, Redis OOM).",
+        UNCHANGED,
+        "Delete keys, or raise the quota with `dynamo-ctl bucket set`.",
+    ),
+    entry(
+        "connection-limit",
+        "The port is at its connection limit, or the node is out of file descriptors.",
+        UNCHANGED,
+        "`dynamo-ctl client list --sort connections` shows who holds the connections.",
+    ),
+    entry(
+        "refused-command",
+        "The Redis command or option is not supported.",
+        UNCHANGED,
+        "`dynamo-ctl client errors` names it; dynamo-applications(7) lists the alternatives.",
+    ),
+    entry(
         "precondition-failed",
         "The key's version does not match If-Match (HTTP 412).",
         UNCHANGED,

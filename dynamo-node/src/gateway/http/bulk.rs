@@ -13,6 +13,7 @@ use super::lines::Lines;
 use super::upload::{Line, Upload};
 use super::{Call, query};
 use crate::gateway::access::Access;
+use crate::gateway::backend::METER;
 use crate::gateway::listing::Walk;
 use crate::gateway::memory::Claim;
 
@@ -24,22 +25,36 @@ fn line(key: &Key, result: Result<Value, Problem>) -> Value {
 }
 
 async fn read(call: &Call, key: &Key) -> Value {
-    line(key, call.read(key.clone()).await.map(|got| form::of_got(&got)).map_err(Problem::from))
+    let result = call.read(key.clone()).await.map(|got| form::of_got(&got)).map_err(Problem::from);
+    call.count(result.as_ref().err());
+    line(key, result)
+}
+
+/// Sends the last line. A client that hangs up early has seen no error.
+async fn end(call: &Call, output: Lines, result: Result<Value, Problem>) {
+    if let Err(problem) = &result
+        && output.has_client()
+    {
+        call.count(Some(problem));
+    }
+    output.end(result).await;
 }
 
 pub(super) fn list(call: Call) -> Result<Page, Problem> {
     let walk = Walk::new(&call.backend, call.bucket.id, call.query.after.clone())?.with_r(call.query.r);
     let (mut output, page) = Lines::open(&call.backend.memory.buffers);
-    tokio::spawn(async move {
-        let result = send_keys(&Arc::new(call), walk, &mut output).await;
-        output.end(result).await;
-    });
+    tokio::spawn(METER.scope(Arc::clone(&call.caller.meter), async move {
+        let call = Arc::new(call);
+        let result = send_keys(&call, walk, &mut output).await;
+        end(&call, output, result).await;
+    }));
     Ok(page)
 }
 
 async fn send_keys(call: &Arc<Call>, mut walk: Walk, output: &mut Lines) -> Result<Value, Problem> {
     let (pool, mut left) = (&call.backend.memory.buffers, call.query.limit.unwrap_or(usize::MAX));
     while let Some(mut keys) = output.during(walk.next(&call.backend, KEYS_PAGE_MAX)).await?? {
+        output.during(call.caller.pace(&call.backend)).await?;
         keys.retain(|key| key.as_bytes().starts_with(&call.query.prefix));
         let held = pool.charge();
         output
@@ -50,6 +65,9 @@ async fn send_keys(call: &Arc<Call>, mut walk: Walk, output: &mut Lines) -> Resu
                 return Ok(json!({ "more": true }));
             }
             left -= 1;
+            if call.query.values {
+                output.during(call.caller.pace(&call.backend)).await?;
+            }
             call.may(Access::Read)?;
             let (call, returns_value) = (Arc::clone(call), call.query.values);
             let claim = Claim { key: Some(key.clone().into()), access: Access::Read, returns_value };
@@ -67,10 +85,11 @@ pub(super) async fn each_line(call: Call, access: Access, mut body: Upload) -> R
     // Before the answer begins, or a client that waits for `100 Continue` never sends.
     let first = body.line(line_bytes_max(&call)).await?;
     let (mut output, page) = Lines::open(&call.backend.memory.buffers);
-    tokio::spawn(async move {
-        let result = answer(&Arc::new(call), access, first, body, &mut output).await;
-        output.end(result).await;
-    });
+    tokio::spawn(METER.scope(Arc::clone(&call.caller.meter), async move {
+        let call = Arc::new(call);
+        let result = answer(&call, access, first, body, &mut output).await;
+        end(&call, output, result).await;
+    }));
     Ok(page)
 }
 
@@ -90,6 +109,7 @@ async fn answer(
         let put = (!text.trim_ascii().is_empty()).then(|| parse(call, access, &text));
         drop(text);
         if let Some(put) = put {
+            output.during(call.caller.pace(&call.backend)).await?;
             call.may(access)?;
             let key = put.as_ref().ok().map(|put| put.key.clone().into());
             let (call, claim) =
@@ -104,12 +124,18 @@ async fn answer(
 
 async fn answer_one(call: &Call, access: Access, number: usize, put: Result<Put, Problem>) -> Value {
     match (put, access) {
-        (Err(problem), _) => json!({ "line": number, "error": problem.to_json() }),
+        (Err(problem), _) => {
+            call.count(Some(&problem));
+            json!({ "line": number, "error": problem.to_json() })
+        }
         (Ok(put), Access::Read) => read(call, &put.key).await,
-        (Ok(put), Access::Write) => line(
-            &put.key.clone(),
-            call.write(put).await.map(|written| form::of_written(&written)).map_err(Problem::from),
-        ),
+        (Ok(put), Access::Write) => {
+            let key = put.key.clone();
+            let result =
+                call.write(put).await.map(|written| form::of_written(&written)).map_err(Problem::from);
+            call.count(result.as_ref().err());
+            line(&key, result)
+        }
     }
 }
 

@@ -16,7 +16,10 @@ use serde_json::{Value, json};
 use shared::error::{Failure, Outcome};
 use shared::key::Key;
 use shared::wire::client::{Got, Written};
+use shared::wire::clients::code;
 
+use crate::clients::error_code;
+use crate::gateway::access::RateLimited;
 use crate::gateway::memory::{Charge, Exhausted, Pool};
 
 pub(super) type Page = Response<UnsyncBoxBody<Bytes, Exhausted>>;
@@ -77,7 +80,25 @@ pub(super) struct Problem {
     pub(super) outcome: Outcome,
 }
 
+/// Marks a page as a failure, for accounting.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Failed(pub(super) &'static str);
+
+pub(super) fn rate_limited(limited: &RateLimited) -> Page {
+    let problem = Problem::new(StatusCode::TOO_MANY_REQUESTS, code::RATE_LIMITED, limited.to_string());
+    with_header(problem.into_page(), RETRY_AFTER, &(limited.wait.as_secs() + 1).to_string())
+}
+
 impl Problem {
+    /// `None` for the answers that are part of normal use.
+    pub(super) fn failure(&self) -> Option<Failed> {
+        match self.code {
+            "not-found" | "siblings" | "precondition-failed" => None,
+            _ if self.status == StatusCode::UNAUTHORIZED => Some(Failed(code::UNAUTHENTICATED)),
+            code => Some(Failed(code)),
+        }
+    }
+
     pub(super) fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
         Self { status, code, detail: detail.into(), outcome: Outcome::Unchanged }
     }
@@ -103,10 +124,13 @@ impl Problem {
 
     /// The page of a problem whose document has more members.
     pub(super) fn with_members(self, more: Value) -> Page {
-        let page = with_status(
+        let mut page = with_status(
             page("application/problem+json", format!("{}\n", merged(self.to_json(), more))),
             self.status,
         );
+        if let Some(failed) = self.failure() {
+            page.extensions_mut().insert(failed);
+        }
         if self.status == StatusCode::SERVICE_UNAVAILABLE {
             with_header(page, RETRY_AFTER, "1")
         } else {
@@ -128,9 +152,10 @@ impl From<Failure> for Problem {
             Failure::TooManySiblings { .. } | Failure::SiblingsTooLarge { .. } => StatusCode::CONFLICT,
             Failure::OutcomeUnknown { .. } | Failure::DeadlinePassed { .. } => StatusCode::GATEWAY_TIMEOUT,
             Failure::Full { .. } => StatusCode::INSUFFICIENT_STORAGE,
+            _ if failure.is_over_quota() => StatusCode::INSUFFICIENT_STORAGE,
             _ => StatusCode::SERVICE_UNAVAILABLE,
         };
-        Self { status, code: failure.code(), detail: failure.to_string(), outcome: failure.outcome() }
+        Self { status, code: error_code(&failure), detail: failure.to_string(), outcome: failure.outcome() }
     }
 }
 

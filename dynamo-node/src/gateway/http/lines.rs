@@ -111,6 +111,10 @@ impl Lines {
         }
     }
 
+    pub(super) fn has_client(&self) -> bool {
+        self.client.as_ref().is_some_and(|client| !client.is_closed())
+    }
+
     /// Sends the remaining lines, and then the last one.
     pub(super) async fn end(mut self, result: Result<Value, Problem>) {
         while !self.running.is_empty() && self.step().await.is_ok() {}

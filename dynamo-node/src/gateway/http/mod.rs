@@ -46,7 +46,7 @@ use shared::id::Name;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{interval, sleep};
 
-use self::form::{Page, Problem, page, with_header};
+use self::form::{Failed, Page, Problem, page, with_header};
 use self::query::Query;
 use self::socket::Socket;
 use self::upload::Upload;
@@ -54,6 +54,7 @@ pub(super) use self::watch::Watches;
 use super::access::{Access, Caller, Proof};
 use super::backend::{Backend, Bucket};
 use super::memory::{CHECK_INTERVAL, EVICTED};
+use crate::clients::ErrorKey;
 
 const OPENAPI: &str = include_str!("openapi.json");
 
@@ -88,6 +89,13 @@ impl Call {
         Ok(Self { backend: Arc::clone(backend), caller: caller.clone(), name, bucket, query })
     }
 
+    /// Counts a part of a streamed response as a request of its own.
+    fn count(&self, problem: Option<&Problem>) {
+        let error =
+            problem.and_then(Problem::failure).map(|Failed(code)| ErrorKey::new(code, Some(self.bucket.id)));
+        self.caller.meter.count(1, error);
+    }
+
     /// What lasts asks again: the token may have been revoked meanwhile.
     fn may(&self, access: Access) -> Result<(), Failure> {
         self.caller.may(&self.backend, access, &self.name)
@@ -100,7 +108,7 @@ pub(super) async fn serve(
     caller: Caller,
 ) -> io::Result<()> {
     let idle = Duration::from_millis(backend.config.idle_ms);
-    let (socket, is_used) = (Socket::new(stream), AtomicBool::new(false));
+    let (socket, is_used) = (Socket::new(stream, Arc::clone(&caller.meter)), AtomicBool::new(false));
     let service = service_fn(|request: Request<Incoming>| {
         is_used.store(true, Relaxed);
         respond(Arc::clone(&backend), caller.clone(), request, socket.hung_up())
@@ -144,12 +152,21 @@ async fn respond(
     {
         page.map(form::boxed)
     } else {
-        match admit(&backend, caller, request.headers()).await {
-            Ok(caller) => {
-                Box::pin(route(backend, caller, request, hung_up)).await.unwrap_or_else(Problem::into_page)
-            }
+        let (meter, uri) = (Arc::clone(&caller.meter), request.uri().clone());
+        let page = match admit(&backend, caller, request.headers()).await {
+            Ok(caller) => match caller.charge(&backend, 1) {
+                Ok(()) => Box::pin(route(&backend, caller, request, hung_up))
+                    .await
+                    .unwrap_or_else(Problem::into_page),
+                Err(limited) => form::rate_limited(&limited),
+            },
             Err(failure) => with_header(refusal(failure), CONNECTION, "close"),
-        }
+        };
+        let bucket =
+            || backend.bucket(&uri.path().split('/').nth(3)?.parse().ok()?).ok().map(|bucket| bucket.id);
+        meter.count(1, page.extensions().get().map(|Failed(code)| ErrorKey::new(code, bucket())));
+        backend.clients().http_response(page.status().as_u16());
+        page
     };
     Ok(with_header(with_header(page, X_CONTENT_TYPE_OPTIONS, "nosniff"), CACHE_CONTROL, "no-store"))
 }
@@ -196,7 +213,7 @@ async fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result
 }
 
 async fn route(
-    backend: Arc<Backend>,
+    backend: &Arc<Backend>,
     caller: Caller,
     request: Request<Incoming>,
     hung_up: impl Future<Output = ()>,
@@ -209,13 +226,13 @@ async fn route(
     let path: Vec<&str> = head.uri.path().trim_start_matches('/').splitn(5, '/').collect();
     let query = head.uri.query().unwrap_or_default();
     let call = |bucket, access, parameters: &'static [&'static str]| {
-        Call::new(&backend, &caller, bucket, access, query, parameters)
+        Call::new(backend, &caller, bucket, access, query, parameters)
     };
     let named = |key: &str| form::key(percent_decode_str(key).collect());
     let method = if head.method == Method::HEAD { "GET" } else { head.method.as_str() };
     let allowed = match (method, path.as_slice()) {
         ("GET", ["openapi.json"] | ["v1", "openapi.json"]) => return Ok(page("application/json", OPENAPI)),
-        ("GET", ["v1", "buckets"]) => return buckets(&backend, &caller),
+        ("GET", ["v1", "buckets"]) => return buckets(backend, &caller),
         ("GET", ["v1", "buckets", bucket, "keys"]) => {
             return bulk::list(
                 call(bucket, Access::Read, &["prefix", "after", "limit", "values", "r"]).await?,

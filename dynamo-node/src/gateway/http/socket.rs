@@ -3,11 +3,13 @@
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::time::Instant;
+
+use crate::clients::Meter;
 
 /// hyper doubles its read buffer whenever a read fills it, and keeps it while the connection is idle. This holds it at 32 KiB.
 const READ_BYTES_MAX: u64 = (32 << 10) - 1;
@@ -17,14 +19,15 @@ pub(super) struct Socket<S>(Mutex<State<S>>);
 
 struct State<S> {
     stream: S,
+    meter: Arc<Meter>,
     /// The first byte of a pipelined request, which `hung_up` has read.
     peeked: Option<u8>,
     unread: Option<(usize, Instant)>,
 }
 
 impl<S> Socket<S> {
-    pub(super) fn new(stream: S) -> Self {
-        Self(Mutex::new(State { stream, peeked: None, unread: None }))
+    pub(super) fn new(stream: S, meter: Arc<Meter>) -> Self {
+        Self(Mutex::new(State { stream, meter, peeked: None, unread: None }))
     }
 
     /// The size of the output that the client has not finished reading, and since when it has been waiting.
@@ -65,7 +68,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for &Socket<S> {
             buffer.put_slice(&[byte]);
             return Poll::Ready(Ok(()));
         }
-        Pin::new(&mut (&mut state.stream).take(READ_BYTES_MAX)).poll_read(cx, buffer)
+        let before = buffer.filled().len();
+        Pin::new(&mut (&mut state.stream).take(READ_BYTES_MAX))
+            .poll_read(cx, buffer)
+            .map_ok(|()| state.meter.received(buffer.filled().len() - before))
     }
 }
 
@@ -81,7 +87,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for &Socket<S> {
     ) -> Poll<io::Result<usize>> {
         let state = &mut *self.state();
         state.unread.get_or_insert_with(|| (slices.iter().map(|slice| slice.len()).sum(), Instant::now()));
-        Pin::new(&mut state.stream).poll_write_vectored(cx, slices)
+        Pin::new(&mut state.stream)
+            .poll_write_vectored(cx, slices)
+            .map(|written| written.inspect(|bytes| state.meter.sent(*bytes)))
     }
 
     /// Otherwise hyper copies each body into a buffer of its own, outside the budget.

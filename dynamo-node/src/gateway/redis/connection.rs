@@ -6,9 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, interval, sleep};
 
+use super::accounting::{Running, throttle};
 use super::codec::{self, BYTES_MAX, Error, Outcome};
 use super::decoder::{Decoded, Decoder, Request};
 use super::session::Session;
@@ -45,7 +47,7 @@ pub(in crate::gateway) async fn serve(
     backend: Arc<Backend>,
     caller: Caller,
 ) -> io::Result<()> {
-    let (_connected, pool) = (backend.stats.connect(), &backend.memory.buffers);
+    let pool = &backend.memory.buffers;
     let mut connection = Connection {
         backend: &backend,
         pool,
@@ -91,10 +93,13 @@ impl Connection<'_> {
                 written = write_some(&mut writer, self.output.front()), if wants_write => {
                     let written = written?;
                     self.output.advance(written);
+                    self.session.database.caller.meter.sent(written);
                     (is_flushed, self.active) = (written == 0, Instant::now());
                 }
                 read = self.input.read_from(&mut reader, expects_much), if wants_input => {
-                    is_at_end = read? == 0;
+                    let read = read?;
+                    self.session.database.caller.meter.received(read);
+                    is_at_end = read == 0;
                     if is_answered && !is_half_read {
                         self.active = Instant::now();
                     }
@@ -153,9 +158,12 @@ impl Connection<'_> {
             if !(may_buffer && self.running.admit(&claim, charge, unread, None)) {
                 return self.session.accepted.push_front(request);
             }
+            let running = Running::new(&self.session, &request);
             let Request { name, command, arguments, charge } = request;
             self.session.verify(&name, &arguments).await;
-            self.running.start(claim, charge, self.session.dispatch(&name, command, arguments));
+            let reply = self.session.dispatch(&name, command, arguments);
+            running.publish(&self.session);
+            self.running.start(claim, charge, reply.inspect(move |outcome| running.end(outcome)));
         }
     }
 
@@ -164,7 +172,8 @@ impl Connection<'_> {
         while !self.session.is_closing {
             let before = self.input.len();
             match self.decoder.next(&mut self.input, self.session.is_known()) {
-                Ok(Decoded::Request(request)) => {
+                Ok(Decoded::Request(mut request)) => {
+                    throttle(&self.session.database, &mut request);
                     self.backend.stats.commands.fetch_add(1, Relaxed);
                     return Some(request);
                 }

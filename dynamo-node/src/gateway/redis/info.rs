@@ -1,36 +1,50 @@
-//! `INFO`. It has only figures that are true of this node. Keys are not among them, since counting them takes a scan of the cluster.
+//! `INFO`. The Keyspace section describes the cluster, and the others this node.
 
 use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
+use shared::wire::clients::{Port, PortStats, Traffic};
 
 use super::codec::Reply;
+use super::database::Database;
 use super::server::REDIS_VERSION;
+use super::table::COMMANDS;
 use crate::gateway::backend::Backend;
 use crate::telemetry::resident_bytes;
 
 /// The lines of a section.
-type Section = fn(&Backend) -> Vec<String>;
+type Section = fn(&Database) -> Vec<String>;
 
-const SECTIONS: [(&str, Section); 7] = [
-    ("Server", server),
-    ("Clients", clients),
-    ("Memory", memory),
-    ("Persistence", |backend| vec![format!("loading:{}", u8::from(!backend.lifecycle().is_member()))]),
-    ("Stats", stats),
+const SECTIONS: [(&str, Section); 9] = [
+    ("Server", |database| server(&database.backend)),
+    ("Clients", |database| clients(&database.backend)),
+    ("Memory", |database| memory(&database.backend)),
+    ("Persistence", |database| {
+        vec![format!("loading:{}", u8::from(!database.backend.lifecycle().is_member()))]
+    }),
+    ("Stats", |database| stats(&database.backend)),
     ("Replication", |_| vec!["role:master".to_owned(), "connected_slaves:0".to_owned()]),
+    ("Commandstats", |database| commands(&database.backend)),
     ("Cluster", |_| vec!["cluster_enabled:0".to_owned()]),
+    ("Keyspace", keyspace),
 ];
 
-pub(super) fn info(backend: &Backend, words: &[Bytes]) -> Reply {
+pub(super) fn info(database: &Database, words: &[Bytes]) -> Reply {
     let is_asked = |name: &str| words.iter().any(|word| word.eq_ignore_ascii_case(name.as_bytes()));
-    let wants_all = words.is_empty() || ["all", "default", "everything"].into_iter().any(is_asked);
+    let wants_all = is_asked("all") || is_asked("everything");
+    let wants_default = words.is_empty() || is_asked("default");
     let sections: Vec<_> = SECTIONS
         .into_iter()
-        .filter(|(name, _)| wants_all || is_asked(name))
-        .map(|(name, lines)| format!("# {name}\r\n{}\r\n", lines(backend).join("\r\n")))
+        .filter(|(name, _)| wants_all || is_asked(name) || (wants_default && *name != "Commandstats"))
+        .map(|(name, lines)| {
+            lines(database).iter().fold(format!("# {name}\r\n"), |text, line| text + line + "\r\n")
+        })
         .collect();
     Reply::text(sections.join("\r\n"))
+}
+
+fn port(backend: &Backend) -> (PortStats, Traffic) {
+    backend.clients().ports().into_iter().find(|(stats, _)| stats.port == Port::Redis).unwrap_or_default()
 }
 
 fn server(backend: &Backend) -> Vec<String> {
@@ -50,7 +64,8 @@ fn server(backend: &Backend) -> Vec<String> {
 fn clients(backend: &Backend) -> Vec<String> {
     // No blocking command is served.
     vec![
-        format!("connected_clients:{}", backend.stats.connected.load(Relaxed)),
+        format!("connected_clients:{}", port(backend).0.open),
+        format!("maxclients:{}", backend.clients().connections_max()),
         "blocked_clients:0".to_owned(),
     ]
 }
@@ -61,16 +76,46 @@ fn memory(backend: &Backend) -> Vec<String> {
     let rest = [
         "maxmemory_policy:noeviction".to_owned(),
         format!("dynamo_gateway_memory:{}", backend.memory.used()),
-        format!("dynamo_gateway_memory_max:{}", backend.memory.limit),
+        format!("dynamo_gateway_memory_max:{}", backend.memory.limit()),
     ];
     resident.into_iter().flatten().chain(rest).collect()
 }
 
 fn stats(backend: &Backend) -> Vec<String> {
+    let (port, traffic) = port(backend);
     vec![
-        format!("total_connections_received:{}", backend.stats.connections.load(Relaxed)),
+        format!("total_connections_received:{}", port.accepted),
+        format!("rejected_connections:{}", port.refused.total),
+        format!("total_net_input_bytes:{}", traffic.bytes_in),
+        format!("total_net_output_bytes:{}", traffic.bytes_out),
+        format!("total_error_replies:{}", backend.stats.errors.load(Relaxed)),
         format!("total_commands_processed:{}", backend.stats.commands.load(Relaxed)),
         format!("evicted_clients:{}", backend.stats.evicted.load(Relaxed)),
         "evicted_keys:0".to_owned(),
     ]
+}
+
+fn commands(backend: &Backend) -> Vec<String> {
+    let lines = COMMANDS.iter().zip(&backend.stats.by_command).filter_map(|(command, stats)| {
+        let [calls, micros, rejected, failed] =
+            [&stats.calls, &stats.micros, &stats.rejected, &stats.failed].map(|count| count.load(Relaxed));
+        let (name, mean) = (command.name, micros / calls.max(1));
+        let errors = format_args!("rejected_calls={rejected},failed_calls={failed}");
+        (calls + rejected > 0)
+            .then(|| format!("cmdstat_{name}:calls={calls},usec={micros},usec_per_call={mean}.00,{errors}"))
+    });
+    lines.collect()
+}
+
+/// The databases that have keys, and that the caller may read. Parsers require `avg_ttl`; 0 means unknown.
+fn keyspace(current: &Database) -> Vec<String> {
+    let Ok(declared) = current.backend.declared() else { return Vec::new() };
+    let report = current.backend.usage();
+    let lines = (0..).map_while(|number| current.other(number)).filter_map(|database| {
+        let usage = report.buckets.iter().find(|bucket| bucket.name == database.name)?.usage;
+        (usage.keys > 0 && current.caller.sees(&declared.state, &database.name)).then(|| {
+            format!("db{}:keys={},expires={},avg_ttl=0", database.number, usage.keys, usage.expiring)
+        })
+    });
+    lines.collect()
 }

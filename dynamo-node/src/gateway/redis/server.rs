@@ -6,9 +6,8 @@ use super::codec::{Error, Outcome, Reply, keyword};
 use super::database::count_of;
 use super::keyspace::matches;
 use super::table::Command;
-use crate::gateway::GatewayConfig;
 use crate::gateway::access::Access;
-use crate::gateway::backend::now_ms;
+use crate::gateway::backend::{Backend, now_ms};
 
 /// Clients choose their handshake by it.
 pub(super) const REDIS_VERSION: &str = "7.2.0";
@@ -31,10 +30,13 @@ pub(super) fn role() -> Reply {
     Reply::Array(vec![Reply::text("master"), Reply::Integer(0), Reply::Array(Vec::new())])
 }
 
-pub(super) fn config(config: &GatewayConfig, words: &[Bytes]) -> Outcome {
+pub(super) fn config(backend: &Backend, words: &[Bytes]) -> Outcome {
     let Some((_, patterns)) = words.split_first().filter(|(verb, _)| keyword(verb) == "GET") else {
         return Err(Error::new("only CONFIG GET is supported; change settings in node.toml"));
     };
+    let (config, clients) = (&backend.config, backend.clients());
+    let (connections, slow_us) =
+        (clients.connections_max().to_string(), clients.slow_log.threshold_us().to_string());
     let (databases, timeout) = (count_of(config).to_string(), (config.idle_ms / 1000).to_string());
     let settings = [
         ("save", ""),
@@ -42,6 +44,8 @@ pub(super) fn config(config: &GatewayConfig, words: &[Bytes]) -> Outcome {
         ("maxmemory-policy", "noeviction"),
         ("databases", &databases),
         ("timeout", &timeout),
+        ("maxclients", &connections),
+        ("slowlog-log-slower-than", &slow_us),
     ];
     let wanted = settings
         .into_iter()

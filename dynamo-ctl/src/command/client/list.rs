@@ -1,0 +1,175 @@
+//! `client list`: load, errors and latency by client.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use clap::ValueEnum;
+use dynamo_client::clients::merge_errors;
+use shared::wire::clients::{ClientId, ClientStats};
+
+use super::Who;
+use super::reports::Reports;
+use crate::prelude::*;
+use crate::units::micros_short;
+
+/// List clients with their connections, load, errors and latency, busiest first.
+///
+/// A client is a certificate or token at one address, over one protocol. Rates cover the last 5 to 10 seconds;
+/// errors and latency cover the last minute. Each key of a bulk request counts as a request. Each node tracks
+/// up to 256 of its busiest clients, and sums the rest as `other`. Exits 3 if some members do not respond.
+#[derive(Debug, Args)]
+pub(super) struct ClientList {
+    /// Only the clients of this node.
+    #[arg(long, value_name = "NAME")]
+    node: Option<Name>,
+    /// What one row stands for.
+    #[arg(long, value_name = "WHAT", default_value = "client")]
+    by: Grouping,
+    /// Show the highest first.
+    #[arg(long, value_name = "WHAT", default_value = "requests")]
+    sort: Order,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Grouping {
+    Client,
+    Credential,
+    Address,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Order {
+    Requests,
+    Errors,
+    Connections,
+    Bytes,
+    Latency,
+}
+
+#[derive(Debug, Serialize)]
+struct Head {
+    silent: Vec<Name>,
+}
+
+impl Verb for ClientList {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &[
+        "dynamo-ctl client list",
+        "dynamo-ctl client list --by credential --sort errors -o wide",
+        "dynamo-ctl client list --node node-1 --by address --sort connections",
+    ];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        app.may_see_nodes()?;
+        let reports = Reports::of_clients(&Members::find(app).await?, self.node.as_ref()).await?.any()?;
+        let mut groups = BTreeMap::<Who, (ClientStats, BTreeMap<String, u64>)>::new();
+        for client in reports.iter().flat_map(|report| &report.clients) {
+            groups.entry(self.group(&client.id)).or_default().0.absorb(client);
+        }
+        for errors in merge_errors(reports.iter()).into_iter().filter(|errors| errors.recent > 0) {
+            if let Some((_, codes)) = groups.get_mut(&self.group(&errors.client)) {
+                *codes.entry(errors.code).or_default() += errors.recent;
+            }
+        }
+        let mut groups = Vec::from_iter(groups);
+        groups
+            .sort_by_key(|(_, (stats, _))| Reverse((self.rank(stats), stats.recent.requests, stats.last_ms)));
+        if groups.is_empty() {
+            app.output.note("no client has connected since the nodes started");
+        }
+        let rows = groups.into_iter().map(|(who, (stats, codes))| ClientRow::new(who, stats, codes));
+        app.output.list("clients", Head { silent: reports.silent() }, rows.collect())?;
+        reports.exit()
+    }
+}
+
+impl ClientList {
+    fn group(&self, id: &ClientId) -> Who {
+        let who = Who::from(id);
+        match self.by {
+            Grouping::Client => who,
+            Grouping::Address if who.address.is_some() => Who { client: None, protocol: None, ..who },
+            Grouping::Credential | Grouping::Address => Who { address: None, protocol: None, ..who },
+        }
+    }
+
+    fn rank(&self, stats: &ClientStats) -> u64 {
+        match self.sort {
+            Order::Requests => stats.per_kilosecond.requests,
+            Order::Errors => stats.recent.errors,
+            Order::Connections => stats.connections,
+            Order::Bytes => stats.per_kilosecond.bytes_in.saturating_add(stats.per_kilosecond.bytes_out),
+            Order::Latency => stats.latency.quantile_us(990_000).map_or(0, u64::from),
+        }
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct ClientRow {
+    #[serde(flatten)]
+    who: Who,
+    connections: u64,
+    requests_per_second: f64,
+    bytes_in_per_second: u64,
+    bytes_out_per_second: u64,
+    recent_requests: u64,
+    recent_errors: u64,
+    top_error: Option<String>,
+    p50_us: Option<u32>,
+    p99_us: Option<u32>,
+    bucket: Option<Name>,
+    requests: u64,
+    errors: u64,
+    bytes_in: u64,
+    bytes_out: u64,
+    last_seen: Option<String>,
+}
+
+impl ClientRow {
+    #[expect(clippy::cast_precision_loss, reason = "rates are far below 2^52")]
+    fn new(who: Who, stats: ClientStats, codes: BTreeMap<String, u64>) -> Self {
+        Self {
+            who,
+            connections: stats.connections,
+            requests_per_second: stats.per_kilosecond.requests as f64 / 1_000.0,
+            bytes_in_per_second: stats.per_kilosecond.bytes_in / 1_000,
+            bytes_out_per_second: stats.per_kilosecond.bytes_out / 1_000,
+            recent_requests: stats.recent.requests,
+            recent_errors: stats.recent.errors,
+            top_error: codes.into_iter().max_by_key(|(_, count)| *count).map(|(code, _)| code),
+            p50_us: stats.latency.quantile_us(500_000),
+            p99_us: stats.latency.quantile_us(990_000),
+            bucket: stats.bucket,
+            requests: stats.total.requests,
+            errors: stats.total.errors,
+            bytes_in: stats.total.bytes_in,
+            bytes_out: stats.total.bytes_out,
+            last_seen: (stats.last_ms > 0).then(|| moment(stats.last_ms)),
+        }
+    }
+}
+
+impl Item for ClientRow {
+    const KIND: &str = "client";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("CLIENT", |row| or_dash(row.who.client.as_ref())),
+        Column::new("ADDRESS", |row| or_dash(row.who.address.as_ref())),
+        Column::new("PROTOCOL", |row| or_dash(row.who.protocol)),
+        Column::new("CONNS", |row| cell(row.connections)),
+        Column::new("REQ/S", |row| cell(format!("{:.1}", row.requests_per_second))),
+        Column::new("IN/S", |row| cell(bytes_for_people(row.bytes_in_per_second))),
+        Column::new("OUT/S", |row| cell(bytes_for_people(row.bytes_out_per_second))),
+        Column::wide("P50", |row| or_dash(row.p50_us.map(micros_short))),
+        Column::new("P99", |row| or_dash(row.p99_us.map(micros_short))),
+        Column::new("ERR/MIN", |row| cell(row.recent_errors).bad_if(row.recent_errors > 0)),
+        Column::new("TOP ERROR", |row| or_dash(row.top_error.as_ref())),
+        Column::wide("BUCKET", |row| or_dash(row.bucket.as_ref())),
+        Column::wide("REQUESTS", |row| cell(row.requests)),
+        Column::wide("ERRORS", |row| cell(row.errors)),
+        Column::wide("LAST SEEN", |row| or_dash(row.last_seen.as_ref())),
+    ];
+
+    fn name(&self) -> String {
+        self.who.client.as_ref().or(self.who.address.as_ref()).cloned().unwrap_or_default()
+    }
+}

@@ -1,0 +1,120 @@
+//! `token set`: the rate limit of a token.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::str::FromStr;
+
+use shared::wire::admin::Done;
+use shared::wire::control::{Command, Query, Report};
+use shared::wire::options::TokenOptions;
+
+use crate::members::{strange, until_known};
+use crate::prelude::*;
+
+/// Set or remove a token's rate limit.
+///
+/// Each node enforces the limit separately, also on open connections, and allows a burst of one second. Over
+/// the limit, HTTP returns 429 with Retry-After, and Redis returns TRYAGAIN.
+///
+/// Each key counts as a request. Bulk HTTP requests are slowed to the rate. A multi-key Redis command runs
+/// whole, and the token is then refused until its average is back at the rate.
+#[derive(Debug, Args)]
+pub(super) struct TokenSet {
+    /// The token's name.
+    #[arg(value_name = "NAME")]
+    token: Name,
+    /// Requests per second on each node, or `off`.
+    #[arg(long, value_name = "N")]
+    rate: Rate,
+    /// Only show what would change.
+    #[arg(short = 'n', long)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct Limited<'a> {
+    name: &'a Name,
+    rate: Option<NonZeroU32>,
+    dry_run: bool,
+}
+
+impl Verb for TokenSet {
+    const EFFECT: Effect = Effect::changes::<NoItem>();
+    const EXAMPLES: &[&str] =
+        &["dynamo-ctl token set reports --rate 100", "dynamo-ctl token set reports --rate off"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        let (members, name, dry_run) = (Members::find(app).await?, &self.token, self.dry_run);
+        require_support(&members)?;
+        super::require_token(&members, name).await?;
+        if !dry_run {
+            self.rate.apply(app, &members, name).await?;
+        }
+        let limit = match self.rate.0 {
+            Some(rate) => {
+                format!("limited to {} per second on each node", count(rate.get().into(), "request"))
+            }
+            None => "unlimited".to_owned(),
+        };
+        let line = format!("the token {name} {} {limit}", if dry_run { "would be" } else { "is" });
+        app.output.fact(
+            "token-set",
+            Limited { name, rate: self.rate.0, dry_run },
+            vec![line],
+            name.as_str(),
+        )?;
+        Ok(Exit::Ok)
+    }
+}
+
+/// Requests per second; `None` is unlimited.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Rate(pub(super) Option<NonZeroU32>);
+
+impl FromStr for Rate {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if matches!(text, "off" | "none" | "unlimited") {
+            return Ok(Self(None));
+        }
+        let rate = text.strip_suffix("/s").unwrap_or(text).parse();
+        rate.map(|rate| Self(Some(rate))).map_err(|_| "expected a whole number of at least 1, or `off`")
+    }
+}
+
+impl Rate {
+    pub(super) async fn apply(self, app: &mut App, members: &Members, name: &Name) -> Result<(), Stop> {
+        let mut options = TokenOptions::default();
+        options.requests_per_second = self.0;
+        let command = Command::SetToken { name: name.clone(), options };
+        let Done::Set { version } = members.command(app, &command).await? else {
+            return Err(strange().into());
+        };
+        until_known(app, members, version).await;
+        Ok(())
+    }
+}
+
+pub(super) fn require_support(members: &Members) -> Result<(), Problem> {
+    if members.supports_tuning() {
+        return Ok(());
+    }
+    let problem =
+        Problem::new(Exit::Refused, "refused", "rate limits require release 0.3; nothing was changed");
+    Err(problem.try_this("upgrade every node, then run `dynamo-ctl upgrade finish`"))
+}
+
+pub(super) async fn options(members: &Members) -> Result<BTreeMap<Name, TokenOptions>, Problem> {
+    if !members.supports_tuning() {
+        return Ok(BTreeMap::new());
+    }
+    match members
+        .observer()
+        .query(*members.order().first().ok_or_else(strange)?, &Query::TokenOptions)
+        .await?
+    {
+        Report::TokenOptions(options) => Ok(options),
+        _ => Err(strange()),
+    }
+}

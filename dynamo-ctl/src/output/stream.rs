@@ -1,0 +1,33 @@
+//! Rows that arrive over time.
+
+use std::io;
+
+use unicode_width::UnicodeWidthStr;
+
+use super::table::{rows, safe};
+use super::{Format, Item, Output};
+use crate::text::padded;
+
+impl Output {
+    /// Continues a table, or writes JSON Lines. `widths` starts empty, and keeps the columns aligned between calls.
+    pub fn stream<T: Item>(&mut self, items: Vec<T>, widths: &mut Vec<usize>) -> io::Result<()> {
+        if items.is_empty() || !self.format().is_table() {
+            items.into_iter().try_for_each(|item| self.json_line(T::KIND, &item))?;
+            return self.flush();
+        }
+        let (headings, rows) = rows(&items, matches!(self.format(), Format::Wide), &self.shape)?;
+        let has_headings = widths.is_empty() && !self.shape.no_headers;
+        widths.resize(headings.len(), 0);
+        let rows = rows.iter().map(|row| row.iter().map(|cell| safe(&cell.text)).collect());
+        let lines: Vec<Vec<String>> = has_headings.then_some(headings).into_iter().chain(rows).collect();
+        for line in &lines {
+            widths.iter_mut().zip(line).for_each(|(width, text)| *width = text.width().max(*width));
+        }
+        for line in lines {
+            let line: String =
+                line.iter().zip(&*widths).map(|(text, width)| padded(text, width + 2)).collect();
+            self.write(format!("{}\n", line.trim_end()).as_bytes())?;
+        }
+        self.flush()
+    }
+}

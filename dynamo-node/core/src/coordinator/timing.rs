@@ -1,0 +1,92 @@
+//! Splits an operation's time into disk and network, for the slow log.
+//!
+//! An operation runs in rounds. A round ends with the response that makes it send again or answer, and only
+//! that response's disk time counts: the other replicas worked in parallel.
+
+use shared::id::NodeId;
+use shared::wire::slowlog::Timing;
+
+use super::Event;
+use crate::context::Context;
+use crate::message::Body;
+use crate::time::Instant;
+
+/// What the handling of one input tells about time.
+#[derive(Debug, Default)]
+pub(crate) struct Observed {
+    /// What the message being handled reports.
+    pub(super) reported: Option<Timing>,
+    /// For an answer that is given now.
+    pub(crate) so_far: Option<Timing>,
+    pub(crate) has_sent: bool,
+    pub(crate) has_answered: bool,
+}
+
+/// What a response says about its sender's time.
+pub(super) fn reported(from: NodeId, body: &Body) -> Timing {
+    let mut timing = Timing::default();
+    timing.replica = Some(from);
+    match body {
+        Body::Stored { disk_us, .. } | Body::Holding { disk_us, .. } => timing.disk_us = *disk_us,
+        Body::Voted(reply) => timing.disk_us = reply.disk_us,
+        Body::Forwarded { response, .. } => {
+            timing = response.timing.unwrap_or_default();
+            timing.forwarded_to = Some(from);
+        }
+        _ => {}
+    }
+    timing
+}
+
+/// Saturates after 71 minutes.
+pub(crate) fn micros_between(from: Instant, to: Instant) -> u32 {
+    u32::try_from(to.0.saturating_sub(from.0)).unwrap_or(u32::MAX)
+}
+
+/// The rounds of one operation.
+#[derive(Debug, Default)]
+pub(super) struct Rounds {
+    /// When the current round began.
+    since: Option<Instant>,
+    /// The sums of the earlier rounds.
+    disk_us: u32,
+    network_us: u32,
+    has_sent: bool,
+}
+
+impl Rounds {
+    /// Starts the first round, unless it has begun.
+    pub(super) fn begin(&mut self, cx: &Context<'_>) {
+        self.since.get_or_insert(cx.now.monotonic);
+        self.has_sent |= cx.timing.has_sent;
+    }
+
+    /// Comes before the operation handles `event`, in case that ends it.
+    pub(super) fn before(&self, cx: &mut Context<'_>, event: &Event) {
+        let round_us = self.since.map_or(0, |since| micros_between(since, cx.now.monotonic));
+        let mut timing = cx.timing.reported.take().unwrap_or_default();
+        if matches!(event, Event::Applied(_) | Event::Synced(_) | Event::StoreFailed(_)) {
+            timing.replica = Some(cx.me.node);
+        }
+        let is_local = timing.replica == Some(cx.me.node) && timing.forwarded_to.is_none();
+        let disk_us = if is_local || !self.has_sent { round_us } else { timing.disk_us.min(round_us) };
+        timing.disk_us = self.disk_us.saturating_add(disk_us);
+        timing.network_us = self.network_us.saturating_add(round_us - disk_us);
+        cx.timing = Observed { so_far: Some(timing), ..Observed::default() };
+    }
+
+    /// Comes after it. A retransmission on a timer starts no round.
+    pub(super) fn after(&mut self, cx: &mut Context<'_>) {
+        self.has_sent |= cx.timing.has_sent;
+        if let Some(timing) = cx.timing.so_far.take().filter(|timing| timing.replica.is_some())
+            && cx.timing.has_sent
+        {
+            self.since = Some(cx.now.monotonic);
+            (self.disk_us, self.network_us) = (timing.disk_us, timing.network_us);
+        }
+        // A proposer goes on with its next batch, which has only queued so far.
+        if cx.timing.has_answered {
+            (self.since, self.disk_us, self.network_us) = (Some(cx.now.monotonic), 0, 0);
+        }
+    }
+}

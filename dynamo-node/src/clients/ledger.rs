@@ -1,0 +1,90 @@
+//! The node's totals. Their size does not depend on the number of clients.
+
+use std::collections::BTreeMap;
+
+use shared::id::Name;
+use shared::wire::clients::{ClientId, Credential, Port, Traffic, code};
+
+use super::counts::Counts;
+use super::top::{Key, Top};
+use super::window::{Moment, Window};
+use super::{ErrorKey, Tally};
+
+/// Credentials that get their own metrics.
+pub(super) const LABELS_MAX: usize = 128;
+
+/// After this long without traffic, a credential's metrics may be dropped for another's.
+const LABEL_IDLE_MS: u64 = 600_000;
+
+/// So many bytes weigh as much as a request, in deciding which clients stay tracked.
+const BYTES_PER_REQUEST: u64 = 16 << 10;
+
+#[derive(Debug, Default)]
+pub(super) struct Ledger {
+    pub(super) clients: Top<ClientId, Counts>,
+    pub(super) errors: Top<(ClientId, ErrorKey), u64>,
+    pub(super) ports: BTreeMap<Port, PortCounts>,
+    pub(super) tokens_used: BTreeMap<Name, u64>,
+    /// With the uptime at the last use. Separate from `clients`, whose evictions Prometheus would see as traffic.
+    pub(super) labelled: BTreeMap<(Port, Credential), (Traffic, u64)>,
+    pub(super) refused_commands: BTreeMap<&'static str, u64>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct PortCounts {
+    pub(super) open: u64,
+    pub(super) accepted: u64,
+    pub(super) refused: Window<u64>,
+    pub(super) accept_errors: Window<u64>,
+    pub(super) traffic: Traffic,
+    pub(super) errors: BTreeMap<&'static str, u64>,
+}
+
+impl Key for ClientId {
+    fn catch_all(&self) -> Self {
+        Self::new(Credential::Other, None, self.port)
+    }
+}
+
+impl Key for (ClientId, ErrorKey) {
+    fn catch_all(&self) -> Self {
+        (self.0.catch_all(), ErrorKey::new(self.1.code, None))
+    }
+}
+
+impl Ledger {
+    /// Empties a tally into the totals.
+    pub(super) fn take(&mut self, tally: &mut Tally, now: Moment) {
+        let (counts, id) = (std::mem::take(&mut tally.counts), &tally.id);
+        let traffic = counts.traffic;
+        tally.active_ms = now.wall_ms;
+        let weight = traffic.requests + (traffic.bytes_in + traffic.bytes_out) / BYTES_PER_REQUEST;
+        self.clients.add(id, &counts, weight, now);
+        if let Credential::Token(name) = &id.credential {
+            self.tokens_used.insert(name.clone(), now.wall_ms);
+        }
+        let port = self.ports.entry(id.port).or_default();
+        port.traffic.absorb(&traffic);
+        for (error, count) in tally.errors.drain(..) {
+            self.errors.add(&(id.clone(), error), &count, count, now);
+            *port.errors.entry(error.code).or_default() += count;
+            if let (code::REFUSED_COMMAND, Some(command)) = (error.code, error.command) {
+                *self.refused_commands.entry(command).or_default() += count;
+            }
+        }
+        self.labelled(id, now).absorb(&traffic);
+    }
+
+    fn labelled(&mut self, id: &ClientId, now: Moment) -> &mut Traffic {
+        let mut label = (id.port, id.credential.clone());
+        if self.labelled.len() >= LABELS_MAX && !self.labelled.contains_key(&label) {
+            self.labelled.retain(|_, (_, used_ms)| *used_ms + LABEL_IDLE_MS > now.uptime_ms);
+            if self.labelled.len() >= LABELS_MAX {
+                label.1 = Credential::Other;
+            }
+        }
+        let (traffic, used_ms) = self.labelled.entry(label).or_default();
+        *used_ms = now.uptime_ms;
+        traffic
+    }
+}

@@ -1,0 +1,175 @@
+//! The counters of one connection.
+
+use std::net::SocketAddr;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use bytes::Bytes;
+use shared::id::{BucketId, Name};
+use shared::wire::clients::{ClientId, Credential, Port};
+
+use super::counts::Counts;
+use super::{Clients, lock};
+use crate::clocks::wall;
+
+/// Distinct errors that a tally holds before it is flushed early.
+const ERRORS_MAX: usize = 8;
+
+/// The errors of operations that ran, which the coordinator's own metrics count too.
+const COORDINATED: [&str; 7] = [
+    "quorum-not-met",
+    "outcome-unknown",
+    "deadline-passed",
+    "store-failed",
+    "full",
+    "too-many-siblings",
+    "siblings-too-large",
+];
+
+/// What errors are counted by. The strings are static, so nothing that a client sent can end up in them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ErrorKey {
+    pub(crate) code: &'static str,
+    pub(crate) bucket: Option<BucketId>,
+    pub(crate) command: Option<&'static str>,
+}
+
+impl ErrorKey {
+    pub(crate) fn new(code: &'static str, bucket: Option<BucketId>) -> Self {
+        Self { code, bucket, command: None }
+    }
+}
+
+/// What `CLIENT LIST` shows.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RedisSession {
+    pub(crate) id: u64,
+    pub(crate) name: Option<Bytes>,
+    pub(crate) database: usize,
+    pub(crate) is_resp3: bool,
+    pub(crate) command: Option<&'static str>,
+}
+
+/// A connection, and what it did since the last flush.
+#[derive(Debug)]
+pub(crate) struct Tally {
+    pub(crate) id: ClientId,
+    pub(crate) from: SocketAddr,
+    pub(crate) opened_ms: u64,
+    pub(crate) active_ms: u64,
+    pub(crate) redis: RedisSession,
+    pub(super) counts: Counts,
+    pub(super) errors: Vec<(ErrorKey, u64)>,
+}
+
+impl Tally {
+    pub(super) fn new(credential: Credential, from: SocketAddr, port: Port) -> Self {
+        let (id, now_ms) = (ClientId::new(credential, Some(from.ip().to_canonical()), port), wall().0);
+        let (redis, counts, errors) = Default::default();
+        Self { id, from, opened_ms: now_ms, active_ms: now_ms, redis, counts, errors }
+    }
+
+    /// Counts requests that succeeded or failed together.
+    pub(super) fn count(&mut self, requests: u64, error: Option<ErrorKey>) {
+        let traffic = &mut self.counts.traffic;
+        traffic.requests += requests;
+        let Some(error) = error else { return };
+        traffic.errors += requests;
+        if !COORDINATED.contains(&error.code) {
+            traffic.rejected += requests;
+        }
+        match self.errors.iter_mut().find(|(known, _)| *known == error) {
+            Some((_, count)) => *count += requests,
+            None => self.errors.push((error, requests)),
+        }
+    }
+}
+
+/// Counts as an open connection until it is dropped.
+#[derive(Debug)]
+pub(crate) struct Meter {
+    pub(super) clients: Arc<Clients>,
+    /// Unique on this node, from 1.
+    pub(crate) number: u64,
+    tally: Arc<Mutex<Tally>>,
+}
+
+impl Clients {
+    pub(crate) fn connect(
+        self: &Arc<Self>,
+        credential: Credential,
+        from: SocketAddr,
+        port: Port,
+    ) -> Arc<Meter> {
+        let (number, mut tally) =
+            (self.next_connection.fetch_add(1, Relaxed) + 1, Tally::new(credential, from, port));
+        tally.redis.id = number;
+        let tally = Arc::new(Mutex::new(tally));
+        lock(&self.connections).insert(number, Arc::clone(&tally));
+        let mut ledger = lock(&self.ledger);
+        let counts = ledger.ports.entry(port).or_default();
+        counts.open += 1;
+        counts.accepted += 1;
+        Arc::new(Meter { clients: Arc::clone(self), number, tally })
+    }
+}
+
+impl Meter {
+    pub(crate) fn tally(&self) -> MutexGuard<'_, Tally> {
+        lock(&self.tally)
+    }
+
+    /// Further requests count for this credential.
+    pub(crate) fn identify(&self, credential: Credential) {
+        let mut tally = self.tally();
+        // Bytes without a request are the start of the one that has brought the credential.
+        if tally.id.credential != credential && tally.counts.traffic.requests > 0 {
+            self.clients.flush(&mut tally, self.clients.now());
+        }
+        tally.id.credential = credential;
+    }
+
+    /// The same without an allocation if nothing changes.
+    pub(crate) fn identify_token(&self, name: &Name) {
+        if !matches!(&self.tally().id.credential, Credential::Token(known) if known == name) {
+            self.identify(Credential::Token(name.clone()));
+        }
+    }
+
+    pub(crate) fn identify_certificate(&self, name: &Name) {
+        if !matches!(&self.tally().id.credential, Credential::Certificate(known) if known == name) {
+            self.identify(Credential::Certificate(name.clone()));
+        }
+    }
+
+    pub(crate) fn count(&self, requests: u64, error: Option<ErrorKey>) {
+        self.count_in(&mut self.tally(), requests, error);
+    }
+
+    pub(super) fn count_in(&self, tally: &mut Tally, requests: u64, error: Option<ErrorKey>) {
+        tally.count(requests, error);
+        if tally.errors.len() >= ERRORS_MAX {
+            self.clients.flush(tally, self.clients.now());
+        }
+    }
+
+    pub(crate) fn received(&self, bytes: usize) {
+        self.tally().counts.traffic.bytes_in += bytes as u64;
+    }
+
+    pub(crate) fn sent(&self, bytes: usize) {
+        self.tally().counts.traffic.bytes_out += bytes as u64;
+    }
+}
+
+impl Drop for Meter {
+    fn drop(&mut self) {
+        let port = {
+            let mut tally = self.tally();
+            self.clients.flush(&mut tally, self.clients.now());
+            tally.id.port
+        };
+        lock(&self.clients.connections).remove(&self.number);
+        lock(&self.clients.ledger).ports.entry(port).or_default().open -= 1;
+    }
+}

@@ -1,0 +1,123 @@
+//! Times one read or write, from its arrival at this node to its result.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use bytes::Bytes;
+use shared::error::Failure;
+use shared::id::{BucketId, NodeId};
+use shared::key::{Key, Value};
+use shared::wire::clients::code;
+use shared::wire::rpc::{Answer, Verb};
+use shared::wire::slowlog::{SlowRequest, Timing};
+
+use super::{ErrorKey, Meter};
+use crate::clocks::wall;
+
+/// The slow log keeps this much of a key.
+const KEY_BYTES_MAX: usize = 128;
+
+pub(crate) fn error_code(failure: &Failure) -> &'static str {
+    if failure.is_over_quota() { code::OVER_QUOTA } else { failure.code() }
+}
+
+#[derive(Debug)]
+pub(crate) struct Operation {
+    meter: Arc<Meter>,
+    began: Instant,
+    name: &'static str,
+    bucket: Option<BucketId>,
+    key: Option<Key>,
+    value_bytes: usize,
+}
+
+impl Operation {
+    /// `None` for traces and requests for metadata.
+    pub(crate) fn begin(meter: &Arc<Meter>, verb: &Verb, began: Instant) -> Option<Self> {
+        let (name, bucket, key, value_bytes) = match verb {
+            Verb::Get(get) => ("get", Some(get.bucket), Some(&get.key), 0),
+            Verb::Put(put) => match &put.value {
+                Some(value) => ("put", Some(put.bucket), Some(&put.key), value.len()),
+                None => ("delete", Some(put.bucket), Some(&put.key), 0),
+            },
+            Verb::Update(update) => ("update", Some(update.bucket), Some(&update.key), update.value_bytes()),
+            Verb::Scan(scan) => ("scan", Some(scan.bucket), None, 0),
+            Verb::Keys(keys) => ("scan", Some(keys.bucket), None, 0),
+            Verb::Listing(listing) => ("scan", Some(listing.bucket), None, 0),
+            Verb::Records(_) | Verb::Digests(_) => ("scan", None, None, 0),
+            _ => return None,
+        };
+        Some(Self { meter: Arc::clone(meter), began, name, bucket, key: key.cloned(), value_bytes })
+    }
+
+    /// Ends an operation that is part of a gateway request, which is counted separately.
+    pub(crate) fn end(self, result: &Result<Answer, Failure>, timing: Timing) {
+        self.record(result, timing, false, 0);
+    }
+
+    /// Ends an operation that is a whole request.
+    pub(crate) fn end_request(
+        self,
+        result: &Result<Answer, Failure>,
+        timing: Option<Timing>,
+        bytes_out: usize,
+    ) {
+        // The client library continues these, here or at another node.
+        let is_redirect = matches!(
+            result,
+            Ok(Answer::Outranked(_))
+                | Err(Failure::Stopping { .. } | Failure::Left { .. } | Failure::Waiting { .. })
+        );
+        self.record(result, timing.unwrap_or_default(), !is_redirect, bytes_out);
+    }
+
+    fn record(&self, result: &Result<Answer, Failure>, timing: Timing, is_request: bool, bytes_out: usize) {
+        let total_us = u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX);
+        let mut tally = self.meter.tally();
+        tally.counts.traffic.bytes_out += bytes_out as u64;
+        // A page of a scan is not held to the latency objective.
+        if self.key.is_some() {
+            tally.counts.time(self.bucket, total_us);
+        }
+        if is_request {
+            let error = result.as_ref().err().map(|failure| ErrorKey::new(error_code(failure), self.bucket));
+            self.meter.count_in(&mut tally, 1, error);
+        }
+        drop(tally);
+        let log = &self.meter.clients.slow_log;
+        if total_us >= log.threshold_us() {
+            log.add(wall().0, total_us, || self.describe(result, timing, total_us));
+        }
+    }
+
+    fn describe(&self, result: &Result<Answer, Failure>, timing: Timing, total_us: u64) -> SlowRequest {
+        let clients = &self.meter.clients;
+        let declared = clients.declared.borrow().clone();
+        let name_of = |node: NodeId| {
+            let member = declared.as_ref().and_then(|declared| declared.state.members.get(&node));
+            member.map_or_else(|| node.to_string(), |member| member.name.to_string())
+        };
+        let key = self.key.as_ref().map(Key::as_bytes);
+        let value_bytes = match result {
+            Ok(Answer::Got(got)) => {
+                got.siblings.iter().flat_map(|sibling| &sibling.value).map(Value::len).sum()
+            }
+            _ => self.value_bytes,
+        };
+        let mut entry = SlowRequest::default();
+        entry.node = clients.node.to_string();
+        entry.client = self.meter.tally().id.clone();
+        entry.operation = self.name.into();
+        entry.bucket = clients.bucket_name(self.bucket);
+        entry.key = key.map(|key| Bytes::copy_from_slice(key.get(..KEY_BYTES_MAX).unwrap_or(key)));
+        entry.key_bytes = key.and_then(|key| key.len().try_into().ok()).unwrap_or(0);
+        entry.value_bytes = value_bytes as u64;
+        entry.disk_us = u64::from(timing.disk_us).min(total_us);
+        entry.network_us = u64::from(timing.network_us).min(total_us - entry.disk_us);
+        entry.queue_us = total_us - entry.disk_us - entry.network_us;
+        entry.replica = timing.replica.filter(|_| result.is_ok()).map(name_of);
+        entry.forwarded_to = timing.forwarded_to.map(name_of);
+        entry.error = result.as_ref().err().map(|failure| error_code(failure).to_owned());
+        entry
+    }
+}

@@ -1,0 +1,132 @@
+//! Counts commands and their errors, and applies the token's rate limit.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
+
+use shared::wire::clients::code;
+
+use super::codec::{Error, Outcome};
+use super::database::Database;
+use super::decoder::Request;
+use super::session::Session;
+use super::table::{COMMANDS, Run, known_name};
+use crate::clients::ErrorKey;
+
+/// Libraries and monitoring tools try these, and carry on after an error.
+const PROBES: &str =
+    "hello client command config info ping cluster readonly sentinel latency module slowlog memory";
+
+/// Commands of Redis that the command table does not mention. Any other name may be a misplaced secret, and is counted as `unknown`.
+const OTHER_COMMANDS: &str = "bitcount bitpos blmove blmpop brpoplpush bzpopmax bzpopmin debug dump geodist geopos geosearch getbit \
+    hexpire hrandfield hstrlen lastsave latency lcs linsert lmpop lpos lpushx migrate module object pfmerge psync pubsub punsubscribe \
+    randomkey restore rpoplpush rpushx smismember smove sort spublish srandmember ssubscribe sync unsubscribe xack xautoclaim xclaim \
+    xdel xgroup xinfo xlen xpending xreadgroup xrevrange xtrim zcount zinterstore zmscore zpopmax zremrangebyrank zremrangebyscore \
+    zrevrange zrevrangebyscore zrevrank zunionstore";
+
+/// The codes that error replies carry in brackets.
+const CODES: &str = "bad-quorum busy conflict context-foreign context-forged deadline-passed full left malformed no-majority \
+    not-authorised outcome-unknown partition-unreachable quorum-not-met rate-limited refused siblings-too-large stopping store-failed \
+    too-many-siblings unknown-bucket value-too-long waiting";
+
+fn find(list: &'static str, word: &[u8]) -> Option<&'static str> {
+    list.split(' ').find(|known| known.as_bytes().eq_ignore_ascii_case(word))
+}
+
+/// The keys of a command, and at least one.
+fn cost(request: &Request) -> u32 {
+    let keys = request.command.as_ref().map_or(1, |command| command.keys(&request.arguments).len());
+    u32::try_from(keys.max(1)).unwrap_or(u32::MAX)
+}
+
+/// Refuses a data command that is over the rate limit. Commands are charged when they are read, so the limit can discard a
+/// transaction but never cuts an `EXEC` short.
+pub(super) fn throttle(database: &Database, request: &mut Request) {
+    if request.command.as_ref().is_ok_and(|command| !matches!(command.run, Run::Session(_)))
+        && let Err(limited) = database.caller.charge(&database.backend, cost(request))
+    {
+        request.command = Err(Error(format!("TRYAGAIN {limited} [{}]", code::RATE_LIMITED)));
+    }
+}
+
+/// A command that has started.
+pub(super) struct Running {
+    database: Arc<Database>,
+    name: &'static str,
+    /// Its place in the command table.
+    index: Option<usize>,
+    is_rejected: bool,
+    cost: u32,
+    began: Instant,
+}
+
+impl Running {
+    pub(super) fn new(session: &Session, request: &Request) -> Self {
+        let found = COMMANDS
+            .iter()
+            .enumerate()
+            .find(|(_, command)| request.name.eq_ignore_ascii_case(command.name.as_bytes()));
+        let name = found.map(|(_, command)| command.name);
+        let name = name.or_else(|| known_name(&request.name)).or_else(|| find(OTHER_COMMANDS, &request.name));
+        Self {
+            database: Arc::clone(&session.database),
+            name: name.unwrap_or("unknown"),
+            index: found.map(|(index, _)| index),
+            is_rejected: request.command.is_err(),
+            cost: cost(request),
+            began: Instant::now(),
+        }
+    }
+
+    /// Updates what `CLIENT LIST` shows.
+    pub(super) fn publish(&self, session: &Session) {
+        let shown = &mut self.database.caller.meter.tally().redis;
+        (shown.database, shown.is_resp3, shown.command) =
+            (session.database.number, session.is_resp3, Some(self.name));
+        if shown.name != session.name {
+            shown.name.clone_from(&session.name);
+        }
+    }
+
+    pub(super) fn end(self, outcome: &Outcome) {
+        let stats = &self.database.backend.stats;
+        if let Some(command) = self.index.and_then(|index| stats.by_command.get(index)) {
+            command.record(self.began.elapsed(), self.is_rejected, outcome.is_err());
+        }
+        let error = first_error(self.name, outcome).and_then(|Error(text)| {
+            stats.errors.fetch_add(1, Relaxed);
+            let bucket = self.database.bucket().ok().flatten().map(|bucket| bucket.id);
+            Some(ErrorKey { code: error_code(self.name, text)?, bucket, command: Some(self.name) })
+        });
+        self.database.caller.meter.count(self.cost.into(), error);
+    }
+}
+
+/// An `EXEC` fails if one of its commands does. An error that a script chooses to return is its result.
+fn first_error<'a>(command: &str, outcome: &'a Outcome) -> Option<&'a Error> {
+    match outcome {
+        Ok(Reply::Array(replies)) if command == "exec" => {
+            replies.iter().find_map(|reply| if let Reply::Error(error) = reply { Some(error) } else { None })
+        }
+        outcome => outcome.as_ref().err(),
+    }
+}
+
+/// `None` if the error is part of normal use, or repeats an earlier one.
+fn error_code(command: &str, text: &str) -> Option<&'static str> {
+    let bracketed = || find(CODES, text.rsplit_once('[')?.1.split_once(']')?.0.as_bytes());
+    Some(match text.split(' ').next()? {
+        "WRONGPASS" => code::UNAUTHENTICATED,
+        "NOSCRIPT" => return None,
+        "EXECABORT" if text.contains("previous errors") => return None,
+        _ if find(PROBES, command.as_bytes()).is_some() => return None,
+        "NOAUTH" => code::UNAUTHENTICATED,
+        "OOM" => code::OVER_QUOTA,
+        "SIBLINGS" => code::SIBLINGS,
+        _ if text.starts_with("ERR unknown command") || text.contains(" is not supported") => {
+            code::REFUSED_COMMAND
+        }
+        "TRYAGAIN" => bracketed().unwrap_or("busy"),
+        _ => bracketed().unwrap_or("malformed"),
+    })
+}

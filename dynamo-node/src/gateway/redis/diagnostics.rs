@@ -1,0 +1,128 @@
+//! `CLIENT LIST`, `SLOWLOG` and `MEMORY USAGE`. The first two describe this node only.
+
+use std::net::SocketAddr;
+use std::sync::atomic::Ordering::Relaxed;
+
+use bytes::Bytes;
+use shared::wire::clients::Port;
+use shared::wire::slowlog::{SlowLogQuery, SlowRequest};
+
+use super::codec::{Error, OK, Outcome, Reply, integer, keyword};
+use super::database::{Database, key_of};
+use crate::clients::{RedisSession, Tally};
+use crate::gateway::access::Access;
+use crate::gateway::backend::{Found, now_ms};
+use crate::gateway::memory::value_bytes;
+
+/// `CLIENT LIST` shortens names to this, which bounds its reply.
+const LISTED_NAME_BYTES_MAX: usize = 256;
+
+/// Libraries fail if a numeric field is missing. Those about the internal buffers of Redis are zero.
+fn client_line(tally: &Tally, name_bytes_max: usize) -> String {
+    let RedisSession { id, name, database, is_resp3, command } = &tally.redis;
+    let name = name.as_deref().unwrap_or_default();
+    let name = String::from_utf8_lossy(name.get(..name_bytes_max).unwrap_or(name));
+    let [age, idle] = [tally.opened_ms, tally.active_ms].map(|ms| now_ms().saturating_sub(ms) / 1_000);
+    let user = tally.id.credential.name().map_or("default", |name| name.as_str());
+    let (from, resp) = (tally.from, 2 + u8::from(*is_resp3));
+    let command = command.map_or_else(|| "NULL".to_owned(), str::to_lowercase);
+    format!(
+        "id={id} addr={from} name={name} age={age} idle={idle} flags=N db={database} sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free=0 \
+         argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={command} user={user} redir=-1 resp={resp}\n"
+    )
+}
+
+pub(super) fn client_info(database: &Database) -> Reply {
+    let mut tally = database.caller.meter.tally();
+    (tally.redis.command, tally.active_ms) = (Some("client|info"), now_ms());
+    Reply::text(client_line(&tally, usize::MAX))
+}
+
+/// A token that is restricted to some buckets sees only its own connections.
+pub(super) fn client_list(database: &Database, words: &[Bytes]) -> Outcome {
+    let ids: Vec<i64> = match (words.first().map(|word| keyword(word)).as_deref(), words) {
+        (None, _) => Vec::new(),
+        (Some("TYPE"), [_, kind]) => match keyword(kind).as_str() {
+            "NORMAL" => Vec::new(),
+            "MASTER" | "REPLICA" | "SLAVE" | "PUBSUB" => return Ok(Reply::text("")),
+            kind => return Err(Error::new(format_args!("Unknown client type '{kind}'"))),
+        },
+        (Some("ID"), [_, ids @ ..]) if (1..=1024).contains(&ids.len()) => {
+            ids.iter().map(|id| integer(id)).collect::<Result<_, _>>()?
+        }
+        _ => return Err(Error::syntax()),
+    };
+    let Database { backend, caller, .. } = database;
+    let sees_all = caller.sees_all(&backend.declared()?.state);
+    caller.meter.tally().redis.command = Some("client|list");
+    let (own, mut text) = (caller.meter.tally().id.credential.clone(), String::new());
+    backend.clients().collect(|tally| {
+        let is_wanted = ids.is_empty() || ids.contains(&tally.redis.id.cast_signed());
+        if tally.id.port == Port::Redis && is_wanted && (sees_all || tally.id.credential == own) {
+            text.push_str(&client_line(tally, LISTED_NAME_BYTES_MAX));
+        }
+    });
+    Ok(Reply::text(text))
+}
+
+/// Shows the requests of all protocols, in the buckets that the caller may read.
+pub(super) fn slow_log(database: &Database, words: &[Bytes]) -> Outcome {
+    let (verb, rest) = words.split_first().ok_or_else(Error::syntax)?;
+    let Database { backend, caller, .. } = database;
+    let (declared, mut query) = (backend.declared()?, SlowLogQuery::default());
+    query.after = backend.stats.slow_log_reset.load(Relaxed);
+    let (page, sees_all) = (backend.clients().slow_log.page(&query), caller.sees_all(&declared.state));
+    let entries = page.entries.into_iter().rev().filter(|entry| {
+        sees_all || entry.bucket.as_ref().is_some_and(|bucket| caller.sees(&declared.state, bucket))
+    });
+    match (keyword(verb).as_str(), rest) {
+        ("LEN", []) => Ok(Reply::number(entries.count())),
+        ("GET", [] | [_]) => {
+            let count = match rest.first().map_or(Ok(10), |count| integer(count))? {
+                ..-1 => return Err(Error::new("count should be greater than or equal to -1")),
+                count => usize::try_from(count).unwrap_or(usize::MAX),
+            };
+            Ok(Reply::Array(entries.take(count).map(slow_entry).collect()))
+        }
+        // An application cannot erase what `dynamo-ctl slowlog` shows.
+        ("RESET", []) if sees_all => {
+            database.may(Access::Write)?;
+            backend.stats.slow_log_reset.store(page.cursor, Relaxed);
+            Ok(OK)
+        }
+        ("RESET", []) => Err(Error("NOPERM SLOWLOG RESET requires a token for all buckets".to_owned())),
+        _ => Err(Error::new("use SLOWLOG GET [count], SLOWLOG LEN or SLOWLOG RESET")),
+    }
+}
+
+fn slow_entry(entry: SlowRequest) -> Reply {
+    let command = match entry.operation.as_str() {
+        "put" => "SET".to_owned(),
+        "delete" => "DEL".to_owned(),
+        other => other.to_uppercase(),
+    };
+    let address = entry.client.address.map(|address| SocketAddr::new(address, 0).to_string());
+    Reply::Array(vec![
+        Reply::number(entry.id),
+        Reply::number(entry.at_ms / 1_000),
+        Reply::number(entry.total_us),
+        Reply::Array([Reply::text(command)].into_iter().chain(entry.key.map(Reply::Bulk)).collect()),
+        Reply::text(address.unwrap_or_default()),
+        Reply::text(entry.client.credential.to_string()),
+    ])
+}
+
+/// The length of the key and of all its siblings, as a bucket's usage counts it.
+pub(super) async fn memory(database: &Database, words: &[Bytes]) -> Outcome {
+    let Some((_, rest)) = words.split_first().filter(|(verb, _)| keyword(verb) == "USAGE") else {
+        return Err(Error::new("only MEMORY USAGE is supported; see INFO memory"));
+    };
+    match rest {
+        [_] => {}
+        [_, option, count] if keyword(option) == "SAMPLES" => _ = integer(count)?,
+        _ => return Err(Error::syntax()),
+    }
+    let key = key_of(rest)?;
+    let got = database.look(&key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing));
+    Ok(got.map_or(Reply::Null, |got| Reply::number(key.as_bytes().len() + value_bytes(&got))))
+}

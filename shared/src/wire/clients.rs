@@ -1,0 +1,264 @@
+//! What a node knows about its clients: who they are, what they send, and which errors they get.
+
+use std::fmt;
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+
+use super::telemetry::Histogram;
+use crate::id::Name;
+
+/// The protocol that a client uses.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Port {
+    /// The native protocol.
+    #[default]
+    Quic,
+    /// The HTTP gateway.
+    Http,
+    /// The Redis gateway.
+    Redis,
+}
+
+impl Port {
+    /// Its name in lower case.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Quic => "quic",
+            Self::Http => "http",
+            Self::Redis => "redis",
+        }
+    }
+}
+
+/// How a client has authenticated.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Credential {
+    /// Not at all, or with an unknown token.
+    Anonymous,
+    /// With a certificate of this name.
+    Certificate(Name),
+    /// With this token.
+    Token(Name),
+    /// It has tried this token after its revocation.
+    RevokedToken(Name),
+    /// The sum of the clients that are not tracked individually.
+    #[default]
+    Other,
+}
+
+impl Credential {
+    /// `anonymous`, `cert`, `token`, `revoked-token` or `other`.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Anonymous => "anonymous",
+            Self::Certificate(_) => "cert",
+            Self::Token(_) => "token",
+            Self::RevokedToken(_) => "revoked-token",
+            Self::Other => "other",
+        }
+    }
+
+    /// The name of the certificate or token.
+    pub fn name(&self) -> Option<&Name> {
+        match self {
+            Self::Certificate(name) | Self::Token(name) | Self::RevokedToken(name) => Some(name),
+            Self::Anonymous | Self::Other => None,
+        }
+    }
+}
+
+impl fmt::Display for Credential {
+    /// For example `token:shop`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.kind())?;
+        self.name().map_or(Ok(()), |name| write!(f, ":{name}"))
+    }
+}
+
+/// A client: all connections with the same credential, address and protocol.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClientId {
+    /// Its credential.
+    pub credential: Credential,
+    /// `None` in a sum over addresses.
+    pub address: Option<IpAddr>,
+    /// Its protocol.
+    pub port: Port,
+}
+
+impl ClientId {
+    /// Of its parts.
+    pub fn new(credential: Credential, address: Option<IpAddr>, port: Port) -> Self {
+        Self { credential, address, port }
+    }
+}
+
+impl fmt::Display for ClientId {
+    /// For example `token:shop at 10.0.0.7 (http)`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.credential)?;
+        self.address.map_or(Ok(()), |address| write!(f, " at {address}"))?;
+        write!(f, " ({})", self.port.as_str())
+    }
+}
+
+/// Counts over some period.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Traffic {
+    /// Requests, including those that failed. Each key of a bulk request or a multi-key command is one, and so is a refused connection.
+    pub requests: u64,
+    /// Requests that failed. A missing key, a false condition and a probe are not failures.
+    pub errors: u64,
+    /// Errors that the gateway returned without running a read or write.
+    pub rejected: u64,
+    /// Bytes received.
+    pub bytes_in: u64,
+    /// Bytes sent.
+    pub bytes_out: u64,
+}
+
+impl Traffic {
+    /// Adds the other's counts.
+    pub fn absorb(&mut self, other: &Self) {
+        self.requests = self.requests.saturating_add(other.requests);
+        self.errors = self.errors.saturating_add(other.errors);
+        self.rejected = self.rejected.saturating_add(other.rejected);
+        self.bytes_in = self.bytes_in.saturating_add(other.bytes_in);
+        self.bytes_out = self.bytes_out.saturating_add(other.bytes_out);
+    }
+}
+
+/// One client's figures.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClientStats {
+    /// Which client.
+    pub id: ClientId,
+    /// Open connections.
+    pub connections: u64,
+    /// Since the node began to track it.
+    pub total: Traffic,
+    /// In the last [`ClientsReport::recent_ms`].
+    pub recent: Traffic,
+    /// The rate of the last 5 to 10 seconds, per 1,000 seconds.
+    pub per_kilosecond: Traffic,
+    /// Its recent single-key reads and writes. There are ten bounds per decade, at round numbers.
+    pub latency: Histogram,
+    /// The bucket on which most of that time was spent; an estimate if none has the majority.
+    pub bucket: Option<Name>,
+    /// The time of its last request, in milliseconds since 1970; 0 if there was none.
+    pub last_ms: u64,
+}
+
+impl ClientStats {
+    /// Adds the other's figures.
+    pub fn absorb(&mut self, other: &Self) {
+        let time = |stats: &Self| -> u128 {
+            stats.latency.buckets().iter().map(|&(us, count)| u128::from(us) * u128::from(count)).sum()
+        };
+        if other.bucket.is_some() && (self.bucket.is_none() || time(other) > time(self)) {
+            self.bucket.clone_from(&other.bucket);
+        }
+        self.connections = self.connections.saturating_add(other.connections);
+        self.total.absorb(&other.total);
+        self.recent.absorb(&other.recent);
+        self.per_kilosecond.absorb(&other.per_kilosecond);
+        self.latency.absorb(&other.latency);
+        self.last_ms = self.last_ms.max(other.last_ms);
+    }
+}
+
+/// Error codes that are not those of a [`Failure`](crate::error::Failure).
+pub mod code {
+    /// No valid credential. `not-authorised` is a valid one without the permission.
+    pub const UNAUTHENTICATED: &str = "unauthenticated";
+    /// The token is over its rate limit.
+    pub const RATE_LIMITED: &str = "rate-limited";
+    /// The bucket is over its quota.
+    pub const OVER_QUOTA: &str = "over-quota";
+    /// The port is at its connection limit, or the node is out of file descriptors.
+    pub const CONNECTION_LIMIT: &str = "connection-limit";
+    /// A Redis command or option that is not supported.
+    pub const REFUSED_COMMAND: &str = "refused-command";
+    /// A Redis command that returns one value has found several.
+    pub const SIBLINGS: &str = "siblings";
+    /// Any other error, and the sum of those that are not tracked individually.
+    pub const OTHER: &str = "other";
+}
+
+/// How often a client got one error.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClientErrors {
+    /// Which client.
+    pub client: ClientId,
+    /// A [`Failure::code`](crate::error::Failure::code), or one of [`code`].
+    pub code: String,
+    /// The bucket, if the request named one that exists.
+    pub bucket: Option<Name>,
+    /// The Redis command in lower case; `unknown` for a name that Redis does not have.
+    pub command: Option<String>,
+    /// Since the node began to track it.
+    pub total: u64,
+    /// In the last [`ClientsReport::recent_ms`].
+    pub recent: u64,
+    /// When it last happened, in milliseconds since 1970.
+    pub last_ms: u64,
+}
+
+/// The connections of one port.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PortStats {
+    /// Which port.
+    pub port: Port,
+    /// Open client connections.
+    pub open: u64,
+    /// The limit in force; `None` for QUIC.
+    pub max: Option<u64>,
+    /// Whether the limit on open files sets `max`, rather than `gateway.connections_max`.
+    pub is_capped_by_descriptors: bool,
+    /// Connections accepted since the node started.
+    pub accepted: u64,
+    /// Connections refused at the limit, or for lack of file descriptors.
+    pub refused: Occurrences,
+    /// Failures to accept a connection, usually for lack of file descriptors.
+    pub accept_errors: Occurrences,
+}
+
+/// How often something happened.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Occurrences {
+    /// Since the node started.
+    pub total: u64,
+    /// In the last [`ClientsReport::recent_ms`].
+    pub recent: u64,
+    /// When it last happened, in milliseconds since 1970; 0 if never.
+    pub last_ms: u64,
+}
+
+/// The clients of one node. The lists are bounded; what they omit is summed under [`Credential::Other`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClientsReport {
+    /// The node's wall clock, in milliseconds since 1970.
+    pub now_ms: u64,
+    /// When the node started counting.
+    pub started_ms: u64,
+    /// The length of the recent window: about a minute, or the uptime if that is shorter.
+    pub recent_ms: u64,
+    /// The ports that are open.
+    pub ports: Vec<PortStats>,
+    /// The busiest clients, and those with the most connections.
+    pub clients: Vec<ClientStats>,
+    /// The most frequent errors.
+    pub errors: Vec<ClientErrors>,
+    /// When each token was last used on this node, in milliseconds since 1970.
+    pub tokens_used: Vec<(Name, u64)>,
+}
