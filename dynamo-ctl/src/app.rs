@@ -199,8 +199,13 @@ impl App {
 
     /// Gets ready to look at these addresses instead of the profile's.
     pub async fn observer_at(&mut self, addresses: &[String]) -> Result<Observer, Stop> {
+        self.observer_as(Plane::Look, addresses).await
+    }
+
+    /// The same with the certificate that the profile uses on `plane`.
+    pub async fn observer_as(&mut self, plane: Plane, addresses: &[String]) -> Result<Observer, Stop> {
         let (_, profile) = self.profile()?;
-        let credentials = profile.credentials(Plane::Look)?;
+        let credentials = profile.credentials(plane)?;
         let observer = Observer::connect_with(addresses, &credentials, &self.settings()).await?;
         self.opened.push(Opened::Observer(observer.clone()));
         Ok(observer)

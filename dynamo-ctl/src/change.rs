@@ -65,7 +65,11 @@ impl<'a> Change<'a> {
 
 /// The fields of a command's machine output: those of its items, if it has any.
 pub(crate) fn fields_of(invocation: &Invocation) -> Vec<String> {
-    let written_as = invocation.verb.shape().unwrap_or(&invocation.name);
+    fields_named(invocation.verb.shape().unwrap_or(&invocation.name))
+}
+
+/// The same for an entry of `shapes.json`.
+pub(crate) fn fields_named(written_as: &str) -> Vec<String> {
     let book: Map<String, Value> = serde_json::from_str(BOOK).unwrap_or_default();
     let Some(Value::Object(written)) = book.get(written_as) else { return Vec::new() };
     let begins = if written.contains_key(".items") { ".items[]." } else { "." };

@@ -18,7 +18,7 @@ Exit status:
 
 Signals:
   SIGTERM, SIGINT  drain for drain_ms, finish the requests in flight, and stop
-  SIGHUP           reload the CA, and the certificates and keys of the node and the gateway";
+  SIGHUP           reload the log level, limits, CA, certificates and keys";
 
 /// Examples first: they answer most questions.
 const TEMPLATE: &str = "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
@@ -81,7 +81,8 @@ pub struct RunArgs {
     pub source: ConfigArgs,
     /// Log level: error, warn, info, debug, trace, or directives such as `info,dynamo_node=debug`.
     ///
-    /// Overrides DYNAMO_LOG, which overrides `[log] level` in the configuration. Logs go to standard error.
+    /// Overrides DYNAMO_LOG, which overrides `[log] level` in the configuration until that is edited and
+    /// reloaded. Logs go to standard error.
     #[arg(long, value_name = "LEVEL")]
     pub log_level: Option<String>,
 }

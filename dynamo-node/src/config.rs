@@ -8,6 +8,7 @@ mod error;
 mod memory;
 mod quantities;
 mod seed;
+mod settings;
 
 use std::net::SocketAddr;
 use std::num::NonZeroU16;
@@ -23,7 +24,9 @@ use crate::telemetry;
 pub use advertise::Advertise;
 pub use error::ConfigError;
 use error::Document;
+pub(crate) use memory::cgroup_limit;
 pub use seed::{InvalidSeed, Seed};
+pub use settings::RELOADABLE;
 
 /// The contents of the configuration file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,6 +144,10 @@ pub struct Log {
     ///
     /// Default `text`.
     pub format: LogFormat,
+    /// Requests that take at least this long enter the slow log, which `dynamo-ctl slowlog` shows.
+    ///
+    /// Default 100: with 0, every request does.
+    pub slow_request_ms: u64,
 }
 
 /// The form of a line of the log.
@@ -155,7 +162,7 @@ pub enum LogFormat {
 
 impl Default for Log {
     fn default() -> Self {
-        Self { level: "info".into(), format: LogFormat::Text }
+        Self { level: "info".into(), format: LogFormat::Text, slow_request_ms: 100 }
     }
 }
 
@@ -176,7 +183,7 @@ impl Config {
         let text = files::read_text(path)
             .map_err(|source| ConfigError::Unreadable { path: path.to_owned(), source })?;
         let mut config = Self { file: Some(path.to_owned()), ..Self::parse_with(&text, path, advertise)? };
-        if let Some(limit) = memory::cgroup_limit(Path::new("/")) {
+        if let Some(limit) = cgroup_limit(Path::new("/")) {
             config.fit_memory(limit, &Document::new(&text, path));
         }
         Ok(config)

@@ -1,9 +1,10 @@
-//! Signal handling: graceful shutdown and certificate reload.
+//! Signal handling: graceful shutdown and reload.
 //!
 //! Shutdown completes even if the disk hangs. Acknowledged writes are already on disk, and a store that was
 //! not closed recovers as after a crash.
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -11,6 +12,7 @@ use tokio::time::timeout;
 
 use crate::daemon::{Daemon, Fault};
 use crate::fatal::{Exit, FatalError};
+use crate::reload::reload;
 use crate::systemd;
 
 /// How long a node that was told to stop may go on with its start, so that it can be stopped in order.
@@ -61,23 +63,17 @@ impl Signals {
 
     /// Runs the daemon until it is told to stop, or cannot go on.
     ///
-    /// SIGTERM and SIGINT stop it. SIGHUP makes it read its certificates again; it keeps the old ones if the new ones
-    /// cannot be used.
+    /// SIGTERM and SIGINT stop it. SIGHUP reloads its configuration and certificates.
     pub async fn run(mut self, mut daemon: Daemon) -> Result<(), FatalError> {
         let mut reporting = pin!(systemd::report(daemon.lifecycle()));
+        let server = Arc::clone(&daemon.server);
         while !self.is_told_to_stop {
             tokio::select! {
                 never = &mut reporting => match never {},
                 _ = self.terminate.recv() => self.is_told_to_stop = true,
                 _ = self.interrupt.recv() => self.is_told_to_stop = true,
-                _ = self.hang_up.recv() => {
-                    systemd::notify(&[sd_notify::NotifyState::Reloading]);
-                    match daemon.reload().await {
-                        Ok(()) => tracing::info!("certificates reloaded"),
-                        Err(error) => tracing::error!(%error, "certificate reload failed; keeping the current certificates"),
-                    }
-                    systemd::notify(&[sd_notify::NotifyState::Ready]);
-                }
+                _ = self.hang_up.recv() => reload(&mut daemon, None).await,
+                Some(request) = server.info.reloads.next() => reload(&mut daemon, Some(request)).await,
                 fault = daemon.failed() => return Err(fault.into()),
             }
         }

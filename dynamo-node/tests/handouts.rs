@@ -88,7 +88,10 @@ const RUN: &[Section] = &[
                 "SIGTERM, SIGINT",
                 "Drain for `drain_ms`, finish the requests in flight, and exit within 35 seconds.",
             ),
-            ("SIGHUP", "Reload the CA, certificates and keys. On error, the current ones stay in use."),
+            (
+                "SIGHUP",
+                "Reload the log level, limits, CA, certificates and keys, and log each changed setting that needs a restart. On error, the current ones stay in use.",
+            ),
         ],
     ),
     EXIT_STATUS,

@@ -40,6 +40,11 @@ pub(super) fn note(words: String) -> Event {
     event(AuditKind::Note, words)
 }
 
+/// Something that a caller reports.
+pub(super) fn note_by(caller: &Caller, what: String) -> Event {
+    of_caller(AuditKind::Note, what, caller)
+}
+
 /// An administrator's request.
 pub(super) fn asked(caller: &Caller, admin: &AdminRequest, state_before: u64) -> Event {
     let (what, request) = match admin {

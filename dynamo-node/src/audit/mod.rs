@@ -183,6 +183,11 @@ impl Auditor {
         self.write(events::note(words), drop);
     }
 
+    /// The same for something that a caller reports. `then` runs on the writer thread, and may block.
+    pub(crate) fn note_by(&self, caller: &Caller, what: String, then: impl FnOnce() + Send + 'static) {
+        self.write(events::note_by(caller, what), move |_| then());
+    }
+
     /// Records a refusal without blocking. Repeats are coalesced.
     pub(crate) fn refused(&self, refusal: Refusal) {
         if self.backlog.waiting.fetch_add(1, Relaxed) >= REFUSALS_WAITING_MAX {

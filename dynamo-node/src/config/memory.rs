@@ -12,7 +12,7 @@ const MIB: u64 = 1 << 20;
 const DEFAULTS_NEED: u64 = 1280 * MIB;
 
 /// The lowest limit of this process's cgroup and its ancestors, under cgroup v2 or v1. `root` is `/` except in tests.
-pub(super) fn cgroup_limit(root: &Path) -> Option<u64> {
+pub(crate) fn cgroup_limit(root: &Path) -> Option<u64> {
     let cgroups = fs::read_to_string(root.join("proc/self/cgroup")).ok()?;
     let limits = cgroups.lines().filter_map(|line| {
         let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;

@@ -12,6 +12,7 @@
 
 mod dialer;
 mod overflow;
+mod quality;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -22,6 +23,8 @@ use dynamo_core::message::Envelope;
 use dynamo_transport::{Connection, Endpoint};
 use shared::id::{Boot, NodeId};
 use shared::wire::Protocol;
+use shared::wire::look::{Liveness, PeerStatus};
+use shared::wire::node::PeerLink;
 use shared::wire::protocol::encode_for;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
@@ -32,6 +35,7 @@ use crate::seeds::{Reached, Seeds};
 use crate::server::ServerContext;
 use dialer::Dialer;
 use overflow::Overflow;
+use quality::Quality;
 
 /// Envelopes that are kept for a node before its first link.
 const EARLY_MAX: usize = 64;
@@ -64,6 +68,7 @@ struct Peer {
     // The newest start that was heard of; a newer one makes the link worthless.
     boot: Boot,
     staleness: Staleness,
+    quality: Quality,
 }
 
 /// The signs that a link leads to an earlier process. It takes both, and they may be seen in either order.
@@ -238,6 +243,29 @@ impl Peers {
         }
     }
 
+    /// Measures the path to each member. Called once a second.
+    pub(crate) fn measure(&mut self, members: &[PeerStatus]) {
+        for &PeerStatus { node, liveness, .. } in members {
+            let connections = self.connection(node).into_iter().chain(self.theirs.get(&node));
+            let paths = connections.map(Connection::path).collect();
+            let Some(peer) = self.table.get_mut(&node) else { continue };
+            let has_loss = peer.quality.count(paths, liveness == Liveness::Down);
+            let is_suspect = has_loss || liveness != Liveness::Up || !peer.is_up();
+            peer.quality.probe(&self.endpoint, *peer.address.borrow(), is_suspect);
+        }
+    }
+
+    /// Adds the measurements to a report.
+    pub(crate) fn describe(&self, link: &mut PeerLink) {
+        if let Some(connection) = self.connection(link.node) {
+            (link.rtt_us, link.mtu) =
+                (connection.rtt().as_micros().try_into().ok(), Some(connection.path().mtu));
+        }
+        if let Some(peer) = self.table.get(&link.node) {
+            peer.quality.describe(link);
+        }
+    }
+
     /// How many envelopes were not sent.
     pub(crate) fn dropped(&self) -> u64 {
         self.dropped.load(Relaxed)
@@ -322,6 +350,7 @@ impl Peers {
             is_member: false,
             boot: Boot::default(),
             staleness: Staleness::NoSign,
+            quality: Quality::default(),
         }
     }
 }

@@ -24,17 +24,17 @@ pub(super) fn text(node: NodeId, boot: Boot, totals: &Totals) -> String {
 }
 
 #[derive(Default)]
-struct Page(String);
+pub(crate) struct Page(pub(crate) String);
 
 type Labels<'a> = [(&'a str, &'a dyn Display)];
 
 impl Page {
-    fn family(&mut self, name: &str, kind: &str, help: &str) {
+    pub(crate) fn family(&mut self, name: &str, kind: &str, help: &str) {
         // Writing to a text does not fail.
         let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
     }
 
-    fn line(&mut self, name: &str, labels: &Labels<'_>, value: &dyn Display) {
+    pub(crate) fn line(&mut self, name: &str, labels: &Labels<'_>, value: &dyn Display) {
         self.0.push_str(name);
         for (place, (label, of)) in labels.iter().enumerate() {
             let _ = write!(self.0, "{}{label}=\"{of}\"", if place == 0 { '{' } else { ',' });
@@ -43,12 +43,12 @@ impl Page {
         let _ = writeln!(self.0, "{close} {value}");
     }
 
-    fn single(&mut self, name: &str, kind: &str, help: &str, value: &dyn Display) {
+    pub(crate) fn single(&mut self, name: &str, kind: &str, help: &str, value: &dyn Display) {
         self.family(name, kind, help);
         self.line(name, &[], value);
     }
 
-    fn histogram(&mut self, name: &str, labels: &Labels<'_>, times: &Times) {
+    pub(super) fn histogram(&mut self, name: &str, labels: &Labels<'_>, times: &Times) {
         let bucket = format!("{name}_bucket");
         let mut sum = 0_u64;
         let bounds = STEPS_US.iter().map(|&bound| seconds(bound.into())).chain(["+Inf".to_owned()]);
@@ -63,7 +63,7 @@ impl Page {
     }
 }
 
-fn seconds(us: u64) -> String {
+pub(crate) fn seconds(us: u64) -> String {
     let text = format!("{}.{:06}", us / 1_000_000, us % 1_000_000);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }

@@ -6,9 +6,11 @@
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{self, IsTerminal};
 use std::panic::{self, PanicHookInfo};
+use std::sync::OnceLock;
 
 use dynamo_handouts::environment::has_colour;
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::prelude::*;
+use tracing_subscriber::{EnvFilter, Registry, reload};
 
 use crate::config::{Log, LogFormat};
 use crate::stderr::{self, StandardError};
@@ -18,6 +20,9 @@ pub const VARIABLE: &str = "DYNAMO_LOG";
 
 /// From little to much; and nothing.
 const LEVELS: [&str; 6] = ["error", "warn", "info", "debug", "trace", "off"];
+
+/// The level at startup, and the handle that changes it.
+static STARTED: OnceLock<(String, reload::Handle<EnvFilter, Registry>)> = OnceLock::new();
 
 /// An invalid log filter.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -33,20 +38,35 @@ pub struct InvalidLevel {
 pub fn start(wanted: Option<&str>, configured: &Log) -> Result<(), InvalidLevel> {
     let from_environment = std::env::var(VARIABLE).ok().filter(|text| !text.is_empty());
     let text = wanted.or(from_environment.as_deref()).unwrap_or(&configured.level);
-    let filter = filter(text)?;
+    let (filter, handle) = reload::Layer::new(filter(text)?);
     let in_colour = has_colour(io::stderr().is_terminal(), |name| std::env::var(name).ok());
-    let lines = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| StandardError);
+    let filtered = tracing_subscriber::registry().with(filter);
+    let lines = tracing_subscriber::fmt::layer().with_writer(|| StandardError);
     let begun = match configured.format {
-        LogFormat::Text => lines.compact().with_ansi(in_colour).try_init(),
+        LogFormat::Text => filtered.with(lines.compact().with_ansi(in_colour)).try_init(),
         LogFormat::Json => {
-            lines.json().flatten_event(true).try_init().map(|()| stderr::JSON.call_once(|| ()))
+            filtered.with(lines.json().flatten_event(true)).try_init().map(|()| stderr::JSON.call_once(|| ()))
         }
     };
     // Otherwise somebody else logs already: a test, or a program that runs nodes inside itself.
     if begun.is_ok() {
+        _ = STARTED.set((text.to_owned(), handle));
         panic::set_hook(Box::new(|panic| stderr::write(&panic_message(panic))));
     }
     Ok(())
+}
+
+/// The level that [`start`] chose.
+pub(crate) fn initial_level() -> Option<&'static str> {
+    STARTED.get().map(|(level, _)| level.as_str())
+}
+
+/// Changes to a level that has been validated. Does nothing without [`start`].
+pub(crate) fn set_level(level: &str) {
+    if let (Some((_, handle)), Ok(filter)) = (STARTED.get(), filter(level)) {
+        // It fails only if the subscriber is gone, and the global one never is.
+        _ = handle.reload(filter);
+    }
 }
 
 /// Formats a panic. The default hook would block on standard error.

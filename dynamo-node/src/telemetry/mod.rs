@@ -15,7 +15,8 @@
 
 pub mod archive;
 mod archiver;
-mod exposition;
+pub(crate) mod conditional;
+pub(crate) mod exposition;
 mod history;
 mod hottest;
 pub(crate) mod http;

@@ -1,5 +1,6 @@
 //! Samples gauges and counter deltas at the end of each second.
 
+pub(crate) use crate::info::process::resident_bytes;
 use std::collections::BTreeMap;
 
 use dynamo_core::time::Instant;
@@ -127,13 +128,6 @@ fn cut(reason: String) -> String {
 
 fn to_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
-}
-
-/// Memory that this process takes, in bytes, where the system says so.
-pub(crate) fn resident_bytes() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let kibibytes = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
-    kibibytes.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
 }
 
 #[cfg(test)]

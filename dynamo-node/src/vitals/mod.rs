@@ -3,6 +3,7 @@
 //! Everything is held in memory with monotonic timestamps, which are converted to wall time on request.
 
 pub(crate) mod machine;
+mod outages;
 mod siblings;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -11,8 +12,10 @@ use dynamo_core::durable::Recovery;
 use dynamo_core::time::Now;
 use shared::id::{Boot, NodeId};
 use shared::wire::look::{Liveness, NodeStatus};
+use shared::wire::node::PeerLink;
 use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, LastWords, Loss, Machine, Vitals};
 
+use self::outages::Outages;
 use self::siblings::SiblingScan;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -43,6 +46,8 @@ pub(crate) struct Monitor {
     disk: VecDeque<DiskReading>,
     syncs: Syncs,
     awake_ms: u64,
+    /// When the last standstill ended.
+    resumed_ms: u64,
     adopted_ms: u64,
 }
 
@@ -53,6 +58,7 @@ struct Other {
     /// The silence before its count of starts changed, until it has described itself again.
     gap_ms: Option<(u64, u64)>,
     machine: Option<Machine>,
+    outages: Outages,
 }
 
 #[derive(Debug, Default)]
@@ -68,6 +74,11 @@ fn ms(now: Now) -> u64 {
     now.monotonic.0 / 1000
 }
 
+/// Converts monotonic milliseconds to wall time.
+fn wall_clock(now: Now) -> impl Fn(u64) -> u64 + Copy {
+    move |at_ms| now.wall.0.saturating_sub(ms(now).saturating_sub(at_ms))
+}
+
 impl Monitor {
     pub(crate) fn new(machine: Machine, recovery: Recovery, boot: Boot) -> Self {
         Self {
@@ -79,6 +90,7 @@ impl Monitor {
             disk: VecDeque::new(),
             syncs: Syncs::default(),
             awake_ms: 0,
+            resumed_ms: 0,
             adopted_ms: 0,
         }
     }
@@ -87,6 +99,7 @@ impl Monitor {
     pub(crate) fn awake(&mut self, now: Now) {
         let from_ms = std::mem::replace(&mut self.awake_ms, ms(now));
         if from_ms > 0 && ms(now).saturating_sub(from_ms) >= STANDSTILL_MS {
+            self.resumed_ms = ms(now);
             self.add(EpisodeKind::Standstill, from_ms, Some(ms(now)));
         }
     }
@@ -117,6 +130,7 @@ impl Monitor {
             && (before.pid != pid || until_ms - from_ms >= STANDSTILL_MS)
         {
             let was_stopped = before.last_words == Some(LastWords::Stopped);
+            other.outages.restarted(from_ms, until_ms, was_stopped);
             self.add(EpisodeKind::Restart { node, was_stopped }, from_ms, Some(until_ms));
         }
         let before = before.and_then(|before| before.loss);
@@ -153,6 +167,7 @@ impl Monitor {
     /// Takes the readings of a second. `count` syncs have taken `total_us` since the start.
     pub(crate) fn observe(&mut self, now: Now, status: &NodeStatus, (count, total_us): (u64, u64)) {
         let (at_ms, store) = (ms(now), &status.store);
+        self.observe_peers(at_ms, status);
         if self.machine.loss.is_none() && status.partitions_compared == status.partitions_owned {
             // The start explains no later loss.
             self.opened = (Recovery::Intact, status.whoami.boot);
@@ -181,9 +196,32 @@ impl Monitor {
         self.episodes.retain(|episode| episode.until_ms.is_none_or(|until_ms| until_ms + HOUR_MS > at_ms));
     }
 
+    fn observe_peers(&mut self, at_ms: u64, status: &NodeStatus) {
+        for peer in &status.peers {
+            let Some(other) = self.others.get_mut(&peer.node) else { continue };
+            // Neither a quick reconnect nor this node's own pause is an outage of the peer.
+            let is_silent = at_ms >= other.heard_ms.max(self.resumed_ms) + STANDSTILL_MS;
+            let last_words = other.machine.as_ref().and_then(|machine| machine.last_words.as_ref());
+            match peer.liveness {
+                Liveness::Down if is_silent => {
+                    other.outages.down(other.heard_ms, last_words == Some(&LastWords::Stopped));
+                }
+                Liveness::Up => other.outages.up(at_ms, other.gap_ms.is_some()),
+                Liveness::Down | Liveness::Suspect => {}
+            }
+        }
+    }
+
+    /// Adds a peer's outages to a report.
+    pub(crate) fn describe_outages(&self, now: Now, link: &mut PeerLink) {
+        if let Some(other) = self.others.get(&link.node) {
+            other.outages.describe(ms(now), wall_clock(now), link);
+        }
+    }
+
     /// The vitals that go with a status.
     pub(crate) fn vitals(&self, now: Now, status: &NodeStatus) -> Vitals {
-        let wall = |at_ms: u64| now.wall.0.saturating_sub(ms(now).saturating_sub(at_ms));
+        let wall = wall_clock(now);
         let absent = status.peers.iter().filter(|peer| peer.liveness != Liveness::Up);
         let absentees = absent.filter_map(|peer| {
             let other = self.others.get(&peer.node)?;

@@ -30,7 +30,7 @@ const BEGIN: &str = "\
 
 The node's cluster, id and name come from its certificate. Membership, quorums and bucket settings are cluster metadata, managed with `dynamo-ctl`.
 
-Unknown keys are errors. Relative paths are resolved against the directory of the file. The file is read when the node starts; the CA, certificates and keys are reloaded on SIGHUP. Under a cgroup memory limit below 1,280 MiB, the defaults of `cache_bytes`, `memtable_bytes` and `memory_bytes_max` shrink in proportion.
+Unknown keys are errors. Relative paths are resolved against the directory of the file. Under a cgroup memory limit below 1,280 MiB, the defaults of `cache_bytes`, `memtable_bytes` and `memory_bytes_max` shrink in proportion.
 
 All keys in `store`, `core`, `log` and `http` are optional and may differ between nodes. They affect timing and resource use, not guarantees.
 
@@ -67,6 +67,9 @@ pub(crate) fn page() -> Page {
             text.push_str(&entry(table, knob, &defaults));
         }
     }
+    text += "\n## Reload\n\nSIGHUP or `dynamo-ctl node reload` rereads the CA, certificates and keys, and applies these settings: `";
+    text += &dynamo_node::config::RELOADABLE.join("`, `");
+    text += "`.\n\nOther changes need a restart; the log, the audit log and `dynamo-ctl node config` name them. An invalid file changes no setting.\n";
     let least = format!("A minimal configuration:\n\n```toml\n{LEAST}```\n");
     text += "\n## Examples\n\n";
     text +=

@@ -133,7 +133,7 @@ impl Verb for BackupCreate {
         manifest.ended_ms = now_ms();
         folder.save(&manifest, true)?;
         app.if_interrupted = None;
-        announce(&members, &manifest, &mut app.output).await;
+        announce(app, &members, &manifest).await;
         app.output.list("backups", (), vec![BackupRow::new(&manifest, "taken")])?;
         Ok(Exit::Ok)
     }

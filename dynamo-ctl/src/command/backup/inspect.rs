@@ -112,7 +112,8 @@ impl Verb for BackupList {
 
 /// Verify the checksum of every backup file.
 ///
-/// Exits 1 if a file is corrupt or missing, and 4 if the directory has no backups.
+/// Exits 1 if a file is corrupt or missing, 4 if the directory has no backups, and 10 if the newest is older
+/// than --max-age.
 #[derive(Debug, Args)]
 pub(super) struct BackupVerify {
     /// The backup directory.
@@ -121,17 +122,29 @@ pub(super) struct BackupVerify {
     /// Verify only the newest backup with this id prefix, such as a date [default: all].
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
+    /// Fail if the newest backup started longer ago than this.
+    #[arg(long, value_name = "DURATION", value_parser = units::duration)]
+    max_age: Option<Duration>,
 }
 
 impl Verb for BackupVerify {
     const EFFECT: Effect = Effect::Reads;
     const EXAMPLES: &[&str] =
-        &["dynamo-ctl backup verify backups", "dynamo-ctl backup verify backups -o json"];
+        &["dynamo-ctl backup verify backups", "dynamo-ctl backup verify backups --max-age 26h -o json"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let folder = Folder::open(&self.folder)?;
         let newest = folder.find(self.backup.as_deref())?;
-        report(app, &folder, if self.backup.is_some() { vec![newest] } else { folder.ids()? }, true)
+        report(app, &folder, if self.backup.is_some() { vec![newest.clone()] } else { folder.ids()? }, true)?;
+        let age_ms = now_ms().saturating_sub(folder.manifest(&newest)?.began_ms);
+        if self.max_age.is_some_and(|max_age| age_ms > in_ms(max_age)) {
+            let error =
+                format!("backup {newest} is {} old, which exceeds --max-age", duration_for_people(age_ms));
+            return Err(Problem::new(Exit::Degraded, "backup-too-old", error)
+                .try_this("check the job that runs `dynamo-ctl backup create`")
+                .into());
+        }
+        Ok(Exit::Ok)
     }
 }
 

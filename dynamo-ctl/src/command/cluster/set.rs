@@ -33,6 +33,9 @@ pub(super) struct ClusterSet {
     /// Write quorum, from 1 to N.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..), allow_negative_numbers = true)]
     w: Option<u8>,
+    /// Accepted only to explain why it cannot be changed.
+    #[arg(long, aliases = ["n", "replication-factor"], hide = true)]
+    replicas: Option<u32>,
     /// Use strict quorums: count only a key's owners, never fallback nodes.
     #[arg(long, conflicts_with = "sloppy")]
     strict: bool,
@@ -68,6 +71,11 @@ impl Verb for ClusterSet {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        if let Some(replicas) = self.replicas {
+            return Err(Problem::usage("the replication factor is fixed when a cluster is created; nothing was changed")
+.try_this(format!("create a cluster with `dynamo-ctl cluster init --replicas {replicas}`, and move the data with \
+                     `backup create` and `restore`")).into());
+        }
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let before = map.settings();

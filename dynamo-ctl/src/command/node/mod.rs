@@ -1,15 +1,18 @@
 //! The subcommands of `dynamo-ctl node`.
 
+mod config;
+mod detail;
 mod drain;
 mod list;
 mod membership;
+mod reload;
 mod show;
 
 use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(
     "node",
-    "List, drain, add and decommission nodes",
+    "Inspect, reload, drain, add and decommission nodes",
     &[
         verb::<list::NodeList>("list"),
         verb::<show::NodeShow>("show"),
@@ -20,5 +23,7 @@ pub(super) const GROUP: Entry = group(
         verb::<membership::NodeWeight>("weight"),
         verb::<membership::NodeZone>("zone"),
         verb::<drain::NodeDrain>("drain"),
+        verb::<config::NodeConfig>("config"),
+        verb::<reload::NodeReload>("reload"),
     ],
 );

@@ -1,17 +1,37 @@
 //! `node show`: one node.
 
 use shared::wire::cluster::{ClusterView, NodeView, Status};
+use shared::wire::control::{Query, Report};
 
+use super::config::query;
+use super::detail::Detail;
 use crate::form::node::NodeForm;
 use crate::lookup;
 use crate::prelude::*;
 
-/// Show a node's status, data and staged changes.
+/// The details are optional, so a hung node may delay the command only briefly.
+const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Show a node's status, resources, links and staged changes.
+///
+/// For each peer, LOSS covers the packets sent in the last 30 seconds, and OUTAGES and CRASHES cover the last
+/// hour; planned restarts do not count. MTU is the largest UDP payload in use. LINK is ok, lossy, down or
+/// mtu-black-hole: small packets pass, but not the 1,200 bytes that QUIC requires.
+///
+/// Resources and links come from the node itself, and need an operator or admin profile.
 #[derive(Debug, Args)]
 pub(super) struct NodeShow {
     /// The node, by name or id.
     #[arg(value_name = "NODE")]
     node: Name,
+}
+
+#[derive(Debug, Serialize)]
+struct Shown {
+    #[serde(flatten)]
+    form: NodeForm,
+    /// Null if the node did not report it.
+    detail: Option<Detail>,
 }
 
 impl Verb for NodeShow {
@@ -23,8 +43,16 @@ impl Verb for NodeShow {
         let members = Members::find(app).await?;
         let node = members.known(&self.node)?;
         let form = NodeForm::new(node, &members.view);
-        let (lines, next, name) = (lines(&form), next(&form, node, &members.view), Item::name(&form));
-        app.output.fact("node", form, lines, &name)?;
+        let (mut lines, next, name) = (lines(&form), next(&form, node, &members.view), Item::name(&form));
+        let mut detail = None;
+        if node.status != Status::Left && app.may_see_nodes().is_ok() {
+            match query(&members, node, &Query::Node, app.timeout().min(DETAIL_TIMEOUT)).await {
+                Ok(Report::Node(report)) => lines.extend(detail.insert(Detail::new(*report)).lines()),
+                Ok(_) => {}
+                Err(problem) => lines.push(format!("resources and links are unknown: {}", problem.why())),
+            }
+        }
+        app.output.fact("node", Shown { form, detail }, lines, &name)?;
         next.iter().for_each(|next| app.output.note(next));
         Ok(Exit::Ok)
     }

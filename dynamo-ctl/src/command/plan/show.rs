@@ -102,6 +102,7 @@ fn explain_estimate(
         let time = duration_for_people(loaded_ms);
         notes
             .push(format!("about {time} if requests miss the latency objective of {latency_objective_ms}ms"));
+        notes.push("to speed it up under load, raise `dynamo-ctl cluster set --background-min`".to_owned());
     }
     Some(notes)
 }

@@ -43,7 +43,7 @@ pub(crate) enum Limit {
 pub(super) struct Controller {
     pub(super) settings: BackgroundSettings,
     /// This node's own minimum, from its configuration file.
-    node_min_percent: u8,
+    pub(super) node_min_percent: u8,
     /// What latency allows, before the minimum and maximum are applied.
     allowed_percent: u8,
     window: Latencies,

@@ -68,6 +68,10 @@ impl Admission {
         }
     }
 
+    pub(crate) fn set_node_min_percent(&mut self, percent: u8) {
+        self.controller.node_min_percent = percent;
+    }
+
     pub(crate) fn configure(&mut self, settings: BackgroundSettings) {
         self.controller.settings = settings;
     }

@@ -59,27 +59,49 @@ pub(super) struct Memory {
     pub(super) buffers: Arc<Pool>,
     pub(super) contexts: Arc<Pool>,
     /// One permit is one byte.
-    reads: Semaphore,
+    reads: Arc<Semaphore>,
     /// A decaying maximum of the sizes of recent results.
     read_bytes: AtomicUsize,
-    pub(super) limit: usize,
+    limit: AtomicUsize,
 }
 
 impl Memory {
     pub(super) fn new(bytes: u64) -> Self {
+        let memory = Self {
+            buffers: Pool::new(0),
+            contexts: Pool::new(0),
+            reads: Arc::new(Semaphore::new(0)),
+            read_bytes: AtomicUsize::new(VALUE_BYTES_MAX_DEFAULT),
+            limit: AtomicUsize::new(0),
+        };
+        memory.set_limit(bytes);
+        memory
+    }
+
+    pub(super) fn limit(&self) -> usize {
+        self.limit.load(Relaxed)
+    }
+
+    /// Changes the budget. Memory in use above a lower one is not handed out again.
+    pub(super) fn set_limit(&self, bytes: u64) {
         let limit =
             usize::try_from(bytes).unwrap_or(usize::MAX).clamp(BUDGET_BYTES_MIN, Semaphore::MAX_PERMITS);
-        Self {
-            buffers: Pool::new(limit / 8 * 5),
-            contexts: Pool::new(limit / 8),
-            reads: Semaphore::new(limit / 4),
-            read_bytes: AtomicUsize::new(VALUE_BYTES_MAX_DEFAULT),
-            limit,
+        self.buffers.limit.store(limit / 8 * 5, Relaxed);
+        self.contexts.limit.store(limit / 8, Relaxed);
+        let (before, after) = (self.limit.swap(limit, Relaxed) / 4, limit / 4);
+        self.reads.add_permits(after.saturating_sub(before));
+        let excess = before.saturating_sub(after);
+        let in_use = u32::try_from(excess - self.reads.forget_permits(excess)).unwrap_or(u32::MAX);
+        if in_use > 0 {
+            let reads = Arc::clone(&self.reads);
+            tokio::spawn(async move { reads.acquire_many(in_use).await.map(SemaphorePermit::forget) });
         }
     }
 
     pub(super) fn used(&self) -> usize {
-        self.buffers.used() + self.contexts.used() + self.limit / 4 - self.reads.available_permits()
+        self.buffers.used()
+            + self.contexts.used()
+            + (self.limit() / 4).saturating_sub(self.reads.available_permits())
     }
 
     /// Waits for memory for the result of a get; `None` after a timeout. A caller that keeps the result charges it to `buffers`.
@@ -94,11 +116,11 @@ impl Memory {
     }
 
     async fn await_read(&self) -> Option<SemaphorePermit<'_>> {
-        let expected = || self.read_bytes.load(Relaxed).clamp(READ_BYTES_MIN, self.limit / 4);
+        let expected = || self.read_bytes.load(Relaxed).clamp(READ_BYTES_MIN, self.limit() / 4);
         loop {
             let reserved = self.reads.acquire_many(u32::try_from(expected()).ok()?).await.ok()?;
             let mut since = None;
-            while self.buffers.used() > self.buffers.limit {
+            while self.buffers.used() > self.buffers.limit.load(Relaxed) {
                 self.buffers.keep_waiting(*since.get_or_insert_with(Instant::now)).ok()?;
                 sleep(RETRY_INTERVAL).await;
             }
@@ -147,14 +169,18 @@ pub(super) enum Exhausted {
 /// A share of the budget.
 #[derive(Debug)]
 pub(super) struct Pool {
-    limit: usize,
+    limit: AtomicUsize,
     used: AtomicUsize,
     shortage_until: Mutex<Instant>,
 }
 
 impl Pool {
     pub(super) fn new(limit: usize) -> Arc<Self> {
-        Arc::new(Self { limit, used: AtomicUsize::new(0), shortage_until: Mutex::new(Instant::now()) })
+        Arc::new(Self {
+            limit: limit.into(),
+            used: AtomicUsize::new(0),
+            shortage_until: Mutex::new(Instant::now()),
+        })
     }
 
     /// A charge of no bytes yet.
@@ -198,8 +224,8 @@ impl Pool {
 
     fn limit_for(&self, priority: Priority) -> usize {
         match priority {
-            Priority::Low => self.limit / 2,
-            Priority::Normal => self.limit / 8 * 7,
+            Priority::Low => self.limit.load(Relaxed) / 2,
+            Priority::Normal => self.limit.load(Relaxed) / 8 * 7,
         }
     }
 }
@@ -316,5 +342,13 @@ mod tests {
         drop(unread);
         assert_eq!(admitted().len(), 8);
         assert_eq!(memory.used(), 0);
+
+        let running = admitted();
+        memory.set_limit(16 << 20);
+        drop(running);
+        tokio::task::yield_now().await;
+        assert_eq!((admitted().len(), memory.used()), (4, 0));
+        memory.set_limit(64 << 20);
+        assert_eq!(admitted().len(), 16);
     }
 }

@@ -1,0 +1,35 @@
+//! Reports a completed backup to the nodes, for their audit logs and for monitoring.
+
+use dynamo_client::census::patience;
+use futures_util::future::join_all;
+use shared::wire::Plane;
+use shared::wire::cluster::NodeView;
+use shared::wire::control::Query;
+use shared::wire::node::BackupRecord;
+
+use super::folder::Manifest;
+use crate::prelude::*;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Tells every member, so that the record outlives any one of them. It cannot fail the backup.
+pub(super) async fn announce(app: &mut App, members: &Members, manifest: &Manifest) {
+    let mut record = BackupRecord::default();
+    record.began_ms = manifest.began_ms;
+    record.keys = manifest.slices().map(|slice| slice.keys).sum();
+    record.bytes = manifest.layers().map(|layer| layer.bytes).sum();
+    record.is_partial = manifest.scope.node.is_some() || !manifest.scope.buckets.is_empty();
+    // Only a certificate that can read the data may report a backup of it.
+    let addresses: Vec<String> = members.order().iter().map(ToString::to_string).collect();
+    let observer = app.observer_as(Plane::Client, &addresses).await;
+    let tell = async |node: &NodeView| {
+        let Ok(observer) = &observer else { return false };
+        let observer = observer.clone().with_timeout(patience(node.liveness, TIMEOUT));
+        observer.query(node.address, &Query::BackupCompleted(record)).await.is_ok()
+    };
+    // Older releases keep no record.
+    if !join_all(members.members().map(tell)).await.contains(&true) && members.view.protocol.number() >= 3 {
+        app.output
+            .note("the backup is complete, but no node recorded it; monitoring may report it as missing");
+    }
+}

@@ -1,0 +1,164 @@
+//! `node config`: the effective configuration of one node, or the differences between all.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_client::census::patience;
+use futures_util::future::join_all;
+use shared::wire::cluster::NodeView;
+use shared::wire::control::{Query, Report};
+use shared::wire::node::{ConfigurationReport, Setting};
+
+use crate::members::{not_done_by, strange};
+use crate::prelude::*;
+
+/// Show a node's effective configuration, or where nodes differ.
+///
+/// With NODE, lists every setting in effect, including defaults. Without it, lists the settings that differ
+/// between members or wait for a restart; addresses, paths, seeds and zones are not compared. Exits 3 if some
+/// members did not answer.
+///
+/// PENDING is the value that the last reload found in the file but could not apply. For cluster-wide
+/// settings, see `cluster show`.
+#[derive(Debug, Args)]
+pub(super) struct NodeConfig {
+    /// The node, by name or id [default: compare all members].
+    #[arg(value_name = "NODE")]
+    node: Option<Name>,
+}
+
+#[derive(Debug, Serialize)]
+struct Head {
+    /// The members that did not answer.
+    silent: Vec<Name>,
+}
+
+#[derive(Debug, Serialize)]
+struct SettingRow {
+    setting: String,
+    /// Empty if it is unset.
+    value: String,
+    pending: Option<String>,
+    default: bool,
+    reloadable: bool,
+    nodes: Vec<Name>,
+}
+
+impl Item for SettingRow {
+    const KIND: &str = "node-setting";
+    const COLUMNS: &[Column<Self>] = &[
+        Column::new("SETTING", |row| cell(&row.setting)),
+        Column::new("NODES", |row| cell(few(&row.nodes, 3))),
+        Column::new("APPLIED BY", |row| cell(if row.reloadable { "reload" } else { "restart" })),
+        Column::wide("DEFAULT", |row| cell(if row.default { "yes" } else { "no" })),
+        Column::new("PENDING", |row| {
+            or_dash(row.pending.as_deref().map(shown)).warning_if(row.pending.is_some())
+        }),
+        Column::new("VALUE", |row| cell(shown(&row.value))),
+    ];
+}
+
+fn shown(value: &str) -> &str {
+    if value.is_empty() { "(unset)" } else { value }
+}
+
+impl Verb for NodeConfig {
+    const EFFECT: Effect = Effect::Monitors;
+    const EXAMPLES: &[&str] = &["dynamo-ctl node config", "dynamo-ctl node config node-1"];
+
+    async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        app.may_see_nodes()?;
+        let members = Members::find(app).await?;
+        let nodes = selected(&members, self.node.as_ref())?;
+        let answers = join_all(nodes.iter().map(|node| fetch(&members, node, app.timeout()))).await;
+        let is_answered = answers.iter().any(Result::is_ok);
+        let (mut reports, mut silent, mut lines) = (Vec::new(), Vec::new(), Vec::new());
+        for (NodeView { name, .. }, answer) in nodes.into_iter().zip(answers) {
+            match answer {
+                Ok(report) => {
+                    if let Some(error) = report.reload.and_then(|reload| reload.error) {
+                        app.output.note(&format!("the last reload of {name} failed: {error}"));
+                    }
+                    lines.extend(
+                        report.file.filter(|_| self.node.is_some()).map(|file| format!("file: {file}")),
+                    );
+                    reports.push((name, report.settings));
+                }
+                Err(problem) if is_answered => {
+                    app.output.note(&format!("{name} was not compared: {}", problem.why()));
+                    silent.push(name.clone());
+                }
+                Err(problem) => return Err(problem.into()),
+            }
+        }
+        let items = rows(&reports, self.node.is_some());
+        if items.is_empty() {
+            lines.push(format!(
+                "no differences and no pending restarts ({} compared)",
+                count(reports.len() as u64, "node")
+            ));
+        }
+        let exit = if silent.is_empty() { Exit::Ok } else { Exit::Partly };
+        app.output.document(&Document { kind: "node-config", head: Head { silent }, lines, items })?;
+        Ok(exit)
+    }
+}
+
+/// The named node, or else all members by name.
+fn selected<'a>(members: &'a Members, node: Option<&Name>) -> Result<Vec<&'a NodeView>, Problem> {
+    let mut nodes = match node {
+        Some(node) => vec![members.known(node)?],
+        None => members.members().collect(),
+    };
+    nodes.sort_by_key(|node| &node.name);
+    Ok(nodes)
+}
+
+/// Queries one node, and waits only briefly if it is known to be down.
+pub(super) async fn query(
+    members: &Members,
+    node: &NodeView,
+    query: &Query,
+    timeout: Duration,
+) -> Result<Report, Problem> {
+    let observer = members.observer().clone().with_timeout(patience(node.liveness, timeout));
+    observer.query(node.address, query).await.map_err(|error| not_done_by(&node.name, error))
+}
+
+pub(super) async fn fetch(
+    members: &Members,
+    node: &NodeView,
+    timeout: Duration,
+) -> Result<ConfigurationReport, Problem> {
+    match query(members, node, &Query::Configuration, timeout).await? {
+        Report::Configuration(report) => Ok(report),
+        _ => Err(strange()),
+    }
+}
+
+/// One row for each distinct state of a setting.
+fn rows(reports: &[(&Name, Vec<Setting>)], shows_all: bool) -> Vec<SettingRow> {
+    let known: BTreeMap<_, _> =
+        reports.iter().flat_map(|(_, settings)| settings).map(|setting| (&setting.name, setting)).collect();
+    let mut rows = Vec::new();
+    for (name, known) in known {
+        let mut states = BTreeMap::new();
+        for (node, settings) in reports {
+            let own = settings.iter().find(|setting| setting.name == *name);
+            let Setting { value, pending, .. } = own.cloned().unwrap_or_default();
+            let row = states.entry((value.clone(), pending.clone())).or_insert_with(|| SettingRow {
+                setting: name.clone(),
+                value,
+                pending,
+                default: own.is_none_or(|own| own.is_default),
+                reloadable: known.is_reloadable,
+                nodes: Vec::new(),
+            });
+            row.nodes.push((*node).clone());
+        }
+        let values: BTreeSet<_> = states.values().map(|row| &row.value).collect();
+        // Some defaults depend on the machine.
+        let differs = values.len() > 1 && !known.is_per_node && !states.values().all(|row| row.default);
+        rows.extend(states.into_values().filter(|row| shows_all || differs || row.pending.is_some()));
+    }
+    rows
+}

@@ -1,0 +1,234 @@
+//! A node's resources, links, backups and configuration.
+//!
+//! Times are milliseconds since 1970, by the clock of the node that reports them.
+
+use serde::{Deserialize, Serialize};
+
+use super::look::CompactionStatus;
+use crate::id::NodeId;
+
+/// A node's resources and links. It is at most a second old.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NodeReport {
+    /// When it was measured.
+    pub wall_ms: u64,
+    /// Time since the process started.
+    pub uptime_ms: u64,
+    /// The size of the store.
+    pub disk_used_bytes: u64,
+    /// Free space on its file system.
+    pub disk_free_bytes: u64,
+    /// Resident memory; `None` if the system does not report it.
+    pub memory_bytes: Option<u64>,
+    /// The cgroup's memory limit, or else the machine's memory.
+    pub memory_limit_bytes: Option<u64>,
+    /// Open file descriptors; `None` if the system does not report them.
+    pub descriptors_open: Option<u64>,
+    /// The open file limit; `None` if there is none.
+    pub descriptors_limit: Option<u64>,
+    /// Running compactions and pending flushes.
+    pub compaction: CompactionStatus,
+    /// Level 0 tables and sealed memtables. A few for each keyspace are normal.
+    pub compaction_backlog: u64,
+    /// The link to each other member.
+    pub peers: Vec<PeerLink>,
+    /// The last eight complete and eight partial backups reported to this node, oldest first.
+    pub backups: Vec<BackupRecord>,
+    /// Settings that the last successful reload could not apply.
+    pub pending_restart: Vec<String>,
+    /// Why the last reload failed, if it did.
+    pub reload_error: Option<String>,
+}
+
+/// The link to one peer, as this node sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PeerLink {
+    /// The peer.
+    pub node: NodeId,
+    /// Its name.
+    pub name: String,
+    /// Smoothed round-trip time in microseconds; `None` without a connection.
+    pub rtt_us: Option<u64>,
+    /// The largest UDP payload in use, at least 1,200; `None` without a connection.
+    pub mtu: Option<u16>,
+    /// Packets sent to the peer in the last 30 seconds, outages excluded.
+    pub recent: PacketLoss,
+    /// The same since this node started.
+    pub total: PacketLoss,
+    /// The result of path probes. They are sent only while the peer is silent or packets are lost.
+    pub probe: Option<Probe>,
+    /// The peer's outages in the last hour, oldest first; at most 64.
+    pub outages: Vec<Outage>,
+    /// Outages of kind [`OutageKind::Unreachable`] that have ended since this node started.
+    pub outages_total: u64,
+    /// Outages of kind [`OutageKind::Crash`] since this node started.
+    pub crashes_total: u64,
+}
+
+impl PeerLink {
+    /// A link without measurements.
+    pub fn new(node: NodeId, name: String) -> Self {
+        Self {
+            node,
+            name,
+            rtt_us: None,
+            mtu: None,
+            recent: PacketLoss::default(),
+            total: PacketLoss::default(),
+            probe: None,
+            outages: Vec::new(),
+            outages_total: 0,
+            crashes_total: 0,
+        }
+    }
+
+    /// Whether the path carries small packets, but not the 1,200 bytes that QUIC requires.
+    pub fn is_mtu_black_hole(&self) -> bool {
+        self.probe == Some(Probe::SmallOnly)
+    }
+
+    /// The last hour's outages of one kind.
+    pub fn outages_of(&self, kind: OutageKind) -> impl Iterator<Item = &Outage> {
+        self.outages.iter().filter(move |outage| outage.kind == kind)
+    }
+}
+
+/// Packets sent and lost in some period.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PacketLoss {
+    /// Packets sent.
+    pub sent: u64,
+    /// Packets lost. MTU discovery does not count.
+    pub lost: u64,
+    /// Seconds measured.
+    pub seconds: u64,
+    /// Seconds in which at least 5% were lost.
+    pub lossy_seconds: u64,
+}
+
+impl PacketLoss {
+    /// Adds one second's packets.
+    pub fn add_second(&mut self, sent: u64, lost: u64) {
+        self.sent += sent;
+        self.lost += lost;
+        self.seconds += 1;
+        self.lossy_seconds += u64::from(lost > 0 && lost * 20 >= sent);
+    }
+
+    /// The share lost, from 0 to 100.
+    #[allow(clippy::cast_precision_loss, reason = "a ratio")]
+    pub fn percent(&self) -> f64 {
+        (100.0 * self.lost as f64 / self.sent.max(1) as f64).min(100.0)
+    }
+
+    /// Whether [`PeerLink::recent`] shows sustained loss. A burst, as when a socket buffer overflows, does not count.
+    pub fn is_lossy(&self) -> bool {
+        self.lossy_seconds >= 8 && self.percent() >= 5.0
+    }
+}
+
+/// Which path probes a peer echoes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Probe {
+    /// Small packets and those of 1,200 bytes.
+    Passes,
+    /// Only small packets: an MTU black hole in at least one direction.
+    SmallOnly,
+    /// None: the path is cut, or the peer is not running or older than release 0.3.
+    NoAnswer,
+}
+
+/// A period in which a peer was down, or restarted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Outage {
+    /// The cause, as far as it is known.
+    pub kind: OutageKind,
+    /// When the peer was last heard before.
+    pub from_ms: u64,
+    /// When it was back; `None` while it is down.
+    pub until_ms: Option<u64>,
+}
+
+impl Outage {
+    /// An outage.
+    pub fn new(kind: OutageKind, from_ms: u64, until_ms: Option<u64>) -> Self {
+        Self { kind, from_ms, until_ms }
+    }
+}
+
+/// The cause of an [`Outage`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum OutageKind {
+    /// The peer was marked down and has not restarted since: a network fault or a pause.
+    Unreachable,
+    /// It restarted without an orderly shutdown.
+    Crash,
+    /// It was shut down on purpose.
+    Stopped,
+}
+
+/// A completed backup.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BackupRecord {
+    /// When it was reported. The node sets this.
+    pub at_ms: u64,
+    /// When it began, by the tool's clock. It is the same on all nodes.
+    pub began_ms: u64,
+    /// The keys in it.
+    pub keys: u64,
+    /// Its size.
+    pub bytes: u64,
+    /// Whether it was limited to some buckets or to one node.
+    pub is_partial: bool,
+}
+
+/// A node's effective configuration. It names key files, but holds no secrets.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ConfigurationReport {
+    /// The configuration file.
+    pub file: Option<String>,
+    /// The settings, sorted by name.
+    pub settings: Vec<Setting>,
+    /// The last reload since the node started.
+    pub reload: Option<Reload>,
+}
+
+/// One setting. Values are in TOML syntax, without quotes around a lone string.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Setting {
+    /// Its dotted name, such as `log.level`.
+    pub name: String,
+    /// The value in effect; empty if it is unset.
+    pub value: String,
+    /// The value after a restart, if the last successful reload found a different one.
+    pub pending: Option<String>,
+    /// Whether the value in effect is the default.
+    pub is_default: bool,
+    /// Whether a reload applies it.
+    pub is_reloadable: bool,
+    /// Whether it is expected to differ between nodes, like an address or a path.
+    pub is_per_node: bool,
+}
+
+/// The result of a reload.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Reload {
+    /// When.
+    pub at_ms: u64,
+    /// The settings that it changed.
+    pub applied: Vec<String>,
+    /// Why it failed. No setting was changed then.
+    pub error: Option<String>,
+}
