@@ -14,7 +14,7 @@ use crate::units;
 #[command(next_help_heading = "Global options")]
 pub struct Global {
     /// The profile to use: a cluster's addresses and certificates.
-    #[arg(short, long, global = true, value_name = "NAME", env = "DYNAMO_PROFILE")]
+    #[arg(long, global = true, value_name = "NAME", env = "DYNAMO_PROFILE")]
     pub profile: Option<Name>,
     /// The configuration file [default: $XDG_CONFIG_HOME/dynamo/config.toml].
     #[arg(long, global = true, value_name = "FILE", env = "DYNAMO_CONFIG")]

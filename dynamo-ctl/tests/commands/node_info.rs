@@ -93,7 +93,7 @@ fn a_backup_is_remembered_and_resources_are_reported_without_descriptors() {
     let before = version();
     let (address, directory) = (cluster.addresses()[0], cluster.directory().display());
     ctl(&lab, 0, &format!("profile add app --address {address} --cert {directory}/certificates/client.pem"));
-    ctl(&lab, 0, "-p app backup create backups");
+    ctl(&lab, 0, "--profile app backup create backups");
     ctl(&lab, 0, "backup create some --bucket default");
     assert_eq!(version(), before);
     await_output(&lab, "dynamo-ctl audit list | grep client", "full backup completed");
