@@ -1,6 +1,7 @@
 """The same commands go to a real Redis and to the cluster. They have to answer alike, in RESP2 and RESP3."""
 
 import atexit
+import random
 import shlex
 import tempfile
 
@@ -20,8 +21,43 @@ KEYS 'h\\*llo'; KEYS *x; DBSIZE; SCAN x; SCAN 0 COUNT 0; SCAN 0 MATCH k COUNT 99
 SET k v EX ' 5'; ROLE; EXEC; DISCARD; UNWATCH; MULTI; EXEC
 MULTI; SET t 1; GET t; PING; MULTI; MGET t no; SELECT 1; GET t; SELECT 0; EXEC; MULTI; DEL t; DISCARD; GET t
 MULTI; DEL t; NOSUCH; DEL t; EXEC; GET t; MULTI; DEL t; GET; EXEC; EXEC; MULTI; DEL t; EXEC now; GET t
+SET n 1 XX; SET n 1 NX; SET n 2 NX; SET n 3 NX GET; SET n 4 XX GET; SET n 5 NX XX; SETNX n 6; INCR n; DECRBY n 9; INCRBY n x; DECR n
+SET n 9223372036854775807; INCR n; DECRBY n -9223372036854775808; SET n 007; INCR n; SET n +1; INCR n; SET n -0; INCR n; SET n ''; INCR n
+INCRBYFLOAT f 0.1; INCRBYFLOAT f 0.2; INCRBYFLOAT f -0.3; INCRBYFLOAT f 5.0e3; INCR f; INCRBYFLOAT f inf; INCRBYFLOAT f nan; INCRBYFLOAT n 1
+SETRANGE r 3 ''; EXISTS r; APPEND r ''; EXISTS r; SETRANGE r 2 abc; SETRANGE r 1 x; GET r; SETRANGE r -1 x; SETRANGE r 9999999999 x
+WATCH w; MULTI; INCR w; EXEC; WATCH w w; SET w 5; MULTI; INCR w; EXEC; WATCH w; INCR w; GET w; MULTI; EXEC; WATCH w; MULTI; EXEC
+WATCH w; DEL w; UNWATCH; MULTI; INCR w; EXEC; WATCH w; EXPIRE w 500; MULTI; GET w; EXEC; WATCH w; DEL w; MULTI; DISCARD; MULTI; GET w; EXEC
+MULTI; MSET a x b 1 a y; INCR a; INCR b; EXISTS a a b; KEYS a; DEL a a b; MGET a b; EXEC
+WATCH w; MULTI; INCR w; EVAL "return redis.call('incr', KEYS[1])" 1 w; GET w; EXEC; MULTI; EVAL 'return 2' 0; EXEC
+SCRIPT LOAD 'return 1'; EVALSHA E0E1F9FABFC9D4800C877A703B823AC0578FF8DB 0; SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db no
+SCRIPT FLUSH; EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0; SCRIPT LOAD 'return ('; SCRIPT KILL; EVAL return -1; EVAL return 2 a
+EVAL "return redis.call('incr', 'w')" 0; EVAL "return redis.call('incr', KEYS[2])" 2 a w; EVAL_RO "return redis.call('del', 'w')" 1 w
 CLIENT GETNAME; CLIENT SETNAME till; CLIENT GETNAME; CLIENT SETNAME 'a b'; HELLO 4; NOSUCH; FLUSHALL; DBSIZE
 """
+
+SCRIPTS = r"""
+return {KEYS[1], ARGV[1], 3.9, -3.9, true, false, {1, {}}, {ok = 'fine'}, {err = 'BAD thing'}, nil, 1}
+return {redis.call('set', KEYS[1], 1.5), redis.call('mget', KEYS[1]), redis.call('type', KEYS[1]).ok, redis.call('ping')}
+return {redis.pcall('incr', KEYS[1]).err, pcall(redis.call, 'incr', KEYS[1])}
+return redis.call('incr', KEYS[1])
+redis.call('set', KEYS[1], 2^50) return redis.error_reply('MY error')
+return {redis.call('getdel', KEYS[1]), redis.call('get', KEYS[1]) == false, #redis.call('time')}
+return redis.call('set', KEYS[1], {})
+return redis.call('multi')
+redis.log(redis.LOG_DEBUG, 'x') return {redis.sha1hex('a'), redis.status_reply('a\r\nb'), redis.replicate_commands()}
+return cjson.encode({1, 0.1, 1e15, 'a/"\n\1\255', {a = {}}, {[1] = true, [3] = cjson.null}, {[0] = 1}})
+local t = cjson.decode(' {"a": [1.5, null, "\\u00e9"]}') return {t.a[1] * 2, t.a[2] == cjson.null, t.a[3], (pcall(cjson.decode, '{'))}
+local t = {3, 1} table.insert(t, 1, 2) table.insert(t, 4) table.sort(t) return {table.remove(t, 1), table.remove(t), unpack(t)}
+return {math.random(1), math.random(4, 4), xpcall(function() error('a', 0) end, string.upper)}
+return {string.gsub(1231, 1, 7), string.match('k=v', '(%w+)=(%w+)')}
+leaked = 1
+return io
+"""
+
+# Drawn at random, and sent directly, in a transaction and from a script.
+ON_ONE_KEY = """GET x; SET x 1; SET x 2 NX; SET x 3 XX GET; SET x 4 KEEPTTL; SET x 5 NX EXAT 4102444800; SETNX x a; GETSET x 6; GETDEL x; DEL x
+INCR x; DECRBY x 3; INCRBYFLOAT x 2; APPEND x 0; SETRANGE x 1 7; STRLEN x; GETRANGE x 1 -1; EXISTS x; TYPE x; PERSIST x; EXPIRE x 0
+EXPIREAT x 4102444900 NX; EXPIREAT x 4102444700 LT; GETEX x EXAT 4102444600; GETEX x PERSIST"""
 
 socket = tempfile.mkdtemp(dir=".") + "/socket"
 server = subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", socket, "--save", ""], stdout=subprocess.DEVNULL)
@@ -33,17 +69,30 @@ same(shell(f"redis-cli -p {port('redis', 1)} set first write"), "OK")
 shell(f"dynamo-ctl bucket set redis-0 --strict && redis-cli -p {port('redis', 1)} flushall && redis-cli -p {port('redis', 1)} del first")
 
 
+def comparable(reply):
+    if isinstance(reply, list):
+        return [comparable(item) for item in reply]
+    return "error" if isinstance(reply, redis.ResponseError) else reply
+
+
 def replies(connection, commands):
     connection.send_packed_command(connection.pack_commands(commands))
     for command in commands:
         try:
             reply = connection.read_response()
-            yield command, sorted(reply) if command[0] == "KEYS" else reply
+            yield command, sorted(reply) if command[0] == "KEYS" else comparable(reply)
         except redis.ResponseError:
             yield command, "error"
 
 
-commands = [shlex.split(command) for line in COMMANDS.strip().splitlines() for command in line.split(";")]
+commands = [["EVAL", script, 1, "s", "argument"] for script in SCRIPTS.strip().splitlines()]
+draw, choices = random.Random(1), [command.split() for command in ON_ONE_KEY.replace("\n", ";").split(";")]
+for _ in range(40):
+    direct, scripted, *queued = draw.choices(choices, k=4)
+    commands += [direct, ["EVAL", "return redis.call(unpack(ARGV))", 1, "x", *scripted]]
+    commands += [["MULTI"], ["GET", "x"], ["EXPIRETIME", "x"], *queued, ["EXEC"]]
+commands += [["DEL", "s", "x"]]
+commands += [shlex.split(command) for line in COMMANDS.strip().splitlines() for command in line.split(";")]
 for protocol in [2, 3]:
     ours = redis.Connection(port=port("redis", protocol), protocol=protocol, socket_timeout=50)
     real = redis.UnixDomainSocketConnection(socket, protocol=protocol, socket_timeout=50)
@@ -85,9 +134,8 @@ while cursor != 0:
     found += keys
 same((len(found), len(set(found))), (300, 300))
 
-assert "network partition" in error_of(lambda: nodes[0].set("lock", 1, nx=True))
-assert "increments would be lost" in error_of(lambda: nodes[0].incr("count"))
-assert "increments would be lost" in error_of(nodes[0].pipeline().set("half", 1).incr("count").execute)
+assert "one key only" in error_of(lambda: nodes[0].msetnx({"lock": 1, "count": 1}))
+assert "is not supported" in error_of(nodes[0].pipeline().set("half", 1).lpush("count", 1).execute)
 same(nodes[0].exists("lock", "count", "half"), 0)
-shell(f"redis-benchmark -p {port('redis', 1)} -t ping,set,get,mset -n 64 -c 2 -P 8 -r 100 -q")
+shell(f"redis-benchmark -p {port('redis', 1)} -t ping,set,get,incr,mset -n 64 -c 2 -P 8 -r 100 -q")
 shell("dynamo-ctl bucket set redis-0 --sloppy")

@@ -26,7 +26,7 @@ same([ask(link, "MULTI"), ask(link, "SET", "b", 1), client.get("b")], [b"OK", b"
 same([ask(link, "EXEC"), client.get("b")], [[b"OK"], b"1"])
 
 for refused in [
-    ["SET", "c", 1, "NX"],
+    ["SET", "c", 1, "NX", "XX"],
     ["SET", "c", 1, "EX", 0],
     ["SET", "", 1],
     ["SETEX", "c", "soon", 1],
@@ -40,16 +40,31 @@ for refused in [
     ["SELECT", 99],
     ["AUTH", "other"],
     ["WATCH", "c"],
-    ["INCR", "c"],
+    ["INCRBY", "c", "many"],
+    ["EVAL", "return 1", 1],
+    ["LPUSH", "c", 1],
 ]:
     replies = [ask(link, *words) for words in [["MULTI"], ["DEL", "a"], refused, ["DEL", "b"], ["EXEC"]]]
     assert isinstance(replies[2], redis.ResponseError) and "discarded" in str(replies[4]), (refused[0], replies)
     same(client.exists("a", "b"), 2)
 
 # A client that has not looked at the refusal of its WATCH must not write unconditionally. Later transactions work.
-assert "discarded" in str([ask(link, command) for command in ["WATCH a", "MULTI", "DEL a", "EXEC"]][-1])
+assert "discarded" in str([ask(link, command) for command in ["WATCH a b", "MULTI", "DEL a", "EXEC"]][-1])
 same([ask(link, command) for command in ["MULTI", "EXISTS a", "EXEC"]][-1], [1])
-same([ask(link, command) for command in ["WATCH a", "UNWATCH", "MULTI", "EXISTS a", "EXEC"]][-1], [1])
+same([ask(link, command) for command in ["WATCH a b", "UNWATCH", "MULTI", "EXISTS a", "EXEC"]][-1], [1])
+
+for commands in [["WATCH a", "WATCH b", "MULTI", "DEL a"], ["WATCH a", "MULTI", "DEL a", "DEL b"]]:
+    replies = [ask(link, command) for command in [*commands, "EXEC"]]
+    assert "WATCH across keys" in str(list(map(str, replies))) and "discarded" in str(replies[-1]), replies
+    same(client.exists("a", "b"), 2)
+
+# More commands and more bytes than one update carries.
+many, large = client.pipeline(), b"x" * 700_000
+for _ in range(300):
+    many.incr("many")
+same(many.execute(), list(range(1, 301)))
+same(client.pipeline().append("large", large).get("large").get("large").execute(), [len(large), large, large])
+assert "value-too-long" in str(ask(link, "APPEND", "large", large))
 
 for ending in ["DISCARD", "RESET", "QUIT"]:
     link = connect()

@@ -55,3 +55,11 @@ fn clients_of_other_languages_are_served() {
     script(&lab, &cluster, "guarded");
     script(&lab, &cluster, "node_killed");
 }
+
+#[test]
+fn frameworks_run_unmodified_while_a_node_is_killed() {
+    let lab = Lab::new();
+    if lab.has("python3 -c 'import django' && node -e 'require(\"keyv\")'") {
+        script(&lab, &lab.dev(&["--nodes", "3", "--partitions", "16"]), "libraries");
+    }
+}

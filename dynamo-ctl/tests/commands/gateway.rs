@@ -32,7 +32,7 @@ fn the_reply_to_a_transaction_agrees_with_what_it_wrote() {
 fn connections_share_one_memory_budget_and_limits_have_error_replies() {
     let lab = Lab::new();
     if lab.has(REDIS_PY) {
-        script(&lab, &one_node(&lab, "[gateway]\nmemory_bytes_max = 33554432"), "limits");
+        script(&lab, &one_node(&lab, "[gateway]\nmemory_bytes_max = 33554432"), "gateway_limits");
     }
 }
 
@@ -42,5 +42,21 @@ fn watchers_of_a_key_share_one_poll() {
     if lab.has("command -v python3") {
         let settings = format!("[http]\nlisten = \"{}.1:9107\"\n[gateway]", own_network());
         script(&lab, &one_node(&lab, &settings), "watchers");
+    }
+}
+
+#[test]
+fn conditional_commands_and_scripts_are_atomic_across_nodes() {
+    let lab = Lab::new();
+    if lab.has(REDIS_PY) {
+        script(&lab, &lab.dev(&["--nodes", "3", "--partitions", "16"]), "atomic");
+    }
+}
+
+#[test]
+fn a_setting_refuses_transactions_that_are_not_atomic() {
+    let lab = Lab::new();
+    if lab.has(REDIS_PY) {
+        script(&lab, &one_node(&lab, "[gateway]\nmulti_key_transactions = false"), "one_key_only");
     }
 }

@@ -62,5 +62,6 @@ pub mod store;
 mod tally;
 pub mod time;
 mod transfer;
+pub mod update;
 pub mod version;
 mod view;

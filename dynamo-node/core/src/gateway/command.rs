@@ -6,59 +6,14 @@ use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
 use shared::wire::client::{Got, Put};
 use shared::wire::rpc::{Origin, Stamping};
+use shared::wire::update::Contents;
+pub use shared::wire::update::{Expiry, TtlCondition as Condition};
 
-/// When a value expires.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Expiry {
-    /// After the bucket's TTL, if it has one.
-    BucketDefault,
-    /// Never.
-    Never,
-    /// After so many milliseconds.
-    After(u64),
-    /// At this time, in milliseconds since 1970.
-    At(u64),
-}
+use crate::version::Actor;
 
-impl Expiry {
-    fn at_ms(self, now_ms: u64) -> Option<u64> {
-        match self {
-            Self::BucketDefault | Self::Never => None,
-            Self::After(ms) => Some(now_ms.saturating_add(ms)),
-            Self::At(at_ms) => Some(at_ms),
-        }
-    }
-}
-
-/// When a TTL is changed: the options of Redis's EXPIRE.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Condition {
-    /// No option.
-    Always,
-    /// NX.
-    HasNoTtl,
-    /// XX.
-    HasTtl,
-    /// GT.
-    Later,
-    /// LT.
-    Earlier,
-    /// LT XX.
-    HasTtlAndEarlier,
-}
-
-impl Condition {
-    fn holds(self, old: Option<u64>, new: Option<u64>) -> bool {
-        let order = new.unwrap_or(u64::MAX).cmp(&old.unwrap_or(u64::MAX));
-        match self {
-            Self::Always => true,
-            Self::HasNoTtl => old.is_none(),
-            Self::HasTtl => old.is_some(),
-            Self::Later => order.is_gt(),
-            Self::Earlier => order.is_lt(),
-            Self::HasTtlAndEarlier => old.is_some() && order.is_lt(),
-        }
-    }
+/// Whether a read found a value that an update wrote. Its TTL then has to be changed by an update too.
+pub fn is_conditionally_written(got: &Got) -> bool {
+    got.siblings.iter().any(|sibling| sibling.value.is_some() && sibling.dot.actor == Actor::CONSENSUS.0)
 }
 
 /// The key has so many siblings that differ, so a command that needs one value cannot run.
@@ -80,18 +35,15 @@ pub struct Entry {
 impl Entry {
     /// What a read has found. Siblings with equal values count as one, which lives as long as any of them.
     pub fn of(got: &Got) -> Result<Option<Self>, Conflict> {
-        let longest = got.siblings.iter().max_by_key(|sibling| sibling.expires_ms.unwrap_or(u64::MAX));
-        let Some(longest) = longest else { return Ok(None) };
-        if got.siblings.len() > 1 && got.siblings.iter().any(|sibling| sibling.value != longest.value) {
-            return Err(Conflict(got.siblings.len()));
+        match Contents::of(&got.siblings) {
+            Contents::Absent => Ok(None),
+            Contents::Value(value, expires_ms) => {
+                let longest = got.siblings.iter().rfind(|sibling| sibling.expires_ms == expires_ms);
+                let written_ms = longest.map_or(0, |sibling| sibling.wall_ms);
+                Ok(Some(Self { value, expires_ms, written_ms, context: got.context.clone() }))
+            }
+            _ => Err(Conflict(got.siblings.len())),
         }
-        let (expires_ms, written_ms) = (longest.expires_ms, longest.wall_ms);
-        Ok(longest.value.clone().map(|value| Self {
-            value,
-            expires_ms,
-            written_ms,
-            context: got.context.clone(),
-        }))
     }
 }
 

@@ -5,5 +5,5 @@
 mod command;
 mod retries;
 
-pub use command::{Command, Condition, Conflict, Entry, Expiry, Mutation};
+pub use command::{Command, Condition, Conflict, Entry, Expiry, Mutation, is_conditionally_written};
 pub use retries::{Next, Retries};

@@ -1,20 +1,19 @@
 //! Finds the errors of a command that do not depend on stored data, so that a transaction with one writes nothing.
 //!
-//! Redis checks options only during `EXEC`. Here that would apply the rest of a transaction whose `SET NX` was never going to run.
+//! Redis checks options only during `EXEC`, and then applies the rest of the transaction.
 
 use std::slice;
 
 use bytes::Bytes;
 use shared::error::Failure;
 
-use super::codec::{Error, integer};
+use super::codec::Error;
 use super::database::{Database, count_of, key_of};
-use super::expiry::{self, Unit};
 use super::table::{Command, Run};
-use super::{keyspace, strings};
+use super::{eval, keyspace, strings};
 
 pub(super) fn check(database: &Database, command: &Command, words: &[Bytes]) -> Result<(), Error> {
-    if matches!(command.run, Run::Database(_)) {
+    if !matches!(command.run, Run::Session(_)) {
         database.may(command.access)?;
         // This node may only be behind, so the error is a retryable one.
         database.bucket().map_err(|_| {
@@ -29,17 +28,14 @@ pub(super) fn check(database: &Database, command: &Command, words: &[Bytes]) -> 
     match (command.name, words) {
         // The permissions of the queued commands were checked for the present caller.
         ("auth" | "hello", _) => Err(Error::new("Command not allowed inside a transaction")),
-        ("set" | "getset", [_, value, ..]) => strings::parse_set(words).and(fits(value)),
-        ("setex", [_, time, value]) => Unit::Seconds.life(time, command.name).and(fits(value)),
-        ("psetex", [_, time, value]) => Unit::Milliseconds.life(time, command.name).and(fits(value)),
+        ("watch", _) => Err(Error::new("WATCH inside MULTI is not allowed")),
         ("dynamo.set", [_, _, value, ..]) => strings::parse_set_with_context(words).and(fits(value)),
-        ("mset", _) => words.iter().skip(1).step_by(2).try_for_each(fits),
-        ("getrange" | "substr", [_, first, last]) => integer(first).and(integer(last)).map(drop),
-        ("getex", _) => expiry::parse_get_expiring(words).map(drop),
-        ("expire", _) => expiry::parse_expire(words, Unit::Seconds).map(drop),
-        ("pexpire", _) => expiry::parse_expire(words, Unit::Milliseconds).map(drop),
-        ("expireat", _) => expiry::parse_expire(words, Unit::UnixSeconds).map(drop),
-        ("pexpireat", _) => expiry::parse_expire(words, Unit::UnixMilliseconds).map(drop),
+        _ if matches!(command.run, Run::Script) => eval::split(words).map(drop),
+        _ if matches!(command.run, Run::Key(_) | Run::Keys(..)) => command
+            .calls(words)?
+            .iter()
+            .filter_map(|(_, call)| call.operation.value())
+            .try_for_each(|value| fits(&value.0)),
         ("keys", [pattern]) => keyspace::pattern(pattern).map(drop),
         ("scan", _) => keyspace::parse_scan(words).map(drop),
         ("flushdb", _) => keyspace::check_flush(slice::from_ref(database), words),

@@ -16,8 +16,12 @@ pub(super) enum Reply {
     Bulk(Bytes),
     Null,
     Array(Vec<Reply>),
-    /// The start of an array whose elements are the next replies.
-    ArrayOfNext(usize),
+    /// The reply to an `EXEC` whose watched key has changed.
+    NullArray,
+    /// A status that a script returns.
+    Line(String),
+    /// An error that a script returns, or one inside an array.
+    Error(Error),
     Map(Vec<(&'static str, Reply)>),
 }
 
@@ -34,6 +38,7 @@ impl Reply {
         size_of::<Self>()
             + match self {
                 Self::Bulk(bytes) => bytes.len(),
+                Self::Line(text) | Self::Error(Error(text)) => text.len(),
                 Self::Array(all) => all.iter().map(Self::size).sum(),
                 _ => 0,
             }
@@ -62,6 +67,7 @@ impl From<Failure> for Error {
     fn from(failure: Failure) -> Self {
         let word = match failure {
             Failure::NotAuthorised { .. } => "NOPERM",
+            _ if failure.is_over_quota() => "OOM",
             _ if failure.outcome() == Known::Unchanged && failure.is_worth_retrying() => "TRYAGAIN",
             _ => "ERR",
         };
@@ -102,17 +108,20 @@ pub(super) fn encode(output: &mut Buffer, outcome: Outcome, is_resp3: bool) {
         |kind: char, text: &dyn std::fmt::Display| output.extend(format!("{kind}{text}\r\n").as_bytes());
     match outcome {
         // A line end in it would begin another reply.
-        Err(Error(words)) => line('-', &words.replace(char::is_control, " ")),
+        Err(Error(words)) | Ok(Reply::Error(Error(words))) => {
+            line('-', &words.replace(char::is_control, " "));
+        }
+        Ok(Reply::Line(words)) => line('+', &words.replace(char::is_control, " ")),
         Ok(Reply::Status(word)) => line('+', &word),
         Ok(Reply::Integer(number)) => line(':', &number),
-        Ok(Reply::Null) if is_resp3 => line('_', &""),
+        Ok(Reply::Null | Reply::NullArray) if is_resp3 => line('_', &""),
         Ok(Reply::Null) => line('$', &-1),
         Ok(Reply::Bulk(bytes)) => {
             line('$', &bytes.len());
             output.extend(&bytes);
             output.extend(b"\r\n");
         }
-        Ok(Reply::ArrayOfNext(count)) => line('*', &count),
+        Ok(Reply::NullArray) => line('*', &-1),
         Ok(Reply::Array(all)) => {
             line('*', &all.len());
             all.into_iter().for_each(|reply| encode(output, Ok(reply), is_resp3));

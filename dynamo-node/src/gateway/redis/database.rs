@@ -1,6 +1,6 @@
 //! A Redis database is a bucket. Where that keeps siblings, the connection remembers the context of each key for its client.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use dynamo_core::gateway::{Command, Conflict, Entry, Expiry};
@@ -12,17 +12,22 @@ use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
 use shared::token::Token;
 use shared::wire::client::Got;
+use shared::wire::update::Version;
 use tokio::time::Instant;
 
 use super::codec::{Error, Reply};
 use super::contexts::Contexts;
+use super::watch::Watch;
 use crate::gateway::GatewayConfig;
 use crate::gateway::access::{Access, Caller};
-use crate::gateway::backend::{Backend, Bucket, Found, TIMEOUT};
+use crate::gateway::backend::{Backend, Bucket, TIMEOUT};
 use crate::gateway::memory::value_bytes;
 
 /// As many as Redis has.
 const DATABASES: usize = 16;
+
+/// The number of the database that stores scripts. No client can select it.
+const SCRIPTS: usize = usize::MAX;
 
 /// A database as one connection sees it.
 #[derive(Clone)]
@@ -32,6 +37,7 @@ pub(super) struct Database {
     pub(super) number: usize,
     pub(super) name: Name,
     contexts: Arc<Contexts>,
+    watch: Arc<Mutex<Watch>>,
 }
 
 pub(super) fn count_of(config: &GatewayConfig) -> usize {
@@ -58,7 +64,14 @@ pub(super) fn value_of(entry: Option<Entry>) -> Reply {
 impl Database {
     pub(super) fn first(backend: Arc<Backend>, caller: Caller) -> Self {
         let contexts = Arc::new(Contexts::new(&backend.memory));
-        Self { name: name_of(&backend.config, 0), number: 0, backend, caller, contexts }
+        Self {
+            name: name_of(&backend.config, 0),
+            number: 0,
+            backend,
+            caller,
+            contexts,
+            watch: Arc::default(),
+        }
     }
 
     /// Another database for the same connection, if there is one of that number.
@@ -70,13 +83,22 @@ impl Database {
         })
     }
 
+    pub(super) fn of_scripts(&self) -> Self {
+        Self { number: SCRIPTS, name: "redis-scripts".parse().expect("it is a valid name"), ..self.clone() }
+    }
+
+    /// What the connection watches, in any database.
+    pub(super) fn watch(&self) -> MutexGuard<'_, Watch> {
+        self.watch.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) fn may(&self, access: Access) -> Result<(), Error> {
         Ok(self.caller.may(&self.backend, access, &self.name)?)
     }
 
     /// Whether its bucket is one that exists for Redis clients alone.
     pub(super) fn is_own(&self) -> bool {
-        self.name.as_str() == format!("redis-{}", self.number)
+        self.number == SCRIPTS || self.name.as_str() == format!("redis-{}", self.number)
     }
 
     /// `None`: this node has not heard of a write to it.
@@ -112,20 +134,14 @@ impl Database {
     /// All siblings. The client is not taken to have seen them.
     pub(super) async fn look(&self, key: &Key) -> Result<Option<Got>, Failure> {
         let Some(bucket) = self.existing_bucket().await? else { return Ok(None) };
-        self.backend.get(bucket.get(key.clone())).await.map(Some)
+        let got = self.backend.get(bucket.get(key.clone())).await?;
+        self.watch().observe(self.number, key, || Version::of(&got));
+        Ok(Some(got))
     }
 
     /// The only value. The client is not taken to have seen it.
     pub(super) async fn peek(&self, key: &Key) -> Result<Option<Entry>, Error> {
         self.look(key).await?.as_ref().map_or(Ok(None), |got| only(key, got))
-    }
-
-    /// The only value, for the client to see: its next write replaces it.
-    pub(super) async fn read(&self, key: &Key) -> Result<Option<Entry>, Error> {
-        let Some(got) = self.look(key).await? else { return Ok(None) };
-        let entry = only(key, &got)?;
-        self.has_seen(key, got.context);
-        Ok(entry)
     }
 
     pub(super) fn has_seen(&self, key: &Key, context: Context) {
@@ -142,52 +158,35 @@ impl Database {
     /// Writes in the place of what the client has seen.
     pub(super) async fn set(&self, key: &Key, value: Bytes, expiry: Expiry) -> Result<(), Error> {
         let command = Command::Set { value: Value(value), expiry: Some(expiry), context: self.seen(key) };
-        self.run(key, command).await.map(drop)
-    }
-
-    /// Deletes all siblings. Says whether there was a value.
-    pub(super) async fn delete(&self, key: &Key) -> Result<bool, Error> {
-        let got = self.look(key).await?;
-        self.apply(key, Command::Delete, got.as_ref()).await?;
-        Ok(got.is_some_and(|got| !matches!(Found::of(&got), Found::Nothing)))
-    }
-
-    /// Runs a command. Says whether it has written.
-    pub(super) async fn run(&self, key: &Key, command: Command) -> Result<bool, Error> {
-        let got = if command.reads_first() { self.look_before_write(key).await? } else { None };
-        self.apply(key, command, got.as_ref()).await
-    }
-
-    /// Reads the only value for the client to see, and then runs a command on it.
-    pub(super) async fn read_and_run(&self, key: &Key, mut command: Command) -> Result<Option<Entry>, Error> {
-        let got = self.look_before_write(key).await?;
-        let entry = got.as_ref().map_or(Ok(None), |got| only(key, got))?;
-        if let (Command::Set { context, .. }, Some(got)) = (&mut command, &got) {
-            *context = Some(got.context.clone());
-        }
-        let written = self.write(key, command, got.as_ref()).await?;
-        // Only now: after an error the client has not seen the value.
-        if let Some(context) = written.unwrap_or(got.map(|got| got.context)) {
-            self.has_seen(key, context);
-        }
-        Ok(entry)
+        self.apply(key, command, None, false).await
     }
 
     /// If the process was suspended during the read, its result may be older than a deletion that is purged by now.
-    async fn look_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
+    pub(super) async fn look_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
         let (began, got) = (Instant::now(), self.look(key).await?);
         if began.elapsed() > 4 * TIMEOUT { Err(self.backend.busy()) } else { Ok(got) }
     }
 
-    async fn apply(&self, key: &Key, command: Command, got: Option<&Got>) -> Result<bool, Error> {
-        // A change of TTL does not show the value to the client.
-        let is_seen =
-            !matches!(command, Command::Expire(..)) || self.seen(key).as_ref() == got.map(|got| &got.context);
-        let Some(written) = self.write(key, command, got).await? else { return Ok(false) };
-        if let Some(context) = written.filter(|_| is_seen) {
+    /// Runs a command as a plain write. `is_shown`: the reply contains the value that was read.
+    pub(super) async fn apply(
+        &self,
+        key: &Key,
+        mut command: Command,
+        got: Option<&Got>,
+        is_shown: bool,
+    ) -> Result<(), Error> {
+        let read = got.map(|got| &got.context);
+        let shown = read.filter(|_| is_shown).cloned();
+        if let (Command::Set { context, .. }, Some(_)) = (&mut command, &shown) {
+            context.clone_from(&shown);
+        }
+        // A change of TTL alone does not show the value to the client.
+        let is_seen = is_shown || !matches!(command, Command::Expire(..)) || self.seen(key).as_ref() == read;
+        // After an error the client has seen nothing.
+        if let Some(context) = self.write(key, command, got).await?.unwrap_or(shown).filter(|_| is_seen) {
             self.has_seen(key, context);
         }
-        Ok(true)
+        Ok(())
     }
 
     /// `None`: the command has nothing to write. Otherwise the context that replaces the write, if one is needed.
@@ -204,7 +203,7 @@ impl Database {
         held.set(got.map_or(0, value_bytes));
         let (bucket, now_us) = (self.bucket_to_write().await?, self.backend.now_us());
         let decided =
-            command.decide(got, bucket.policy, now_us).map_err(|conflict| siblings(key, conflict))?;
+            command.decide(got, bucket.policy, now_us).map_err(|Conflict(count)| siblings(key, count))?;
         let Some(mutation) = decided else { return Ok(None) };
         let (before, stamping) = (mutation.context.clone(), mutation.stamping);
         let (id, written) = self
@@ -237,10 +236,10 @@ impl Database {
 }
 
 fn only(key: &Key, got: &Got) -> Result<Option<Entry>, Error> {
-    Entry::of(got).map_err(|conflict| siblings(key, conflict))
+    Entry::of(got).map_err(|Conflict(count)| siblings(key, count))
 }
 
-fn siblings(key: &Key, Conflict(count): Conflict) -> Error {
+pub(super) fn siblings(key: &Key, count: usize) -> Error {
     Error(format!(
         "SIBLINGS {key} has {count} concurrent values: DYNAMO.GET key returns them with their context, and DYNAMO.SET key context value replaces them"
     ))

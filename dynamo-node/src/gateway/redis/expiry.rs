@@ -1,10 +1,11 @@
 //! The commands about a value's time to live. It is part of the value, so to change it writes the value again.
 
 use bytes::Bytes;
-use dynamo_core::gateway::{Command, Condition, Expiry};
+use dynamo_core::gateway::{Condition, Expiry};
+use shared::wire::update::Operation;
 
-use super::codec::{Error, Outcome, Reply, integer, keyword};
-use super::database::{Database, key_of, value_of};
+use super::call::{Call, Format};
+use super::codec::{Error, integer, keyword};
 use crate::gateway::backend::now_ms;
 
 /// How a command names a moment.
@@ -39,6 +40,12 @@ impl Unit {
         })
     }
 
+    /// A time in this unit, rounded.
+    pub(super) fn express(self, at_ms: u64, now_ms: u64) -> i64 {
+        let (zero_ms, step_ms) = self.scale(now_ms);
+        (i64::try_from(at_ms).unwrap_or(i64::MAX) - zero_ms).max(0).saturating_add(step_ms / 2) / step_ms
+    }
+
     /// A time that has to be above zero.
     pub(super) fn life(self, time: &[u8], command: &str) -> Result<Expiry, Error> {
         Some(integer(time)?)
@@ -64,16 +71,11 @@ pub(super) fn life_of(option: &[u8], time: &[u8], command: &str) -> Result<Expir
     unit.life(time, command)
 }
 
-pub(super) async fn tell(database: &Database, words: &[Bytes], unit: Unit) -> Outcome {
-    let entry = database.peek(&key_of(words)?).await?;
-    let (zero_ms, step_ms) = unit.scale(database.backend.now_ms());
-    let in_unit = |at_ms: u64| {
-        (i64::try_from(at_ms).unwrap_or(i64::MAX) - zero_ms).max(0).saturating_add(step_ms / 2) / step_ms
-    };
-    Ok(Reply::Integer(entry.map_or(-2, |entry| entry.expires_ms.map_or(-1, in_unit))))
+pub(super) fn ttl(unit: Unit) -> Call {
+    Call { operation: Operation::GetExpiry, format: Format::Time(unit) }
 }
 
-pub(super) fn parse_expire(words: &[Bytes], unit: Unit) -> Result<Command, Error> {
+pub(super) fn expire(words: &[Bytes], unit: Unit) -> Result<Call, Error> {
     let [_, time, options @ ..] = words else { return Err(Error::syntax()) };
     let mut options: Vec<String> = options.iter().map(|option| keyword(option)).collect();
     options.sort();
@@ -87,31 +89,16 @@ pub(super) fn parse_expire(words: &[Bytes], unit: Unit) -> Result<Command, Error
         "LT XX" => Condition::HasTtlAndEarlier,
         _ => return Err(Error::new("these options are not compatible; use NX, XX, GT or LT")),
     };
-    Ok(Command::Expire(unit.expiry(integer(time)?).ok_or_else(|| invalid("expire"))?, condition))
+    Ok(Operation::Expire(unit.expiry(integer(time)?).ok_or_else(|| invalid("expire"))?, condition).into())
 }
 
-pub(super) async fn expire(database: &Database, words: &[Bytes], unit: Unit) -> Outcome {
-    Ok(Reply::Integer(database.run(&key_of(words)?, parse_expire(words, unit)?).await?.into()))
-}
+pub(super) const PERSIST: Operation = Operation::Expire(Expiry::Never, Condition::HasTtl);
 
-pub(super) async fn persist(database: &Database, words: &[Bytes]) -> Outcome {
-    let command = Command::Expire(Expiry::Never, Condition::HasTtl);
-    Ok(Reply::Integer(database.run(&key_of(words)?, command).await?.into()))
-}
-
-pub(super) fn parse_get_expiring(words: &[Bytes]) -> Result<Option<Expiry>, Error> {
-    match words {
-        [_] => Ok(None),
-        [_, option] if keyword(option) == "PERSIST" => Ok(Some(Expiry::Never)),
-        [_, option, time] => life_of(option, time, "getex").map(Some),
-        _ => Err(Error::syntax()),
-    }
-}
-
-pub(super) async fn get_expiring(database: &Database, words: &[Bytes]) -> Outcome {
-    let (expiry, key) = (parse_get_expiring(words)?, key_of(words)?);
-    Ok(value_of(match expiry {
-        Some(expiry) => database.read_and_run(&key, Command::Expire(expiry, Condition::Always)).await?,
-        None => database.read(&key).await?,
+pub(super) fn get_expiring(words: &[Bytes]) -> Result<Call, Error> {
+    Ok(Call::from(match words {
+        [_] => Operation::Get,
+        [_, option] if keyword(option) == "PERSIST" => Operation::GetAndExpire(Expiry::Never),
+        [_, option, time] => Operation::GetAndExpire(life_of(option, time, "getex")?),
+        _ => return Err(Error::syntax()),
     }))
 }

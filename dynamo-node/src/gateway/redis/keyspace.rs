@@ -8,6 +8,7 @@ use futures_util::future::{join_all, try_join_all};
 use shared::key::Key;
 use shared::token::Token;
 use shared::wire::client::KEYS_PAGE_MAX;
+use shared::wire::update::Operation;
 
 use super::AT_ONCE;
 use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
@@ -42,10 +43,6 @@ pub(super) async fn exists(database: &Database, words: &[Bytes]) -> Outcome {
     Ok(Reply::number(count))
 }
 
-pub(super) async fn kind(database: &Database, words: &[Bytes]) -> Outcome {
-    Ok(Reply::Status(if present(database, &key_of(words)?).await? { "string" } else { "none" }))
-}
-
 pub(super) async fn delete(database: &Database, words: &[Bytes]) -> Outcome {
     let keys = Vec::from_iter(keys_of::<BTreeSet<_>>(words)?);
     match delete_all(database, &keys).await {
@@ -69,7 +66,7 @@ async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
 
 /// Deletes all siblings that are there now.
 async fn delete_one(database: &Database, key: &Key) -> Result<usize, Error> {
-    database.delete(key).await.map(usize::from)
+    Ok(usize::from(database.call(key, &Operation::Delete.into()).await? == Reply::Integer(1)))
 }
 
 pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
@@ -203,7 +200,7 @@ async fn empty(databases: &[Database], words: &[Bytes]) -> Outcome {
     }
 }
 
-async fn delete_listed(databases: &[Database], has_begun: &mut bool) -> Outcome {
+pub(super) async fn delete_listed(databases: &[Database], has_begun: &mut bool) -> Outcome {
     for database in databases {
         let Some(bucket) = database.existing_bucket().await? else { continue };
         let mut walk = Walk::new(&database.backend, bucket.id, None)?;

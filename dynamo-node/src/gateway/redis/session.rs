@@ -11,11 +11,14 @@ use futures_util::future::{BoxFuture, ready};
 use shared::error::Failure;
 
 use super::codec::{Error, OK, Outcome, Reply, integer, keyword};
-use super::database::Database;
+use super::database::{Database, key_of};
 use super::decoder::Request;
+use super::diagnostics::{client_info, client_list};
+use super::eval::Eval;
 use super::server::REDIS_VERSION;
 use super::table::{Command, Run};
 use super::transaction::{Transaction, discarded};
+use super::watch::Watch;
 use crate::gateway::access::Caller;
 use crate::gateway::backend::Backend;
 
@@ -26,11 +29,9 @@ pub(super) struct Session {
     pub(super) database: Arc<Database>,
     pub(super) is_resp3: bool,
     pub(super) is_closing: bool,
-    /// Commands that wait for their turn: the one that was read last, or those of an `EXEC`.
+    /// Commands that wait for their turn: the one that was read last, and an error that closes the connection.
     pub(super) accepted: VecDeque<Request>,
     pub(super) transaction: Option<Transaction>,
-    /// The refusal of a `WATCH`. The client may have sent its transaction before reading it.
-    refused_watch: Option<Error>,
     /// Why the node cannot judge the credentials of the current command.
     doubt: Option<Failure>,
     /// Whether the connection's certificate, if any, was checked against current metadata.
@@ -40,14 +41,14 @@ pub(super) struct Session {
     /// The caller before any `AUTH`.
     connected: Caller,
     id: u64,
-    name: Option<Bytes>,
+    pub(super) name: Option<Bytes>,
 }
 
 impl Session {
     pub(super) fn new(backend: Arc<Backend>, caller: Caller) -> Self {
         // A certificate lets it in before its first command.
         caller.is_admitted(&backend);
-        let id = backend.next_number() + 1;
+        let id = caller.meter.number;
         let database = Arc::new(Database::first(backend, caller.clone()));
         Self {
             database,
@@ -55,7 +56,6 @@ impl Session {
             is_closing: false,
             accepted: VecDeque::new(),
             transaction: None,
-            refused_watch: None,
             doubt: None,
             is_verified: false,
             has_sent_command: false,
@@ -114,13 +114,19 @@ impl Session {
             transaction.queue(command, arguments)?;
             return Ok(ready(Ok(Reply::Status("QUEUED"))).boxed());
         }
-        match command.run {
-            Run::Session(run) => Ok(ready(run(self, &arguments)).boxed()),
-            Run::Database(run) => {
-                self.database.may(command.access)?;
-                Ok(run(Arc::clone(&self.database), arguments))
-            }
+        if let Some(transaction) = self.transaction.take_if(|_| command.name == "exec") {
+            return transaction.execute(self);
         }
+        let database = || self.database.may(command.access).map(|()| Arc::clone(&self.database));
+        Ok(match command.run {
+            Run::Session(run) => ready(run(self, &arguments)).boxed(),
+            Run::Database(run) | Run::Keys(run, ..) => run(database()?, arguments),
+            Run::Key(parse) => {
+                let (database, key, call) = (database()?, key_of(&arguments)?, parse(&arguments)?);
+                async move { database.call(&key, &call).await }.boxed()
+            }
+            Run::Script => Eval::parse(database()?, command, &arguments)?.run().boxed(),
+        })
     }
 
     /// Keeps the transaction that a refused command belongs to from writing, and returns the reply.
@@ -130,7 +136,9 @@ impl Session {
         }
         match &mut self.transaction {
             Some(transaction) => transaction.abort(None),
-            None if name.eq_ignore_ascii_case(b"watch") => self.refused_watch = Some(error.clone()),
+            None if name.eq_ignore_ascii_case(b"watch") => {
+                *self.database.watch() = Watch::Failed(error.clone());
+            }
             None => {}
         }
         error
@@ -219,20 +227,8 @@ impl Session {
         if self.transaction.is_some() {
             return Err(Error::new("MULTI calls can not be nested"));
         }
-        let transaction = self.transaction.insert(Transaction::new(Arc::clone(&self.database)));
-        if let Some(error) = self.refused_watch.take() {
-            transaction.abort(Some(&error));
-        }
+        self.transaction = Some(Transaction::new(Arc::clone(&self.database)));
         Ok(OK)
-    }
-
-    pub(super) fn exec(&mut self) -> Outcome {
-        let mut commands =
-            self.transaction.take().ok_or_else(|| Error::new("EXEC without MULTI"))?.commit()?;
-        let count = commands.len();
-        commands.append(&mut self.accepted);
-        self.accepted = commands;
-        Ok(Reply::ArrayOfNext(count))
     }
 
     pub(super) fn discard(&mut self) -> Outcome {
@@ -240,7 +236,7 @@ impl Session {
     }
 
     pub(super) fn unwatch(&mut self) -> Reply {
-        self.refused_watch = None;
+        *self.database.watch() = Watch::Nothing;
         OK
     }
 
@@ -250,24 +246,14 @@ impl Session {
             ("SETNAME", [name]) => self.rename(name),
             ("GETNAME", []) => Ok(self.name.clone().map_or(Reply::Null, Reply::Bulk)),
             ("ID", []) => Ok(Reply::number(self.id)),
-            ("INFO", []) => Ok(self.describe()),
+            ("INFO", []) => Ok(client_info(&self.database)),
+            ("LIST", filter) => client_list(&self.database, filter),
             // Accepted for the handshakes of libraries, and ignored.
             ("SETINFO", [_, _]) | ("NO-EVICT" | "NO-TOUCH", [_]) => Ok(OK),
             (verb, _) => {
                 Err(Error::new(format_args!("unknown subcommand or wrong number of arguments for '{verb}'")))
             }
         }
-    }
-
-    /// Libraries fail if a numeric field is missing. Those about the internal buffers of Redis are zero.
-    fn describe(&self) -> Reply {
-        let name = String::from_utf8_lossy(self.name.as_deref().unwrap_or_default());
-        let (id, from, age) = (self.id, self.connected.from, self.opened.elapsed().as_secs());
-        let (number, resp) = (self.database.number, 2 + u8::from(self.is_resp3));
-        Reply::text(format!(
-            "id={id} addr={from} name={name} age={age} idle=0 flags=N db={number} sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free=0 \
-             argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=client|info user=default redir=-1 resp={resp}\n"
-        ))
     }
 
     fn rename(&mut self, name: &Bytes) -> Outcome {

@@ -10,84 +10,72 @@ use dynamo_core::gateway::{Command, Expiry};
 use futures_util::future::{join_all, try_join_all};
 use shared::error::Failure;
 use shared::key::Value;
+use shared::wire::update::{Operation, SetCondition};
 
 use super::AT_ONCE;
+use super::call::{Call, Format};
 use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
 use super::database::{Database, key_of, value_of};
 use super::expiry::{Unit, life_of};
-use super::table::NO_CONDITIONS;
 use crate::gateway::backend::Found;
 
-pub(super) async fn get(database: &Database, words: &[Bytes]) -> Outcome {
-    database.read(&key_of(words)?).await.map(value_of)
-}
-
-/// The arguments of SET.
-pub(super) struct Set {
-    value: Value,
-    /// `None`: KEEPTTL.
-    expiry: Option<Expiry>,
-    returns_old: bool,
-}
-
-pub(super) fn parse_set(words: &[Bytes]) -> Result<Set, Error> {
+pub(super) fn set(words: &[Bytes]) -> Result<Call, Error> {
     let [_, value, options @ ..] = words else { return Err(Error::syntax()) };
-    let mut set =
-        Set { value: Value(value.clone()), expiry: Some(Expiry::BucketDefault), returns_old: false };
+    let (mut expiry, mut condition, mut returns_old) =
+        (Some(Expiry::BucketDefault), SetCondition::Always, false);
     let mut options = options.iter();
     while let Some(option) = options.next() {
-        match keyword(option).as_str() {
-            "GET" => set.returns_old = true,
-            name @ ("NX" | "XX" | "IFEQ") => {
-                return Err(Error::new(format_args!("SET {name} is not supported: {NO_CONDITIONS}")));
-            }
-            _ if set.expiry != Some(Expiry::BucketDefault) => return Err(Error::syntax()),
-            "KEEPTTL" => set.expiry = None,
-            _ => set.expiry = Some(life_of(option, options.next().ok_or_else(Error::syntax)?, "set")?),
+        let mut argument = || options.next().ok_or_else(Error::syntax);
+        match (keyword(option).as_str(), &condition) {
+            ("GET", _) => returns_old = true,
+            ("NX", SetCondition::Always | SetCondition::Absent) => condition = SetCondition::Absent,
+            ("XX", SetCondition::Always | SetCondition::Present) => condition = SetCondition::Present,
+            ("IFEQ", SetCondition::Always) => condition = SetCondition::Equals(Value(argument()?.clone())),
+            _ if expiry != Some(Expiry::BucketDefault) => return Err(Error::syntax()),
+            ("KEEPTTL", _) => expiry = None,
+            _ => expiry = Some(life_of(option, argument()?, "set")?),
         }
     }
-    Ok(set)
+    let operation = Operation::Set { value: Value(value.clone()), expiry, condition, returns_old };
+    Ok(Call { operation, format: Format::Status })
 }
 
-pub(super) async fn set(database: &Database, words: &[Bytes]) -> Outcome {
-    let (key, Set { value, expiry, returns_old }) = (key_of(words)?, parse_set(words)?);
-    let command = Command::Set { value, expiry, context: database.seen(&key) };
-    if returns_old {
-        database.read_and_run(&key, command).await.map(value_of)
-    } else {
-        database.run(&key, command).await.map(|_| OK)
-    }
-}
-
-pub(super) async fn set_expiring(database: &Database, words: &[Bytes], unit: Unit) -> Outcome {
-    let (key, [_, time, value]) = (key_of(words)?, words) else { return Err(Error::syntax()) };
-    let life = unit.life(time, if unit == Unit::Seconds { "setex" } else { "psetex" })?;
-    database.set(&key, value.clone(), life).await.map(|()| OK)
-}
-
-pub(super) async fn get_set(database: &Database, words: &[Bytes]) -> Outcome {
-    set(database, &[words, &["GET".into()]].concat()).await
-}
-
-pub(super) async fn get_delete(database: &Database, words: &[Bytes]) -> Outcome {
-    database.read_and_run(&key_of(words)?, Command::TAKE).await.map(value_of)
-}
-
-pub(super) async fn length(database: &Database, words: &[Bytes]) -> Outcome {
-    Ok(Reply::number(database.peek(&key_of(words)?).await?.map_or(0, |entry| entry.value.len())))
-}
-
-pub(super) async fn range(database: &Database, words: &[Bytes]) -> Outcome {
-    let [_, first, last] = words else { return Err(Error::syntax()) };
-    let (first, last) = (integer(first)?, integer(last)?);
-    let value = database.peek(&key_of(words)?).await?.map(|entry| entry.value.0).unwrap_or_default();
-    let place = |index: i64| {
-        let distance = usize::try_from(index.unsigned_abs()).unwrap_or(usize::MAX);
-        if index < 0 { value.len().saturating_sub(distance) } else { distance }
+pub(super) fn set_expiring(words: &[Bytes], unit: Unit) -> Result<Call, Error> {
+    let [_, time, value] = words else { return Err(Error::syntax()) };
+    let expiry = Some(unit.life(time, if unit == Unit::Seconds { "setex" } else { "psetex" })?);
+    let operation = Operation::Set {
+        value: Value(value.clone()),
+        expiry,
+        condition: SetCondition::Always,
+        returns_old: false,
     };
-    let end = if last < first && first < 0 { 0 } else { place(last).saturating_add(1).min(value.len()) };
-    // A copy, so that a short reply does not keep the whole value outside the memory budget.
-    Ok(Reply::Bulk(Bytes::copy_from_slice(&value.slice(place(first).min(end)..end))))
+    Ok(Call { operation, format: Format::Status })
+}
+
+/// GETSET and SETNX.
+pub(super) fn set_with(words: &[Bytes], option: &'static str) -> Result<Call, Error> {
+    set(&[words, &[option.into()]].concat()).map(|call| call.operation.into())
+}
+
+pub(super) fn increment(words: &[Bytes], sign: i64) -> Result<Call, Error> {
+    let by = words.get(1).map_or(Ok(1), |word| integer(word))?.checked_mul(sign);
+    Ok(Operation::Increment(by.ok_or_else(|| Error::new("decrement would overflow"))?).into())
+}
+
+pub(super) fn with_value(words: &[Bytes], operation: fn(Value) -> Operation) -> Result<Call, Error> {
+    let [_, value] = words else { return Err(Error::syntax()) };
+    Ok(operation(Value(value.clone())).into())
+}
+
+pub(super) fn set_range(words: &[Bytes]) -> Result<Call, Error> {
+    let [_, offset, value] = words else { return Err(Error::syntax()) };
+    let offset = u64::try_from(integer(offset)?).map_err(|_| Error::new("offset is out of range"))?;
+    Ok(Operation::SetRange(offset, Value(value.clone())).into())
+}
+
+pub(super) fn range(words: &[Bytes]) -> Result<Call, Error> {
+    let [_, first, last] = words else { return Err(Error::syntax()) };
+    Ok(Operation::GetRange(integer(first)?, integer(last)?).into())
 }
 
 pub(super) async fn get_many(database: &Database, words: &[Bytes]) -> Outcome {
@@ -160,5 +148,5 @@ pub(super) fn parse_set_with_context(words: &[Bytes]) -> Result<Command, Error> 
 }
 
 pub(super) async fn set_with_context(database: &Database, words: &[Bytes]) -> Outcome {
-    database.run(&key_of(words)?, parse_set_with_context(words)?).await.map(|_| OK)
+    database.apply(&key_of(words)?, parse_set_with_context(words)?, None, false).await.map(|()| OK)
 }

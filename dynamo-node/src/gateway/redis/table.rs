@@ -5,12 +5,15 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use shared::key::Key;
+use shared::wire::update::Operation;
 
+use super::call::{Call, Combine, Format, Parse};
 use super::codec::{Error, Outcome, keyword};
-use super::database::Database;
+use super::database::{Database, key_of};
 use super::expiry::{self, Unit};
 use super::session::Session;
-use super::{info, keyspace, server, strings};
+use super::{diagnostics, info, keyspace, scripts, server, strings, watch};
 use crate::gateway::access::Access::{self, Read, Write};
 use crate::gateway::memory::Claim;
 
@@ -31,6 +34,25 @@ impl Command {
         arguments.iter().step_by(self.step.max(1)).take(usize::try_from(self.last_key).unwrap_or(usize::MAX))
     }
 
+    /// What it does to each of its keys.
+    pub(super) fn calls(&self, arguments: &[Bytes]) -> Result<Vec<(Key, Call)>, Error> {
+        let (parse, step) = match self.run {
+            Run::Key(parse) => (parse, usize::MAX),
+            Run::Keys(_, parse, _) => (parse, self.step),
+            _ => {
+                return Err(Error::new(format_args!(
+                    "{} is not supported in scripts",
+                    self.name.to_uppercase()
+                )));
+            }
+        };
+        arguments.chunks(step).map(|words| Ok((key_of(words)?, parse(words)?))).collect()
+    }
+
+    pub(super) fn combine(&self) -> Combine {
+        if let Run::Keys(_, _, combine) = self.run { combine } else { Combine::Last }
+    }
+
     pub(super) fn claim(&self, arguments: &[Bytes]) -> Claim {
         let returns_value = match self.name {
             "set" => arguments.iter().skip(2).any(|option| option.eq_ignore_ascii_case(b"get")),
@@ -44,10 +66,34 @@ impl Command {
     }
 }
 
-/// How a command is answered. Both get the arguments without the name.
+/// How a command is answered. Each gets the arguments without the name.
 pub(super) enum Run {
     Session(fn(&mut Session, &[Bytes]) -> Outcome),
-    Database(fn(Arc<Database>, Vec<Bytes>) -> BoxFuture<'static, Outcome>),
+    Database(Start),
+    /// One operation on one key.
+    Key(Parse),
+    /// On several keys: how it runs by itself, and how transactions and scripts split it.
+    Keys(Start, Parse, Combine),
+    /// EVAL or a variant. Its key is known only when it runs.
+    Script,
+}
+
+type Start = fn(Arc<Database>, Vec<Bytes>) -> BoxFuture<'static, Outcome>;
+
+const fn key(name: &'static str, arity: isize, access: Access, parse: Parse) -> Command {
+    Command { name, arity, access, last_key: 1, step: 1, run: Run::Key(parse) }
+}
+
+const fn split(mut command: Command, combine: Combine, parse: Parse) -> Command {
+    if let Run::Database(start) = command.run {
+        command.run = Run::Keys(start, parse, combine);
+    }
+    command
+}
+
+/// The commands that a script calls are checked for write access.
+const fn script(name: &'static str) -> Command {
+    Command { name, arity: -3, access: Read, last_key: 0, step: 0, run: Run::Script }
 }
 
 const fn session(name: &'static str, arity: isize, run: fn(&mut Session, &[Bytes]) -> Outcome) -> Command {
@@ -60,55 +106,69 @@ const KEYS: (i8, usize) = (-1, 1);
 const PAIRS: (i8, usize) = (-1, 2);
 
 macro_rules! data {
-    ($name:literal, $arity:literal, $access:ident, $keys:ident, $run:path $(, $more:expr)*) => {
+    ($name:literal, $arity:literal, $access:ident, $keys:ident, $run:path) => {
         Command {
             name: $name,
             arity: $arity,
             access: $access,
             last_key: $keys.0,
             step: $keys.1,
-            run: Run::Database(|database, words| async move { $run(&database, &words $(, $more)*).await }.boxed()),
+            run: Run::Database(|database, words| async move { $run(&database, &words).await }.boxed()),
         }
     };
 }
 
-/// A command with options or values also needs a line in `check`.
+/// A `data!` command with options or values also needs a line in `check`.
 pub(super) static COMMANDS: &[Command] = &[
-    data!("get", 2, Read, ONE_KEY, strings::get),
-    data!("set", -3, Write, ONE_KEY, strings::set),
-    data!("setex", 4, Write, ONE_KEY, strings::set_expiring, Unit::Seconds),
-    data!("psetex", 4, Write, ONE_KEY, strings::set_expiring, Unit::Milliseconds),
-    data!("getset", 3, Write, ONE_KEY, strings::get_set),
-    data!("getdel", 2, Write, ONE_KEY, strings::get_delete),
-    data!("getrange", 4, Read, ONE_KEY, strings::range),
-    data!("substr", 4, Read, ONE_KEY, strings::range),
-    data!("strlen", 2, Read, ONE_KEY, strings::length),
-    data!("mget", -2, Read, KEYS, strings::get_many),
-    data!("mset", -3, Write, PAIRS, strings::set_many),
+    key("get", 2, Read, |_| Ok(Operation::Get.into())),
+    key("set", -3, Write, strings::set),
+    key("setex", 4, Write, |words| strings::set_expiring(words, Unit::Seconds)),
+    key("psetex", 4, Write, |words| strings::set_expiring(words, Unit::Milliseconds)),
+    key("getset", 3, Write, |words| strings::set_with(words, "GET")),
+    key("getdel", 2, Write, |_| Ok(Operation::TAKE.into())),
+    key("setnx", 3, Write, |words| strings::set_with(words, "NX")),
+    key("incr", 2, Write, |words| strings::increment(words, 1)),
+    key("incrby", 3, Write, |words| strings::increment(words, 1)),
+    key("decr", 2, Write, |words| strings::increment(words, -1)),
+    key("decrby", 3, Write, |words| strings::increment(words, -1)),
+    key("incrbyfloat", 3, Write, |words| strings::with_value(words, Operation::IncrementFloat)),
+    key("append", 3, Write, |words| strings::with_value(words, Operation::Append)),
+    key("setrange", 4, Write, strings::set_range),
+    key("getrange", 4, Read, strings::range),
+    key("substr", 4, Read, strings::range),
+    key("strlen", 2, Read, |_| Ok(Operation::Length.into())),
+    split(data!("mget", -2, Read, KEYS, strings::get_many), Combine::Array, |_| Ok(Operation::Get.into())),
+    split(data!("mset", -3, Write, PAIRS, strings::set_many), Combine::Last, strings::set),
     data!("dynamo.get", 2, Read, ONE_KEY, strings::get_siblings),
     data!("dynamo.set", -4, Write, ONE_KEY, strings::set_with_context),
-    data!("del", -2, Write, KEYS, keyspace::delete),
-    data!("unlink", -2, Write, KEYS, keyspace::delete),
-    data!("exists", -2, Read, KEYS, keyspace::exists),
-    data!("touch", -2, Read, KEYS, keyspace::exists),
-    data!("type", 2, Read, ONE_KEY, keyspace::kind),
+    split(data!("del", -2, Write, KEYS, keyspace::delete), Combine::Sum, |_| Ok(Operation::Delete.into())),
+    split(data!("unlink", -2, Write, KEYS, keyspace::delete), Combine::Sum, |_| Ok(Operation::Delete.into())),
+    split(data!("exists", -2, Read, KEYS, keyspace::exists), Combine::Sum, |_| Ok(Operation::Exists.into())),
+    split(data!("touch", -2, Read, KEYS, keyspace::exists), Combine::Sum, |_| Ok(Operation::Exists.into())),
+    key("type", 2, Read, |_| Ok(Call { operation: Operation::Exists, format: Format::Type })),
     data!("scan", -2, Read, NO_KEY, keyspace::scan),
     data!("keys", 2, Read, NO_KEY, keyspace::keys),
     data!("dbsize", 1, Read, NO_KEY, keyspace::size),
     data!("flushdb", -1, Write, NO_KEY, keyspace::flush),
     data!("flushall", -1, Write, NO_KEY, keyspace::flush_all),
-    data!("getex", -2, Write, ONE_KEY, expiry::get_expiring),
-    data!("expire", -3, Write, ONE_KEY, expiry::expire, Unit::Seconds),
-    data!("pexpire", -3, Write, ONE_KEY, expiry::expire, Unit::Milliseconds),
-    data!("expireat", -3, Write, ONE_KEY, expiry::expire, Unit::UnixSeconds),
-    data!("pexpireat", -3, Write, ONE_KEY, expiry::expire, Unit::UnixMilliseconds),
-    data!("persist", 2, Write, ONE_KEY, expiry::persist),
-    data!("ttl", 2, Read, ONE_KEY, expiry::tell, Unit::Seconds),
-    data!("pttl", 2, Read, ONE_KEY, expiry::tell, Unit::Milliseconds),
-    data!("expiretime", 2, Read, ONE_KEY, expiry::tell, Unit::UnixSeconds),
-    data!("pexpiretime", 2, Read, ONE_KEY, expiry::tell, Unit::UnixMilliseconds),
+    key("getex", -2, Write, expiry::get_expiring),
+    key("expire", -3, Write, |words| expiry::expire(words, Unit::Seconds)),
+    key("pexpire", -3, Write, |words| expiry::expire(words, Unit::Milliseconds)),
+    key("expireat", -3, Write, |words| expiry::expire(words, Unit::UnixSeconds)),
+    key("pexpireat", -3, Write, |words| expiry::expire(words, Unit::UnixMilliseconds)),
+    key("persist", 2, Write, |_| Ok(expiry::PERSIST.into())),
+    key("ttl", 2, Read, |_| Ok(expiry::ttl(Unit::Seconds))),
+    key("pttl", 2, Read, |_| Ok(expiry::ttl(Unit::Milliseconds))),
+    key("expiretime", 2, Read, |_| Ok(expiry::ttl(Unit::UnixSeconds))),
+    key("pexpiretime", 2, Read, |_| Ok(expiry::ttl(Unit::UnixMilliseconds))),
+    script("eval"),
+    script("evalsha"),
+    script("eval_ro"),
+    script("evalsha_ro"),
+    data!("script", -2, Read, NO_KEY, scripts::script),
+    data!("watch", -2, Read, KEYS, watch::watch),
     session("multi", 1, |session, _| session.multi()),
-    session("exec", 1, |session, _| session.exec()),
+    session("exec", 1, |_, _| Err(Error::new("EXEC without MULTI"))),
     session("discard", 1, |session, _| session.discard()),
     session("unwatch", 1, |session, _| Ok(session.unwatch())),
     session("hello", -1, Session::hello),
@@ -120,34 +180,22 @@ pub(super) static COMMANDS: &[Command] = &[
     session("ping", -1, |_, words| server::ping(words)),
     session("echo", 2, |_, words| server::ping(words)),
     session("time", 1, |_, _| Ok(server::time())),
-    session("info", -1, |session, words| Ok(info::info(&session.database.backend, words))),
+    session("info", -1, |session, words| Ok(info::info(&session.database, words))),
+    session("slowlog", -2, |session, words| diagnostics::slow_log(&session.database, words)),
+    data!("memory", -2, Read, NO_KEY, diagnostics::memory),
     session("role", 1, |_, _| Ok(server::role())),
-    session("config", -2, |session, words| server::config(&session.database.backend.config, words)),
+    session("config", -2, |session, words| server::config(&session.database.backend, words)),
     session("command", -1, |_, words| server::command(COMMANDS, words)),
 ];
 
-pub(super) const NO_CONDITIONS: &str = "both sides of a network partition accept writes, so two clients could both succeed; keep locks in a \
- consensus store, or write with DYNAMO.SET and merge";
-
 /// Commands of Redis that are not served, with why and what to do instead.
 const REFUSED: &[(&str, &str)] = &[
-    ("SETNX MSETNX RENAMENX", NO_CONDITIONS),
     (
-        "WATCH",
-        "an always-writable store cannot make EXEC conditional, so the next EXEC fails unless UNWATCH comes first; read with DYNAMO.GET, and write with DYNAMO.SET",
+        "MSETNX RENAME RENAMENX COPY MOVE SWAPDB BITOP",
+        "commands are atomic on one key only; use one command for each key",
     ),
-    (
-        "EVAL EVALSHA EVAL_RO EVALSHA_RO SCRIPT FCALL FCALL_RO FUNCTION",
-        "an always-writable store cannot run a script atomically; read with DYNAMO.GET, compute in the client, and write with DYNAMO.SET",
-    ),
-    (
-        "INCR INCRBY INCRBYFLOAT DECR DECRBY",
-        "concurrent increments would be lost; give each writer its own key and sum them",
-    ),
-    (
-        "APPEND SETRANGE SETBIT BITFIELD BITOP RENAME COPY MOVE SWAPDB",
-        "it could lose a concurrent write; read with DYNAMO.GET, and write with DYNAMO.SET",
-    ),
+    ("FCALL FCALL_RO FUNCTION", "there are no stored functions; use EVAL"),
+    ("SETBIT BITFIELD", "there are no bit operations; use SETRANGE or a script"),
     (
         "HSET HSETNX HMSET HGET HMGET HGETALL HDEL HEXISTS HINCRBY HINCRBYFLOAT HKEYS HVALS HLEN HSCAN SADD SREM SMEMBERS SISMEMBER SCARD SPOP \
          SSCAN SUNION SINTER SDIFF LPUSH RPUSH LPOP RPOP BLPOP BRPOP LRANGE LLEN LINDEX LSET LREM LTRIM LMOVE ZADD ZREM ZRANGE ZRANGEBYSCORE \
@@ -165,6 +213,14 @@ const REFUSED: &[(&str, &str)] = &[
         "acknowledged writes are already on W replicas; manage the cluster with dynamo-ctl",
     ),
 ];
+
+/// The name of a command that is refused with a reason.
+pub(super) fn known_name(name: &[u8]) -> Option<&'static str> {
+    REFUSED
+        .iter()
+        .flat_map(|(names, _)| names.split(' '))
+        .find(|known| known.as_bytes().eq_ignore_ascii_case(name))
+}
 
 /// The command of that name, if it takes so many arguments.
 pub(super) fn find(name: &[u8], arguments: usize) -> Result<&'static Command, Error> {

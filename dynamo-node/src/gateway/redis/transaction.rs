@@ -1,24 +1,33 @@
-//! The commands between `MULTI` and `EXEC`. None runs before `EXEC`, and none at all if one was refused. After `EXEC` they run like a
-//! pipeline, without isolation or rollback.
+//! The commands between `MULTI` and `EXEC`. None runs before `EXEC`, and none at all if one was refused.
 
-use std::collections::VecDeque;
+use std::slice;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, ready};
 use tokio::time::Instant;
 
 use super::check::check;
-use super::codec::{BYTES_MAX, Error};
-use super::database::Database;
-use super::decoder::{self, Request};
-use super::session::selected;
-use super::table::Command;
+use super::codec::{BYTES_MAX, Error, Outcome, Reply};
+use super::database::{Database, key_of};
+use super::exec::Plan;
+use super::session::{Session, selected};
+use super::table::{Command, Run};
+use super::watch::{Target, Watch, across_keys};
+use super::{decoder, eval};
 use crate::gateway::memory::{Charge, Exhausted, Pool};
+
+/// Roughly what the plan takes for each key of a command.
+const STEP_BYTES: usize = 512;
 
 pub(super) struct Transaction {
     /// The database that the next command will run in, after the queued `SELECT`s.
     database: Arc<Database>,
-    queued: VecDeque<Request>,
+    queued: Vec<(&'static Command, Vec<Bytes>)>,
+    watch: Watch,
+    /// The only key, where the transaction has to be atomic.
+    target: Option<Target>,
     /// Covers all queued commands.
     charge: Charge,
     begun: Instant,
@@ -26,45 +35,63 @@ pub(super) struct Transaction {
     aborted: Option<Error>,
 }
 
-fn size(arguments: &[Bytes]) -> usize {
-    size_of::<Request>() + decoder::size(arguments)
-}
-
 impl Transaction {
     pub(super) fn new(database: Arc<Database>) -> Self {
         let charge = database.backend.memory.buffers.charge();
-        Self { database, queued: VecDeque::new(), charge, begun: Instant::now(), aborted: None }
+        let watch = std::mem::take(&mut *database.watch());
+        let (target, aborted) = match &watch {
+            Watch::Key(target, _) => (Some(target.clone()), None),
+            Watch::Failed(error) => (None, Some(discarded(Some(error)))),
+            Watch::Nothing | Watch::Changed => (None, None),
+        };
+        Self { database, queued: Vec::new(), watch, target, charge, begun: Instant::now(), aborted }
     }
 
     /// The caller aborts the transaction if this fails.
     pub(super) fn queue(&mut self, command: &'static Command, arguments: Vec<Bytes>) -> Result<(), Error> {
         check(&self.database, command, &arguments)?;
+        let is_watching = matches!(self.watch, Watch::Key(..));
+        if (is_watching || !self.database.backend.config.multi_key_transactions)
+            && !self.stays_atomic(command, &arguments)?
+        {
+            return Err(if is_watching { across_keys() } else { not_atomic() });
+        }
         if command.name == "select" {
             self.database = selected(&self.database, &arguments)?;
         }
         if self.aborted.is_none() {
-            let bytes = size(&arguments);
+            let bytes = decoder::size(&arguments) + STEP_BYTES * command.keys(&arguments).len().max(1);
             if self.charge.bytes() + bytes > BYTES_MAX {
                 return Err(Error::new(
                     "the transaction is larger than 64 MiB and will not be executed; split it",
                 ));
             }
             self.charge.grow(bytes)?;
-            let charge = self.database.backend.memory.buffers.charge();
-            self.queued.push_back(Request {
-                name: command.name.into(),
-                command: Ok(command),
-                arguments,
-                charge,
-            });
+            self.queued.push((command, arguments));
         }
         Ok(())
+    }
+
+    fn stays_atomic(&mut self, command: &Command, arguments: &[Bytes]) -> Result<bool, Error> {
+        let keys: Vec<_> = match command.run {
+            Run::Session(_) => return Ok(command.name != "select"),
+            Run::Database(_) => return Ok(false),
+            Run::Script => eval::split(arguments)?.0.iter().take(1).collect(),
+            Run::Key(_) | Run::Keys(..) => command.keys(arguments).collect(),
+        };
+        for key in &keys {
+            let target = (self.database.number, key_of(slice::from_ref(key))?);
+            if *self.target.get_or_insert_with(|| target.clone()) != target {
+                return Ok(false);
+            }
+        }
+        Ok(!keys.is_empty())
     }
 
     /// Frees the queue, and makes `EXEC` fail. Without a reason, the client has already received one.
     pub(super) fn abort(&mut self, reason: Option<&Error>) {
         self.aborted.get_or_insert_with(|| discarded(reason));
-        self.queued = VecDeque::new();
+        self.queued = Vec::new();
         self.charge.set(0);
     }
 
@@ -75,12 +102,27 @@ impl Transaction {
         }
     }
 
-    /// The commands to run. From here on each has its own charge.
-    pub(super) fn commit(self) -> Result<VecDeque<Request>, Error> {
-        drop(self.charge);
-        self.queued.iter().for_each(|request| request.charge.set(size(&request.arguments)));
-        self.aborted.map_or(Ok(self.queued), Err)
+    pub(super) fn execute(self, session: &mut Session) -> Result<BoxFuture<'static, Outcome>, Error> {
+        self.aborted.map_or(Ok(()), Err)?;
+        let mut plan = Plan::new(&self.database, self.charge);
+        match self.watch {
+            Watch::Changed => return Ok(ready(Ok(Reply::NullArray)).boxed()),
+            Watch::Key(target, version) => {
+                plan.require(self.database.other(target.0).ok_or_else(across_keys)?, target, version);
+            }
+            Watch::Nothing | Watch::Failed(_) => {}
+        }
+        for (command, arguments) in self.queued {
+            plan.add(session, command, arguments).map_err(|error| discarded(Some(&error)))?;
+        }
+        Ok(plan.run().boxed())
     }
+}
+
+fn not_atomic() -> Error {
+    Error::new(
+        "a transaction on more than one key is not supported while gateway.multi_key_transactions is false; use one for each key",
+    )
 }
 
 /// The reply to an `EXEC` that executes nothing.

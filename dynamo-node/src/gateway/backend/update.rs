@@ -1,0 +1,41 @@
+//! Conditional writes.
+
+use dynamo_core::update::{Environment, check_enabled};
+use shared::error::Failure;
+use shared::wire::rpc::{Answer, Verb};
+use shared::wire::update::{Update, Updated};
+
+use super::{Backend, Bucket, unexpected_response};
+
+impl Backend {
+    /// It is retried only after failures that wrote nothing.
+    pub(in crate::gateway) async fn update(&self, update: Update) -> Result<Updated, Failure> {
+        match self.request(Verb::Update(update)).await? {
+            Answer::Updated(updated) => Ok(updated),
+            _ => Err(unexpected_response()),
+        }
+    }
+
+    /// Fails until the upgrade that enables updates is finished.
+    pub(in crate::gateway) fn check_updates(&self) -> Result<(), Failure> {
+        check_enabled(&self.declared()?.state)
+    }
+
+    pub(in crate::gateway) fn is_linearizable(&self, bucket: Bucket) -> bool {
+        self.declared().is_ok_and(|declared| declared.state.is_linearizable(bucket.id))
+    }
+
+    /// For evaluating operations here. `None` is a bucket that does not exist yet.
+    pub(in crate::gateway) fn environment(
+        &self,
+        bucket: Option<Bucket>,
+        now_ms: u64,
+    ) -> Result<Environment, Failure> {
+        let state = &self.declared()?.state;
+        Ok(Environment {
+            now_ms,
+            default_ttl_ms: bucket.and_then(|bucket| state.buckets.get(&bucket.id)?.time_to_live_ms),
+            value_bytes_max: bucket.map_or(state.value_bytes_max, |bucket| bucket.value_bytes_max),
+        })
+    }
+}

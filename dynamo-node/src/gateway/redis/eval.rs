@@ -1,0 +1,163 @@
+//! EVAL and its variants: a script's arguments, its one key, and the commands that it calls.
+
+use std::slice;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use bytes::Bytes;
+use dynamo_core::update::Draft;
+use shared::key::Key;
+
+use super::call::Combine;
+use super::codec::{Error, Outcome, Reply, integer};
+use super::database::{Database, key_of};
+use super::optimistic::{self, Step};
+use super::table::{self, Command};
+use super::{lua, scripts, server};
+use crate::gateway::access::Access;
+
+/// How often a script is restarted on a key that it did not declare first. A key that contains the time can change in between.
+const RESTARTS_MAX: usize = 3;
+
+/// One invocation of a script.
+pub(super) struct Eval {
+    database: Arc<Database>,
+    command: &'static str,
+    /// The source, or its SHA-1.
+    script: Bytes,
+    keys: Vec<Bytes>,
+    arguments: Vec<Bytes>,
+    source: OnceLock<Bytes>,
+    /// Checked at the first write, so that a read-only token can run scripts that only read.
+    write_permission: OnceLock<Result<(), Error>>,
+    /// The key that the last evaluation began with, if it was given another.
+    wanted: Mutex<Option<Key>>,
+}
+
+/// The `KEYS` and `ARGV` among the arguments of EVAL.
+pub(super) fn split(words: &[Bytes]) -> Result<(&[Bytes], &[Bytes]), Error> {
+    let [_, count, rest @ ..] = words else { return Err(Error::syntax()) };
+    let count =
+        usize::try_from(integer(count)?).map_err(|_| Error::new("Number of keys can't be negative"))?;
+    rest.split_at_checked(count)
+        .ok_or_else(|| Error::new("Number of keys can't be greater than number of args"))
+}
+
+impl Eval {
+    pub(super) fn parse(database: Arc<Database>, command: &Command, words: &[Bytes]) -> Result<Self, Error> {
+        let (keys, arguments) = split(words)?;
+        Ok(Self {
+            database,
+            command: command.name,
+            script: words.first().cloned().unwrap_or_default(),
+            keys: keys.to_vec(),
+            arguments: arguments.to_vec(),
+            source: OnceLock::new(),
+            write_permission: OnceLock::new(),
+            wanted: Mutex::default(),
+        })
+    }
+
+    pub(super) fn declared_key(&self) -> Option<Key> {
+        key_of(&self.keys).ok()
+    }
+
+    /// Comes before `evaluate`.
+    pub(super) async fn load(&self) -> Result<(), Error> {
+        self.database.backend.check_updates()?;
+        let source = if self.command.starts_with("evalsha") {
+            scripts::find(&self.database, &self.script).await?.ok_or_else(no_script)?
+        } else {
+            scripts::remember(&self.database, &self.script).await.map(|()| self.script.clone())?
+        };
+        self.source.get_or_init(|| source);
+        Ok(())
+    }
+
+    /// Runs it on whichever key it uses.
+    pub(super) async fn run(self) -> Outcome {
+        let eval = Arc::new(self);
+        let mut outcome = eval.run_on(eval.declared_key()).await?;
+        for _ in 0..RESTARTS_MAX {
+            let Some(key) = eval.replace_wanted(None) else { break };
+            outcome = eval.run_on(Some(key)).await?;
+        }
+        outcome
+    }
+
+    pub(super) async fn run_without_key(self) -> Outcome {
+        Arc::new(self).run_on(None).await?
+    }
+
+    async fn run_on(self: &Arc<Self>, key: Option<Key>) -> Result<Outcome, Error> {
+        let eval = Arc::clone(self);
+        if let Some(key) = key {
+            let outcomes = optimistic::run(&self.database, &key, vec![Step::Script(eval)], None).await?;
+            return Ok(Combine::Last.of(outcomes.into_iter().flatten()));
+        }
+        self.load().await?;
+        let mut draft = self.database.draft(None)?;
+        self.database.backend.scripts.on_worker(move || eval.evaluate(None, &mut draft)).await
+    }
+
+    /// Blocks while the script runs. An error leaves `draft` unchanged.
+    pub(super) fn evaluate(&self, key: Option<&Key>, draft: &mut Draft) -> Outcome {
+        let (mut changed, mut has_used_key) = (draft.clone(), false);
+        self.replace_wanted(None);
+        let reply =
+            lua::run(self.source.get().ok_or_else(no_script)?, &self.keys, &self.arguments, &mut |words| {
+                let (command, words) = match self.command(words) {
+                    Ok(found) => found,
+                    Err(error) => return Ok(Err(error)),
+                };
+                for used in command.keys(words).filter_map(|word| key_of(slice::from_ref(word)).ok()) {
+                    if Some(&used) != key {
+                        let error = other_key(&used);
+                        self.replace_wanted((!has_used_key).then_some(used));
+                        return Err(error);
+                    }
+                    has_used_key = true;
+                }
+                Ok(call(command, words, &mut changed))
+            })?;
+        *draft = changed;
+        Ok(reply)
+    }
+
+    /// The command that the script calls, if it may, and its arguments.
+    fn command<'a>(&self, words: &'a [Bytes]) -> Result<(&'static Command, &'a [Bytes]), Error> {
+        let (name, words) = words.split_first().ok_or_else(|| Error::new("redis.call needs a command"))?;
+        let command = table::find(name, words.len())?;
+        if command.access == Access::Write {
+            if self.command.ends_with("_ro") {
+                return Err(Error::new("Write commands are not allowed from read-only scripts"));
+            }
+            self.write_permission.get_or_init(|| self.database.may(Access::Write)).clone()?;
+        }
+        Ok((command, words))
+    }
+
+    fn replace_wanted(&self, key: Option<Key>) -> Option<Key> {
+        std::mem::replace(&mut self.wanted.lock().unwrap_or_else(PoisonError::into_inner), key)
+    }
+}
+
+fn call(command: &Command, words: &[Bytes], draft: &mut Draft) -> Outcome {
+    match command.name {
+        "ping" | "echo" => server::ping(words),
+        "time" => {
+            let parts = [draft.now_ms() / 1000, draft.now_ms() % 1000 * 1000];
+            Ok(Reply::Array(parts.map(|part| Reply::text(part.to_string())).into()))
+        }
+        _ => command.combine().of(command.calls(words)?.iter().map(|(key, call)| call.apply(key, draft))),
+    }
+}
+
+fn no_script() -> Error {
+    Error("NOSCRIPT No matching script. Please use EVAL.".to_owned())
+}
+
+fn other_key(key: &Key) -> Error {
+    Error::new(format_args!(
+        "a script on a second key ({key}) is not supported, and it wrote nothing; use one key, which inside MULTI must be KEYS[1]"
+    ))
+}

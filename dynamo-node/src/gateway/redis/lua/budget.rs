@@ -1,0 +1,50 @@
+//! Limits the work of one script, in Lua and in native functions together.
+
+use std::cell::{Cell, OnceCell};
+use std::time::{Duration, Instant};
+
+use super::{Error, failed};
+
+const STEPS_MAX: usize = 10_000_000;
+
+/// For scripts whose instructions are few but slow, such as copies of long strings.
+const TIME_MAX: Duration = Duration::from_secs(2);
+
+pub(super) struct Budget {
+    steps: Cell<usize>,
+    started: Instant,
+    stopped: OnceCell<Error>,
+}
+
+impl Budget {
+    pub(super) fn new() -> Self {
+        Self { steps: Cell::new(0), started: Instant::now(), stopped: OnceCell::new() }
+    }
+
+    /// A step is about the work of one instruction.
+    pub(super) fn spend(&self, steps: usize) -> mlua::Result<()> {
+        self.steps.set(self.steps.get().saturating_add(steps));
+        if self.steps.get() > STEPS_MAX {
+            return Err(self.stop(failed(&format!("limit of {STEPS_MAX} instructions exceeded"))));
+        }
+        Ok(())
+    }
+
+    /// Fails if the script was stopped or is out of time.
+    pub(super) fn check(&self) -> mlua::Result<()> {
+        if self.stopped.get().is_some() || self.started.elapsed() > TIME_MAX {
+            return Err(self.stop(failed(&format!("time limit of {TIME_MAX:?} exceeded"))));
+        }
+        Ok(())
+    }
+
+    /// Ends the script. The first reason is its reply.
+    pub(super) fn stop(&self, reason: Error) -> mlua::Error {
+        self.stopped.get_or_init(|| reason);
+        mlua::Error::runtime("the script was stopped")
+    }
+
+    pub(super) fn stopped(&self) -> Option<Error> {
+        self.stopped.get().cloned()
+    }
+}

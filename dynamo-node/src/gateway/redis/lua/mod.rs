@@ -1,0 +1,165 @@
+//! Runs a Lua 5.1 script in a sandbox. Every run has its own interpreter, so no state survives it.
+
+mod budget;
+mod convert;
+mod json;
+mod pattern;
+#[cfg(test)]
+mod tests;
+
+use std::fmt::Write;
+use std::rc::Rc;
+use std::sync::OnceLock;
+
+use bytes::Bytes;
+use mlua::chunk::ChunkMode;
+use mlua::{Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Table, Value, VmState};
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+
+use self::budget::Budget;
+use super::codec::{Error, Outcome, Reply};
+
+/// The compiler cannot be interrupted, so its input is limited.
+const SOURCE_BYTES_MAX: usize = 128 << 10;
+
+const MEMORY_BYTES_MAX: usize = 32 << 20;
+
+/// The budget is checked after so many instructions. One of them can copy megabytes.
+const HOOK_INTERVAL: u32 = 100;
+
+/// The cost of a caught error, which can hold memory outside the interpreter.
+const ERROR_STEPS: usize = 1000;
+
+/// Runs a command for a script. The outer error ends the script, and cannot be caught.
+pub(super) type Host<'a> = dyn FnMut(&[Bytes]) -> Result<Outcome, Error> + 'a;
+
+pub(super) fn sha1_hex(bytes: &[u8]) -> String {
+    digest(&SHA1_FOR_LEGACY_USE_ONLY, bytes).as_ref().iter().fold(String::new(), |mut hex, byte| {
+        let _ = write!(hex, "{byte:02x}");
+        hex
+    })
+}
+
+pub(super) fn check_size(source: &[u8]) -> Result<(), Error> {
+    if source.len() > SOURCE_BYTES_MAX {
+        return Err(Error::new(format_args!(
+            "scripts are limited to {SOURCE_BYTES_MAX} bytes; pass data in ARGV"
+        )));
+    }
+    Ok(())
+}
+
+pub(super) fn check_syntax(source: &[u8]) -> Result<(), Error> {
+    compile(source, StdLib::NONE).map(drop)
+}
+
+/// An error reply that the script returns is `Ok`: only a script that fails is rolled back.
+pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut Host<'_>) -> Outcome {
+    let (lua, script) = compile(source, StdLib::STRING | StdLib::TABLE | StdLib::MATH)?;
+    let budget = Rc::new(Budget::new());
+    let result = lua.scope(|scope| {
+        for (name, words) in [("KEYS", keys), ("ARGV", arguments)] {
+            lua.globals().raw_set(name, lua.create_sequence_from(words.iter().map(LuaString::wrap))?)?;
+        }
+        let natives = natives(&lua, &budget)?;
+        let call = scope.create_function_mut(|lua, (words, count): (Table, usize)| {
+            let outcome = match convert::words(&words, count)? {
+                Some(words) => host(&words).map_err(|error| budget.stop(error))?,
+                None => Err(Error::new("Lua redis lib command arguments must be strings or integers")),
+            };
+            convert::to_lua(lua, outcome.unwrap_or_else(Reply::Error), &budget)
+        })?;
+        natives.raw_set("call", call)?;
+        let start: Function = prelude(&lua)?.call(natives)?;
+        let hooked = Rc::clone(&budget);
+        lua.set_global_hook(HookTriggers::new().every_nth_instruction(HOOK_INTERVAL), move |_, _| {
+            hooked.spend(HOOK_INTERVAL as usize).and_then(|()| hooked.check()).map(|()| VmState::Continue)
+        })?;
+        let (has_returned, value): (bool, Value) = start.call(script)?;
+        Ok(match convert::to_reply(&value)? {
+            reply if has_returned => Ok(reply),
+            Reply::Error(error) => Err(error),
+            Reply::Bulk(message) => Err(failed(&convert::line(&message))),
+            _ => Err(failed("unknown error")),
+        })
+    });
+    budget.stopped().map_or_else(|| result.unwrap_or_else(|error| Err(failed(&message(&error)))), Err)
+}
+
+fn compile(source: &[u8], libraries: StdLib) -> Result<(Lua, Function), Error> {
+    check_size(source)?;
+    let compiled = Lua::new_with(libraries, LuaOptions::new()).and_then(|lua| {
+        lua.set_memory_limit(MEMORY_BYTES_MAX)?;
+        // The parser of Lua 5.1 does not protect the chunk's name from collection.
+        lua.gc_stop();
+        let script = lua.load(source).set_name("@user_script").set_mode(ChunkMode::Text).into_function()?;
+        lua.gc_restart();
+        Ok((lua, script))
+    });
+    compiled.map_err(|error| Error::new(format_args!("Error compiling script: {}", message(&error))))
+}
+
+/// Compiled once, which would otherwise take longer than a typical script.
+fn prelude(lua: &Lua) -> mlua::Result<Function> {
+    static COMPILED: OnceLock<Vec<u8>> = OnceLock::new();
+    lua.gc_stop();
+    let prelude = match COMPILED.get() {
+        Some(compiled) => lua.load(compiled.as_slice()).set_mode(ChunkMode::Binary).into_function()?,
+        None => lua.load(include_str!("prelude.lua")).set_name("@sandbox").into_function()?,
+    };
+    lua.gc_restart();
+    COMPILED.get_or_init(|| prelude.dump(false));
+    Ok(prelude)
+}
+
+/// What the prelude builds on.
+fn natives(lua: &Lua, budget: &Rc<Budget>) -> mlua::Result<Table> {
+    let natives = lua.create_table()?;
+    macro_rules! define {
+        ($name:literal, $function:expr) => {
+            let budget = Rc::clone(budget);
+            natives.raw_set(
+                $name,
+                lua.create_function(move |lua, arguments| $function(lua, &*budget, arguments))?,
+            )?;
+        };
+    }
+    define!("find", pattern::find);
+    define!("encode", |lua, budget, value: Value| json::encode(lua, budget, &value));
+    define!("decode", |lua, budget, text: LuaString| json::decode(lua, budget, &text.as_bytes()));
+    define!("caught", caught);
+    define!("spend", |_, budget: &Budget, steps| budget.spend(steps));
+    natives.raw_set("sha1hex", lua.create_function(|_, text: LuaString| Ok(sha1_hex(&text.as_bytes())))?)?;
+    natives.raw_set("null", Value::NULL)?;
+    natives.raw_set("seed", getrandom::u32().unwrap_or(0))?;
+    Ok(natives)
+}
+
+/// Sees every error that `pcall` catches, and raises it again if the script has to end.
+fn caught(lua: &Lua, budget: &Budget, error: Value) -> mlua::Result<Value> {
+    budget.spend(ERROR_STEPS).and_then(|()| budget.check())?;
+    let error = match error {
+        Value::Error(error) => Value::String(lua.create_string(message(&error))?),
+        error => error,
+    };
+    if error.as_string().is_some_and(|text| *text == "not enough memory") {
+        return Err(budget.stop(failed(&format!("memory limit of {} MiB exceeded", MEMORY_BYTES_MAX >> 20))));
+    }
+    Ok(error)
+}
+
+/// Without the traceback.
+fn message(error: &mlua::Error) -> String {
+    match error {
+        mlua::Error::CallbackError { cause, .. } => message(cause),
+        mlua::Error::MemoryError(_) => "not enough memory".to_owned(),
+        mlua::Error::RuntimeError(text) | mlua::Error::SyntaxError { message: text, .. } => {
+            convert::line(text.lines().next().unwrap_or_default().as_bytes())
+        }
+        error => error.to_string(),
+    }
+}
+
+fn failed(why: &str) -> Error {
+    Error::new(format_args!("{why}; the script wrote nothing"))
+}
