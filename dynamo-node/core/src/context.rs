@@ -71,6 +71,9 @@ pub(crate) struct Context<'a> {
     pub(crate) own: &'a mut VecDeque<Body>,
     /// Rows that were met here and cannot be read: they are refilled when the input is dealt with.
     pub(crate) damaged: &'a mut Vec<Row>,
+    /// How long the store took for the request's work that has just completed, in microseconds.
+    pub(crate) disk_us: u32,
+    pub(crate) timing: crate::coordinator::timing::Observed,
 }
 
 impl Context<'_> {
@@ -81,6 +84,7 @@ impl Context<'_> {
         }
         let (from, boot, edition) = (self.me.node, self.boot, self.edition);
         let envelope = Envelope { from, boot, to, edition, is_draining: self.is_draining, body };
+        self.timing.has_sent = true;
         self.effects.push(Effect::Send(envelope));
     }
 
@@ -170,6 +174,7 @@ impl Context<'_> {
         let is_busy = matches!(result, Err(Failure::Busy { .. }));
         let mut response = Response::new(state_version, result);
         response.wall_ms = Some(self.cluster_time.0);
+        (response.timing, self.timing.has_answered) = (self.timing.so_far, true);
         response.is_draining = self.is_draining;
         response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
         match caller {

@@ -27,4 +27,28 @@ pub struct Flaws {
     pub never_waits_longer: bool,
     /// A node ignores the clocks of the other members (rule P5).
     pub trusts_own_clock: bool,
+    /// A proposer neither asks its own store first nor waits for it (rule P17).
+    pub sends_before_sync: bool,
+    /// A node that lost data votes after repairing from one owner (rule P17).
+    pub votes_after_one_peer: bool,
+    /// Ballots omit the purge epoch (rule P17).
+    pub ballot_without_epoch: bool,
+    /// An accept of an outdated purge epoch is resent under the new one (rule P17).
+    pub restamps_accept: bool,
+    /// A record is purged with its pending proposal (rule P17).
+    pub reaps_pending: bool,
+    /// An acceptor acknowledges a proposal that it only holds a copy of (rule P17).
+    pub counts_copies: bool,
+    /// A proposer ignores the pending proposal that it finds (rule P17).
+    pub ignores_pending: bool,
+    /// A proposal takes its dot from an actor of plain writes (rule P17).
+    pub partition_actor: bool,
+    /// A round in a moving partition asks only the old owners (rule P17).
+    pub old_list_quorum: bool,
+    /// Fallbacks vote for absent owners (rule P17).
+    pub fallback_votes: bool,
+    /// An update is forwarded again after silence (rule P17).
+    pub resends_after_silence: bool,
+    /// A proposer judges expiry by its own clock (rule P17).
+    pub single_clock_expiry: bool,
 }

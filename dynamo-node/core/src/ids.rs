@@ -100,6 +100,11 @@ impl OpId {
         shards.giver_of(self.sequence)
     }
 
+    /// Which shard or module numbered it.
+    pub(crate) fn giver(self) -> u64 {
+        self.sequence % GIVERS
+    }
+
     /// The how-manieth of its giver it is.
     pub(crate) fn number(self) -> u64 {
         self.sequence / GIVERS

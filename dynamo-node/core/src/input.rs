@@ -1,6 +1,7 @@
 //! The core's inputs: every event that a node handles.
 
-use shared::id::NodeId;
+use shared::id::{BucketId, NodeId};
+use shared::key::Key;
 use shared::level::Durability;
 use shared::token::Token;
 use shared::wire::admin::Admin;
@@ -71,11 +72,19 @@ impl Input {
 pub fn shard_of_request(request: &Request, shards: ShardCount) -> ShardId {
     match &request.verb {
         _ if shards == ShardCount::ONE => ShardId::default(),
-        Verb::Get(get) | Verb::Trace(Traced::Get(get)) => shards.of(Token::of(get.bucket, &get.key)),
-        Verb::Put(put) | Verb::Trace(Traced::Put(put)) => shards.of(Token::of(put.bucket, &put.key)),
         Verb::Scan(scan) => shards.of(scan.first),
         Verb::Records(scan) | Verb::Digests(scan) => shards.of(scan.first),
-        _ => ShardId::default(),
+        verb => key_of(verb).map_or_else(ShardId::default, |(bucket, key)| shards.of(Token::of(bucket, key))),
+    }
+}
+
+/// The key of a single-key request.
+pub(crate) fn key_of(verb: &Verb) -> Option<(BucketId, &Key)> {
+    match verb {
+        Verb::Get(get) | Verb::Trace(Traced::Get(get)) => Some((get.bucket, &get.key)),
+        Verb::Put(put) | Verb::Trace(Traced::Put(put)) => Some((put.bucket, &put.key)),
+        Verb::Update(update) | Verb::TraceUpdate(update) => Some((update.bucket, &update.key)),
+        _ => None,
     }
 }
 
@@ -85,6 +94,8 @@ pub fn shard_of_body(body: &Body, shards: ShardCount) -> Option<ShardId> {
         Body::Replicate(Replicate { row, .. })
         | Body::ReplicateEncoded(ReplicateEncoded { row, .. })
         | Body::Read { row, .. } => Some(shards.of(row.token())),
+        Body::AskVote(request) => Some(shards.of(request.row.token())),
+        Body::Voted(reply) => reply.op.shard(shards),
         Body::Scan(asked) => Some(shards.of(asked.first)),
         Body::Forward { request, .. } => Some(shard_of_request(request, shards)),
         Body::Stored { op, .. }

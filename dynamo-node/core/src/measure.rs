@@ -25,6 +25,21 @@ pub enum Ending {
     Unknown,
 }
 
+/// How a request that needed consensus ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Decision {
+    /// It changed its key.
+    Applied,
+    /// It could have changed its key, and did not.
+    NotMet,
+    /// It only read.
+    Read,
+    /// It failed with nothing written.
+    Failed,
+    /// It may have been applied.
+    Unknown,
+}
+
 /// One thing that was measured by the coordinator of an operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Measure {
@@ -39,6 +54,17 @@ pub enum Measure {
         /// Whether it was the one that decided the quorum.
         decided: bool,
         /// Since the operation began, in microseconds.
+        after_us: u64,
+    },
+    /// A proposer answered a request.
+    Conditional {
+        /// How it ended.
+        decision: Decision,
+        /// Whether it waited for an earlier round.
+        was_queued: bool,
+        /// How often its round was preempted.
+        retries: u32,
+        /// Since it arrived, in microseconds.
         after_us: u64,
     },
     /// A client was answered.

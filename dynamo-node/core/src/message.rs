@@ -5,6 +5,7 @@
 
 mod scan;
 mod stream;
+mod vote;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -31,6 +32,7 @@ use crate::version::{Actor, Stamp};
 
 pub use scan::*;
 pub use stream::{StreamReply, StreamRequest};
+pub use vote::{KeyVote, Question, VoteReply, VoteRequest};
 
 /// A message with its ends. The link's certificate has to name `from`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -65,6 +67,9 @@ pub enum Body {
         /// A higher last-writer-wins stamp that is stored here (rule P5).
         #[serde(with = "InfoSince::<3>")]
         outranked_by: Option<Stamp>,
+        /// How long the store took, in microseconds.
+        #[serde(with = "InfoSince::<3>")]
+        disk_us: u32,
     },
     /// The record of that operation was refused; nothing was stored.
     NotStored {
@@ -111,6 +116,9 @@ pub enum Body {
         standing: Standing,
         /// The reap epoch before it was read.
         stamped: u64,
+        /// How long the store took, in microseconds.
+        #[serde(with = "InfoSince::<3>")]
+        disk_us: u32,
     },
     /// Coordinate this request for a client of mine; you are an owner, or no owner can be reached.
     Forward {
@@ -180,6 +188,10 @@ pub enum Body {
     AskVersion(#[serde(with = "MessageSince::<3>")] OpId),
     /// The answer to [`Body::AskVersion`].
     Version(#[serde(with = "MessageSince::<3>")] (OpId, KnownVersion)),
+    /// Part of the consensus on a key. Wants [`Body::Voted`].
+    AskVote(#[serde(with = "MessageSince::<3>")] Box<VoteRequest>),
+    /// The answer to [`Body::AskVote`].
+    Voted(#[serde(with = "MessageSince::<3>")] Box<VoteReply>),
 }
 
 /// How far a member's cluster metadata is.

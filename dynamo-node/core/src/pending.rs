@@ -14,7 +14,7 @@ use crate::time::Instant;
 
 pub(crate) use steps::{
     About, AfterSync, ExchangeStep, HandoffStep, Origin, Page, ReapStep, RepairStep, ReplicaStep, RetireStep,
-    ScanStep,
+    ScanStep, VoteKind, VoteStep,
 };
 
 /// How many bytes of values may wait for the store before new writes are refused.
@@ -29,6 +29,8 @@ pub(crate) enum Pending {
     Replica(ReplicaStep),
     /// The replica, for a batch of a scan.
     Scan(Box<ScanStep>),
+    /// The acceptor, for a vote on a key.
+    Acceptor(Box<VoteStep>),
     /// The hand-off of hints.
     Handoff(HandoffStep),
     /// The comparison of replicas.
@@ -58,7 +60,7 @@ pub(crate) enum Pending {
 impl Pending {
     /// Whether a shard waits for it.
     pub(crate) fn is_of_shard(&self) -> bool {
-        matches!(self, Self::Coordinator(_) | Self::Replica(_) | Self::Scan(_))
+        matches!(self, Self::Coordinator(_) | Self::Replica(_) | Self::Scan(_) | Self::Acceptor(_))
     }
 
     /// Whether no client waits for it.

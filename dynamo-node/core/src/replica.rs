@@ -3,6 +3,7 @@
 //! An acknowledgement follows the sync and reports the durability reached (rule P11). A write that cannot be
 //! stored is rejected at once, so that the coordinator can try another node.
 
+pub(crate) mod acceptor;
 pub(crate) mod scan;
 
 use shared::id::NodeId;
@@ -38,7 +39,7 @@ pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Re
             cx.counters.hints_kept += 1;
             OpKind::Keep { owner, body: HintBody::Full(record), stamped }
         }
-        _ if refills => OpKind::Refill { record, stamped },
+        _ if refills && !view.state().has_consensus() => OpKind::Refill { record, stamped },
         _ => OpKind::Merge { record, stamped },
     };
     let pending = Pending::Replica(ReplicaStep::Store {
@@ -144,7 +145,7 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
             };
             // It is worth what it was worth all the while: the store may have lost something since it was asked.
             let standing = view.standing(row).max(*standing);
-            cx.send(*to, Body::Holding { op: *op, held, standing, stamped });
+            cx.send(*to, Body::Holding { op: *op, held, standing, stamped, disk_us: cx.disk_us });
         }
         (ReplicaStep::Store { .. }, Outcome::Lane(effected)) => {
             cx.counters.lww_losses += effected.losses.lww;
@@ -157,7 +158,7 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
 /// The store has synced: now it may be said.
 pub(crate) fn synced(cx: &mut Context<'_>, step: &ReplicaStep, durability: Durability) {
     if let &ReplicaStep::Store { to, op, stands_in_for, outranked_by, .. } = step {
-        cx.send(to, Body::Stored { op, stands_in_for, durability, outranked_by });
+        cx.send(to, Body::Stored { op, stands_in_for, durability, outranked_by, disk_us: cx.disk_us });
     }
 }
 
@@ -177,7 +178,10 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFa
         }
         ReplicaStep::Read { to, op, standing, .. } => {
             // Without a record the stamp says nothing.
-            cx.send(to, Body::Holding { op, held: Held::Unreadable, standing, stamped: 0 });
+            cx.send(
+                to,
+                Body::Holding { op, held: Held::Unreadable, standing, stamped: 0, disk_us: cx.disk_us },
+            );
         }
     }
 }

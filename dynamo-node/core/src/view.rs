@@ -73,6 +73,21 @@ impl<'a> View<'a> {
         }
     }
 
+    /// Whether this node has all the votes that it ever gave on a row (rule P17).
+    pub(crate) fn may_vote(&self, row: &Row) -> bool {
+        self.members
+            .caught_up
+            .voting
+            .may_vote(self.state(), self.partition_of(row), |node| !self.members.is_not_down(node))
+    }
+
+    /// Whether this node may run consensus rounds on a row.
+    pub(crate) fn may_propose(&self, row: &Row) -> bool {
+        self.state().has_consensus()
+            && self.placed(row).readers().contains(&self.members.me)
+            && self.may_vote(row)
+    }
+
     /// Whether the bucket of a row was deleted: then nothing of it is taken in, coordinated, read or listed.
     pub(crate) fn is_retired(&self, row: &Row) -> bool {
         self.state().retired.contains_key(&row.bucket())

@@ -21,10 +21,10 @@ pub(super) const PEERS_MAX: usize = 64;
 
 /// Times, counted. What never has any takes no room.
 #[derive(Debug, Default)]
-struct Times(Option<Hdr<u32>>);
+pub(super) struct Times(Option<Hdr<u32>>);
 
 impl Times {
-    fn record(&mut self, after_us: u64) {
+    pub(super) fn record(&mut self, after_us: u64) {
         self.0.get_or_insert_with(empty).saturating_record(after_us.clamp(1, LONGEST_US));
     }
 
@@ -36,7 +36,7 @@ impl Times {
         }
     }
 
-    fn into_sample(self) -> Histogram {
+    pub(super) fn into_sample(self) -> Histogram {
         let Some(counted) = self.0 else { return Histogram::default() };
         let upper_us = |bound| u32::try_from(bound).unwrap_or(u32::MAX);
         let buckets = counted

@@ -19,8 +19,10 @@ use std::cmp::Reverse;
 
 use dynamo_core::measure::Measure;
 use dynamo_core::time::{Instant, Now};
+use shared::wire::conditional::ConditionalStats;
 use shared::wire::telemetry::Sample;
 
+use super::conditional::Counts;
 use super::hottest::{Hottest, SHOWN};
 use super::live::Live;
 
@@ -31,6 +33,7 @@ const SECOND_US: u64 = 1_000_000;
 pub struct Recorder {
     live: Live,
     hottest: Hottest,
+    conditional: Counts,
     /// The second that runs, from zero.
     second: u64,
     /// When it began, by the wall clock.
@@ -45,6 +48,7 @@ pub struct Second {
     live: Live,
     /// All but what was counted.
     sample: Sample,
+    pub(crate) conditional: ConditionalStats,
 }
 
 impl Recorder {
@@ -53,6 +57,7 @@ impl Recorder {
         Self {
             live: Live::new(),
             hottest: Hottest::new(),
+            conditional: Counts::default(),
             second: second_of(now.monotonic),
             began_ms: began_ms(now),
             gap_seconds: 0,
@@ -62,6 +67,9 @@ impl Recorder {
     /// Counts.
     pub fn measure(&mut self, measure: &Measure) {
         match *measure {
+            Measure::Conditional { decision, was_queued, retries, after_us } => {
+                self.conditional.record(decision, was_queued, retries, after_us);
+            }
             Measure::Counted { kind, node, rank, decided, after_us } => {
                 self.live.counted(kind, node, rank, decided, after_us);
             }
@@ -93,7 +101,7 @@ impl Recorder {
         (self.second..second).take(100).for_each(|_| self.hottest.forget());
         self.gap_seconds = second - self.second - 1;
         (self.second, self.began_ms) = (second, began_ms(now));
-        Some(Second { live, sample })
+        Some(Second { live, sample, conditional: std::mem::take(&mut self.conditional).into_stats() })
     }
 
     /// When the second that runs is over.
@@ -106,6 +114,7 @@ impl Second {
     /// Adds what another recorder has counted of other keys.
     pub(crate) fn add(&mut self, other: Self) {
         self.live.add(other.live);
+        self.conditional.absorb(&other.conditional);
         let hottest = &mut self.sample.hottest;
         hottest.extend(other.sample.hottest);
         hottest.sort_by_key(|key| (Reverse(key.per_kilosecond), key.token));

@@ -12,9 +12,11 @@ use crate::error::Failure;
 use crate::id::RequestId;
 use crate::map::{ClusterMap, ConflictPolicy};
 use crate::wire::client::{Get, Got, Keys, KeysPage, Listed, Listing, Put, Written};
+use crate::wire::conditional::UpdateTrace;
 use crate::wire::protocol::{InfoSince, MessageSince};
 use crate::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
 use crate::wire::trace::{Trace, Traced};
+use crate::wire::update::{Update, Updated};
 pub use batch::{BATCH_ITEMS_MAX, BatchItem, BatchOutcome};
 
 /// A request of a client.
@@ -128,6 +130,10 @@ pub enum Verb {
     Digests(#[serde(with = "MessageSince::<3>")] RecordScan),
     /// Runs up to [`BATCH_ITEMS_MAX`] gets and puts concurrently.
     Batch(#[serde(with = "MessageSince::<3>")] Vec<BatchItem>),
+    /// Reads and changes one key atomically (rule P17). Send it again only after a failure that changed nothing, never after silence.
+    Update(#[serde(with = "MessageSince::<3>")] Update),
+    /// Traces an update.
+    TraceUpdate(#[serde(with = "MessageSince::<3>")] Update),
 }
 
 /// The answer to a [`Request`].
@@ -146,12 +152,15 @@ pub struct Response {
     /// The cluster's time as the node estimates it, in milliseconds since 1970.
     #[serde(with = "InfoSince::<3>")]
     pub wall_ms: Option<u64>,
+    /// What the coordinator waited for. It travels between nodes only.
+    #[serde(with = "InfoSince::<3>")]
+    pub timing: Option<super::slowlog::Timing>,
 }
 
 impl Response {
     /// A response that carries only an outcome.
     pub fn new(state_version: u64, result: Result<Answer, Failure>) -> Self {
-        Self { state_version, is_draining: false, result, retry_after_ms: None, wall_ms: None }
+        Self { state_version, is_draining: false, result, retry_after_ms: None, wall_ms: None, timing: None }
     }
 }
 
@@ -182,4 +191,8 @@ pub enum Answer {
     Digests(#[serde(with = "MessageSince::<3>")] DigestPage),
     /// To [`Verb::Batch`], in the order of its items.
     Batch(#[serde(with = "MessageSince::<3>")] Vec<BatchOutcome>),
+    /// To [`Verb::Update`].
+    Updated(#[serde(with = "MessageSince::<3>")] Updated),
+    /// To [`Verb::TraceUpdate`].
+    UpdateTraced(#[serde(with = "MessageSince::<3>")] Box<UpdateTrace>),
 }

@@ -15,7 +15,8 @@ impl AntiEntropy {
     /// Begins comparisons with the peers that are up: one with each, or several in a rebuild.
     pub(super) fn catch_up(&mut self, cx: &mut Context<'_>, view: View<'_>, peers: &[NodeId]) {
         let caught_up = &view.members.caught_up;
-        if !caught_up.is_waiting() || caught_up.awaits_hints(view.members.liveness.up(), cx.now.monotonic) {
+        let is_behind = caught_up.is_waiting() || caught_up.voting.lacks_votes();
+        if !is_behind || caught_up.awaits_hints(view.members.liveness.up(), cx.now.monotonic) {
             return;
         }
         let slots = if caught_up.lacks_data() { cx.config.fills_at_once.max(1) } else { 1 };
@@ -37,7 +38,7 @@ impl AntiEntropy {
     /// Begins one of so many comparisons that may run at once. False if nothing is left for this peer.
     fn catch_up_with(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId, slots: usize) -> bool {
         let caught_up = &view.members.caught_up;
-        let wanting = || caught_up.wanting(peer, view.state(), cx.now.monotonic);
+        let wanting = || caught_up.wanting((peer, view.version_of(peer)), view.state(), cx.now.monotonic);
         if wanting().next().is_none() {
             return false;
         }

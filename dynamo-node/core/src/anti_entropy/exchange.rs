@@ -79,6 +79,7 @@ pub(super) struct Exchange {
     gaps: BTreeSet<PartitionId>,
     /// Whether the peer lacks data itself: having everything that it has then proves nothing.
     peer_lacks_data: bool,
+    peer_version: u64,
     course: Course,
     begun: Instant,
     /// When anything last moved.
@@ -132,6 +133,7 @@ impl Exchange {
             void: BTreeSet::new(),
             gaps: BTreeSet::new(),
             peer_lacks_data: false,
+            peer_version: view.version_of(peer),
             course: Course::default(),
             begun: cx.now.monotonic,
             moved: cx.now.monotonic,
@@ -191,7 +193,14 @@ impl Exchange {
             && !self.void.contains(&partition);
         let epoch = self.want.map_or(0, |want| want.epoch);
         let has_gaps = self.gaps.contains(&partition);
-        is_proof.then_some(Equal { partition, peer: self.peer, purpose: self.purpose, epoch, has_gaps })
+        is_proof.then_some(Equal {
+            partition,
+            peer: self.peer,
+            purpose: self.purpose,
+            epoch,
+            has_gaps,
+            peer_version: self.peer_version,
+        })
     }
 
     /// Our own store has answered.

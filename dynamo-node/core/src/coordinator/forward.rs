@@ -70,7 +70,7 @@ impl Forward {
         (!owners.is_empty()).then(|| Self::new(cx, caller, request, owners, deadline))
     }
 
-    fn new(
+    pub(super) fn new(
         cx: &Context<'_>,
         caller: Caller,
         request: &Request,
@@ -200,11 +200,11 @@ impl Forward {
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
         let Some(caller) = self.caller.take() else { return Step::Done };
         self.maybe_done |= self.current.is_some();
-        let is_put = put_of(&self.request.verb).is_some();
+        let is_write = !matches!(self.request.verb, Verb::Get(_) | Verb::Trace(Traced::Get(_)));
         let silence = Failure::QuorumNotMet { needed: 1, reached: 0, uncompared: 0 };
         let failure = match self.last_failure.take() {
             Some(failure) if failure.outcome() == Outcome::Unknown => failure,
-            _ if is_put && self.maybe_done => Failure::OutcomeUnknown { needed: 1, reached: 0 },
+            _ if is_write && self.maybe_done => Failure::OutcomeUnknown { needed: 1, reached: 0 },
             Some(failure) => failure,
             None => silence,
         };

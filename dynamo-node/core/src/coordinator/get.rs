@@ -276,12 +276,12 @@ impl Get {
         match event {
             Event::Applied(Outcome::Query(Found::Held { record, hash, stamped })) => {
                 let held = record.map_or(Held::Nothing, Held::Record);
-                let standing = view.standing(&self.row);
+                let (standing, is_found) = (view.standing(&self.row), is_found(&held));
                 if self.hear(cx, view, me, Heard { held, hash, standing, stamped }) {
                     return self.start_over();
                 }
                 // What did not pass for an answer is in no merge: whoever holds the same has to send it.
-                self.known = self.answers.get(&me).copied().flatten();
+                self.known = self.answers.get(&me).copied().flatten().filter(|_| is_found);
                 self.ask_others(cx, op);
             }
             Event::StoreFailed(failure) => {
@@ -366,7 +366,7 @@ impl Get {
             self.merge(record);
         }
         let is_readable = *held != Held::Unreadable;
-        let counts = is_readable && self.may_count(hash.is_some(), standing);
+        let counts = is_readable && self.may_count(is_found(held), standing);
         if is_readable {
             self.answers.insert(from, hash);
         } else {
@@ -494,15 +494,26 @@ pub(super) fn got_of(
     reads_at: Timestamp,
     replicas: u8,
 ) -> Result<Got, Failure> {
+    let siblings = siblings_of(view, record, reads_at);
+    let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
+    let context = context::seal(&view.declared.secret, row.token(), record.past())
+        .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
+    Ok(Got { context, siblings, clock, replicas })
+}
+
+/// The unexpired siblings of a record.
+pub(super) fn siblings_of(view: View<'_>, record: &Record, reads_at: Timestamp) -> Vec<client::Sibling> {
     let live = record.siblings.iter().filter(|(_, sibling)| !sibling.is_expired(reads_at));
     let mut siblings: Vec<client::Sibling> =
         live.map(|(&dot, sibling)| shown(sibling, view.entry(dot, sibling.stamp.wall))).collect();
     // Users refer to siblings by number, so a new one goes last.
     siblings.sort_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
-    let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
-    let context = context::seal(&view.declared.secret, row.token(), record.past())
-        .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
-    Ok(Got { context, siblings, clock, replicas })
+    siblings
+}
+
+/// A record that holds only votes is a "not found".
+fn is_found(held: &Held) -> bool {
+    matches!(held, Held::Same) || matches!(held, Held::Record(record) if !record.clock.is_empty())
 }
 
 fn shown(sibling: &Sibling, dot: ClockEntry) -> client::Sibling {

@@ -2,6 +2,7 @@
 //! This module owns them and routes responses and timers to them.
 
 mod confirm;
+mod consensus;
 mod forward;
 mod get;
 mod intake;
@@ -14,6 +15,7 @@ mod scan;
 mod settings;
 mod spread;
 mod stopwatch;
+pub(crate) mod timing;
 mod trace;
 mod twinless;
 
@@ -29,12 +31,13 @@ use crate::effect::Notice;
 use crate::ids::OpId;
 use crate::in_flight::InFlight;
 use crate::measure::Kind;
-use crate::message::{Body, Held, KnownVersion, ScanBatch, Standing};
+use crate::message::{Body, Held, KnownVersion, ScanBatch, Standing, VoteReply};
 use crate::store::{Outcome, StoreFailure};
 use crate::time::{Instant, Timestamp};
 use crate::version::Stamp;
 use crate::view::View;
 
+use consensus::{Consensus, Waiter};
 use forward::Forward;
 use lean::Lean;
 use operation::{Operation, deadline_of, start};
@@ -70,6 +73,12 @@ enum Event {
     Applied(Outcome),
     Synced(Durability),
     StoreFailed(StoreFailure),
+    /// A request joins the queue of its key.
+    Submitted(Box<Waiter>),
+    Voted {
+        from: NodeId,
+        reply: Box<VoteReply>,
+    },
     Stored {
         from: NodeId,
         stands_in_for: Option<NodeId>,
@@ -112,6 +121,8 @@ enum Event {
     },
     /// Another version of the cluster metadata is in force.
     Moved,
+    /// This node's copy of the row is corrupt.
+    Corrupt,
     Woken,
 }
 
@@ -123,12 +134,13 @@ struct Entry {
     wake: Instant,
     /// Whether it counts towards the limit of its kind.
     is_limited: bool,
+    rounds: timing::Rounds,
 }
 
 impl Entry {
     /// One that has not said yet when it is to be woken.
     fn new(op: OpId, operation: Operation) -> Self {
-        Self { op, operation, wake: Instant::default(), is_limited: false }
+        Self { op, operation, wake: Instant::default(), is_limited: false, rounds: timing::Rounds::default() }
     }
 }
 
@@ -142,6 +154,7 @@ pub(crate) struct Coordinator {
     puts: Limiter,
     twinless: Twinless,
     lean: Lean,
+    consensus: Consensus,
     /// How long gets and puts took to be answered, in microseconds, until the shard takes it.
     pub(crate) answered_us: Vec<u64>,
 }
@@ -149,7 +162,7 @@ pub(crate) struct Coordinator {
 impl Coordinator {
     /// Begins a request of a client, here or forwarded by another node.
     pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
-        if self.is_queue_too_long(&request.verb) {
+        if self.is_queue_too_long(&request.verb) && consensus::row_of(view, caller, &request.verb).is_none() {
             return refuse(cx, view, caller);
         }
         self.take_on(cx, view, caller, request, true);
@@ -176,6 +189,9 @@ impl Coordinator {
     ) {
         let version = view.state().version;
         request.sent_once.drain(..).for_each(|earlier| self.twinless.was_sent_once(earlier));
+        if let Some(row) = consensus::row_of(view, caller, &request.verb) {
+            return self.propose(cx, view, caller, (row, request), false);
+        }
         if !self.has_room(cx, &request.verb) {
             return refuse(cx, view, caller);
         }
@@ -208,6 +224,9 @@ impl Coordinator {
 
     /// Has another owner coordinate a put, if one may answer.
     pub(crate) fn relay(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
+        if let Some(row) = consensus::row_of(view, caller, &request.verb) {
+            return self.propose(cx, view, caller, (row, request), true);
+        }
         let is_admitted = self.has_room(cx, &request.verb) && !self.is_queue_too_long(&request.verb);
         let forward = Forward::to_other_owners(cx, view, caller, &request, deadline_of(cx, &request));
         let Some(mut forward) = forward.filter(|_| is_admitted) else {
@@ -253,6 +272,7 @@ impl Coordinator {
         let Entry { operation, wake, is_limited, .. } = self.operations.remove(op.number())?;
         self.wakes.remove(&(wake, op.number()));
         self.release(cx, operation.unanswered(), is_limited);
+        self.consensus.forget(&operation);
         Some(operation)
     }
 
@@ -279,6 +299,9 @@ impl Coordinator {
     /// A get has found a row damaged here, and may refill it from owners that puts under way have not reached yet. Those puts would
     /// count a copy that is gone, so they end with an unknown outcome.
     pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::row::Row) {
+        if let Some(op) = self.consensus.proposer_of(row) {
+            self.happen(cx, view, op, Event::Corrupt);
+        }
         for op in self.names(|_| true) {
             if let Some(Entry { operation: Operation::Put(put), .. }) = self.operations.get_mut(op.number())
                 && put.lose_copy(row, cx.now.monotonic)
@@ -290,19 +313,24 @@ impl Coordinator {
 
     /// Another node has said something to one of our operations. What is not addressed to a live one is late, and dropped.
     pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
+        cx.timing.reported = Some(timing::reported(from, &body));
         let (op, event) = match body {
-            Body::Stored { op, stands_in_for, durability, outranked_by } => {
+            Body::Stored { op, stands_in_for, durability, outranked_by, .. } => {
                 (op, Event::Stored { from, stands_in_for, durability, outranked_by })
             }
             Body::NotStored { op, reason } => (op, Event::NotStored { from, reason }),
             Body::Version((op, known)) => (op, Event::Version { from, known }),
             Body::Misplaced { op } => (op, Event::Misplaced { from }),
             Body::Outdated { op, raised } => (op, Event::Outdated { from, raised }),
-            Body::Holding { op, held, standing, stamped } => {
+            Body::Holding { op, held, standing, stamped, .. } => {
                 (op, Event::Holding { from, held, standing, stamped })
             }
             Body::Scanned((op, result)) => (op, Event::Scanned { from, result }),
-            Body::Forwarded { op, response } => (op, Event::Forwarded { from, response }),
+            Body::Forwarded { op, response } => {
+                self.consensus.responded.insert(from, cx.now.monotonic);
+                (op, Event::Forwarded { from, response })
+            }
+            Body::Voted(reply) => (reply.op, Event::Voted { from, reply }),
             _ => return,
         };
         self.happen(cx, view, op, event);
@@ -328,14 +356,14 @@ impl Coordinator {
         let is_retired = |operation: &Operation| match operation {
             Operation::Get(get) => view.is_retired(get.row()),
             Operation::Put(put) => view.is_retired(put.row()),
-            Operation::Scan(_) | Operation::Forward(_) | Operation::Confirm(_) => false,
+            _ => false,
         };
         for op in self.names(is_retired) {
             let Some(operation) = self.remove(cx, op) else { continue };
             let caller = match operation {
                 Operation::Get(get) => get.into_caller(),
                 Operation::Put(put) => put.into_caller().0,
-                Operation::Scan(_) | Operation::Forward(_) | Operation::Confirm(_) => None,
+                _ => None,
             };
             if let Some(caller) = caller {
                 cx.answer(caller, view.state().version, Err(Failure::UnknownBucket));
@@ -410,7 +438,16 @@ impl Coordinator {
         let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
         // A put does not mind being woken early, and mostly ends before: that is cheaper than moving its wake at each step.
         let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Woken);
+        entry.rounds.before(cx, &event);
+        let waited = entry.operation.waiting();
         let (renamed, step) = entry.operation.on(cx, view, op, event);
+        entry.rounds.after(cx);
+        self.consensus.waiting = (self.consensus.waiting + entry.operation.waiting()).saturating_sub(waited);
+        if entry.operation.waiting() < waited {
+            // The next batch is timed on its own.
+            entry.rounds = timing::Rounds::default();
+            entry.rounds.begin(cx);
+        }
         if let Operation::Get(get) = &mut entry.operation
             && let Some(node) = get.take_quick()
         {
@@ -440,12 +477,13 @@ impl Coordinator {
     fn keep(&mut self, cx: &mut Context<'_>, view: View<'_>, mut entry: Entry, step: Step) {
         match (step, &mut entry.operation) {
             (Step::Wait(wake), _) => {
+                entry.rounds.begin(cx);
                 self.wakes.insert((wake, entry.op.number()));
                 self.operations.insert(entry.op.number(), Entry { wake, ..entry });
             }
             (_, Operation::Get(get)) => get.account(cx, view),
             (_, Operation::Put(put)) => put.account(cx, view),
-            _ => {}
+            (_, operation) => self.consensus.forget(operation),
         }
     }
 }

@@ -4,6 +4,7 @@ use shared::error::Failure;
 use shared::wire::rpc::{Request, Stamping, Verb};
 
 use super::confirm::Confirm;
+use super::consensus::{Delegate, Proposer};
 use super::forward::Forward;
 use super::get::Get;
 use super::put::Put;
@@ -25,6 +26,8 @@ pub(super) enum Operation {
     Scan(Box<Scan>),
     Forward(Box<Forward>),
     Confirm(Box<Confirm>),
+    Propose(Box<Proposer>),
+    Delegate(Box<Delegate>),
 }
 
 impl Operation {
@@ -33,8 +36,13 @@ impl Operation {
         match self {
             Self::Get(get) => Some((Kind::Get, get.unanswered_since()?)),
             Self::Put(put) => Some((Kind::Put, put.unanswered_since()?)),
-            Self::Scan(_) | Self::Forward(_) | Self::Confirm(_) => None,
+            _ => None,
         }
+    }
+
+    /// How many requests wait in it for consensus.
+    pub(super) fn waiting(&self) -> usize {
+        if let Self::Propose(proposer) = self { proposer.waiting() } else { 0 }
     }
 
     /// Tells it what happened. Says under which name it goes on, and how: a get that asks anew takes another.
@@ -62,6 +70,8 @@ impl Operation {
             Self::Confirm(confirm) => confirm.on(cx, view, op, &event),
             Self::Scan(scan) => return scan.on(cx, view, event),
             Self::Forward(forward) => forward.on(cx, view, op, event),
+            Self::Propose(proposer) => proposer.on(cx, view, event),
+            Self::Delegate(delegate) => delegate.on(cx, view, op, event),
         };
         (op, step)
     }
@@ -74,6 +84,8 @@ impl Operation {
             Self::Confirm(confirm) => (Some(confirm.caller), failure.clone()),
             Self::Put(put) => put.into_caller(),
             Self::Forward(forward) => forward.into_caller(),
+            Self::Delegate(delegate) => delegate.into_caller(failure),
+            Self::Propose(proposer) => return proposer.end(cx, state_version, failure),
         };
         if let Some(caller) = caller {
             cx.answer(caller, state_version, Err(failure));

@@ -22,7 +22,7 @@ use crate::view::View;
 
 /// How many events an account has room for: a request that lasts long beside nodes which are asked over and over says the same
 /// many times.
-const EVENTS_MAX: usize = 512;
+pub(super) const EVENTS_MAX: usize = 512;
 
 /// The log of a request; empty unless it is traced.
 #[derive(Debug, Default)]

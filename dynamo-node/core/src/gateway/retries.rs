@@ -38,7 +38,7 @@ impl Retries {
         request
     }
 
-    /// Whether another owner is to coordinate, because the local store has refused the write.
+    /// Whether another owner is to coordinate, because the local store has refused the request.
     pub fn is_relayed(&self) -> bool {
         self.is_relayed
     }
@@ -55,9 +55,14 @@ impl Retries {
             Err(failure) => failure,
         };
         if failure.outcome() == Outcome::Unknown {
+            // A second attempt could apply an update twice, or report a false condition that the first made false.
+            if matches!(self.request.verb, Verb::Update(_) | Verb::TraceUpdate(_)) {
+                return Next::Done(Err(failure));
+            }
             self.unknown = Some(failure.clone());
         }
-        let may_relay = matches!(self.request.verb, Verb::Put(_)) && !self.is_relayed;
+        let may_relay =
+            matches!(self.request.verb, Verb::Get(_) | Verb::Put(_) | Verb::Update(_)) && !self.is_relayed;
         let is_transient = match failure {
             Failure::Full { .. } | Failure::StoreFailed { .. } if may_relay => {
                 self.is_relayed = true;

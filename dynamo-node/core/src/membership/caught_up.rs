@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::id::NodeId;
 use shared::token::PartitionId;
 
+use super::voting::Voting;
 use crate::comparison::Course;
 use crate::context::Context;
 use crate::message::{Body, Standing};
@@ -73,12 +74,15 @@ pub(crate) struct CaughtUp {
     asked: Option<Instant>,
     /// Of the current rebuild. Its partitions are those that count again.
     rebuilt: Rebuild,
+    /// Votes on keys take longer to count.
+    pub(crate) voting: Voting,
 }
 
 impl CaughtUp {
     /// Begins a start on a metadata version: nothing is compared yet.
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.lost_data = lost_data;
+        self.voting.begin(state, me, lost_data);
         self.answered = state.answered_by(me).collect();
         self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).collect();
         // The others may say only now that the store is a copy, when part of it is set aside already.
@@ -101,7 +105,7 @@ impl CaughtUp {
     /// A new store draws a `memory` (rule P12) and keeps it on disk. The version that hands a partition over names the memory of the
     /// store that was filled. So a mismatch shows a wipe even after a restart, when `began_empty` is forgotten.
     fn may_be_wiped(&self, state: &ClusterState, me: NodeId, memory: Option<u64>) -> bool {
-        self.began_empty || memory.is_some_and(|memory| state.memories.get(&me) != Some(&memory))
+        self.began_empty || is_unnamed(state, me, memory)
     }
 
     /// Whether a version shows that this node was wiped: its store is new, and is to answer for a partition that it has not filled.
@@ -119,6 +123,7 @@ impl CaughtUp {
     /// What was here of a partition is set aside: nothing that this node answers for it counts until it is refilled. False if it
     /// answers for it to nobody, and so lacks nothing.
     pub(crate) fn lose(&mut self, partition: PartitionId) -> bool {
+        self.voting.lose(partition);
         let is_answered = self.answered.binary_search(&partition).is_ok();
         if is_answered {
             if !self.lacks_data() {
@@ -140,6 +145,7 @@ impl CaughtUp {
     pub(crate) fn begin_bootstrapped(&mut self, state: &ClusterState, me: NodeId) {
         self.begin(state, me, false);
         self.waiting.clear();
+        self.voting = Voting::default();
     }
 
     /// Another version is in force: this node may answer for other partitions. One that was filled here since the start
@@ -159,6 +165,10 @@ impl CaughtUp {
             compared.retain(|peer, _| state.placed(partition).readers().contains(peer));
         }
         for partition in gained(&self.answered, answered.iter().copied()) {
+            // If the handover rests on an earlier store, that may have voted as an owner since.
+            if is_unnamed(state, me, memory) || ((may_be_wiped || self.lost_data) && !is_filled(partition)) {
+                self.voting.lose(partition);
+            }
             if !is_filled(partition) {
                 self.waiting.insert(partition, Comparisons::new());
                 self.lost.extend(may_be_wiped.then_some(partition));
@@ -166,6 +176,7 @@ impl CaughtUp {
         }
         self.changed = self.waiting.keys().copied().collect();
         self.answered = answered;
+        self.voting.reconsider();
     }
 
     /// Whether the store lacks data that it once acknowledged, and was not refilled yet.
@@ -217,10 +228,10 @@ impl CaughtUp {
         }
     }
 
-    /// The partitions that still want a comparison with this owner, clockwise.
+    /// The partitions that still want a comparison with this owner, which has stored that metadata version.
     pub(crate) fn wanting<'a>(
         &'a self,
-        peer: NodeId,
+        (peer, version): (NodeId, u64),
         state: &'a ClusterState,
         now: Instant,
     ) -> impl Iterator<Item = PartitionId> + 'a {
@@ -233,7 +244,10 @@ impl CaughtUp {
             };
             readers.contains(&peer) && is_due && !self.is_enough(state, **partition, compared)
         };
-        self.waiting.iter().filter(wants).map(|(&partition, _)| partition)
+        let for_votes = self.voting.wanting(state, (peer, version)).filter(|partition| {
+            !self.waiting.contains_key(partition) && self.answered.binary_search(partition).is_ok()
+        });
+        self.waiting.iter().filter(wants).map(|(&partition, _)| partition).chain(for_votes)
     }
 
     /// A partition was compared with another owner, and everything that came of it is synced.
@@ -311,6 +325,7 @@ impl CaughtUp {
             if self.waiting.get(&partition).is_some_and(|compared| self.is_enough(state, partition, compared))
             {
                 self.waiting.remove(&partition);
+                self.voting.caught_up(partition);
                 // What was set aside before a restart is not known here any more: any of them may have been.
                 if self.lost.remove(&partition) || self.lost_data {
                     self.refilled.push(partition);
@@ -319,6 +334,11 @@ impl CaughtUp {
             }
         }
         self.waiting.is_empty()
+    }
+
+    /// Resumes voting where that is safe.
+    pub(crate) fn settle_votes(&mut self, state: &ClusterState, me: NodeId) {
+        self.voting.settle(state, me, |partition| self.waiting.contains_key(&partition));
     }
 
     /// Whether these comparisons are enough. One with gaps proves nothing, but once every other owner has sent what it can read there is
@@ -340,6 +360,11 @@ impl CaughtUp {
         let needed = if is_lost { (others_without_it + 1).max(2) } else { others_without_it };
         needed.min(owners.saturating_sub(1))
     }
+}
+
+/// Whether a version was decided without knowledge of this store.
+fn is_unnamed(state: &ClusterState, me: NodeId, memory: Option<u64>) -> bool {
+    memory.is_some_and(|memory| state.memories.get(&me) != Some(&memory))
 }
 
 /// The partitions of `now` that `before` lacks. Both are clockwise.

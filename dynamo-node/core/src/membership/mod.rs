@@ -10,6 +10,7 @@ pub(crate) mod incarnations;
 pub(crate) mod liveness;
 mod timeouts;
 pub(crate) mod unheard;
+mod voting;
 pub(crate) mod waiting;
 
 pub(crate) use addresses::Addresses;

@@ -39,6 +39,19 @@ impl Node {
         }
     }
 
+    /// Completes the proposals that hold up tombstone collection.
+    pub(super) fn finish_rounds(&mut self, now: Now, effects: &mut Effects) {
+        for row in std::mem::take(&mut self.reaper.unfinished) {
+            self.in_shard(self.config.shards.of(row.token()), now, effects, |mut turn| {
+                turn.run(|coordinator, cx, view| {
+                    if let Some(view) = view {
+                        coordinator.finish_round(cx, view, row);
+                    }
+                });
+            });
+        }
+    }
+
     /// Partitions were found equal, or made so: what that is worth is for others to say.
     pub(super) fn compared(&mut self, now: Now, mut equal: Vec<Equal>, effects: &mut Effects) {
         // The records that were found equal are about to be removed.
@@ -61,10 +74,14 @@ impl Node {
             view.state().placed(equal.partition).readers().contains(&equal.peer) && !is_ahead
         };
         let evidence: Vec<Equal> = equal.into_iter().filter(is_evidence).collect();
-        for Equal { partition, peer, has_gaps, .. } in evidence {
+        for equal @ Equal { partition, peer, has_gaps, .. } in evidence {
             let again_at = now.monotonic.plus_ms(self.config.retry_after_ms);
             let coverage = if has_gaps { Coverage::Gaps { again_at } } else { Coverage::Whole };
             self.members.caught_up.compared_with(partition, peer, coverage);
+            self.members.caught_up.voting.repaired(equal);
+            if self.config.flaws.votes_after_one_peer {
+                self.members.caught_up.voting.resume(partition);
+            }
         }
         self.settle(now, effects);
         self.compare(now, effects);
@@ -104,6 +121,7 @@ impl Node {
         let Some(declared) = &self.declared else { return };
         let Members { liveness, caught_up, .. } = &mut self.members;
         let is_last = caught_up.settle(&declared.state, liveness.up());
+        caught_up.settle_votes(&declared.state, self.me.node);
         let refilled = caught_up.take_refilled();
         if let Some(view) = view!(self).filter(|_| !refilled.is_empty()) {
             let mut cx = cx!(self, now, effects);
@@ -115,7 +133,7 @@ impl Node {
         }
         // Nothing is waited for: whatever was noted at some time, this store is whole.
         let is_noted = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
-        if is_noted && !self.members.caught_up.is_waiting() {
+        if is_noted && !self.members.caught_up.is_waiting() && !self.members.caught_up.voting.lacks_votes() {
             self.durable_state.change(&mut cx, |kept| kept.lacks_data = false, AfterSync::Nothing);
         }
     }

@@ -42,6 +42,7 @@ impl Node {
                 if let Some((partition, heard)) = self.reaper.applied(&mut cx, view, step, outcome) {
                     self.behind(now, partition, heard, effects);
                 }
+                self.finish_rounds(now, effects);
             }
             (Pending::Page(page), Outcome::Query(found)) => look::pages::found(&mut cx, view, *page, found),
             (Pending::Repair(step), outcome) => self.repairs.applied(&mut cx, view, &step, outcome),

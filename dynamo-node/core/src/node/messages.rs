@@ -158,17 +158,24 @@ impl Node {
             }
             Body::Outdated { op, raised } if self.hints.outdated(&mut cx, view, op, raised) => {}
             Body::HintsHeld { count, your_start } => {
+                let version = view.version_of(from);
                 if let Some((boot, life)) = your_start {
                     let is_another = boot == self.boot && life != self.ids.life();
                     self.count_on_from(now, if is_another { boot.next() } else { boot }, effects);
                 }
+                self.members.caught_up.voting.checked_by(from, version);
                 self.members.caught_up.hints_at(&cx!(self, now, effects), from, count);
                 self.settle(now, effects);
                 self.compare(now, effects);
             }
             Body::Compare(said) => {
                 let (transfers, me) = (&self.transfers, self.me.node);
-                let has_whole_copy = |partition| transfers.has_whole_copy(view.state(), me, partition);
+                let has_whole_copy = |partition| {
+                    // A new owner relies on its sources for votes too (rule P17).
+                    let lacks_votes = view.members.caught_up.voting.lacks_votes_in(partition)
+                        && view.state().placed(partition).is_filling(from);
+                    !lacks_votes && transfers.has_whole_copy(view.state(), me, partition)
+                };
                 let equal = self.anti_entropy.hear(&mut cx, view, from, said, has_whole_copy);
                 self.compared(now, equal, effects);
             }

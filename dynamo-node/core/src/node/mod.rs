@@ -121,6 +121,8 @@ macro_rules! cx {
             effects: $effects,
             own: &mut $node.own,
             damaged: &mut $node.damaged,
+            disk_us: 0,
+            timing: $crate::coordinator::timing::Observed::default(),
         }
     };
 }
@@ -249,6 +251,13 @@ impl Node {
     /// Whether it has lost data, and is not refilled yet (rule P7).
     pub fn lacks_data(&self) -> bool {
         self.members.caught_up.lacks_data()
+    }
+
+    /// Adopts reloaded settings. The caller changes only those that are safe to change at run time.
+    pub fn reconfigure(&mut self, mut config: Config) {
+        self.admission.set_node_min_percent(config.background_percent_min);
+        config.shards = self.config.shards;
+        self.config = config;
     }
 
     /// How much of the time background work may have, in percent.

@@ -13,6 +13,7 @@ use shared::wire::rpc::Request;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
 use crate::context::{Background, HandedOver};
+use crate::coordinator::timing::{Observed, micros_between};
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
 use crate::input::Input;
@@ -81,7 +82,7 @@ impl Shard {
         input: Input,
         effects: &mut Effects,
     ) -> Option<Input> {
-        let mut turn = Turn { shard: self, node, entropy, now, effects };
+        let mut turn = Turn { shard: self, node, entropy, now, effects, disk_us: 0 };
         match input {
             Input::Client(call, request) => turn.client(call, request, Coordinator::begin),
             Input::Relay(call, request) => turn.client(call, request, Coordinator::relay),
@@ -114,6 +115,8 @@ pub(super) struct Turn<'a> {
     entropy: &'a mut Entropy,
     now: Now,
     effects: &'a mut Effects,
+    /// See [`Context::disk_us`].
+    disk_us: u32,
 }
 
 impl Turn<'_> {
@@ -138,6 +141,8 @@ impl Turn<'_> {
             effects: self.effects,
             own,
             damaged: &mut report.damaged,
+            disk_us: self.disk_us,
+            timing: Observed::default(),
         };
         let view = view!(node);
         act(coordinator, &mut cx, view);
@@ -196,6 +201,12 @@ impl Turn<'_> {
             && view!(node).is_some_and(|view| view.state().is_leaving(node.me.node));
         self.run(|coordinator, cx, view| match (pending, view) {
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.applied(cx, view, op, outcome),
+            (Some(Pending::Acceptor(step)), Some(view)) => {
+                let vote = replica::acceptor::applied(cx, view, &step, outcome);
+                if let Some(Pending::Acceptor(step)) = cx.pending.get_mut(ticket) {
+                    step.unsynced = vote;
+                }
+            }
             (Some(Pending::Scan(step)), Some(view)) => replica::scan::applied(cx, view, step, outcome),
             (Some(Pending::Replica(step)), Some(view)) => replica::applied(cx, view, &step, outcome),
             _ => {}
@@ -206,6 +217,7 @@ impl Turn<'_> {
         let pending = self.ended(ticket);
         self.run(|coordinator, cx, view| match (pending, view) {
             (Some(Pending::Coordinator(op)), Some(view)) => coordinator.synced(cx, view, op, durability),
+            (Some(Pending::Acceptor(step)), Some(view)) => replica::acceptor::synced(cx, view, *step),
             (Some(Pending::Replica(step)), Some(_)) => replica::synced(cx, &step, durability),
             _ => {}
         });
@@ -216,6 +228,7 @@ impl Turn<'_> {
         let Some(pending) = self.ended(ticket) else { return false };
         self.run(|coordinator, cx, view| match (pending, view) {
             (Pending::Coordinator(op), Some(view)) => coordinator.failed(cx, view, op, failure),
+            (Pending::Acceptor(step), _) => replica::acceptor::failed(cx, &step, failure),
             (Pending::Scan(step), _) => replica::scan::failed(cx, &step, &failure),
             (Pending::Replica(step), view) => {
                 if let (ReplicaStep::Read { row, .. }, StoreFailure::Damaged(_), Some(view)) =
@@ -233,6 +246,7 @@ impl Turn<'_> {
     /// The store is done with something. Says who has waited for it.
     fn ended(&mut self, ticket: Ticket) -> Option<Pending> {
         let (pending, since) = self.shard.pending.remove(ticket)?;
+        self.disk_us = micros_between(since, self.now.monotonic);
         let is_poll = match pending {
             Pending::Coordinator(op) => self.shard.coordinator.is_poll(op),
             Pending::Replica(ReplicaStep::Read { is_poll, .. }) => is_poll,
@@ -257,6 +271,7 @@ fn hear(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, fro
         Body::Read { op, row, epoch, known, is_poll } => {
             replica::read(cx, view, from, replica::Asked { op, row, epoch, known, is_poll });
         }
+        Body::AskVote(request) => replica::acceptor::ask(cx, view, from, *request),
         Body::Scan(asked) => replica::scan::read(cx, view, from, *asked),
         Body::Forward { op, request } => coordinator.begin(cx, view, Caller::Node(from, op), *request),
         body => coordinator.hear(cx, view, from, body),
@@ -297,7 +312,7 @@ impl Node {
     ) {
         let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
         if let Some(shard) = shards.get_mut(id.index()) {
-            work(Turn { shard, node: self, entropy: &mut entropy, now, effects });
+            work(Turn { shard, node: self, entropy: &mut entropy, now, effects, disk_us: 0 });
         }
         (self.shards, self.entropy) = (shards, entropy);
         self.take_reports(now);

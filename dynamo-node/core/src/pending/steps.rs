@@ -8,8 +8,8 @@ use shared::wire::conflict::ConflictsAsked;
 
 use crate::comparison::Equal;
 use crate::ids::{CallId, OpId};
-use crate::message::{ScanBatch, ScanRead, Standing};
-use crate::record::RecordHash;
+use crate::message::{KeyVote, ScanBatch, ScanRead, Standing};
+use crate::record::{Ballot, RecordHash};
 use crate::row::Row;
 use crate::state::Declared;
 use crate::state::consensus::Answer;
@@ -23,6 +23,31 @@ pub(crate) enum ReplicaStep {
     Store { to: NodeId, op: OpId, row: Row, stands_in_for: Option<NodeId>, outranked_by: Option<Stamp> },
     /// What is held of a row.
     Read { to: NodeId, op: OpId, row: Row, known: Option<RecordHash>, standing: Standing, is_poll: bool },
+}
+
+/// A vote that is owed to a proposer.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct VoteStep {
+    pub(crate) to: NodeId,
+    pub(crate) op: OpId,
+    pub(crate) serial: u64,
+    pub(crate) row: Row,
+    pub(crate) epoch: u64,
+    pub(crate) known: Option<RecordHash>,
+    pub(crate) kind: VoteKind,
+    /// The vote, between the store's two completions.
+    pub(crate) unsynced: Option<KeyVote>,
+}
+
+/// What the proposer asked for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum VoteKind {
+    Read,
+    Prepare(Ballot),
+    Accept(Ballot),
+    Commit,
+    /// A commit without its proposal.
+    BareCommit(Ballot),
 }
 
 /// A batch that is being read for a scan.

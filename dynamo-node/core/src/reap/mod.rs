@@ -22,6 +22,7 @@ use shared::wire::repair::{HeldUp, Reaping};
 use crate::context::Context;
 use crate::message::Reap;
 use crate::pending::{Pending, ReapStep};
+use crate::row::Row;
 use crate::store::{Effected, Found, Outcome, Raised, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
@@ -46,6 +47,8 @@ pub(crate) struct Reaper {
     held_up: BTreeMap<Option<NodeId>, String>,
     held_back: HeldBack,
     quarantining: Quarantining,
+    /// Rows that could be purged but for a pending proposal, until the node has it completed.
+    pub(crate) unfinished: Vec<Row>,
 }
 
 /// How many partitions are purged at once, at a full background share and at the least. Collection never pauses: it has to keep up
@@ -300,6 +303,8 @@ impl Reaper {
         if !self.held_up.is_empty() && !cx.config.flaws.reaps_on_a_timer {
             ripe.clear();
         }
+        let pending = ripe.extract_if(.., |reapable| reapable.is_pending && !cx.config.flaws.reaps_pending);
+        self.unfinished.extend(pending.map(|reapable| reapable.row));
         // A page of an abandoned batch must not add rows to one that the owners have agreed on.
         if let Some(lead) = self.leads.get_mut(&partition).filter(|lead| lead.is_reading()) {
             lead.found(cx, view, Page { ripe, has_more: is_full && dead.after().is_some() });

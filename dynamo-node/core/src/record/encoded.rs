@@ -8,9 +8,36 @@ use byteview::ByteView;
 use serde::de::Visitor;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use shared::wire::NotAMessage;
-use shared::wire::protocol::{decode_plain, with_plain};
+use shared::wire::protocol::{Protocol, decode_first, decode_plain, with_plain};
 
 use super::{Record, RecordHash};
+
+/// The canonical bytes are the four fields of the first release, then each optional part that is present, behind its tag
+/// and in the order of the tags. A plain record therefore has the same bytes and hash in every release.
+const VOTES_TAG: u8 = 1;
+
+impl Record {
+    /// Lends the canonical bytes.
+    pub(super) fn with_canonical<R>(&self, read: impl FnOnce(&[u8]) -> R) -> R {
+        let Self { clock, siblings, superseded, lww_floor, votes } = self;
+        let plain = (clock, siblings, superseded, lww_floor);
+        match votes {
+            None => with_plain(&plain, read),
+            Some(votes) => with_plain(&(plain, VOTES_TAG, votes), read),
+        }
+    }
+
+    /// Decodes [`Self::to_canonical_bytes`].
+    pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, NotAMessage> {
+        match decode_first(Protocol::FIRST, "record", bytes)? {
+            (plain, []) => Ok(plain),
+            (plain, [VOTES_TAG, votes @ ..]) => {
+                Ok(Self { votes: Some(decode_plain("record", votes)?), ..plain })
+            }
+            (_, rest) => Err(NotAMessage::Trailing { what: "record", bytes: rest.len() }),
+        }
+    }
+}
 
 /// [`Self::FORMAT`], a record's canonical hash (big-endian) and its canonical bytes. What came from another node may be anything.
 #[derive(Clone, PartialEq, Eq)]
@@ -25,7 +52,7 @@ impl Encoded {
 
     /// Encodes and hashes a record.
     pub fn of(record: &Record) -> Self {
-        with_plain(record, |bytes| Self::new(RecordHash::of_bytes(bytes), bytes))
+        record.with_canonical(|bytes| Self::new(RecordHash::of_bytes(bytes), bytes))
     }
 
     /// Any bytes under any hash.
@@ -45,7 +72,7 @@ impl Encoded {
         if self.0.first() != Some(&Self::FORMAT) {
             return Err(NotAMessage::Malformed { what: "record", reason: "unknown format".to_owned() });
         }
-        decode_plain("record", self.bytes())
+        Record::from_canonical_bytes(self.bytes())
     }
 
     /// The canonical hash.

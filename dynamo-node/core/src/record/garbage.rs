@@ -79,10 +79,10 @@ impl Record {
         record
     }
 
-    /// The actors of the clock that own no sibling.
+    /// The actors of the clock that own no sibling. Consensus needs its entry to count on.
     pub fn spare_entries(&self) -> impl Iterator<Item = Actor> + '_ {
         let owns = |actor: Actor| self.siblings.keys().any(|dot| dot.actor == actor);
-        self.clock.iter().map(|dot| dot.actor).filter(move |&actor| !owns(actor))
+        self.clock.iter().map(|dot| dot.actor).filter(move |&actor| !owns(actor) && actor != Actor::CONSENSUS)
     }
 
     /// The record without these entries of its clock; those that own a sibling stay.

@@ -30,6 +30,10 @@ impl Record {
     /// write had seen it (invariant C4); if its request was replaced under another dot; if it is a twin of a
     /// sibling with a smaller dot; or if last-writer-wins says so.
     pub fn merge(&mut self, other: &Self) -> Losses {
+        let reused = other.votes.as_ref().and_then(|votes| {
+            self.merge_votes(votes);
+            self.greater_of_same_dot(other)
+        });
         self.siblings
             .retain(|&dot, sibling| sibling.is_under_lww() || survives(dot, &other.clock, &other.siblings));
         let new = other
@@ -37,6 +41,7 @@ impl Record {
             .iter()
             .filter(|&(&dot, sibling)| sibling.is_under_lww() || !self.clock.contains(dot));
         self.siblings.extend(new.map(|(&dot, sibling)| (dot, sibling.clone())));
+        self.siblings.extend(reused);
         self.clock.merge(&other.clock);
         self.lww_floor = self.lww_floor.max(other.lww_floor);
         let superseded_overflow = self.superseded.unite(&other.superseded);

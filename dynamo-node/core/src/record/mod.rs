@@ -8,18 +8,22 @@
 mod conflict;
 mod encoded;
 mod garbage;
+mod history;
 mod merge;
 mod mint;
+mod propose;
+mod votes;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use shared::id::RequestId;
 use shared::key::Value;
 use shared::map::ConflictPolicy;
 use shared::wire::conflict::Circumstances;
-use shared::wire::protocol::{encode_plain, with_plain};
+use shared::wire::protocol::DemandSince;
 
 use crate::time::Timestamp;
 use crate::version::context::Past;
@@ -28,8 +32,10 @@ use crate::version::{Dot, Stamp, VectorClock};
 pub use crate::version::superseded::{SUPERSEDED_MAX, Superseded};
 pub use encoded::Encoded;
 pub use garbage::{Garbage, SPARE_ENTRIES_MAX, STAMP_AGE_MAX_MS};
+pub use history::History;
 pub use merge::Losses;
 pub use mint::{Bounds, Minted, Overgrown, Write};
+pub use votes::{Ballot, Motion, Proposal, Votes};
 
 /// What a write wrote.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,6 +111,9 @@ pub struct Record {
     pub superseded: Superseded,
     /// The greatest last-writer-wins version that a write which had seen it replaced: nothing at or below it returns.
     pub lww_floor: Option<(Stamp, Dot)>,
+    /// The acceptor state, if the key was ever the subject of consensus (rule P17).
+    #[serde(with = "DemandSince::<3>")]
+    pub votes: Option<Arc<Votes>>,
 }
 
 /// A record's canonical hash, 128 bits: what replicas compare (rule P10). Equal clocks are not enough.
@@ -128,17 +137,17 @@ impl RecordHash {
 impl Record {
     /// Whether nothing was ever seen of the key.
     pub fn is_empty(&self) -> bool {
-        self.clock.is_empty()
+        self.clock.is_empty() && self.votes.is_none()
     }
 
     /// The canonical encoding: the same record is the same bytes everywhere.
     pub fn to_canonical_bytes(&self) -> bytes::Bytes {
-        encode_plain(self)
+        self.with_canonical(bytes::Bytes::copy_from_slice)
     }
 
     /// The canonical hash.
     pub fn hash(&self) -> RecordHash {
-        with_plain(self, RecordHash::of_bytes)
+        self.with_canonical(RecordHash::of_bytes)
     }
 
     /// What a reader of this record has seen.
@@ -171,6 +180,11 @@ impl Record {
     /// How many bytes its values have together.
     pub fn value_bytes(&self) -> usize {
         self.siblings.values().map(|sibling| sibling.content.value_bytes()).sum()
+    }
+
+    /// The same including a pending proposal: about what it takes in a message.
+    pub fn payload_bytes(&self) -> usize {
+        self.value_bytes() + self.pending().map_or(0, |pending| pending.bytes().len())
     }
 
     /// Whether a person has to choose: more than one sibling.

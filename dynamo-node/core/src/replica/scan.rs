@@ -140,6 +140,9 @@ fn add(cx: &mut Context<'_>, step: &mut ScanStep, chunk: ScanChunk) -> Token {
         }
         match &mut entry.record {
             Some(record) => {
+                if record.votes.is_some() {
+                    Arc::make_mut(record).votes = None;
+                }
                 step.live += usize::from(record.is_visible(cx.now.wall));
                 if step.asked.detail == ScanDetail::Values {
                     value_bytes += record.value_bytes();

@@ -9,6 +9,11 @@ use shared::wire::cluster::Phase;
 
 use super::Nodes;
 
+/// The size of a majority of so many owners.
+pub(crate) fn majority_of(owners: usize) -> usize {
+    owners / 2 + 1
+}
+
 /// A partition's place in one version of the cluster metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placed<'a> {

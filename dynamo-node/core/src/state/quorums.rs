@@ -11,6 +11,16 @@ use shared::id::BucketId;
 use super::ClusterState;
 
 impl ClusterState {
+    /// Whether every member can take part in per-key consensus (rule P17).
+    pub fn has_consensus(&self) -> bool {
+        self.protocol.number() >= 3
+    }
+
+    /// How many of a key's owners make a majority.
+    pub fn key_majority(&self) -> u8 {
+        self.quorum.n() / 2 + 1
+    }
+
     /// How many old owners must refuse an older phase before the next may be used: so that neither W nor R of them can
     /// still be reached by who knows only the older (rule P14).
     pub fn fence(&self, old_owners: usize) -> usize {
@@ -36,12 +46,13 @@ impl ClusterState {
         own.unwrap_or(self.quorum.w())
     }
 
-    /// R and W of the cluster and of every bucket.
+    /// R and W of the cluster, of every bucket, and of consensus.
     fn settings(&self) -> impl Iterator<Item = (u8, u8)> + '_ {
         let (r, w) = (self.quorum.r(), self.quorum.w());
         let of_buckets =
             self.buckets.values().map(move |bucket| (bucket.r.unwrap_or(r), bucket.w.unwrap_or(w)));
-        std::iter::once((r, w)).chain(of_buckets)
+        let of_consensus = self.has_consensus().then(|| (self.key_majority(), self.key_majority()));
+        std::iter::once((r, w)).chain(of_buckets).chain(of_consensus)
     }
 }
 

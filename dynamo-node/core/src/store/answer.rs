@@ -171,7 +171,7 @@ fn garbage<S: StoreView + ?Sized>(
         let Ok(Some(record)) = store.object(&row) else { continue };
         if let Some(what) = reapable(&record, wall) {
             let (hash, _) = store.fingerprint(&row, &record);
-            found.push(Reapable { row, hash, what });
+            found.push(Reapable { row, hash, what, is_pending: record.is_pending() });
         }
     }
     Ok((found, next))
@@ -193,7 +193,7 @@ fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row], limit: usize) -> (O
                 continue;
             }
         };
-        bytes += record.value_bytes();
+        bytes += record.payload_bytes();
         if (bytes > VALUE_BYTES_MAX || found.len() >= limit) && !found.is_empty() {
             break;
         }
@@ -228,7 +228,7 @@ fn hints<S: StoreView + ?Sized>(
                 Ok(Some(HintBody::Mark)) => store.object(&row).ok().map(Option::unwrap_or_default),
                 Ok(None) | Err(_) => None,
             };
-            bytes += record.as_ref().map_or(0, |record| record.value_bytes());
+            bytes += record.as_ref().map_or(0, |record| record.payload_bytes());
             found.push((row, record, stamped));
             if bytes >= HINTS_BYTES_MAX {
                 break;

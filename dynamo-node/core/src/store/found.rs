@@ -134,4 +134,6 @@ pub struct Reapable {
     pub hash: RecordHash,
     /// What could go.
     pub what: Reaped,
+    /// Whether it has a pending proposal, which must be completed first (rule P17).
+    pub is_pending: bool,
 }

@@ -14,7 +14,7 @@ pub use super::removal::mend_leaf;
 use super::removal::{drop_object, reap, sum_of_leaf};
 use super::types::{StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, joined, with_hints};
-use crate::record::{Bounds, Encoded, Losses, Minted, Overgrown, Record, RecordHash, Write};
+use crate::record::{Bounds, Encoded, Losses, Minted, Motion, Overgrown, Record, RecordHash, Write};
 use crate::row::Row;
 use crate::version::actor::Minter;
 use crate::version::{Actor, Dot, Stamp};
@@ -118,6 +118,13 @@ pub enum OpKind {
     },
     /// Remove the object whatever it is: its bucket was deleted.
     Drop,
+    /// Act as an acceptor (rule P17). The resulting record tells whether the motion was granted.
+    Vote {
+        /// What the proposer asks.
+        motion: Box<Motion>,
+        /// The reap epoch of its round.
+        stamped: u64,
+    },
 }
 
 impl OpKind {
@@ -127,7 +134,8 @@ impl OpKind {
             Self::Coordinate { write, .. } => write.content.value_bytes(),
             Self::Merge { record, .. }
             | Self::Refill { record, .. }
-            | Self::Keep { body: HintBody::Full(record), .. } => record.value_bytes(),
+            | Self::Keep { body: HintBody::Full(record), .. } => record.payload_bytes(),
+            Self::Vote { motion, .. } => motion.bytes(),
             Self::MergeEncoded { encoded, .. } => encoded.bytes().len(),
             _ => 0,
         }
@@ -171,7 +179,7 @@ pub struct Effected {
     pub record: Option<Arc<Record>>,
     /// The dot that a [`OpKind::Coordinate`] minted; `None`: the request was known, nothing was minted.
     pub minted: Option<Dot>,
-    /// `record` as a [`OpKind::Coordinate`] stored it, if it changed the object.
+    /// `record` as a [`OpKind::Coordinate`] or [`OpKind::Vote`] stored it, if it changed the object.
     pub encoded: Option<Encoded>,
     /// Whether a [`OpKind::ForgetIf`] or [`OpKind::ForgetUnreadable`] forgot.
     pub forgot: bool,
@@ -260,6 +268,9 @@ fn run_kind<S: StoreView + ?Sized>(op: LaneOp, store: &S, minters: &mut Minters)
         }
         OpKind::Reap { hash, what, epoch } => reap(store, &row, partition, hash, what, epoch),
         OpKind::Drop => drop_object(store, &row),
+        OpKind::Vote { motion, stamped } => {
+            with(admit(store, place(true), stamped)?, vote(store, &row, *motion))
+        }
     }
 }
 
@@ -338,6 +349,19 @@ fn merge<S: StoreView + ?Sized>(
     put_object(store, row, before, &object, encoded.filter(|_| object == *record), &mut changes)?;
     let outranked_by = outranking(&object, record);
     Ok((Effected { losses, outranked_by, ..Effected::holding(Some(object)) }, changes))
+}
+
+fn vote<S: StoreView + ?Sized>(store: &S, row: &Row, motion: Motion) -> Done {
+    let before = store.object(row)?;
+    let mut record = before.as_deref().cloned().unwrap_or_default();
+    record.vote(motion).map_err(|error| unfit(row, &error))?;
+    let (record, mut changes) = (Arc::new(record), Vec::new());
+    if !record.is_empty() {
+        put_object(store, row, before.as_ref(), &record, None, &mut changes)?;
+    }
+    let encoded =
+        if let Some(Change::Object { encoded, .. }) = changes.last() { Some(encoded.clone()) } else { None };
+    Ok((Effected { encoded, ..Effected::holding(Some(record)) }, changes))
 }
 
 fn outranking(held: &Record, incoming: &Record) -> Option<Stamp> {

@@ -4,6 +4,7 @@
 //! An administrator can inspect and restore the quarantined records.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use shared::token::PartitionId;
 
@@ -72,6 +73,13 @@ pub fn quarantine<S: StoreView + ?Sized>(
         }
         changes.push(Change::Epoch { partition, epoch: ReapEpoch { raised: to, had_leftovers: false } });
     }
+    // Votes mean nothing outside their replica.
+    aside.retain(|_, entry| {
+        entry
+            .record
+            .as_mut()
+            .is_none_or(|record| Arc::make_mut(record).votes.take().is_none() || !record.is_empty())
+    });
     let put = QuarantineProgress { records: aside.len() as u64, more: swept.more };
     for (row, mut entry) in aside {
         if let Some(before) = store.quarantine_entry(&row)?.and_then(|before| before.record) {

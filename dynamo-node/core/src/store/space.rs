@@ -27,8 +27,14 @@ pub fn takes_room<S: StoreView + ?Sized>(changes: &[Change], store: &S) -> bool 
 }
 
 fn grows(before: &Record, after: &Record) -> bool {
-    let is_resolved = after.siblings.len() < before.siblings.len();
-    !is_resolved && !values(after).is_subset(&values(before))
+    // A proposal is charged when it is accepted, so that its commit cannot be refused.
+    let [was_pending, pending] =
+        [before, after].map(|record| record.pending().and_then(|pending| pending.decode().ok()));
+    let known: BTreeSet<Dot> = was_pending.iter().chain([before]).flat_map(values).collect();
+    pending.iter().chain([after]).any(|after| {
+        let is_resolved = after.siblings.len() < before.siblings.len();
+        !is_resolved && !values(after).is_subset(&known)
+    })
 }
 
 fn values(record: &Record) -> BTreeSet<Dot> {

@@ -17,6 +17,9 @@ pub struct Actor(pub u64);
 const RANDOM_BITS: u32 = 48;
 
 impl Actor {
+    /// Creates every version that consensus decides. One is enough, since those form a chain (rule P17).
+    pub const CONSENSUS: Self = Self(0xca5);
+
     /// A new actor of a node.
     pub fn of(node: NodeId, random: u64) -> Self {
         Self(Self::tag_of(node) << RANDOM_BITS | random >> (u64::BITS - RANDOM_BITS))

@@ -9,6 +9,9 @@ use crate::time::Timestamp;
 /// A last-writer-wins write lies at least so far above what it saw. A change of TTL takes one step, so it stays below such a write.
 const WRITE_GAP: u32 = 1 << 20;
 
+/// A conditional change of a value lies between a change of its TTL and a write.
+const UPDATE_GAP: u32 = 1 << 10;
+
 /// Wall time, and a count for what falls into the same millisecond or follows a clock that ran ahead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Stamp {
@@ -47,6 +50,11 @@ impl Stamp {
         // Fibonacci hashing, since a gateway's ids are consecutive.
         let hash = request.0.wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) >> (128 - 21);
         self.plus(WRITE_GAP + u32::try_from(hash).expect("21 bits"))
+    }
+
+    /// The stamp of a conditional change of the value with this stamp.
+    pub(crate) fn next_update(self) -> Self {
+        self.plus(UPDATE_GAP)
     }
 
     fn plus(self, steps: u32) -> Self {

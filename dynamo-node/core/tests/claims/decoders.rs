@@ -10,13 +10,17 @@ use shared::id::NodeId;
 use shared::wire;
 use shared::wire::admin::Admin;
 use shared::wire::look::Look;
-use shared::wire::rpc::{Request, Response};
+use shared::wire::rpc::{Request, Response, Verb};
+use shared::wire::update::{Operation, Update};
 
 /// Everything that was said while a cluster was founded, written to, split, healed, and restarted.
 fn overheard() -> Vec<Envelope> {
     let mut fixture = Fixture::of(5);
     let owners = fixture.owners("cart");
     fixture.put(1, "cart", "milk");
+    let update =
+        Update::new(fixture.bucket(), fixture.row("hits").key().clone(), vec![Operation::Increment(1)]);
+    fixture.ask_within(4_000, 1, None, Verb::Update(update)).unwrap();
     fixture.stop(owners[0]);
     fixture.pass(6_000);
     for node in (1..=5).filter(|node| *node != owners[0]) {

@@ -7,6 +7,7 @@ mod anti_entropy;
 mod background;
 mod bootstrap;
 mod buckets;
+mod consensus;
 mod decoders;
 mod fixture;
 mod hints;

@@ -41,6 +41,7 @@ fn an_owner_and_who_stands_in_for_it_count_once() {
     });
     fixture.heal();
     let body = Body::Stored {
+        disk_us: 0,
         op: asked.unwrap(),
         stands_in_for: None,
         durability: Durability::Synced,

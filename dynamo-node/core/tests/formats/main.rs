@@ -24,7 +24,7 @@ use shared::wire::admin::{Admin, AdminResult};
 use shared::wire::conflict::ConflictNote;
 use shared::wire::control::{Command, Query, QueryResult};
 use shared::wire::look::{Look, LookResult};
-use shared::wire::protocol::{Protocol, decode_from, encode_for, speaking};
+use shared::wire::protocol::{Protocol, decode_from, decode_plain, encode_for, encode_plain, speaking};
 use shared::wire::rpc::{Request, Response};
 use shared::wire::telemetry::Sample;
 
@@ -54,13 +54,13 @@ fn visit_all(visit: &mut impl Visit) {
     }
     visit.visit::<Envelope>("peer-message");
     visit.visit::<Kept>("stored-notes");
+    visit.visit::<Record>("stored-record");
+    visit.visit::<QuarantineEntry>("stored-quarantine");
     visit_plain(visit);
 }
 
 /// What is kept or compared without a word of its protocol: it cannot grow.
 fn visit_plain(visit: &mut impl Visit) {
-    visit.visit::<Record>("stored-record");
-    visit.visit::<QuarantineEntry>("stored-quarantine");
     visit.visit::<Garbage>("stored-garbage");
     visit.visit::<ConflictNote>("stored-conflict");
     visit.visit::<Sample>("telemetry-sample");
@@ -118,6 +118,18 @@ fn everything_that_is_written_has_the_form_that_its_protocol_says() {
 fn what_does_not_tell_its_protocol_never_grows() {
     let first = forms(Protocol::FIRST, visit_plain);
     assert_eq!(forms(Protocol::NEWEST, visit_plain), first);
+}
+
+#[test]
+fn a_record_is_stored_whole_and_without_votes_as_in_the_first_release() {
+    for seed in 0..300 {
+        let record: Record = any(seed);
+        assert_eq!(Record::from_canonical_bytes(&record.to_canonical_bytes()).as_ref(), Ok(&record));
+        let plain = Record { votes: None, ..record };
+        assert_eq!(plain.to_canonical_bytes(), encode_plain(&plain));
+        let quarantined = QuarantineEntry { record: Some(plain.into()), ..any(seed) };
+        assert_eq!(decode_plain("entry", &encode_plain(&quarantined)), Ok(quarantined));
+    }
 }
 
 /// Samples of everything, as lines: what it is, and its bytes.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use shared::id::NodeId;
 use shared::level::Durability;
 
 use super::Get;
@@ -9,6 +10,7 @@ use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Replicate};
 use crate::pending::Pending;
+use crate::record::Record;
 use crate::store::OpKind;
 use crate::view::View;
 
@@ -22,6 +24,21 @@ impl Get {
     /// The same where a record is damaged that was kept for an owner: that may be one of those that have answered, and counts for nothing.
     fn lacks_nothing_kept(&self) -> bool {
         self.witnesses.len() > self.owners_without_a_write() + 1
+    }
+
+    /// Whether the merge also restores this node's votes (rule P17). Any owner may be counting one, so all must have been read
+    /// after the corruption was found.
+    fn lacks_no_votes(&self, view: View<'_>, merged: &Record) -> bool {
+        let state = view.state();
+        let is_read = |owner: &NodeId| {
+            (self.answers.contains_key(owner) || self.unreadable.contains(owner))
+                && view.version_of(*owner) >= self.list.epoch
+        };
+        let owners = || self.list.readers.iter().filter(|&&owner| !state.is_lost(owner));
+        let needed = usize::from(state.quorum.n() - state.key_majority()) + 1;
+        self.is_for_repair
+            && owners().all(is_read)
+            && (merged.votes.is_none() || self.witnesses.len() >= needed)
     }
 
     fn owners_without_a_write(&self) -> usize {
@@ -44,6 +61,14 @@ impl Get {
             // good, and come back with the partition.
             let is_given_up = owner == me && !view.is_holder(&self.row, me);
             if is_given_up || !(is_stale || refills) {
+                continue;
+            }
+            // An owner that fails to merge into its corrupt row starts a read of its own.
+            let is_corrupt = refills;
+            let refills = refills
+                && (!view.state().has_consensus() || (owner == me && self.lacks_no_votes(view, &merged)));
+            if owner == me && is_corrupt && !refills {
+                cx.damaged.extend((!self.is_for_repair).then(|| self.row.clone()));
                 continue;
             }
             cx.counters.read_repairs += 1;

@@ -1,0 +1,193 @@
+//! Evaluates a batch of requests, in order, into one proposal.
+
+use std::sync::Arc;
+
+use shared::error::Failure;
+use shared::level::Durability;
+use shared::map::ConflictPolicy;
+use shared::wire::client::Written;
+use shared::wire::conflict::Circumstances;
+use shared::wire::rpc::Answer;
+use shared::wire::update::{Update, Version};
+
+use super::poll::Findings;
+use super::waiter::{Evaluated, Task, Waiter};
+use super::{needed, unknown};
+use crate::context::Context;
+use crate::coordinator::get::{got_of, siblings_of};
+use crate::record::{Ballot, Content, Encoded, History, Proposal, Record, Sibling, Write};
+use crate::row::Row;
+use crate::time::Timestamp;
+use crate::update::{self, Environment};
+use crate::version::{Actor, Stamp, context};
+use crate::view::View;
+
+/// The next state of a key.
+pub(super) struct Draft<'a> {
+    view: View<'a>,
+    row: Row,
+    record: Record,
+    history: History,
+    stamped: u64,
+    /// Expiry goes by the majority's earliest clock, and TTLs start at its latest, so that no lease ends early.
+    earliest: Timestamp,
+    latest: Timestamp,
+    pub(super) is_changed: bool,
+}
+
+impl<'a> Draft<'a> {
+    /// Starts from what a majority holds, including its highest proposal, which may have been decided.
+    pub(super) fn new(
+        cx: &Context<'_>,
+        view: View<'a>,
+        row: &Row,
+        found: &Findings,
+        stamped: u64,
+    ) -> Result<Self, Failure> {
+        let mut record = found.record.as_deref().cloned().unwrap_or_default();
+        let votes = Arc::unwrap_or_clone(record.votes.take().unwrap_or_default());
+        if let Some(pending) = votes.pending.filter(|_| !cx.config.flaws.ignores_pending) {
+            let pending = pending
+                .decode()
+                .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
+            record.merge(&Record { votes: None, ..pending });
+        }
+        let clocks = found.clocks.filter(|_| !cx.config.flaws.single_clock_expiry);
+        let (earliest, latest) = clocks.unwrap_or((cx.now.wall, cx.now.wall));
+        let is_changed = record.remove_expired(earliest);
+        Ok(Self {
+            view,
+            row: row.clone(),
+            record,
+            history: votes.history,
+            stamped,
+            earliest,
+            latest,
+            is_changed,
+        })
+    }
+
+    pub(super) fn into_proposal(mut self, ballot: Ballot) -> Proposal {
+        self.history.add_proposal(ballot);
+        Proposal { record: Encoded::of(&self.record), history: self.history }
+    }
+
+    /// Applies a request, unless an earlier attempt is part of this state already.
+    pub(super) fn apply(&mut self, cx: &Context<'_>, waiter: &Waiter) -> Evaluated {
+        let last = self.history.last_of(cx.me.node);
+        if let Some((_, evaluated)) = waiter.attempts.iter().find(|(ballot, _)| Some(*ballot) == last) {
+            return evaluated.clone();
+        }
+        let may_be_purged =
+            waiter.attempts.iter().any(|(ballot, _)| self.stamped.saturating_sub(ballot.epoch) >= 2);
+        let done = match &waiter.task {
+            _ if waiter.may_have_written() && (may_be_purged || self.history.may_omit(cx.me.node)) => {
+                Err(unknown(self.view))
+            }
+            Task::Get => got_of(cx, self.view, &self.row, &self.record, self.earliest, needed(self.view))
+                .map(|got| (Answer::Got(got), false)),
+            Task::Put(write) => self.put(cx, waiter, write),
+            Task::Update(update) => self.update(cx, waiter, update),
+        };
+        Evaluated { writes: matches!(done, Ok((_, true))), result: done.map(|(answer, _)| answer) }
+    }
+
+    fn update(
+        &mut self,
+        cx: &Context<'_>,
+        waiter: &Waiter,
+        update: &Update,
+    ) -> Result<(Answer, bool), Failure> {
+        let siblings = siblings_of(self.view, &self.record, self.earliest);
+        let update::Evaluation { mut updated, write } =
+            update::evaluate(update, &siblings, environment(waiter, self.latest))?;
+        let writes = write.is_some();
+        if let Some(update::Write { value, expires_ms }) = write {
+            self.write(
+                cx,
+                waiter,
+                value.map_or(Content::Tombstone, Content::Value),
+                expires_ms.map(Timestamp),
+            );
+            updated.version = Version::of_siblings(&siblings_of(self.view, &self.record, self.earliest));
+        }
+        updated.context = self.context();
+        Ok((Answer::Updated(updated), writes))
+    }
+
+    fn put(&mut self, cx: &Context<'_>, waiter: &Waiter, write: &Write) -> Result<(Answer, bool), Failure> {
+        let sent = Timestamp(waiter.named.sent_ms);
+        let is_duplicate =
+            self.history.has_put(write.request, sent, self.earliest).ok_or_else(|| unknown(self.view))?;
+        if !is_duplicate {
+            self.history.add_put(write.request, sent, self.earliest);
+            self.is_changed = true;
+            if waiter.backdated_ms().is_none() {
+                let expires = ttl_ms(waiter).map(|ttl_ms| Timestamp(self.latest.0.saturating_add(ttl_ms)));
+                self.write(cx, waiter, write.content.clone(), expires);
+            } else if self.is_seen_by(write) {
+                self.write(cx, waiter, write.content.clone(), write.expires);
+            }
+        }
+        let is_current = self.record.siblings.values().any(|sibling| sibling.request == write.request);
+        let written = Written {
+            context: if is_current { self.context() } else { None },
+            siblings: 1,
+            siblings_max: waiter.settings.siblings_max,
+            replicas: needed(self.view),
+            fallbacks: 0,
+            durability: Durability::Synced,
+        };
+        Ok((Answer::Written(written), true))
+    }
+
+    /// Whether an old version may be written again: it must not replace anything newer.
+    fn is_seen_by(&self, write: &Write) -> bool {
+        self.record.siblings.keys().all(|&dot| write.past.clock.contains(dot))
+    }
+
+    fn write(&mut self, cx: &Context<'_>, waiter: &Waiter, content: Content, expires: Option<Timestamp>) {
+        // Without plain writes the dots order all versions, and no clock has a say.
+        let is_linearizable = self.view.state().is_linearizable(self.row.bucket());
+        let sibling = Sibling {
+            request: waiter.named.id,
+            stamp: Stamp::at(waiter.backdated_ms().map_or(self.latest, Timestamp)),
+            expires,
+            policy: if is_linearizable { ConflictPolicy::Siblings } else { waiter.settings.policy },
+            circumstances: Circumstances::default(),
+            cut: Vec::new(),
+            content,
+        };
+        let is_borrowed =
+            |actor: &Actor| cx.config.flaws.partition_actor && actor.tag() == Actor::tag_of(cx.me.node);
+        let actor =
+            self.record.clock.iter().map(|dot| dot.actor).find(is_borrowed).unwrap_or(Actor::CONSENSUS);
+        self.record.replace_all(actor, self.stamped, sibling);
+        self.record.remove_expired(self.earliest);
+        self.is_changed = true;
+    }
+
+    fn context(&self) -> Option<shared::context::Context> {
+        context::seal(&self.view.declared.secret, self.row.token(), self.record.past()).ok()
+    }
+}
+
+/// Whether a batch would change this record. Only a prediction, since other owners may hold more.
+pub(super) fn would_write(cx: &Context<'_>, view: View<'_>, batch: &[Waiter], record: &Record) -> bool {
+    let siblings = siblings_of(view, record, cx.cluster_time);
+    batch.iter().any(|waiter| match &waiter.task {
+        Task::Get => false,
+        Task::Put(_) => true,
+        Task::Update(update) => update::evaluate(update, &siblings, environment(waiter, cx.cluster_time))
+            .is_ok_and(|evaluation| evaluation.write.is_some()),
+    })
+}
+
+fn environment(waiter: &Waiter, now: Timestamp) -> Environment {
+    let default_ttl_ms = ttl_ms(waiter);
+    Environment { now_ms: now.0, default_ttl_ms, value_bytes_max: waiter.settings.value_bytes_max }
+}
+
+fn ttl_ms(waiter: &Waiter) -> Option<u64> {
+    waiter.settings.time_to_live_ms.filter(|&ttl_ms| ttl_ms > 0)
+}

@@ -1,0 +1,149 @@
+//! Forwards an update to its proposer. After silence it is never resent, because the first copy may still be applied.
+//!
+//! So an owner is probed first, and one that has just died costs a delay instead of an unknown outcome.
+
+use std::collections::VecDeque;
+
+use shared::error::{Failure, Outcome};
+use shared::id::NodeId;
+use shared::wire::rpc::{Answer, Request, Response};
+
+use super::{unavailable, unknown};
+use crate::context::{Caller, Context};
+use crate::coordinator::{Event, Step};
+use crate::ids::OpId;
+use crate::message::{Body, KeyVote, Question, VoteRequest};
+use crate::row::Row;
+use crate::time::Instant;
+use crate::view::View;
+
+/// One forwarded update.
+#[derive(Debug)]
+pub(in crate::coordinator) struct Delegate {
+    caller: Caller,
+    row: Row,
+    request: Request,
+    untried: VecDeque<NodeId>,
+    /// Owners whose response to a probe is awaited.
+    probed: Vec<NodeId>,
+    /// The owner that has the update.
+    proposer: Option<NodeId>,
+    last_failure: Option<Failure>,
+    wake: Instant,
+    deadline: Instant,
+}
+
+impl Delegate {
+    pub(super) fn new(
+        caller: Caller,
+        row: Row,
+        request: Request,
+        owners: Vec<NodeId>,
+        deadline: Instant,
+    ) -> Self {
+        let (untried, probed) = (owners.into(), Vec::new());
+        Self {
+            caller,
+            row,
+            request,
+            untried,
+            probed,
+            proposer: None,
+            last_failure: None,
+            wake: deadline,
+            deadline,
+        }
+    }
+
+    /// Its caller, and what to tell it if `failure` ends the operation.
+    pub(in crate::coordinator) fn into_caller(self, failure: &Failure) -> (Option<Caller>, Failure) {
+        let unknown = self.proposer.map(|_| Failure::OutcomeUnknown { needed: 1, reached: 0 });
+        (Some(self.caller), unknown.unwrap_or_else(|| failure.clone()))
+    }
+
+    pub(in crate::coordinator) fn on(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        event: Event,
+    ) -> Step {
+        match (event, self.proposer) {
+            (Event::Forwarded { from, response }, Some(proposer)) if from == proposer => {
+                self.responded(cx, view, op, *response)
+            }
+            (Event::Unreachable { node }, Some(proposer)) if node == proposer => self.give_up(cx, view),
+            _ if cx.now.monotonic >= self.deadline => self.give_up(cx, view),
+            (Event::Voted { from, reply }, None) if self.probed.contains(&from) => {
+                self.probed.retain(|&node| node != from);
+                match reply.vote {
+                    KeyVote::Granted { .. } => self.send(cx, op, from),
+                    _ => self.ask_next(cx, view, op, false),
+                }
+            }
+            (Event::Unreachable { node }, None) if self.probed.contains(&node) => {
+                self.probed.retain(|&probed| probed != node);
+                self.ask_next(cx, view, op, false)
+            }
+            (Event::Woken, None) if !self.untried.is_empty() => self.ask_next(cx, view, op, false),
+            (Event::Woken, _) => self.give_up(cx, view),
+            _ => Step::Wait(self.wake),
+        }
+    }
+
+    /// Tries the next owner, without a probe if it is known to be alive.
+    pub(super) fn ask_next(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        is_alive: bool,
+    ) -> Step {
+        match self.untried.pop_front() {
+            Some(owner) if is_alive => return self.send(cx, op, owner),
+            Some(owner) => {
+                let (row, question) = (self.row.clone(), Question::Probe);
+                let probe = VoteRequest { op, serial: 0, row, epoch: 0, stamped: 0, known: None, question };
+                cx.send(owner, Body::AskVote(Box::new(probe)));
+                self.probed.push(owner);
+            }
+            None if self.probed.is_empty() => return self.give_up(cx, view),
+            None => {}
+        }
+        let wait_ms =
+            if self.untried.is_empty() { cx.config.suspect_after_ms } else { cx.config.reroute_after_ms };
+        self.wake = cx.now.monotonic.plus_ms(wait_ms).min(self.deadline);
+        Step::Wait(self.wake)
+    }
+
+    fn send(&mut self, cx: &mut Context<'_>, op: OpId, owner: NodeId) -> Step {
+        let mut request = Box::new(self.request.clone());
+        request.timeout_ms = u32::try_from(self.deadline.since_ms(cx.now.monotonic)).unwrap_or(u32::MAX);
+        cx.send(owner, Body::Forward { op, request });
+        self.untried.extend(self.probed.drain(..));
+        (self.proposer, self.wake) = (Some(owner), self.deadline);
+        Step::Wait(self.wake)
+    }
+
+    fn responded(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, response: Response) -> Step {
+        let failure = match response.result {
+            Err(Failure::UnknownBucket) if response.state_version < view.state().version => unavailable(view),
+            Err(failure) if failure.outcome() == Outcome::Unchanged && failure.is_worth_retrying() => failure,
+            result => return self.answer(cx, view, result),
+        };
+        // A second proposer would only add to an overload.
+        let is_final = matches!(failure, Failure::Busy { .. }) || cx.now.monotonic >= self.deadline;
+        (self.proposer, self.last_failure) = (None, Some(failure));
+        if is_final { self.give_up(cx, view) } else { self.ask_next(cx, view, op, false) }
+    }
+
+    fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
+        let failure = self.proposer.map(|_| unknown(view)).or(self.last_failure.take());
+        self.answer(cx, view, Err(failure.unwrap_or_else(|| unavailable(view))))
+    }
+
+    fn answer(&self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) -> Step {
+        cx.answer(self.caller, view.state().version, result);
+        Step::Done
+    }
+}

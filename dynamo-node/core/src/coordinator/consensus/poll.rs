@@ -1,0 +1,201 @@
+//! Collects the votes of one phase.
+//!
+//! The order of asking lets a wiped acceptor recover every vote that may still count. The proposer's own store is first,
+//! since owners repair from it. New owners are last, after a majority of the old ones, from which they are filled.
+
+use std::sync::Arc;
+
+use shared::error::Failure;
+use shared::id::NodeId;
+use shared::wire::conditional::{RoundPhase, RoundStep};
+use smallvec::SmallVec;
+
+use super::waiter::Waiter;
+use super::{needed, trace};
+use crate::backoff::transfer_ms;
+use crate::context::Context;
+use crate::message::{Body, Question, VoteRequest};
+use crate::record::{Motion, Record};
+use crate::ring::Nodes;
+use crate::ring::phase::majority_of;
+use crate::time::{Instant, Timestamp};
+use crate::view::View;
+
+/// The time for gossip to settle a ring version mismatch.
+const MISPLACED_AGAIN_MS: u64 = 25;
+
+/// How far one acceptor is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Status {
+    Unasked,
+    /// It is asked again at this time.
+    Asked(Instant),
+    Granted,
+    Abstains,
+    Failed,
+}
+
+/// What the granted votes have reported.
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    /// The merge of their records.
+    pub(super) record: Option<Arc<Record>>,
+    pub(super) records_differ: bool,
+    /// Their earliest and latest clock.
+    pub(super) clocks: Option<(Timestamp, Timestamp)>,
+}
+
+impl Findings {
+    pub(super) fn add(&mut self, record: Option<Arc<Record>>, wall: Timestamp) {
+        let (earliest, latest) = self.clocks.unwrap_or((wall, wall));
+        self.clocks = Some((earliest.min(wall), latest.max(wall)));
+        match (&mut self.record, record) {
+            (None, record) => self.record = record,
+            (Some(merged), Some(record)) if *merged != record => {
+                Arc::make_mut(merged).merge(&record);
+                self.records_differ = true;
+            }
+            _ => {}
+        }
+    }
+}
+
+/// One phase of a round.
+#[derive(Debug)]
+pub(super) struct Poll {
+    pub(super) request: VoteRequest,
+    pub(super) began: Instant,
+    /// Whether other nodes may be asked.
+    pub(super) is_released: bool,
+    /// Acceptors that get the commit without its proposal.
+    pub(super) have_proposal: Nodes,
+    pub(super) found: Findings,
+    /// It needs a majority of each.
+    lists: SmallVec<[Nodes; 1]>,
+    voters: SmallVec<[(NodeId, Status); 4]>,
+}
+
+impl Poll {
+    pub(super) fn new(cx: &Context<'_>, view: View<'_>, request: VoteRequest) -> Self {
+        let (flaws, list) = (cx.config.flaws, view.preference_list(&request.row));
+        let (mut lists, mut holders) = (list.lists.clone(), list.holders.clone());
+        if flaws.old_list_quorum {
+            lists.truncate(1);
+            holders.retain(|node| *node == cx.me.node || lists.iter().any(|list| list.contains(node)));
+        }
+        if flaws.fallback_votes {
+            let targets = list.sloppy_targets(
+                &list.holders,
+                &view.state().ring,
+                |node| view.members.is_up(node),
+                |_| false,
+            );
+            for node in lists.iter_mut().flatten().chain(&mut holders) {
+                *node = targets
+                    .iter()
+                    .find(|target| target.stands_in_for == Some(*node))
+                    .map_or(*node, |target| target.node);
+            }
+        }
+        let status = |node| if view.members.is_not_down(node) { Status::Unasked } else { Status::Failed };
+        let voters = holders.into_iter().map(|node| (node, status(node))).collect();
+        let is_released = match request.question {
+            Question::Vote(Motion::Commit(..)) => true,
+            Question::Vote(_) => flaws.sends_before_sync,
+            Question::Probe | Question::Read => false,
+        };
+        let (began, have_proposal, found) = (cx.now.monotonic, Nodes::new(), Findings::default());
+        Self { request, began, is_released, have_proposal, found, lists, voters }
+    }
+
+    pub(super) fn phase(&self) -> RoundPhase {
+        match self.request.question {
+            Question::Probe | Question::Read => RoundPhase::Read,
+            Question::Vote(Motion::Prepare(_)) => RoundPhase::Prepare,
+            Question::Vote(Motion::Accept(..)) => RoundPhase::Accept,
+            Question::Vote(Motion::Commit(..)) => RoundPhase::Commit,
+        }
+    }
+
+    /// Asks those whose turn has come, and again those that are silent.
+    pub(super) fn ask(&mut self, cx: &mut Context<'_>, batch: &mut [Waiter]) {
+        let (me, now, phase) = (cx.me.node, cx.now.monotonic, self.phase());
+        let Some(old) = self.lists.first() else { return };
+        let asks_all =
+            phase == RoundPhase::Commit || self.is_majority(old, |status| status == Status::Granted);
+        let bytes = if let Question::Vote(motion) = &self.request.question { motion.bytes() } else { 0 };
+        let wait_ms =
+            cx.config.forward_after_ms.max(1) + transfer_ms(bytes as u64) + now.since_ms(self.began);
+        for (node, status) in &mut self.voters {
+            let is_due = match *status {
+                Status::Unasked => *node == me || (self.is_released && (asks_all || old.contains(node))),
+                Status::Asked(again_at) => now >= again_at,
+                _ => false,
+            };
+            if is_due {
+                // The local store always responds.
+                *status = Status::Asked(if *node == me { Instant(u64::MAX) } else { now.plus_ms(wait_ms) });
+                let mut request = Box::new(self.request.clone());
+                if let Question::Vote(Motion::Commit(_, proposal)) = &mut request.question {
+                    proposal.take_if(|_| self.have_proposal.contains(node));
+                }
+                cx.send(*node, Body::AskVote(request));
+                trace::note(cx, batch, *node, phase, || RoundStep::Sent);
+            }
+        }
+    }
+
+    /// When to ask again.
+    pub(super) fn wake(&self) -> Option<Instant> {
+        let again_at =
+            |&(_, status): &(NodeId, Status)| if let Status::Asked(at) = status { Some(at) } else { None };
+        self.voters.iter().filter_map(again_at).min()
+    }
+
+    pub(super) fn awaits(&self, node: NodeId) -> bool {
+        self.with(|status| matches!(status, Status::Asked(_))).any(|voter| voter == node)
+    }
+
+    pub(super) fn set(&mut self, node: NodeId, status: Status) {
+        self.voters.iter_mut().filter(|voter| voter.0 == node).for_each(|voter| voter.1 = status);
+    }
+
+    pub(super) fn ask_again_soon(&mut self, cx: &Context<'_>, node: NodeId) {
+        self.set(node, Status::Asked(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS)));
+    }
+
+    /// The acceptors in some states.
+    pub(super) fn with(&self, is_wanted: impl Fn(Status) -> bool) -> impl Iterator<Item = NodeId> {
+        self.voters.iter().filter(move |voter| is_wanted(voter.1)).map(|voter| voter.0)
+    }
+
+    pub(super) fn granted(&self) -> impl Iterator<Item = NodeId> {
+        self.with(|status| status == Status::Granted)
+    }
+
+    /// The proposer's own vote is required: others were asked before its sync.
+    pub(super) fn is_won(&self, cx: &Context<'_>) -> bool {
+        self.lists.iter().all(|list| self.is_majority(list, |status| status == Status::Granted))
+            && (cx.config.flaws.sends_before_sync || self.granted().any(|node| node == cx.me.node))
+    }
+
+    pub(super) fn is_lost(&self) -> bool {
+        let may_grant = |status| !matches!(status, Status::Abstains | Status::Failed);
+        !self.lists.iter().all(|list| self.is_majority(list, may_grant))
+    }
+
+    /// Why it has not been won.
+    pub(super) fn failure(&self, view: View<'_>) -> Failure {
+        let count = |wanted| u8::try_from(self.with(|status| status == wanted).count()).unwrap_or(u8::MAX);
+        let needed = needed(view);
+        Failure::QuorumNotMet {
+            needed,
+            reached: count(Status::Granted).min(needed - 1),
+            uncompared: count(Status::Abstains),
+        }
+    }
+
+    fn is_majority(&self, list: &[NodeId], counts: impl Fn(Status) -> bool) -> bool {
+        self.with(counts).filter(|node| list.contains(node)).count() >= majority_of(list.len())
+    }
+}

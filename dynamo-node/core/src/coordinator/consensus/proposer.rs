@@ -1,0 +1,424 @@
+//! Runs the rounds of one key: prepare, accept and commit. Requests that arrive meanwhile share the next round.
+//!
+//! A round starts by reading the local record. A majority read replaces the prepare if nothing is to be written, or if
+//! this node's last ballot still stands.
+
+use std::collections::VecDeque;
+
+use shared::error::Failure;
+use shared::id::NodeId;
+use shared::wire::conditional::{RoundPhase, RoundStep};
+
+use super::batch::{Draft, would_write};
+use super::poll::{Poll, Status};
+use super::waiter::{Evaluated, Waiter};
+use super::{needed, trace, unavailable};
+use crate::context::Context;
+use crate::coordinator::{Event, Step};
+use crate::ids::OpId;
+use crate::message::{KeyVote, Question, VoteReply, VoteRequest};
+use crate::pending::{HandoffStep, Pending};
+use crate::record::{Ballot, Motion, Record};
+use crate::row::Row;
+use crate::store::{HintBody, OpKind};
+use crate::time::Instant;
+use crate::view::View;
+
+/// The most requests in one round.
+const BATCH_MAX: usize = 128;
+
+/// Bounds on the duration of a phase, as the unit of backoff, in microseconds.
+const PHASE_US_MIN: u64 = 1_000;
+const PHASE_US_MAX: u64 = 50_000;
+
+/// A request that may have written survives so many rounds without a majority, to learn its outcome.
+const STALLS_MAX: u32 = 4;
+const STALL_US: u64 = 100_000;
+
+#[derive(Debug, Default)]
+enum State {
+    #[default]
+    Idle,
+    Paused(Instant),
+    Polling(Box<Poll>),
+}
+
+/// The proposer of one key. It exists while it has requests.
+#[derive(Debug)]
+pub(in crate::coordinator) struct Proposer {
+    op: OpId,
+    row: Row,
+    state: State,
+    batch: Vec<Waiter>,
+    queue: VecDeque<Waiter>,
+    /// No request ends earlier.
+    deadline: Instant,
+    /// Counts phases.
+    serial: u64,
+    /// The highest ballot and purge epoch seen.
+    highest: Ballot,
+    stamped: u64,
+    /// The placement version and the count of local data losses that the round depends on.
+    basis: (u64, u64),
+    /// Rounds since the last decision that were preempted, and that found no majority.
+    preemptions: u32,
+    stalls: u32,
+    phase_us: u64,
+}
+
+impl Proposer {
+    pub(super) fn new(op: OpId, row: Row) -> Self {
+        Self {
+            op,
+            row,
+            state: State::Idle,
+            batch: Vec::new(),
+            queue: VecDeque::new(),
+            deadline: Instant(u64::MAX),
+            serial: 0,
+            highest: Ballot::default(),
+            stamped: 0,
+            basis: (0, 0),
+            preemptions: 0,
+            stalls: 0,
+            phase_us: PHASE_US_MIN,
+        }
+    }
+
+    pub(super) fn row(&self) -> &Row {
+        &self.row
+    }
+
+    /// The number of its requests.
+    pub(in crate::coordinator) fn waiting(&self) -> usize {
+        self.batch.len() + self.queue.len()
+    }
+
+    /// Fails all requests.
+    pub(in crate::coordinator) fn end(&self, cx: &mut Context<'_>, state_version: u64, failure: &Failure) {
+        for (caller, failure) in self.batch.iter().chain(&self.queue).map(|waiter| waiter.ending(failure)) {
+            cx.answer(caller, state_version, Err(failure));
+        }
+    }
+
+    pub(in crate::coordinator) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> Step {
+        // The votes so far may be void.
+        if self.basis != self.basis_in(view) || view.is_retired(&self.row) || matches!(event, Event::Corrupt)
+        {
+            self.state = State::Idle;
+        }
+        match (event, std::mem::take(&mut self.state)) {
+            (Event::Submitted(mut waiter), state) => {
+                waiter.was_queued = self.waiting() > 0;
+                (self.deadline, self.state) = (self.deadline.min(waiter.deadline), state);
+                self.queue.push_back(*waiter);
+            }
+            (Event::Voted { from, reply }, State::Polling(poll))
+                if reply.serial == self.serial && poll.awaits(from) =>
+            {
+                self.state = self.voted(cx, view, poll, from, *reply);
+            }
+            (Event::Unreachable { node }, State::Polling(mut poll)) if poll.awaits(node) => {
+                trace::note(cx, &mut self.batch, node, poll.phase(), || {
+                    RoundStep::Failed("became unreachable".to_owned())
+                });
+                poll.set(node, Status::Failed);
+                self.state = State::Polling(poll);
+            }
+            (_, state) => self.state = state,
+        }
+        self.expire(cx, view);
+        self.advance(cx, view)
+    }
+
+    /// Takes every step that needs no further response.
+    fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
+        while self.waiting() > 0 {
+            self.state = match std::mem::take(&mut self.state) {
+                State::Paused(until) if cx.now.monotonic < until => {
+                    self.state = State::Paused(until);
+                    return Step::Wait(until.min(self.deadline));
+                }
+                State::Idle | State::Paused(_) => self.begin(cx, view),
+                State::Polling(poll) if poll.is_won(cx) => self.won(cx, view, *poll),
+                State::Polling(poll) if poll.is_lost() => self.stall(cx, view, &poll, &poll.failure(view)),
+                State::Polling(mut poll) => {
+                    poll.ask(cx, &mut self.batch);
+                    let wake = poll.wake().map_or(self.deadline, |wake| wake.min(self.deadline));
+                    self.state = State::Polling(poll);
+                    return Step::Wait(wake);
+                }
+            };
+        }
+        Step::Done
+    }
+
+    fn basis_in(&self, view: View<'_>) -> (u64, u64) {
+        (view.placed(&self.row).epoch, view.members.caught_up.voting.losses())
+    }
+
+    /// Requests join only here, so that everything they see was read after they arrived.
+    fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>) -> State {
+        let joining = self.queue.len().min(BATCH_MAX.saturating_sub(self.batch.len()));
+        self.batch.extend(self.queue.drain(..joining));
+        self.basis = self.basis_in(view);
+        let failure = if view.is_retired(&self.row) {
+            Failure::UnknownBucket
+        } else if view.may_propose(&self.row) {
+            return State::Polling(self.poll(cx, view, Question::Read));
+        } else {
+            Failure::QuorumNotMet {
+                needed: needed(view),
+                reached: 0,
+                uncompared: u8::from(!view.may_vote(&self.row)),
+            }
+        };
+        self.fail(cx, view, &failure, |_| true);
+        State::Idle
+    }
+
+    fn poll(&mut self, cx: &Context<'_>, view: View<'_>, question: Question) -> Box<Poll> {
+        self.serial += 1;
+        let Self { op, serial, stamped, basis: (epoch, _), .. } = *self;
+        let request =
+            VoteRequest { op, serial, row: self.row.clone(), epoch, stamped, known: None, question };
+        let poll = Box::new(Poll::new(cx, view, request));
+        for node in poll.with(|status| status == Status::Failed) {
+            trace::note(cx, &mut self.batch, node, poll.phase(), || {
+                RoundStep::Failed("down; not contacted".to_owned())
+            });
+        }
+        poll
+    }
+
+    fn voted(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        mut poll: Box<Poll>,
+        from: NodeId,
+        reply: VoteReply,
+    ) -> State {
+        let (is_own, phase) = (from == cx.me.node, poll.phase());
+        if !matches!(reply.vote, KeyVote::Applied(_)) {
+            trace::note(cx, &mut self.batch, from, phase, || trace::step_of(view, &reply.vote));
+            if phase == RoundPhase::Accept && !poll.is_released {
+                // The local store has refused the proposal, so it exists nowhere.
+                self.batch.iter_mut().for_each(|waiter| _ = waiter.attempts.pop());
+            }
+        }
+        match reply.vote {
+            KeyVote::Applied(hash) if !poll.is_released => {
+                (poll.is_released, poll.request.known) = (true, hash);
+            }
+            KeyVote::Applied(_) => {}
+            KeyVote::Granted { record, stamped } => {
+                self.highest =
+                    record.as_ref().map_or(self.highest, |record| record.promised().max(self.highest));
+                poll.set(from, Status::Granted);
+                poll.found.add(record, reply.wall);
+                if phase == RoundPhase::Read {
+                    return self.read(cx, view, poll, stamped);
+                }
+            }
+            KeyVote::Preempted(ballot) => {
+                self.highest = self.highest.max(ballot);
+                return self.back_off(cx, phase);
+            }
+            KeyVote::Outdated(raised)
+                if phase == RoundPhase::Accept && poll.is_released && cx.config.flaws.restamps_accept =>
+            {
+                (self.stamped, poll.request.stamped) = (raised, raised);
+                poll.set(from, Status::Unasked);
+            }
+            // Promises of an earlier epoch may have been purged.
+            KeyVote::Outdated(raised) => {
+                self.stamped = self.stamped.max(raised);
+                return self.prepare(cx, view);
+            }
+            KeyVote::Failed(failure) if is_own => return self.stall(cx, view, &poll, &failure),
+            _ if is_own => return self.stall(cx, view, &poll, &unavailable(view)),
+            KeyVote::Missing => {
+                poll.have_proposal.retain(|node| *node != from);
+                poll.set(from, Status::Unasked);
+            }
+            KeyVote::Misplaced => poll.ask_again_soon(cx, from),
+            KeyVote::Abstains => poll.set(from, Status::Abstains),
+            KeyVote::Failed(_) => poll.set(from, Status::Failed),
+        }
+        State::Polling(poll)
+    }
+
+    /// A record was read, at this purge epoch. The local one comes first, and decides whether to read the others.
+    fn read(&mut self, cx: &mut Context<'_>, view: View<'_>, mut poll: Box<Poll>, stamped: u64) -> State {
+        let is_same_epoch = if poll.is_released { stamped == self.stamped } else { stamped >= self.stamped };
+        self.stamped = self.stamped.max(stamped);
+        let record = poll.found.record.clone().unwrap_or_default();
+        if !record.is_settled() && record.promised().node != cx.me.node && self.preemptions == 0 {
+            // Another proposer may be about to finish.
+            return self.back_off(cx, RoundPhase::Read);
+        }
+        if !is_same_epoch || !record.is_settled() {
+            return self.prepare(cx, view);
+        }
+        if !poll.is_released {
+            if !self.still_leads(cx, &record) && would_write(cx, view, &self.batch, &record) {
+                return self.prepare(cx, view);
+            }
+            (poll.is_released, poll.request.known) = (true, Some(record.hash()));
+        }
+        State::Polling(poll)
+    }
+
+    /// Whether the last decision was this incarnation's. Its next ballot then needs no prepare, as no other lies between.
+    fn still_leads(&self, cx: &Context<'_>, settled: &Record) -> bool {
+        let last = settled.accepted();
+        last == self.highest
+            && (last.node, last.op.life, last.epoch) == (cx.me.node, cx.ids.life(), self.stamped)
+    }
+
+    fn prepare(&mut self, cx: &mut Context<'_>, view: View<'_>) -> State {
+        self.stamped = self.stamped.max(self.highest.epoch);
+        let epoch = if cx.config.flaws.ballot_without_epoch { 0 } else { self.stamped };
+        let round = self.highest.round.saturating_add(1);
+        self.highest = Ballot { epoch, round, node: cx.me.node, op: cx.ids.operation() };
+        State::Polling(self.poll(cx, view, Question::Vote(Motion::Prepare(self.highest))))
+    }
+
+    fn won(&mut self, cx: &mut Context<'_>, view: View<'_>, poll: Poll) -> State {
+        trace::note(cx, &mut self.batch, cx.me.node, poll.phase(), || RoundStep::Majority);
+        if poll.phase() != RoundPhase::Read {
+            self.phase_us = cx.now.monotonic.0.saturating_sub(poll.began.0).clamp(PHASE_US_MIN, PHASE_US_MAX);
+        }
+        let others = poll.granted().filter(|&node| node != cx.me.node).collect();
+        match poll.request.question {
+            Question::Probe | Question::Read => self.evaluate(cx, view, &poll, None),
+            Question::Vote(Motion::Prepare(ballot)) => self.evaluate(cx, view, &poll, Some(ballot)),
+            Question::Vote(Motion::Accept(ballot, proposal)) => {
+                let mut commit = self.poll(cx, view, Question::Vote(Motion::Commit(ballot, Some(proposal))));
+                commit.have_proposal = others;
+                State::Polling(commit)
+            }
+            Question::Vote(Motion::Commit(..)) => {
+                self.keep_hints(cx, view, &poll);
+                let last = self.batch.iter_mut().filter_map(|waiter| waiter.attempts.pop());
+                let results = last.map(|(_, evaluated)| evaluated).collect();
+                self.answer(cx, view, results)
+            }
+        }
+    }
+
+    /// Applies the batch to what a majority holds. Without a `promised` ballot, that was only read, and is settled.
+    fn evaluate(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        poll: &Poll,
+        promised: Option<Ballot>,
+    ) -> State {
+        let mut draft = match Draft::new(cx, view, &self.row, &poll.found, self.stamped) {
+            Ok(draft) => draft,
+            Err(failure) => return self.stall(cx, view, poll, &failure),
+        };
+        let results: Vec<Evaluated> = self.batch.iter().map(|waiter| draft.apply(cx, waiter)).collect();
+        let record = poll.found.record.clone().unwrap_or_default();
+        let ballot = match promised {
+            Some(ballot) => ballot,
+            None if !draft.is_changed && self.is_final(poll, &record) => {
+                return self.answer(cx, view, results);
+            }
+            None if self.still_leads(cx, &record) => Ballot { op: cx.ids.operation(), ..self.highest },
+            None => return self.prepare(cx, view),
+        };
+        self.highest = self.highest.max(ballot);
+        self.batch
+            .iter_mut()
+            .zip(results)
+            .for_each(|(waiter, evaluated)| waiter.attempts.push((ballot, evaluated)));
+        State::Polling(self.poll(
+            cx,
+            view,
+            Question::Vote(Motion::Accept(ballot, draft.into_proposal(ballot))),
+        ))
+    }
+
+    /// Whether a read needs no round. The last proposer must be among the responses, as only it may hold its next proposal.
+    fn is_final(&self, poll: &Poll, settled: &Record) -> bool {
+        !poll.found.records_differ
+            && (settled.votes.is_none() || poll.granted().any(|node| node == settled.accepted().node))
+            && !self.batch.iter().any(Waiter::may_have_written)
+    }
+
+    fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>, results: Vec<Evaluated>) -> State {
+        self.batch
+            .drain(..)
+            .zip(results)
+            .for_each(|(waiter, evaluated)| waiter.answer(cx, view, &self.row, evaluated));
+        (self.preemptions, self.stalls) = (0, 0);
+        State::Idle
+    }
+
+    /// Owners that miss the commit get the record by hinted handoff.
+    fn keep_hints(&self, cx: &mut Context<'_>, view: View<'_>, poll: &Poll) {
+        let silent =
+            poll.with(|status| matches!(status, Status::Asked(_))).filter(|&node| !view.members.is_up(node));
+        for owner in poll.with(|status| status == Status::Failed).chain(silent) {
+            let kind = OpKind::Keep { owner, body: HintBody::Mark, stamped: self.stamped };
+            cx.lane(view.synced(self.row.clone(), kind), Pending::Handoff(HandoffStep::Kept));
+            cx.counters.hints_kept += 1;
+        }
+    }
+
+    /// Leaves a rival the time for its remaining phases, plus a random share that doubles with each preemption.
+    fn back_off(&mut self, cx: &mut Context<'_>, phase: RoundPhase) -> State {
+        self.preemptions += 1;
+        self.batch.iter_mut().for_each(|waiter| waiter.retries += 1);
+        let spread_us = (self.phase_us << self.preemptions.min(8)).min(8 * PHASE_US_MAX);
+        let pause_us = 2 * self.phase_us + cx.entropy.draw_u64() % spread_us;
+        self.pause(cx, phase, pause_us)
+    }
+
+    /// The round cannot get its majority.
+    fn stall(&mut self, cx: &mut Context<'_>, view: View<'_>, poll: &Poll, failure: &Failure) -> State {
+        self.stalls += 1;
+        let gives_up = self.stalls > STALLS_MAX;
+        self.fail(cx, view, failure, |waiter| gives_up || !waiter.may_have_written());
+        if self.batch.is_empty() {
+            self.stalls = 0;
+            return State::Idle;
+        }
+        self.pause(cx, poll.phase(), STALL_US)
+    }
+
+    fn pause(&mut self, cx: &Context<'_>, phase: RoundPhase, pause_us: u64) -> State {
+        trace::note(cx, &mut self.batch, cx.me.node, phase, || RoundStep::Retry(pause_us));
+        State::Paused(Instant(cx.now.monotonic.0.saturating_add(pause_us)))
+    }
+
+    fn fail(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        failure: &Failure,
+        is_failed: impl Fn(&Waiter) -> bool,
+    ) {
+        self.batch
+            .extract_if(.., |waiter| is_failed(waiter))
+            .for_each(|waiter| waiter.fail(cx, view, &self.row, failure));
+    }
+
+    fn expire(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let now = cx.now.monotonic;
+        if now < self.deadline {
+            return;
+        }
+        let failure =
+            if let State::Polling(poll) = &self.state { poll.failure(view) } else { unavailable(view) };
+        let (late, queue): (VecDeque<_>, _) = self.queue.drain(..).partition(|waiter| waiter.deadline <= now);
+        self.queue = queue;
+        self.batch.extend(late);
+        self.fail(cx, view, &failure, |waiter| waiter.deadline <= now);
+        let deadlines = self.batch.iter().chain(&self.queue).map(|waiter| waiter.deadline);
+        self.deadline = deadlines.min().unwrap_or(Instant(u64::MAX));
+    }
+}

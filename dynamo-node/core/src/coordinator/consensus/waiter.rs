@@ -1,0 +1,179 @@
+//! One request at its proposer, from its checks to its response.
+
+use shared::error::{Failure, Outcome};
+use shared::id::RequestId;
+use shared::wire::client::Get;
+use shared::wire::conditional::RoundEvent;
+use shared::wire::rpc::{Answer, Request, Stamping, Verb};
+use shared::wire::trace::Traced;
+use shared::wire::update::Update;
+
+use super::trace;
+use crate::context::{Caller, Context};
+use crate::coordinator::intake::{Named, check_length, write_of};
+use crate::coordinator::settings::{Own, Settings};
+use crate::coordinator::stopwatch::Stopwatch;
+use crate::measure::{Decision, Kind, Measure};
+use crate::record::{Ballot, Write};
+use crate::row::Row;
+use crate::time::Instant;
+use crate::update;
+use crate::view::View;
+
+/// A request ends up to this much early, so that its client still learns that nothing was written.
+const WAY_BACK_MAX_MS: u64 = 100;
+
+/// What a request does.
+#[derive(Debug)]
+pub(super) enum Task {
+    Get,
+    Put(Box<Write>),
+    Update(Update),
+}
+
+/// A request's response if a certain proposal is decided.
+#[derive(Debug, Clone)]
+pub(super) struct Evaluated {
+    pub(super) result: Result<Answer, Failure>,
+    pub(super) writes: bool,
+}
+
+/// A request that waits for a decision.
+#[derive(Debug)]
+pub(in crate::coordinator) struct Waiter {
+    caller: Caller,
+    pub(super) named: Named,
+    pub(super) task: Task,
+    pub(super) settings: Settings,
+    pub(super) deadline: Instant,
+    /// The proposals that contain it. Another proposer may complete any of them.
+    pub(super) attempts: Vec<(Ballot, Evaluated)>,
+    pub(super) was_queued: bool,
+    pub(super) retries: u32,
+    /// `None` unless it is traced.
+    pub(super) events: Option<Vec<RoundEvent>>,
+    pub(super) stopwatch: Stopwatch,
+}
+
+impl Waiter {
+    /// Checks a request.
+    pub(super) fn new(
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        caller: Caller,
+        row: &Row,
+        request: Request,
+    ) -> Result<Self, Failure> {
+        let state = view.state();
+        update::check_enabled(state)?;
+        let mut settings = Settings::of(state, row.bucket(), Own::default())?;
+        let named = Named { id: request.id, sent_ms: request.sent_ms, stamping: request.options.stamping };
+        let events = matches!(request.verb, Verb::Trace(_) | Verb::TraceUpdate(_)).then(Vec::new);
+        let (task, kind) = match request.verb {
+            Verb::Update(update) | Verb::TraceUpdate(update) => {
+                update::check(&update, settings.value_bytes_max)?;
+                let kind = if update.may_write() { Kind::Put } else { Kind::Get };
+                (Task::Update(update), kind)
+            }
+            Verb::Put(put) | Verb::Trace(Traced::Put(put)) => {
+                check_length(
+                    put.value.as_ref().map_or(0, shared::key::Value::len),
+                    settings.value_bytes_max,
+                )?;
+                let write = write_of(cx, view, row, view.placed(row).readers(), named, &put, settings)?;
+                settings.time_to_live_ms = put.time_to_live_ms.or(settings.time_to_live_ms);
+                (Task::Put(Box::new(write)), Kind::Put)
+            }
+            _ => (Task::Get, Kind::Get),
+        };
+        match kind {
+            Kind::Get => cx.counters.gets += 1,
+            Kind::Put => cx.counters.puts += 1,
+        }
+        let timeout_ms = u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms);
+        let deadline = cx.now.monotonic.plus_ms(timeout_ms - WAY_BACK_MAX_MS.min(timeout_ms / 10));
+        let (attempts, stopwatch) = (Vec::new(), Stopwatch::start(cx, kind));
+        Ok(Self {
+            caller,
+            named,
+            task,
+            settings,
+            deadline,
+            attempts,
+            was_queued: false,
+            retries: 0,
+            events,
+            stopwatch,
+        })
+    }
+
+    /// A read whose only purpose is to complete an unfinished round.
+    pub(super) fn for_nobody(cx: &mut Context<'_>, view: View<'_>, row: &Row) -> Result<Self, Failure> {
+        let get = Get { bucket: row.bucket(), key: row.key().clone(), r: None, strict: None };
+        let request = Request::new(RequestId(0), cx.cluster_time.0, 5_000, Verb::Get(get));
+        Self::new(cx, view, Caller::Nobody, row, request)
+    }
+
+    /// The original time of a version that a restore or a TTL change writes again.
+    pub(super) fn backdated_ms(&self) -> Option<u64> {
+        if let Stamping::Backdated(origin) = self.named.stamping { Some(origin.wall_ms) } else { None }
+    }
+
+    pub(super) fn may_have_written(&self) -> bool {
+        self.attempts.iter().any(|(_, evaluated)| evaluated.writes)
+    }
+
+    /// Its caller, and what to tell it if `failure` ends it.
+    pub(super) fn ending(&self, failure: &Failure) -> (Caller, Failure) {
+        let failure = match *failure {
+            _ if !self.may_have_written() => failure.clone(),
+            Failure::QuorumNotMet { needed, reached, .. } => Failure::OutcomeUnknown { needed, reached },
+            _ => Failure::OutcomeUnknown { needed: self.settings.quorum.n() / 2 + 1, reached: 0 },
+        };
+        (self.caller, failure)
+    }
+
+    pub(super) fn fail(self, cx: &mut Context<'_>, view: View<'_>, row: &Row, failure: &Failure) {
+        let result = Err(self.ending(failure).1);
+        self.answer(cx, view, row, Evaluated { result, writes: false });
+    }
+
+    pub(super) fn answer(self, cx: &mut Context<'_>, view: View<'_>, row: &Row, evaluated: Evaluated) {
+        if self.caller == Caller::Nobody {
+            return;
+        }
+        self.measure(cx, row, &evaluated);
+        let result = match self.events {
+            Some(events) => Ok(trace::answer(cx, view, row, &self.task, events, evaluated.result)),
+            None => evaluated.result,
+        };
+        cx.answer(self.caller, view.state().version, result);
+    }
+
+    fn measure(&self, cx: &mut Context<'_>, row: &Row, evaluated: &Evaluated) {
+        let decision = match (&evaluated.result, &self.task) {
+            (Err(failure), _) if failure.outcome() == Outcome::Unknown => Decision::Unknown,
+            (Err(_), _) => Decision::Failed,
+            (_, Task::Put(_)) => Decision::Applied,
+            _ if evaluated.writes => Decision::Applied,
+            (_, Task::Update(update)) if update.may_write() => Decision::NotMet,
+            _ => Decision::Read,
+        };
+        let bytes = match (&self.task, &evaluated.result) {
+            (Task::Put(write), _) => write.content.value_bytes(),
+            (Task::Update(update), _) => update.value_bytes(),
+            (_, Ok(Answer::Got(got))) => {
+                got.siblings.iter().flat_map(|sibling| &sibling.value).map(shared::key::Value::len).sum()
+            }
+            _ => 0,
+        };
+        self.stopwatch.answered(cx, row, bytes, evaluated.result.as_ref());
+        let after_us = cx.now.monotonic.0.saturating_sub(self.stopwatch.began.0);
+        cx.measure(Measure::Conditional {
+            decision,
+            was_queued: self.was_queued,
+            retries: self.retries,
+            after_us,
+        });
+    }
+}

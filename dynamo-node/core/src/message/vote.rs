@@ -1,0 +1,82 @@
+//! The messages of per-key consensus (rule P17).
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use shared::error::Failure;
+
+use crate::ids::OpId;
+use crate::record::{Ballot, Motion, Record, RecordHash};
+use crate::row::Row;
+use crate::time::Timestamp;
+
+/// A request to an acceptor.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct VoteRequest {
+    /// The sender's operation.
+    pub op: OpId,
+    /// Which of that operation's phases.
+    pub serial: u64,
+    /// The key.
+    pub row: Row,
+    /// The placement version of its partition (rule P14).
+    pub epoch: u64,
+    /// The purge epoch of the round (rule P9).
+    pub stamped: u64,
+    /// The hash of the proposer's record. An equal one is not sent back.
+    pub known: Option<RecordHash>,
+    /// What is asked.
+    pub question: Question,
+}
+
+/// What a [`VoteRequest`] asks.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Question {
+    /// Can you propose for this key?
+    Probe,
+    /// What is your record?
+    Read,
+    /// Store this.
+    Vote(Motion),
+}
+
+/// An acceptor's response.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct VoteReply {
+    /// As in the request.
+    pub op: OpId,
+    /// As in the request.
+    pub serial: u64,
+    /// The response.
+    pub vote: KeyVote,
+    /// The acceptor's cluster time.
+    pub wall: Timestamp,
+    /// How long its store took, in microseconds.
+    pub disk_us: u32,
+}
+
+/// What a [`VoteReply`] says.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum KeyVote {
+    /// Only to the node itself: the motion is applied but not yet synced, and the record has this hash.
+    Applied(Option<RecordHash>),
+    /// The record was read, or the motion is synced.
+    Granted {
+        /// After a read or a prepare, unless the proposer has the same.
+        record: Option<Arc<Record>>,
+        /// The store's purge epoch.
+        stamped: u64,
+    },
+    /// This higher ballot was promised.
+    Preempted(Ballot),
+    /// The proposal that the commit omitted is not here.
+    Missing,
+    /// The store is at this later purge epoch.
+    Outdated(u64),
+    /// The acceptor knows another placement version.
+    Misplaced,
+    /// It may have lost earlier votes.
+    Abstains,
+    /// Its store refused.
+    Failed(Failure),
+}

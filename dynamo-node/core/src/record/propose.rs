@@ -1,0 +1,59 @@
+//! The changes that a proposer makes to a record (rule P17).
+
+use shared::map::ConflictPolicy;
+
+use super::{Content, Record, Sibling};
+use crate::time::Timestamp;
+use crate::version::superseded::NAMELESS;
+use crate::version::{Actor, Dot, Stamp};
+
+impl Record {
+    /// Replaces all siblings. The new one's stamp is its time, and is adjusted to rank above them.
+    pub(crate) fn replace_all(&mut self, actor: Actor, epoch: u64, mut sibling: Sibling) {
+        let at = sibling.stamp.wall;
+        if sibling.policy == ConflictPolicy::Lww {
+            sibling.stamp = self.rank_for(&sibling);
+        }
+        // The epoch keeps counters rising across a purge.
+        let counter = self.clock.get(actor).saturating_add(1).max(epoch.saturating_mul(1 << 32));
+        self.remove_siblings(|_| true);
+        self.clock.insert(Dot { actor, counter }, at);
+        self.siblings.insert(Dot { actor, counter }, sibling);
+    }
+
+    /// Removes expired siblings for good, so that a slower clock cannot revive them. Returns whether there were any.
+    pub(crate) fn remove_expired(&mut self, wall: Timestamp) -> bool {
+        let has_expired = self.siblings.values().any(|sibling| sibling.is_expired(wall));
+        if has_expired {
+            self.remove_siblings(|sibling| sibling.is_expired(wall));
+        }
+        has_expired
+    }
+
+    /// A changed value ranks just above the old one. Otherwise it would undo a concurrent plain put or delete.
+    fn rank_for(&self, new: &Sibling) -> Stamp {
+        let is_value = |sibling: &Sibling| sibling.is_under_lww() && sibling.content != Content::Tombstone;
+        let seen = self.lww_stamp().unwrap_or_default();
+        if is_value(new) && self.siblings.values().any(is_value) {
+            seen.next_update()
+        } else {
+            new.stamp.max(seen).next_write(new.request)
+        }
+    }
+
+    fn remove_siblings(&mut self, is_removed: impl Fn(&Sibling) -> bool) {
+        let generation = self.superseded.next_generation();
+        for (dot, sibling) in self.siblings.extract_if(.., |_, sibling| is_removed(sibling)) {
+            // Only a plain write can have a duplicate under another dot (rule P3).
+            if dot.actor != Actor::CONSENSUS {
+                self.superseded.insert(sibling.request, generation);
+            } else if !self.superseded.is_empty() {
+                self.superseded.insert(NAMELESS, generation);
+            }
+            if sibling.is_under_lww() {
+                self.lww_floor = self.lww_floor.max(Some((sibling.stamp, dot)));
+            }
+        }
+        self.superseded.bound();
+    }
+}

@@ -1,0 +1,136 @@
+//! The acceptor of per-key consensus (rule P17). A proposer asks its own node like any other.
+
+use shared::error::Failure;
+use shared::id::NodeId;
+
+use crate::context::Context;
+use crate::message::{Body, KeyVote, Question, VoteReply, VoteRequest};
+use crate::pending::{Pending, VoteKind, VoteStep};
+use crate::record::{Encoded, Motion, Record};
+use crate::store::{Effected, Found, OpKind, Outcome, Query, StoreFailure};
+use crate::view::View;
+
+/// Passes a request to the store, or refuses it.
+pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: VoteRequest) {
+    let VoteRequest { op, serial, row, epoch, stamped, known, question } = request;
+    let kind = match question {
+        Question::Probe | Question::Read => VoteKind::Read,
+        Question::Vote(Motion::Prepare(ballot)) => VoteKind::Prepare(ballot),
+        Question::Vote(Motion::Accept(ballot, _)) => VoteKind::Accept(ballot),
+        Question::Vote(Motion::Commit(ballot, None)) => VoteKind::BareCommit(ballot),
+        Question::Vote(Motion::Commit(..)) => VoteKind::Commit,
+    };
+    let step =
+        Box::new(VoteStep { to: from, op, serial, row: row.clone(), epoch, known, kind, unsynced: None });
+    match (question, refusal(cx, view, &step)) {
+        (Question::Probe, _) if view.may_propose(&row) => {
+            reply(cx, &step, KeyVote::Granted { record: None, stamped });
+        }
+        (Question::Probe, _) => reply(cx, &step, KeyVote::Abstains),
+        (_, Some(refusal)) => reply(cx, &step, refusal),
+        (Question::Read, None) => {
+            let partition = view.partition_of(&row);
+            let query = match known {
+                Some(known) => Query::HeldUnless { row, partition, known },
+                None => Query::Held { row, partition },
+            };
+            cx.query(query, Pending::Acceptor(step));
+        }
+        (Question::Vote(_), None) if cx.pending.is_backlogged(cx.config) => {
+            let node = cx.name();
+            reply(cx, &step, KeyVote::Failed(Failure::Busy { node }));
+        }
+        (Question::Vote(motion), None) => {
+            cx.lane(
+                view.synced(row, OpKind::Vote { motion: Box::new(motion), stamped }),
+                Pending::Acceptor(step),
+            );
+        }
+    }
+}
+
+/// The store has read or applied. Returns the vote to send after the sync.
+pub(crate) fn applied(
+    cx: &mut Context<'_>,
+    view: View<'_>,
+    step: &VoteStep,
+    outcome: Outcome,
+) -> Option<KeyVote> {
+    let (record, stamped) = match outcome {
+        Outcome::Lane(effected) => return voted(cx, step, effected),
+        Outcome::Query(Found::Same { stamped }) => (None, stamped),
+        Outcome::Query(Found::Held { record, stamped, .. }) => (Some(record.unwrap_or_default()), stamped),
+        _ => return None,
+    };
+    grant(cx, view, step, KeyVote::Granted { record, stamped });
+    None
+}
+
+pub(crate) fn synced(cx: &mut Context<'_>, view: View<'_>, mut step: VoteStep) {
+    if let Some(vote) = step.unsynced.take() {
+        grant(cx, view, &step, vote);
+    }
+}
+
+pub(crate) fn failed(cx: &mut Context<'_>, step: &VoteStep, failure: StoreFailure) {
+    if matches!(failure, StoreFailure::Damaged(_)) {
+        cx.damaged.push(step.row.clone());
+    }
+    let vote = match failure {
+        StoreFailure::Outdated { raised, .. } => KeyVote::Outdated(raised),
+        StoreFailure::Full(reason) => KeyVote::Failed(Failure::Full { node: cx.name(), reason }),
+        failure => KeyVote::Failed(Failure::StoreFailed { node: cx.name(), reason: failure.to_string() }),
+    };
+    reply(cx, step, vote);
+}
+
+fn voted(cx: &mut Context<'_>, step: &VoteStep, effected: Effected) -> Option<KeyVote> {
+    let record = effected.record.unwrap_or_default();
+    if let Some(rejection) = rejection(cx, step.kind, &record) {
+        reply(cx, step, rejection);
+        return None;
+    }
+    let hash = effected.encoded.as_ref().map(Encoded::hash);
+    if step.to == cx.me.node {
+        reply(cx, step, KeyVote::Applied(hash));
+    }
+    let is_wanted = matches!(step.kind, VoteKind::Prepare(_)) && (hash.is_none() || hash != step.known);
+    Some(KeyVote::Granted { record: is_wanted.then_some(record), stamped: effected.stamped })
+}
+
+/// Only the promise decides: repair may have brought a copy of a proposal that must not be acknowledged.
+fn rejection(cx: &Context<'_>, kind: VoteKind, record: &Record) -> Option<KeyVote> {
+    match kind {
+        VoteKind::Accept(ballot) if cx.config.flaws.counts_copies && record.accepted() == ballot => None,
+        VoteKind::Prepare(ballot) | VoteKind::Accept(ballot) if record.promised() != ballot => {
+            Some(KeyVote::Preempted(record.promised()))
+        }
+        VoteKind::BareCommit(ballot) if record.accepted() < ballot || record.is_pending() => {
+            Some(KeyVote::Missing)
+        }
+        _ => None,
+    }
+}
+
+/// The ring may have changed, or the store lost data, while it worked.
+fn grant(cx: &mut Context<'_>, view: View<'_>, step: &VoteStep, vote: KeyVote) {
+    let vote = refusal(cx, view, step).unwrap_or(vote);
+    reply(cx, step, vote);
+}
+
+fn refusal(cx: &Context<'_>, view: View<'_>, step: &VoteStep) -> Option<KeyVote> {
+    let placed = view.placed(&step.row);
+    let is_holder = placed.is_holder(cx.me.node) || cx.config.flaws.fallback_votes;
+    if placed.epoch != step.epoch || !is_holder || view.is_retired(&step.row) || !view.state().has_consensus()
+    {
+        return Some(KeyVote::Misplaced);
+    }
+    let is_commit = matches!(step.kind, VoteKind::Commit | VoteKind::BareCommit(_));
+    (!is_commit && !view.may_vote(&step.row)).then_some(KeyVote::Abstains)
+}
+
+fn reply(cx: &mut Context<'_>, step: &VoteStep, vote: KeyVote) {
+    let reply =
+        VoteReply { op: step.op, serial: step.serial, vote, wall: cx.cluster_time, disk_us: cx.disk_us };
+    cx.send(step.to, Body::Voted(Box::new(reply)));
+}
