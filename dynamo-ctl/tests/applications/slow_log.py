@@ -37,7 +37,7 @@ text = config.read_text()
 config.write_text(re.sub(r"(?m)^\[log\]$|\Z", "\n[log]\nslow_request_ms = 0\n", text, count=1))
 shell("dynamo-ctl node reload node-1")
 cache = redis.Redis(port=port("redis", 1), password=token("cache --bucket redis-0")[0])
-with subprocess.Popen("dynamo-ctl slowlog --follow --client cache -o table".split(), stdout=subprocess.PIPE, text=True) as follow:
+with subprocess.Popen(["dynamo-ctl", "slowlog", "--follow", "--client", "cache", "-o", "table"], stdout=subprocess.PIPE, text=True) as follow:
     try:
         cache.set("first", "private")
         assert "NETWORK" in follow.stdout.readline() and "first" in follow.stdout.readline()

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use shared::wire::clients::code;
 
-use super::codec::{Error, Outcome};
+use super::codec::{Error, Outcome, Reply};
 use super::database::Database;
 use super::decoder::Request;
 use super::session::Session;
