@@ -10,7 +10,7 @@ use dynamo_client::shell::printable;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 use serde_json::Value;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout_at};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout, timeout_at};
 
 use crate::app::{App, Event};
 use crate::cli::Output;
@@ -133,9 +133,7 @@ impl Batch {
                 tokio::time::sleep(WARM_UP_DELAY).await;
                 self.poll().await;
             }
-            if self.written == 0 {
-                self.first_reports().await;
-            }
+            self.poll_reports().await;
             if self.written == 0 && self.options.pane == Pane::Events {
                 self.backfill().await;
             }
@@ -187,21 +185,27 @@ impl Batch {
         }
     }
 
-    /// Waits for the first reports. The second round asks for bucket usage, of a node that answered the first.
-    async fn first_reports(&mut self) {
+    /// Waits for the reports that are due. The second round asks for bucket usage, of a node that answered the
+    /// first.
+    async fn poll_reports(&mut self) {
         let began = Instant::now();
-        for _ in 0..2 {
-            if let Input::Live(poller) = &mut self.input {
-                poller.query(&self.app.wanted());
+        // The first update waits for everything, including a scan. Each request has its own timeout.
+        let limit =
+            if self.written == 0 { Duration::MAX } else { POLL_TIMEOUT.min(self.app.settings.delay) / 2 };
+        let rounds = async {
+            for _ in 0..2 {
+                if let Input::Live(poller) = &mut self.input {
+                    poller.query(&self.app.wanted());
+                }
+                while matches!(&self.input, Input::Live(poller) if poller.is_querying())
+                    && let Some(response) = self.input.next().await
+                {
+                    self.ingest(response);
+                }
             }
-            while matches!(&self.input, Input::Live(poller) if poller.is_querying())
-                && let Some(response) = self.input.next().await
-            {
-                self.ingest(response);
-            }
-        }
+        };
         // After a long scan, the samples would look stale.
-        if began.elapsed() > POLL_TIMEOUT {
+        if timeout(limit, rounds).await.is_ok() && began.elapsed() > POLL_TIMEOUT {
             self.poll().await;
         }
     }

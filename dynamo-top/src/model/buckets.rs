@@ -106,9 +106,12 @@ impl LargestKeys {
             bytes: size.bytes,
             siblings: size.siblings,
         };
-        let (at_ms, scan) = state.reports.scans.newest_first().find(|(_, scan)| scan.scope == scope).unzip();
+        // A recording cannot scan, so without a selection it shows whichever scan it has.
+        let takes_any = scene.app.settings.is_replay && scope.bucket.is_none();
+        let (at_ms, scan) =
+            state.reports.scans.newest_first().find(|(_, scan)| takes_any || scan.scope == scope).unzip();
         Self {
-            bucket: scope.bucket.map(name),
+            bucket: scan.as_ref().map_or(scope, |scan| scan.scope).bucket.map(name),
             at_ms,
             rows: scan.iter().flat_map(|scan| &scan.keys).flatten().map(row).collect(),
             error: scan.and_then(|scan| scan.keys.err()),

@@ -14,6 +14,8 @@ pub struct NodeDetail {
     pub name: String,
     /// When it reported, in Unix milliseconds.
     pub at_ms: Option<u64>,
+    /// Why it does not respond.
+    pub error: Option<String>,
     /// Time since it started.
     pub uptime_ms: Option<u64>,
     /// The size of its store.
@@ -78,6 +80,7 @@ pub fn of(scene: &Scene<'_>, nodes: &Nodes) -> Vec<NodeDetail> {
         NodeDetail {
             name: row.name.clone(),
             at_ms: report.map(|_| at_ms),
+            error: row.trouble.clone(),
             uptime_ms: report.map(|report| report.uptime_ms).or(row.uptime_ms),
             disk_used_bytes: row.disk_used_bytes,
             disk_free_bytes: row.disk_free_bytes,

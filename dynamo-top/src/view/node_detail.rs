@@ -28,6 +28,8 @@ pub fn listing(model: &Model, zone: &TimeZone) -> Listing {
         if let Some(at_ms) = node.at_ms {
             listing.description = format!("at {}", text::time(at_ms, zone));
             "no peers".clone_into(&mut listing.empty);
+        } else if let Some(error) = &node.error {
+            listing.empty = format!("no data from {}: {error}", node.name);
         }
     }
     listing

@@ -213,6 +213,7 @@ fn old_and_silent_nodes_have_no_reports() {
     assert!(old.contains("41MB used") && old.contains("release 0.3"), "{old}");
     replay(&mut app, &Response::new(BEGAN_MS + 21_000, address(1), Err("timeout".into())));
     assert_eq!((model(&app).clients, model(&app).head.failures_per_s), (None, Some(0.0)));
+    assert!(press(&mut fixture::one_died(), "3\n").contains("no data from node-3: no response"));
 }
 
 #[test]
