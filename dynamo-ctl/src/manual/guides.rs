@@ -51,6 +51,13 @@ const GUIDES: &[Guide] = &[
         see_also: "`dynamo-ctl-doctor`(1), `dynamo-ctl-metrics`(1), `dynamo-node.toml`(5)",
     },
     Guide {
+        name: "dynamo-troubleshooting",
+        summary: "find what causes load, errors, latency and disk usage",
+        file: "troubleshooting.md",
+        text: include_str!("../../../shared/docs/troubleshooting.md"),
+        see_also: "`dynamo-ctl-doctor`(1), `dynamo-ctl-client`(1), `dynamo-ctl-slowlog`(1), `dynamo-top`(1)",
+    },
+    Guide {
         name: "dynamo-backup",
         summary: "back up and restore a cluster",
         file: "backup.md",

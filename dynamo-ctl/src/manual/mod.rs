@@ -88,6 +88,7 @@ fn sections(page: &str) -> Vec<Section> {
             "dynamo-first-cluster(7)",
             "dynamo-applications(7)",
             "dynamo-operations(7)",
+            "dynamo-troubleshooting(7)",
             "dynamo-backup(7)",
             "dynamo-upgrade(7)",
             "dynamo-authority(7)",
