@@ -20,8 +20,8 @@ use crate::stdio::{self, ContextFile};
 /// does not exist, unless `--if-exists` is given.
 ///
 /// With --prefix or --from, all keys are selected first, and then confirmed, read and deleted in batches. A
-/// value written after its key was read survives, even under last-writer-wins. Missing keys are only counted.
-/// Exits 3 if some keys failed; run the command again to retry them.
+/// value written after its key was read survives, even under last-writer-wins. Missing keys are counted;
+/// a list exits 4 only if all are missing. Exits 3 if some keys failed; run the command again to retry them.
 #[derive(Debug, Args)]
 pub(super) struct Delete {
     /// The key.

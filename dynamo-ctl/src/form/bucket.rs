@@ -248,6 +248,9 @@ impl Item for BucketForm {
         Column::new("VALUE MAX", |row| row.setting("value-max")),
         Column::new("TTL", |row| row.setting("ttl")),
         Column::new("SIBLINGS MAX", |row| row.setting("siblings-max")),
+        Column::<Self>::wide("R+W>N", |row| if row.overlaps { cell("yes") } else { cell("no").warning() })
+            .formerly("READS MEET WRITES"),
+        Column::wide("ID", |row| cell(&row.id)),
         Column::new("KEYS", |row| or_dash(row.figure(row.keys))),
         Column::new("SIZE", |row| or_dash(row.figure(row.bytes.map(bytes_for_people)))),
         Column::new("QUOTA", |row| {
@@ -255,9 +258,6 @@ impl Item for BucketForm {
             or_dash(row.quota().map(|quota| if is_over { quota + " (exceeded)" } else { quota }))
                 .bad_if(is_over)
         }),
-        Column::<Self>::wide("R+W>N", |row| if row.overlaps { cell("yes") } else { cell("no").warning() })
-            .formerly("READS MEET WRITES"),
-        Column::wide("ID", |row| cell(&row.id)),
     ];
 }
 

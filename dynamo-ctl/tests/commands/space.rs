@@ -7,7 +7,10 @@ use serde_json::{Value, json};
 use super::applications::script;
 
 fn run(lab: &Lab, line: &str) -> Value {
-    serde_json::from_slice(&lab.shell(&format!("dynamo-ctl {line} -o json")).expect_code(0).stdout).unwrap()
+    serde_json::from_slice(
+        &lab.shell_in(lab.path(), &format!("dynamo-ctl {line} -o json"), &[]).expect_code(0).stdout,
+    )
+    .unwrap()
 }
 
 /// Writes the keys `k1000`, `k1001`, ... of 10 bytes each.
@@ -118,8 +121,9 @@ fn delete_takes_every_output_of_keys_and_changes_nothing_when_in_doubt() {
         "printf 'a\\r\\n' | dynamo-ctl delete --from - --yes",
         "printf '61\\nzz\\n' | dynamo-ctl delete --from - --yes --key-encoding hex",
     ] {
-        lab.shell(line).expect_code(2);
+        lab.shell_in(lab.path(), line, &[]).expect_code(2);
     }
+    lab.ctl_with_stdin(&["delete", "--from", "-", "--yes"], b"title\nkey,kind\na,key\n").expect_code(4);
     let listed = lab.ctl_with_stdin(&["delete", "--from", "-", "--yes"], b"b\r\nb\r\nc\r\n");
     assert_eq!(listed.text(), "deleted 1 key from bucket default; 1 not found\n");
     assert_eq!(run(&lab, "delete --prefix a --yes")["deleted"], 4);

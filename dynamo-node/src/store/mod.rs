@@ -51,7 +51,7 @@ pub use config::StoreConfig;
 pub use datadir::{check, holder};
 pub use error::OpenError;
 pub use format::sizes::RangeSize;
-pub(crate) use usage::{UsageReader, scan_pause};
+pub(crate) use usage::UsageReader;
 
 use index::merkle;
 use state::StoreState;

@@ -1,7 +1,7 @@
 //! Answers queries about space and options.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use dynamo_core::state::ClusterState;
 use shared::error::Failure;
@@ -10,7 +10,9 @@ use shared::wire::control::{Query, QueryResult, Report};
 use shared::wire::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage};
 
 use super::{Sources, UsageService};
-use crate::store::scan_pause;
+
+/// Shorter pauses accumulate, since each sleep has an overhead of its own.
+const PAUSE_MIN: Duration = Duration::from_millis(5);
 
 /// Whether [`UsageService::answer`] handles a query. Every role may send these, since each can already see keys.
 pub(crate) fn handles(query: &Query) -> bool {
@@ -57,10 +59,12 @@ impl Sources {
     ) -> Result<LargestKeysPage, Failure> {
         self.check_replica(state, query.partition)?;
         let mut scan_at = self.scan_at.lock().await;
-        tokio::time::sleep_until((*scan_at).into()).await;
-        let began = Instant::now();
-        let page = self.store.largest(state.partitions, query).await.ok_or_else(|| self.stopping(state))?;
-        *scan_at = Instant::now() + scan_pause(began.elapsed());
+        if *scan_at > Instant::now() + PAUSE_MIN {
+            tokio::time::sleep_until((*scan_at).into()).await;
+        }
+        let (page, pause) =
+            self.store.largest(state.partitions, query).await.ok_or_else(|| self.stopping(state))?;
+        *scan_at = Instant::now().max(*scan_at) + pause;
         page.map_err(|damaged| Failure::StoreFailed { node: state.name_of(self.me), reason: damaged.0 })
     }
 

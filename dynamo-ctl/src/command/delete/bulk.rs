@@ -66,6 +66,8 @@ impl Delete {
             self.confirm(app, &map, bucket.conflict_policy, &keys).await?;
         }
         let summary = self.delete_all(app, &client, bucket.conflict_policy, &keys).await?;
+        let matches_nothing =
+            self.from.is_some() && !keys.is_empty() && summary.not_found == summary.selected;
         let (lines, failed) = (vec![summary.line()], summary.failed);
         app.output.fact("delete-keys", summary, lines, name.as_str())?;
         if failed > 0 {
@@ -76,6 +78,12 @@ impl Delete {
                 format!("{aborted}{} failed", count(failed, "key")),
             );
             return Err(if self.dry_run { problem } else { problem.after_a_change().try_this(RESUME) }.into());
+        }
+        if matches_nothing && !self.if_exists {
+            let error = format!("none of the listed keys exists in bucket {name}");
+            let hint = "check --bucket and --key-encoding, and remove any title or padding from the list; \
+                        --if-exists ignores missing keys";
+            return Err(Problem::new(Exit::NotFound, "not-found", error).try_this(hint).into());
         }
         Ok(Exit::Ok)
     }

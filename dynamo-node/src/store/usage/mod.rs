@@ -19,7 +19,7 @@ const SAVE_INTERVAL: Duration = Duration::from_mins(1);
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The pause after a page, which keeps a scan to a fifth of one thread.
-pub(crate) fn scan_pause(took: Duration) -> Duration {
+fn scan_pause(took: Duration) -> Duration {
     (took * 4).min(IDLE_INTERVAL)
 }
 
@@ -40,13 +40,17 @@ impl UsageReader {
         self.run(move |state| state.sum_usage(partitions, &wanted)).await
     }
 
-    /// Reads one page.
+    /// Reads one page, and returns the pause that is due after it.
     pub(crate) async fn largest(
         &self,
         partitions: Partitions,
         query: LargestKeysQuery,
-    ) -> Option<Result<LargestKeysPage, Damaged>> {
-        self.run(move |state| state.largest_keys(partitions, query)).await
+    ) -> Option<(Result<LargestKeysPage, Damaged>, Duration)> {
+        self.run(move |state| {
+            let began = Instant::now();
+            (state.largest_keys(partitions, query), scan_pause(began.elapsed()))
+        })
+        .await
     }
 
     async fn run<T: Send + 'static>(&self, job: impl FnOnce(&StoreState) -> T + Send + 'static) -> Option<T> {
