@@ -73,7 +73,7 @@ pub(crate) struct Context<'a> {
     pub(crate) damaged: &'a mut Vec<Row>,
     /// How long the store took for the request's work that has just completed, in microseconds.
     pub(crate) disk_us: u32,
-    pub(crate) timing: crate::coordinator::timing::Observed,
+    pub(crate) timing: crate::measure::Observed,
 }
 
 impl Context<'_> {

@@ -2,6 +2,7 @@
 
 use shared::id::NodeId;
 use shared::token::Token;
+use shared::wire::slowlog::Timing;
 
 use crate::row::Row;
 
@@ -82,4 +83,15 @@ pub enum Measure {
         /// Since the operation began, in microseconds.
         after_us: u64,
     },
+}
+
+/// What the handling of one input tells about time.
+#[derive(Debug, Default)]
+pub(crate) struct Observed {
+    /// What the message being handled reports.
+    pub(crate) reported: Option<Timing>,
+    /// For an answer that is given now.
+    pub(crate) so_far: Option<Timing>,
+    pub(crate) has_sent: bool,
+    pub(crate) has_answered: bool,
 }

@@ -8,19 +8,9 @@ use shared::wire::slowlog::Timing;
 
 use super::Event;
 use crate::context::Context;
+use crate::measure::Observed;
 use crate::message::Body;
 use crate::time::Instant;
-
-/// What the handling of one input tells about time.
-#[derive(Debug, Default)]
-pub(crate) struct Observed {
-    /// What the message being handled reports.
-    pub(super) reported: Option<Timing>,
-    /// For an answer that is given now.
-    pub(crate) so_far: Option<Timing>,
-    pub(crate) has_sent: bool,
-    pub(crate) has_answered: bool,
-}
 
 /// What a response says about its sender's time.
 pub(super) fn reported(from: NodeId, body: &Body) -> Timing {

@@ -122,7 +122,7 @@ macro_rules! cx {
             own: &mut $node.own,
             damaged: &mut $node.damaged,
             disk_us: 0,
-            timing: $crate::coordinator::timing::Observed::default(),
+            timing: $crate::measure::Observed::default(),
         }
     };
 }

@@ -13,10 +13,11 @@ use shared::wire::rpc::Request;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
 use crate::context::{Background, HandedOver};
-use crate::coordinator::timing::{Observed, micros_between};
+use crate::coordinator::timing::micros_between;
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
 use crate::input::Input;
+use crate::measure::Observed;
 use crate::message::{Body, Envelope};
 use crate::metadata::acceptor;
 use crate::pending::{Pending, PendingTable, ReplicaStep};
