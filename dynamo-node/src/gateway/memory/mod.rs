@@ -347,7 +347,8 @@ mod tests {
         memory.set_limit(16 << 20);
         drop(running);
         tokio::task::yield_now().await;
-        assert_eq!((admitted().len(), memory.used()), (4, 0));
+        assert_eq!(admitted().len(), 4);
+        assert_eq!(memory.used(), 0);
         memory.set_limit(64 << 20);
         assert_eq!(admitted().len(), 16);
     }
