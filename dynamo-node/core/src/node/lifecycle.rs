@@ -48,7 +48,7 @@ impl Node {
                 let (caught_up, is_filled) =
                     (&self.members.caught_up, |partition| self.transfers.is_whole(partition));
                 caught_up.lacks_data()
-                    || caught_up.voting.lacks_votes()
+                    || (kept.lacks_data && caught_up.voting.lacks_votes())
                     || caught_up.is_wiped_under(&newer.state, self.me.node, kept.memory, is_filled)
             }
             Some(kept) => kept.lacks_data,

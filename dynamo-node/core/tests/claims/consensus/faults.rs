@@ -100,18 +100,18 @@ fn an_abandoned_promise_leaves_no_row() {
 #[test]
 fn a_wiped_owner_votes_only_after_repairing_from_every_other_even_across_a_restart() {
     let mut fixture = cluster(5, 5);
-    let [a, b, c, d, e] = owners(&fixture);
+    let [a, b, wiped, d, away] = owners(&fixture);
     assert_eq!(increment(&mut fixture, a), Ok(1));
-    fixture.stop(e);
-    wipe(&mut fixture, c);
+    fixture.stop(away);
+    wipe(&mut fixture, wiped);
     fixture.pass(10_000);
-    fixture.stop(c);
-    fixture.start(c);
+    fixture.stop(wiped);
+    fixture.start(wiped);
     fixture.pass(10_000);
     fixture.stop(d);
     assert_eq!(fixture.get(a, KEY), ["1"], "it counts for plain reads");
     assert_eq!(outcome(increment(&mut fixture, a)), Err(Outcome::Unchanged));
-    fixture.start(e);
+    fixture.start(away);
     fixture.pass(10_000);
     fixture.stop(b);
     assert_eq!(increment(&mut fixture, a), Ok(2));
