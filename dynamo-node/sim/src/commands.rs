@@ -174,7 +174,8 @@ impl Commands {
         } else {
             mutation.stamping
         };
-        let w = Some(world.setup.quorum.w().max(2));
+        // Writes are ordered only if their quorums overlap (rule P5).
+        let w = Some(world.setup.quorum.w().max(world.in_force().key_majority()));
         let put = Put { w, strict: Some(true), ..mutation.into_put(LWW, key_of(operation.key)) };
         let mut request = Request::new(RequestId(world.rng.draw_u128()), now_ms, 0, Verb::Put(put));
         request.options.stamping = stamping;
@@ -265,13 +266,13 @@ fn key_of(number: u64) -> Key {
     Key::new(format!("command-{number}")).expect("a short key")
 }
 
-fn any_member(world: &mut World) -> usize {
+pub(crate) fn any_member(world: &mut World) -> usize {
     let members = world.members();
     world.rng.pick(&members)
 }
 
 /// A node's cluster time, with a skew that is too small to be corrected.
-fn skewed_time(world: &mut World, position: usize) -> u64 {
+pub(crate) fn skewed_time(world: &mut World, position: usize) -> u64 {
     let machine = world.machine(position);
     let now = machine.now(world.now_us);
     let time = machine.node.as_ref().map_or(now.wall, |node| node.cluster_time(now));

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use dynamo_core::durable::Kept;
-use dynamo_core::record::Record;
+use dynamo_core::record::{Motion, Record};
 use dynamo_core::row::Row;
 use dynamo_core::store::op::{Minters, mend_leaf};
 use dynamo_core::store::{
@@ -185,6 +185,11 @@ impl Disk {
         (at, lane.free_at_us)
     }
 
+    /// Runs no new task before this time. Reads go on.
+    pub(crate) fn stall(&mut self, until_us: u64) {
+        self.lanes.iter_mut().for_each(|lane| lane.free_at_us = lane.free_at_us.max(until_us));
+    }
+
     /// How long a read takes, in microseconds.
     pub fn read_us(&self, rng: &mut Rng) -> u64 {
         rng.between(5, 100) * self.slowness
@@ -222,6 +227,12 @@ impl Disk {
     pub fn next_row(&self, lane: usize) -> Option<Row> {
         let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? else { return None };
         Some(op.row.clone())
+    }
+
+    /// The motion that the next operation of a lane votes on.
+    pub(crate) fn about_to_vote(&self, lane: usize) -> Option<Box<Motion>> {
+        let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? else { return None };
+        if let OpKind::Vote { motion, .. } = &op.kind { Some(motion.clone()) } else { None }
     }
 
     /// The row that the next operation of a lane may reap, and what lies there.

@@ -8,6 +8,7 @@ use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::store::{Query, Ticket};
+use shared::token::PartitionId;
 use shared::wire::Protocol;
 
 use crate::links::Pair;
@@ -65,6 +66,14 @@ pub enum Alarm {
     Scanner(u64),
     /// The client of gateway commands that has set this alarm goes on.
     Command(u64),
+    /// The same for a client of conditional writes.
+    Conditional(u64),
+    /// Such clients start on this key, or on the one whose turn it is.
+    Burst(Option<usize>),
+    /// A partition is being purged or moved, which is a good moment for a burst.
+    Aim(PartitionId),
+    /// A rolling upgrade takes its next step.
+    Upgrade,
     /// An administrator goes on.
     Administrator(usize),
     /// An administrator has waited long enough for this call.

@@ -228,6 +228,7 @@ impl Schedule {
                 let machine = world.machine_mut(machine);
                 machine.clock.wall_offset_ms += by_ms;
                 machine.was_ahead |= machine.clock.wall_offset_ms > 0;
+                world.exemptions.clock_changes_us.push(world.now_us);
                 world.sometimes.count("clock jumped");
             }
             Misfortune::Drain(machine) => drain(world, machine, true),
@@ -287,6 +288,7 @@ fn damage(world: &mut World, machine: usize) {
     let Some(machine) = machines.get_mut(machine) else { return };
     let rows: Vec<_> = machine.disk.live.objects.keys().cloned().collect();
     machine.disk.live.damaged.extend(rows.into_iter().filter(|_| rng.chance(500)));
+    world.count_losses();
 }
 
 fn draw(class: Class, theatre: &Theatre, at_us: u64, rng: &mut Rng) -> Misfortune {

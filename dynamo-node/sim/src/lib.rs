@@ -9,6 +9,7 @@
 //! | [`network`], [`links`] | message delivery and connections |
 //! | [`fault`] | fault injection |
 //! | [`workload`], [`manners`], [`history`] | clients and their history |
+//! | [`conditional`] | clients of conditional writes |
 //! | [`administrators`] | concurrent ring changes |
 //! | [`check`] | safety checks on the history |
 //! | [`register`], [`platters`], [`witness`] | observation of metadata, disks and messages |
@@ -23,6 +24,7 @@ pub mod administrators;
 pub mod check;
 pub mod clock;
 mod commands;
+pub mod conditional;
 pub mod digest;
 pub mod disk;
 mod event;

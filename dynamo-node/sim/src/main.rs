@@ -30,6 +30,9 @@ struct Cli {
     /// Run each seed longer and with more faults.
     #[arg(long)]
     rough: bool,
+    /// Focus each seed on conditional writes.
+    #[arg(long)]
+    conditional: bool,
     /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
@@ -88,6 +91,9 @@ fn run_one(cli: &Cli, seed: u64) -> Report {
         cli.mutant.map_or_else(|| Options::of_seed(seed), |mutant| Options::for_mutant(seed, mutant));
     if cli.rough {
         options = options.rougher();
+    }
+    if cli.conditional {
+        options = options.focused_on_updates();
     }
     options.events_max = cli.events.unwrap_or(options.events_max);
     run(options, Trace::keeping(if cli.trace { usize::MAX } else { 0 }))

@@ -2,6 +2,8 @@
 //!
 //! Most mutants alter the core's inputs or effects, so the core needs no switch for them.
 
+mod consensus;
+
 use std::sync::Arc;
 
 use dynamo_core::effect::Reply;
@@ -127,6 +129,18 @@ pub enum Mutant {
     IgnoresNewAddresses,
     /// A node that has nothing to report yet calls a change of the ring stalled.
     CallsWaitingStalled,
+    /// P17: a client checks a condition, and then writes without it.
+    ReadThenWrite,
+    /// P17: a proposer ignores the pending proposal that it finds.
+    IgnoresPending,
+    /// P17: a proposal takes its dot from an actor of plain writes.
+    PartitionActor,
+    /// P17: fallbacks vote for absent owners.
+    FallbackVotes,
+    /// P17: an update is forwarded again after silence.
+    ResendsAfterSilence,
+    /// P17: a proposer judges expiry by its own clock.
+    SingleClockExpiry,
 }
 
 impl Mutant {
@@ -184,6 +198,12 @@ impl Mutant {
         (Self::ScanOmitsTombstones, "scan-omits-tombstones", &[Check::Scan]),
         (Self::IgnoresNewAddresses, "ignores-new-addresses", &[Check::Addresses]),
         (Self::CallsWaitingStalled, "calls-waiting-stalled", &[Check::Belief]),
+        (Self::ReadThenWrite, "read-then-write", &[Check::Linearizable]),
+        (Self::IgnoresPending, "ignores-pending", &[Check::Chain]),
+        (Self::PartitionActor, "partition-actor", &[Check::MixedWrites]),
+        (Self::FallbackVotes, "fallback-votes", &[Check::Linearizable]),
+        (Self::ResendsAfterSilence, "resends-after-silence", &[Check::Linearizable]),
+        (Self::SingleClockExpiry, "single-clock-expiry", &[Check::Linearizable]),
     ];
 
     /// The mutant of that name.
@@ -423,6 +443,11 @@ impl Mutant {
             Self::ReapsOverLeftovers => flaws.reaps_over_leftovers = true,
             Self::OwnClockDecides => flaws.trusts_own_clock = true,
             Self::NeverWaitsLonger => flaws.never_waits_longer = true,
+            Self::IgnoresPending => flaws.ignores_pending = true,
+            Self::PartitionActor => flaws.partition_actor = true,
+            Self::FallbackVotes => flaws.fallback_votes = true,
+            Self::ResendsAfterSilence => flaws.resends_after_silence = true,
+            Self::SingleClockExpiry => flaws.single_clock_expiry = true,
             _ => {}
         }
         flaws
@@ -430,10 +455,17 @@ impl Mutant {
 
     /// Whether it shows only where the ring changes.
     fn needs_administrators(self) -> bool {
-        let is_of_the_ring =
-            !matches!(self, Self::NeverWaitsLonger | Self::OwnClockDecides) && !self.needs_reaping();
-        let moves_the_ring = self.flaws() != Flaws::default() && is_of_the_ring;
-        moves_the_ring || matches!(self, Self::LeftUnsaid | Self::CallsWaitingStalled)
+        matches!(
+            self,
+            Self::IgnoresAccepted
+                | Self::IgnoresBallots
+                | Self::CountsJoiners
+                | Self::FillsNothing
+                | Self::DropsEarly
+                | Self::ForgetsHintsOfLeavers
+                | Self::LeftUnsaid
+                | Self::CallsWaitingStalled
+        )
     }
 
     /// Whether it shows only where what was deleted is reaped.
@@ -532,7 +564,7 @@ impl Mutant {
                 options.setup.disk_slowness = 50;
                 options.manners.quorums = Some((3, 1));
             }
-            _ => {}
+            _ => self.expose_consensus(options),
         }
     }
 
@@ -541,6 +573,7 @@ impl Mutant {
             Self::SyncedTooEarly | Self::BufferedSaidToBeSynced => &[Class::Blackout],
             Self::ActorReused => &[Class::PowerCut],
             Self::SeedReused => &[Class::PowerCut, Class::Kill],
+            Self::SingleClockExpiry => &[Class::ClockJump, Class::Kill],
             Self::MinterOutlivesForgetting => &[Class::OwnersAway],
             Self::HintForgottenWhenSent => &[Class::OwnersAway, Class::Loss],
             Self::ForgetsWhatCameSince => &[Class::OneWay, Class::Split],
@@ -555,9 +588,10 @@ impl Mutant {
                 &[Class::Split, Class::OneWay, Class::Loss, Class::Kill]
             }
             Self::ForgetsHintsOfLeavers => &[Class::OwnersAway, Class::Split, Class::Kill],
-            Self::RetryRenamed | Self::HidesHigherStamp | Self::TtlChangeIsAWrite => {
-                &[Class::Loss, Class::SlowNetwork]
-            }
+            Self::ResendsAfterSilence
+            | Self::RetryRenamed
+            | Self::HidesHigherStamp
+            | Self::TtlChangeIsAWrite => &[Class::Loss, Class::SlowNetwork],
             Self::RestampsDuplicates => &[Class::Freeze, Class::SlowDisk],
             Self::RetrySaidToBeSentOnce => &[Class::Split, Class::OneWay],
             Self::LeavesForgotten
@@ -580,12 +614,16 @@ impl Mutant {
             | Self::StatusGrowsOld
             | Self::ListsTooFewKeys
             | Self::CallsWaitingStalled
+            | Self::ReadThenWrite
+            | Self::PartitionActor
             | Self::LeftUnsaid => &[],
             Self::IgnoresNewAddresses => &[Class::Move],
             Self::BootsForgotten | Self::StartsUncounted | Self::LackStaysNoted => {
                 &[Class::Wipe, Class::Kill]
             }
-            Self::NeverWaitsLonger => &[Class::Split, Class::Kill],
+            Self::NeverWaitsLonger | Self::IgnoresPending | Self::FallbackVotes => {
+                &[Class::Split, Class::Kill]
+            }
         }
     }
 

@@ -3,7 +3,22 @@
 //! Each rule has one effect in one direction, and matching rules apply in order. Unequal delays cause
 //! reordering. Connections are in `links`.
 
+use std::fmt;
+
+use dynamo_core::message::Body;
+
 use crate::rng::Rng;
+
+type Filter = dyn Fn(usize, usize, &Body) -> bool;
+
+/// Selects the messages that a scenario holds back, by sender, receiver and body.
+pub(crate) struct Hold(pub(crate) Box<Filter>);
+
+impl fmt::Debug for Hold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Hold")
+    }
+}
 
 /// A set of machines, by their position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,8 +1,10 @@
 //! Derives a run's cluster, clients and fault classes from its seed.
 
 use dynamo_core::ids::ShardCount;
+use shared::quorum::Quorum;
 
 use crate::administrators::Government;
+use crate::conditional::Profile;
 use crate::fault::Class;
 use crate::manners::Manners;
 use crate::mutant::Mutant;
@@ -18,6 +20,8 @@ pub struct Options {
     pub setup: Setup,
     /// The clients.
     pub manners: Manners,
+    /// The clients of conditional writes, if there are any.
+    pub conditional: Option<Profile>,
     /// Which misfortunes there are.
     pub classes: Vec<Class>,
     /// At most how often each class of them strikes.
@@ -30,6 +34,8 @@ pub struct Options {
     pub is_thorough: bool,
     /// Whether it was made rougher.
     pub is_rough: bool,
+    /// Whether it was focused on updates.
+    pub is_focused: bool,
     /// The mistake that the cluster makes.
     pub mutant: Option<Mutant>,
     /// After so many events the first phase ends, whatever the time.
@@ -39,6 +45,29 @@ pub struct Options {
 impl Options {
     /// The standard swarm: what this seed stands for.
     pub fn of_seed(seed: u64) -> Self {
+        let mut options = Self::without_updates(seed);
+        let mut rng = Rng::new(seed ^ 0x0ca5_9a05);
+        let mut profile = Profile::draw(&mut rng);
+        if rng.chance(300) {
+            // These runs trade plain requests for updates.
+            (profile.pause_ms, profile.aimed_per_mille) = (700, 500);
+            options.manners.think_ms *= 4;
+        }
+        if options.setup.nodes == 5 && options.setup.partitions <= 16 && rng.chance(250) {
+            let (n, r, w) = rng.pick(&[(4, 3, 2), (4, 2, 3), (5, 3, 3), (5, 3, 3), (5, 2, 4)]);
+            options.setup.quorum = Quorum::new(n, r, w).expect("no more than N");
+        }
+        let may_lose_a_disk =
+            options.setup.quorum.w() > 1 && options.government.is_some_and(|government| !government.loses);
+        if may_lose_a_disk && !options.classes.contains(&Class::Wipe) {
+            profile.wipes_joiner = rng.chance(600);
+        }
+        options.setup.has_updates = true;
+        Self { conditional: Some(profile), ..options }
+    }
+
+    /// The same without conditional writes, and always with N=3. Regression tests rely on these runs staying the same.
+    pub fn without_updates(seed: u64) -> Self {
         let (mut options, mut rng) = Self::plain(seed);
         // By the seed itself: the others are what they were before this was asked for.
         let is_brought_back = seed % 10 == 5;
@@ -137,12 +166,14 @@ impl Options {
             seed,
             setup,
             manners,
+            conditional: None,
             classes,
             often: 4,
             government,
             duration_us,
             is_thorough: false,
             is_rough: false,
+            is_focused: false,
             mutant: None,
             events_max: u64::MAX,
         };
@@ -179,6 +210,20 @@ impl Options {
         self.setup.delay_max_us = rng.pick(&[900, 10_000, 80_000]);
         self.setup.disk_slowness = rng.pick(&[1, 1, 20]);
         self.is_rough = true;
+        self
+    }
+
+    /// The same with few plain requests, many updates and more faults.
+    #[must_use]
+    pub fn focused_on_updates(mut self) -> Self {
+        let mut rng = Rng::new(self.seed ^ 0x00f0_c05e);
+        if let Some(profile) = &mut self.conditional {
+            (profile.pause_ms, profile.aimed_per_mille) = (rng.pick(&[100, 400]), 1_000);
+        }
+        let more = [Class::Loss, Class::Doubling, Class::Stragglers, Class::Rift, Class::PowerCut];
+        self.classes.extend(more.into_iter().filter(|_| rng.chance(300)));
+        (self.manners.clients, self.manners.think_ms) = (2, 1_000);
+        self.is_focused = true;
         self
     }
 

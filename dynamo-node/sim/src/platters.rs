@@ -52,6 +52,16 @@ pub fn unreaped(world: &World) -> Option<String> {
     Some(format!("{name} still has {garbage:?} of {row:?}"))
 }
 
+/// Who still holds a deleted row. One with a timestamp ahead of some clock has to stay (rule P5).
+pub(crate) fn unpurged(world: &World, row: &Row) -> Option<String> {
+    let earliest = world.machines.iter().map(|machine| machine.now(world.now_us).wall).min()?;
+    concerned(world).find_map(|machine| {
+        let record = machine.disk.object(row)?;
+        let is_due = record.lww_stamp().is_none_or(|stamp| stamp.wall <= earliest);
+        is_due.then(|| format!("{} still holds {row:?}: {record:?}", machine.me.name))
+    })
+}
+
 /// The machines whose disks concern anybody: whoever was given up for lost and came back keeps what it has, and tells nobody; so
 /// does who was dismissed, and who has left and was brought back from a copy.
 fn concerned(world: &World) -> impl Iterator<Item = &Machine> {

@@ -3,6 +3,7 @@
 //! Only safety is required during faults. After healing, the cluster must converge in bounded time.
 
 mod absence;
+mod conditional;
 mod listing;
 mod repose;
 
@@ -13,8 +14,10 @@ use dynamo_core::ids::CallId;
 use shared::token::Token;
 
 use crate::administrators::Administrators;
+use crate::check::linearizable::Action;
 use crate::check::{Check, Circumstances, Left, Violation, check};
 use crate::commands::Commands;
+use crate::conditional::Clients;
 use crate::event::Alarm;
 use crate::fault::{Misfortune, Schedule, Theatre, heal};
 use crate::history::Place;
@@ -70,7 +73,8 @@ impl fmt::Display for Report {
         self.violations.iter().try_for_each(|violation| write!(f, "\nVIOLATION {violation}"))?;
         let mutant = options.mutant.map(|mutant| format!(" --mutant {}", mutant.name())).unwrap_or_default();
         let rough = if options.is_rough { " --rough" } else { "" };
-        write!(f, "\n{options:#?}\nreplay: dynamo-sim --seed {}{rough}{mutant} --trace", options.seed)
+        let focus = if options.is_focused { " --conditional" } else { "" };
+        write!(f, "\n{options:#?}\nreplay: dynamo-sim --seed {}{rough}{focus}{mutant} --trace", options.seed)
     }
 }
 
@@ -84,6 +88,7 @@ pub fn run(options: Options, trace: Trace) -> Report {
         world,
         workload,
         commands: Commands::default(),
+        conditional: options.conditional.as_ref().map(Clients::new).unwrap_or_default(),
         scanner: Scanner::default(),
         administrators,
         schedule,
@@ -112,6 +117,7 @@ struct Run {
     world: World,
     workload: Workload,
     commands: Commands,
+    conditional: Clients,
     scanner: Scanner,
     administrators: Option<Administrators>,
     schedule: Schedule,
@@ -144,11 +150,14 @@ impl Run {
             self.outlast(Check::Belief, World::member_that_distrusts_itself)?;
             self.world.machines.iter_mut().for_each(|machine| machine.may_lack_data = false);
             self.absence()?;
+            self.update_all(Some(Action::Delete), None)?;
             self.rest()?;
             self.converge()?;
+            self.check_purged();
             self.repose()?;
             self.wrong_clock()?;
         }
+        self.update_all(None, None)?;
         self.commands.read_all(&mut self.world);
         self.read_last()?;
         self.world.collect_counters();
@@ -184,6 +193,7 @@ impl Run {
             let at_us = self.world.rng.between(500_000, self.options.duration_us * 7 / 10);
             self.world.alarm(at_us, Alarm::Loss);
         }
+        self.schedule_bursts();
         while self.world.now_us < self.options.duration_us && self.world.events < self.options.events_max {
             self.step()?;
         }
@@ -204,6 +214,7 @@ impl Run {
                 }
                 self.scanner.replied(world, &mut self.workload.history, call, &reply);
                 self.commands.replied(world, call, &reply);
+                self.conditional.replied(world, call, &reply);
                 self.workload.replied(world, call, *reply);
             }
             Some(Happening::Alarm(alarm)) => self.alarm(alarm),
@@ -252,6 +263,10 @@ impl Run {
                 self.scanner.act(&mut self.world, &mut self.workload.history, number);
             }
             Alarm::Command(alarm) => self.commands.alarm(&mut self.world, alarm, !self.is_over),
+            Alarm::Conditional(alarm) => self.conditional.alarm(&mut self.world, alarm),
+            Alarm::Burst(key) if !self.is_over => self.burst(key),
+            Alarm::Aim(partition) if !self.is_over => self.aim_at(partition),
+            Alarm::Upgrade if !self.is_over => self.upgrade(),
             Alarm::Attempt(client, call) => self.workload.attempt_timed_out(&mut self.world, client, call),
             Alarm::Again(client, call) => self.workload.again_now(&mut self.world, client, call),
             Alarm::Begin(number) if !self.is_over => self.schedule.begin(number, &mut self.world),
@@ -259,6 +274,9 @@ impl Run {
             Alarm::Loss if !self.is_over => self.lose_a_member(),
             Alarm::Client(_)
             | Alarm::Scanner(_)
+            | Alarm::Burst(_)
+            | Alarm::Aim(_)
+            | Alarm::Upgrade
             | Alarm::Begin(_)
             | Alarm::End(_)
             | Alarm::Administrator(_)
@@ -441,6 +459,7 @@ impl Run {
         let losses = self.schedule.scheduled.iter().filter(|one| loses_data(&one.what));
         let data_lost_us = losses.map(|loss| loss.at_us).min().unwrap_or(u64::MAX);
         self.violations.extend(self.commands.check(&mut self.world, data_lost_us));
+        self.judge_conditional(data_lost_us);
         self.workload.settle(&self.world);
         let judgement = check(&self.workload.history, self.circumstances(), &self.left_on_disks());
         self.world.sometimes.add("read checked against acknowledged writes", judgement.reads_held);

@@ -23,6 +23,12 @@ pub const SIBLINGS: BucketId = BucketId(0x51b1);
 /// The bucket in which the last writer wins.
 pub const LWW: BucketId = BucketId(0x1a57);
 
+/// The linearizable bucket of a cluster that starts with one.
+pub const LINEARIZABLE: BucketId = BucketId(0x11ea);
+
+/// Its name, also where it is created after an upgrade.
+pub(crate) const LINEARIZABLE_NAME: &str = "linearizable";
+
 /// What a cluster is made of.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is drawn by itself")]
@@ -57,6 +63,8 @@ pub struct Setup {
     pub mixes_releases: bool,
     /// Whether nodes have to learn where the others are.
     pub learns_addresses: bool,
+    /// Whether clients send updates. The cluster then has a linearizable bucket, unless releases are mixed.
+    pub has_updates: bool,
 }
 
 impl Setup {
@@ -78,6 +86,7 @@ impl Setup {
             founded: true,
             mixes_releases: false,
             learns_addresses: false,
+            has_updates: false,
         }
     }
 
@@ -130,7 +139,13 @@ impl Setup {
         let lww = Bucket { conflict_policy: ConflictPolicy::Lww, ..Bucket::plain(name("lww")) };
         // Clients that never read make more siblings in a run than a key may have; that they are refused is not what is looked for.
         let siblings = Bucket { siblings_max: Some(u32::MAX), ..Bucket::plain(name("default")) };
-        let buckets = BTreeMap::from([(SIBLINGS, siblings), (LWW, lww)]);
+        let mut buckets = BTreeMap::from([(SIBLINGS, siblings), (LWW, lww)]);
+        let has_linearizable = self.has_updates && !self.mixes_releases;
+        if has_linearizable {
+            let conflict_policy = rng.pick(&[ConflictPolicy::Siblings, ConflictPolicy::Lww]);
+            buckets
+                .insert(LINEARIZABLE, Bucket { conflict_policy, ..Bucket::plain(name(LINEARIZABLE_NAME)) });
+        }
         let member = |me: &Me| Member {
             name: me.name.clone(),
             address: me.address,
@@ -152,7 +167,11 @@ impl Setup {
             buckets: buckets.into_iter().collect(),
         };
         let protocol = if self.mixes_releases { Protocol::FIRST } else { Protocol::NEWEST };
-        Declared { state: ClusterState { protocol, ..state.into() }, secret: Secret(rng.draw_seed()) }
+        let mut state = ClusterState { protocol, ..state.into() };
+        if has_linearizable {
+            state.bucket_options.entry(LINEARIZABLE).or_default().linearizable = true;
+        }
+        Declared { state, secret: Secret(rng.draw_seed()) }
     }
 }
 

@@ -54,6 +54,7 @@ impl Witness {
             | OpKind::RefillHints { .. }
             | OpKind::ForgetUnreadable { .. }
             | OpKind::Reap { .. }
+            | OpKind::Vote { .. }
             | OpKind::Drop => Purpose::Other,
         };
         self.purposes.insert((at, ticket), purpose);

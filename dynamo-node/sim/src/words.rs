@@ -6,7 +6,7 @@ use dynamo_core::message::{Body, Compare, Envelope};
 use dynamo_core::store::{Found, Outcome, Query, StoreOp};
 
 /// Longest text of one line, in characters.
-const LINE_MAX: usize = 600;
+const LINE_MAX: usize = 1_200;
 
 /// What a node is told.
 pub(crate) fn of_input(input: &Input) -> String {

@@ -58,70 +58,77 @@ fn a_seed_run_twice_is_the_same_run() {
 /// answered with a digest at most once in a while to the same node; the rounds of gossip do the rest.
 #[test]
 fn who_is_slow_to_keep_a_state_is_not_told_of_it_in_an_avalanche() {
-    assert_clean(Options::of_seed(206));
+    assert_clean(Options::without_updates(206));
 }
 
 /// Two of three decided a version and both lost their disks before the third heard of it. All three agree on another one.
 #[test]
 fn a_version_that_no_disk_has_any_more_is_decided_anew() {
-    assert_clean(Options::of_seed(86_007_141));
+    assert_clean(Options::without_updates(86_007_141));
 }
 
 /// A wiped owner was compared with both old owners. Then the partition was handed over to a new one, which had a write that nobody
 /// was told of.
 #[test]
 fn a_comparison_with_the_old_owners_counts_after_a_handover() {
-    assert_clean(Options::of_seed(87_001_031));
+    assert_clean(Options::without_updates(87_001_031));
 }
 
 /// A report of a joiner's earlier admission arrived late and named its old memory. Its vote did not count, just when another voter
 /// was lost.
 #[test]
 fn a_late_report_does_not_take_a_joiner_s_vote_away() {
-    assert_clean(Options::of_seed(91_007_043));
+    assert_clean(Options::without_updates(91_007_043));
 }
 
 /// While an owner was down, a joiner whose join was cancelled asked the others to verify all its copies. They tried all at once, and
 /// their retries buried it for good.
 #[test]
 fn owners_do_not_bury_a_node_that_gives_up_many_copies() {
-    assert_clean(Options::of_seed(92_501_267).rougher());
+    assert_clean(Options::without_updates(92_501_267).rougher());
 }
 
 /// A coordinator's copy was damaged and refilled before its put had reached the others. The put still counted that copy.
 #[test]
 fn a_put_does_not_count_a_copy_that_was_refilled_without_it() {
-    assert_clean(Options::of_seed(93_000_308));
+    assert_clean(Options::without_updates(93_000_308));
 }
 
 /// Two owners were drained, and passed every put on to the third, whose disk was full.
 #[test]
 fn a_drained_owner_coordinates_when_no_other_has_room() {
-    assert_clean(Options::of_seed(95_000_377));
+    assert_clean(Options::without_updates(95_000_377));
 }
 
 /// A wiped member heard an old version first, in which it was still joining. Under the present one it did not know that it lacked data.
 #[test]
 fn a_wiped_member_that_hears_an_old_version_first_knows_what_it_lacks() {
-    let report = run_seed(98_000_679);
+    let report = run(Options::without_updates(98_000_679), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }
 
 /// A listing with an R of 1 took a corrupt tombstone for a live key.
 #[test]
 fn a_corrupt_tombstone_is_not_listed() {
-    assert_clean(Options::of_seed(472_002_233));
-    assert_clean(Options::of_seed(473_000_736).rougher());
+    assert_clean(Options::without_updates(472_002_233));
+    assert_clean(Options::without_updates(473_000_736).rougher());
 }
 
 /// A first round had lost in a reader's merge. That reader's EXPIRE marked it as replaced, so it was acknowledged without a second round.
 #[test]
 fn a_write_that_no_reader_was_shown_gets_its_second_round() {
-    assert_clean(Options::of_seed(474_010_498));
+    assert_clean(Options::without_updates(474_010_498));
 }
 
 /// A restored replica was compared before its quarantine began, and then counted as complete without its records.
 #[test]
 fn a_comparison_before_a_quarantine_does_not_count() {
-    assert_clean(Options::of_seed(482_000_405).rougher());
+    assert_clean(Options::without_updates(482_000_405).rougher());
+}
+
+/// A joiner quarantined one partition, and recorded that its whole store lacked data because it had stopped voting there.
+#[test]
+fn a_joiner_that_abstains_does_not_record_a_data_loss() {
+    let report = run(Options::of_seed(490_000_486).focused_on_updates(), Trace::default());
+    assert!(report.violations.is_empty(), "{report}");
 }

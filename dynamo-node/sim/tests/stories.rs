@@ -1,5 +1,7 @@
 //! Stories: what the cluster promises, told one at a time.
 
+mod consensus;
+
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_sim::Cluster;

@@ -3,10 +3,14 @@
 //! Causality is derived from what each writer had seen, transitively, and never from the cluster's clocks.
 //! `run` checks that the disks converge.
 
+pub(crate) mod conditional;
 mod judge;
+pub mod linearizable;
 mod past;
 pub(crate) mod sequential;
 mod session;
+#[cfg(test)]
+mod tests;
 
 use std::fmt;
 
@@ -35,6 +39,20 @@ pub enum Check {
     Session,
     /// Commands on a last-writer-wins key that do not overlap give the results of a sequential model, whatever the clocks say.
     Sequential,
+    /// All requests on a key of a linearizable bucket are linearizable. So are the updates of a key that nothing else writes.
+    Linearizable,
+    /// In an ordinary bucket, plain requests and updates see each other's acknowledged writes.
+    MixedWrites,
+    /// A version never names two writes, even after a purge.
+    UniqueVersions,
+    /// Each decided proposal includes all those of lower ballots.
+    Chain,
+    /// No replica shows a conditional write before it is decided.
+    Undecided,
+    /// Updates succeed after healing, and with one owner away.
+    Progress,
+    /// A deleted key leaves no acceptor state behind.
+    Purged,
     /// A value is not read after it has expired, where clocks are right.
     Expiry,
     /// A hint is forgotten only when its owner holds what it held, safely (H1). Judged from the disks.

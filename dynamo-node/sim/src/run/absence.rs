@@ -65,6 +65,7 @@ impl Run {
             self.world.sometimes.count("restarted while another member was away");
         }
         self.serve(away, how)?;
+        self.update_all(None, Some(away))?;
         if matches!(how, Away::Stopped | Away::CutOff) {
             self.pause(2 * POLL_US)?;
             if let Some(what) = self.world.member_that_is_wrong(Some(away)) {

@@ -101,6 +101,12 @@ impl At<'_> {
         self.cluster.world.machine_mut(self.position).disk.slowness = times;
     }
 
+    /// Delays all writes for so many milliseconds.
+    pub fn stall_writes(&mut self, ms: u64) {
+        let until_us = self.cluster.world.now_us + ms * 1_000;
+        self.cluster.world.machine_mut(self.position).disk.stall(until_us);
+    }
+
     /// Takes a key's record off the disk, as if the node had never had it.
     pub fn never_had(&mut self, key: &str) {
         let row = row(key);

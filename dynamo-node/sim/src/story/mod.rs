@@ -5,16 +5,21 @@
 
 mod at;
 mod ring;
+mod updates;
+
+use std::collections::BTreeMap;
 
 use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::record::Content;
 use dynamo_core::row::Row;
+use shared::error::Failure;
 use shared::key::{Key, Value};
 use shared::wire::admin::{Admin, AdminResult, Init, InitMember};
 use shared::wire::client::Got;
 use shared::wire::plan::Author;
+use shared::wire::rpc::Answer;
 
 use crate::event::Alarm;
 use crate::fault;
@@ -35,6 +40,8 @@ const PATIENCE_MS: u64 = 20_000;
 pub struct Cluster {
     /// Everything behind it.
     pub world: World,
+    /// Responses that arrived while the script was waiting for something else.
+    responses: BTreeMap<CallId, Result<Answer, Failure>>,
 }
 
 impl Cluster {
@@ -50,7 +57,7 @@ impl Cluster {
         let setup = Setup { founded, ..Setup::of(nodes) };
         let mut world = World::new(7, setup, None, Trace::default());
         (0..nodes).for_each(|position| world.start(position));
-        let mut cluster = Self { world };
+        let mut cluster = Self { world, responses: BTreeMap::new() };
         cluster.pass(1_000);
         cluster
     }
@@ -93,7 +100,7 @@ impl Cluster {
         let until_us = self.world.now_us + ms * 1_000;
         self.world.alarm(ms * 1_000, Alarm::Pause);
         while self.world.now_us < until_us {
-            self.world.step();
+            self.step();
         }
         assert_eq!(self.world.misbehaviour, None);
         assert_eq!(self.world.hint_lost, None);

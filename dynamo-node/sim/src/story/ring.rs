@@ -31,7 +31,7 @@ impl Cluster {
     pub fn made_of(setup: Setup) -> Self {
         let mut world = World::new(7, setup, None, Trace::default());
         (0..world.machines.len()).for_each(|position| world.start(position));
-        let mut cluster = Self { world };
+        let mut cluster = Self { world, responses: BTreeMap::new() };
         cluster.settle();
         cluster
     }

@@ -86,6 +86,7 @@ impl World {
         machine.waiting.clear();
         let forgotten = machine.disk.stop(how, rng);
         self.calm_since_us = self.now_us;
+        self.note_stop(position);
         if forgotten > 0 {
             self.sometimes.count("crash lost unsynced writes");
         }
@@ -125,6 +126,9 @@ impl World {
         let is_known = self.setup.spares > 0 || self.setup.learns_addresses;
         self.machine_mut(position).disk.restore(copy, is_known);
         self.replaced(position, boot);
+        if !is_known {
+            self.note_rollback(position, boot);
+        }
         self.sometimes.count("disk was restored from a copy");
         self.trace.line(self.now_us, Some(position), || "the disk is restored from its copy".to_owned());
     }
@@ -138,6 +142,7 @@ impl World {
         machine.may_lack_data = true;
         machine.lacks_data = false;
         self.write_down_anew(position);
+        self.note_data_loss(position);
         self.forgets();
         self.forget_versions_without_trace();
     }

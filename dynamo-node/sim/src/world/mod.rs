@@ -5,7 +5,9 @@
 
 mod addressing;
 mod comparing;
+mod exemptions;
 mod hearsay;
+mod ledger;
 mod life;
 mod linking;
 mod post;
@@ -23,6 +25,7 @@ use dynamo_core::durable::{Kept, Recovery};
 use dynamo_core::effect::{Effects, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
+use dynamo_core::message::Envelope;
 use dynamo_core::row::Row;
 use dynamo_core::state::Declared;
 use dynamo_core::store::Ticket;
@@ -38,7 +41,7 @@ use crate::event::{Alarm, Event, Local, Queue};
 use crate::links::Links;
 use crate::machine::{Machine, me_at, name};
 use crate::mutant::Mutant;
-use crate::network::{Network, Rule, Side, What};
+use crate::network::{Hold, Network, Rule, Side, What};
 use crate::register::Register;
 use crate::rng::Rng;
 use crate::setup::Setup;
@@ -117,13 +120,19 @@ pub struct World {
     /// Whether any misfortune has begun.
     pub was_disturbed: bool,
     /// Whether nobody goes back to an older release any more.
-    is_upgraded: bool,
+    pub(crate) is_upgraded: bool,
+    /// What consensus on keys has decided.
+    ledger: BTreeMap<Row, ledger::Rounds>,
+    pub(crate) exemptions: exemptions::Exemptions,
     /// Rows whose clocks were ever cut short: who has seen what of them cannot be told from clocks any more.
     pub cut_rows: BTreeSet<Row>,
     /// Rows that ever forgot the id of a replaced request.
     pub forgetful_rows: BTreeSet<Row>,
     /// Hints that are being forgotten since the present owners have what they hold.
     rerouted: BTreeSet<(usize, Ticket)>,
+    hold: Option<Hold>,
+    /// The messages that it holds back, with their senders and receivers.
+    pub(crate) held: Vec<(usize, usize, Envelope)>,
     queue: Queue,
     links: Links,
     digest: Digest,
@@ -192,9 +201,13 @@ impl World {
             was_damaged: false,
             was_disturbed: false,
             is_upgraded: false,
+            ledger: BTreeMap::new(),
+            exemptions: exemptions::Exemptions::default(),
             cut_rows: BTreeSet::new(),
             forgetful_rows: BTreeSet::new(),
             rerouted: BTreeSet::new(),
+            hold: None,
+            held: Vec::new(),
             queue: Queue::default(),
             links: Links::default(),
             digest: Digest::default(),

@@ -1,14 +1,15 @@
 //! Delivers a message through the codec, a connection and the network's rules.
 
-use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, ReplicateEncoded};
+use dynamo_core::message::{Body, Compare, Envelope, Held, KeyVote, Question, Replicate, ReplicateEncoded};
 use dynamo_core::store::Ticket;
 use shared::wire::protocol::encode_for;
+use shared::wire::rpc::Verb;
 
 use super::World;
 use crate::check::Check;
 use crate::links::Pair;
 use crate::mutant::{self, Mutant};
-use crate::network::Fate;
+use crate::network::{Fate, Hold};
 use crate::witness::Witness;
 
 /// How long a client's request is carried from node to node at most, in microseconds: its stream has a deadline.
@@ -20,6 +21,10 @@ fn records(body: &Body) -> u64 {
         Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Holding { held: Held::Record(_), .. } => 1,
         Body::Compare(Compare::Records { records, .. }) => records.len() as u64,
         Body::Compare(Compare::Page(reply)) => reply.page.records.len() as u64,
+        Body::AskVote(request) => {
+            matches!(&request.question, Question::Vote(motion) if motion.bytes() > 0).into()
+        }
+        Body::Voted(reply) => matches!(reply.vote, KeyVote::Granted { record: Some(_), .. }).into(),
         _ => 0,
     }
 }
@@ -45,6 +50,21 @@ impl World {
         Witness::said(&envelope, &mut self.sometimes);
         self.mutate(from, &mut envelope);
         self.judge_report(from, &envelope.body);
+        self.transmit(from, to, envelope);
+    }
+
+    /// Replaces the selection of messages that are held back, and sends those that it releases.
+    pub(crate) fn hold(&mut self, hold: Hold) {
+        self.hold = Some(hold);
+        std::mem::take(&mut self.held)
+            .into_iter()
+            .for_each(|(from, to, envelope)| self.transmit(from, to, envelope));
+    }
+
+    fn transmit(&mut self, from: usize, to: usize, envelope: Envelope) {
+        if self.hold.as_ref().is_some_and(|hold| hold.0(from, to, &envelope.body)) {
+            return self.held.push((from, to, envelope));
+        }
         let Some(life) = self.receiving_life(from, to) else { return };
         if !self.knows_address(from, to) {
             return self.sometimes.count("message sent to where a node is not");
@@ -53,8 +73,10 @@ impl World {
         let Ok(bytes) = encode_for(protocol, &envelope) else {
             return self.sometimes.count("message that an older release cannot read");
         };
+        // An update must be safe however late it arrives.
+        let is_update = matches!(&envelope.body, Body::Forward { request, .. } if matches!(request.verb, Verb::Update(_)));
         let latest_us = match envelope.body {
-            Body::Forward { .. } => self.now_us + FORWARD_MAX_US,
+            Body::Forward { .. } if !is_update => self.now_us + FORWARD_MAX_US,
             _ => u64::MAX,
         };
         if self.network.loses_records && records(&envelope.body) > 0 {
@@ -68,6 +90,7 @@ impl World {
             Fate::Once(at_us) => self.deliver_at(to, life, at_us, (protocol, bytes)),
             Fate::Twice(first_us, second_us) => {
                 self.sometimes.count("message doubled");
+                self.sometimes.add("forwarded update doubled", is_update.into());
                 for at_us in [first_us, second_us].into_iter().filter(|at_us| *at_us <= latest_us) {
                     self.deliver_at(to, life, at_us, (protocol, bytes.clone()));
                 }

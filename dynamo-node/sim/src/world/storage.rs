@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use dynamo_core::input::Input;
-use dynamo_core::record::{Garbage, Record, RecordHash};
+use dynamo_core::record::{Garbage, Motion, Record, RecordHash};
 use dynamo_core::row::Row;
 use dynamo_core::store::{Effected, OpKind, Outcome, QuarantineProgress, Query, StoreOp, Ticket};
 use dynamo_core::time::Timestamp;
@@ -32,6 +32,11 @@ impl World {
                 }
                 if let OpKind::ForgetIf { owner, hash } = op.kind {
                     self.about_to_forget(position, ticket, &op.row, owner, hash);
+                }
+                if let OpKind::Vote { motion, .. } = &op.kind
+                    && let Motion::Commit(ballot, Some(proposal)) = &**motion
+                {
+                    self.note_decision(&op.row, *ballot, proposal);
                 }
                 Task::Run(op)
             }
@@ -71,6 +76,7 @@ impl World {
         let hint = self.machine(position).disk.about_to_forget(lane);
         let row = self.machine(position).disk.next_row(lane);
         let reaped = self.machine(position).disk.about_to_reap(lane);
+        let motion = self.machine(position).disk.about_to_vote(lane);
         self.about_to_sweep(position, lane);
         let Some(executed) = self.machine_mut(position).disk.execute(lane) else { return };
         if let (Some((owner, row, Some(record))), Ok(Some(Outcome::Lane(Effected { forgot: true, .. })))) =
@@ -81,6 +87,12 @@ impl World {
         let ticket = executed.ticket;
         match executed.result {
             Ok(outcome) => {
+                if let Some(row) = row.as_ref().filter(|_| self.setup.has_updates) {
+                    if let Some(motion) = motion {
+                        self.note_motion(position, row, &motion);
+                    }
+                    self.check_visible(position, row);
+                }
                 match (&outcome, reaped) {
                     (Some(Outcome::Lane(Effected { removed: true, record, .. })), Some((row, before))) => {
                         self.reaped(row, &before, record.as_deref());
@@ -116,6 +128,9 @@ impl World {
         }
         if left.is_some_and(|left| left.siblings.len() < before.siblings.len()) {
             self.sometimes.count("expired sibling let go");
+        }
+        if before.votes.is_some() && left.is_none() {
+            self.note_purge(&row, before);
         }
         let clock = self.register.reaped.entry(row).or_default();
         for (dot, at) in before.clock.entries() {

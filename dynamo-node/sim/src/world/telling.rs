@@ -124,6 +124,7 @@ impl World {
         node.handle(now, input, &mut effects);
         machine.busy_until_us = machine.busy_until_us.max(now_us) + self.setup.handle_us;
         self.watch(position);
+        self.note_time(position);
         self.perform(position, effects);
         self.arm(position);
     }

@@ -154,6 +154,7 @@ impl World {
         self.has_whole_lists(state);
         self.keeps_out(state);
         self.hands_over(state);
+        self.note_moves(state);
         let ended = state.operations.first().filter(|ended| !self.register.ended.contains(&ended.id));
         if let Some(ended) = ended {
             self.register.ended.insert(ended.id);

@@ -1,0 +1,214 @@
+//! Schedules the conditional workload, and checks that it makes progress and leaves nothing behind.
+
+use dynamo_core::input::Input;
+use shared::map::ConflictPolicy;
+use shared::token::PartitionId;
+use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
+use shared::wire::cluster::Program;
+use shared::wire::control::Command;
+use shared::wire::options::BucketOptionsPatch;
+use shared::wire::plan::Author;
+use shared::wire::protocol::Protocol;
+
+use super::{REAP_AFTER_MAX_MS, Run};
+use crate::check::conditional::{Limits, check};
+use crate::check::linearizable::{Action, Outcome};
+use crate::check::{Check, Violation};
+use crate::conditional::BucketKind;
+use crate::disk::Stop;
+use crate::event::Alarm;
+use crate::fault::{Misfortune, Scheduled};
+use crate::machine::name;
+use crate::platters::unpurged;
+use crate::setup::LINEARIZABLE_NAME;
+
+/// How often an update is sent before its key counts as unavailable, and how long each attempt may take.
+const PROBES_MAX: usize = 3;
+const PROBE_TIMEOUT_US: u64 = 5_000_000;
+
+impl Run {
+    pub(super) fn schedule_bursts(&mut self) {
+        let Some(profile) = &self.options.conditional else { return };
+        let mut at_us = 0;
+        while at_us < self.options.duration_us {
+            at_us += self.world.rng.between(1_000, profile.pause_ms * 1_000);
+            self.world.alarm(at_us, Alarm::Burst(None));
+        }
+        if let Some(at_us) = profile.upgrade_us.filter(|_| self.options.setup.mixes_releases) {
+            self.world.alarm(at_us, Alarm::Upgrade);
+        }
+        let round_us = self.round_us();
+        for fault in &self.schedule.scheduled {
+            // Just before it begins, and while the cluster recovers from it.
+            for (at_us, span_us) in
+                [(fault.at_us.saturating_sub(round_us), round_us), (fault.at_us + fault.for_us, 200_000)]
+            {
+                if self.world.rng.chance(profile.aimed_per_mille) {
+                    let at_us = at_us + self.world.rng.below(span_us);
+                    self.world.alarm(at_us, Alarm::Burst(None));
+                }
+            }
+        }
+    }
+
+    /// Roughly how long an update takes without faults.
+    fn round_us(&self) -> u64 {
+        4 * self.options.setup.delay_max_us + 10_000 * self.options.setup.disk_slowness
+    }
+
+    pub(super) fn burst(&mut self, key: Option<usize>) {
+        let Some(profile) = &self.options.conditional else { return };
+        let turn = usize::try_from(self.world.now_us / 1_000 / profile.turn_ms).unwrap_or(0);
+        self.conditional.burst(&mut self.world, key.unwrap_or(turn % profile.keys.len()));
+    }
+
+    /// A partition is being purged or has entered another phase of a move.
+    pub(super) fn aim_at(&mut self, partition: PartitionId) {
+        let (round_us, world) = (self.round_us(), &mut self.world);
+        let state = world.in_force();
+        let mut rows = self.conditional.keys.iter().map(|key| key.row(world));
+        let key = rows.position(|row| row.is_some_and(|row| state.partitions.of(row.token()) == partition));
+        let (Some(profile), Some(_)) = (&self.options.conditional, key) else { return };
+        let placed = state.placed(partition);
+        let joiner = placed.next.into_iter().flatten().find(|node| !placed.current.contains(node));
+        let joiner = joiner.and_then(|&node| world.position_of(node));
+        let is_first = !self.schedule.scheduled.iter().any(|fault| matches!(fault.what, Misfortune::Wipe(_)));
+        if let Some(joiner) = joiner.filter(|_| profile.wipes_joiner && is_first && world.rng.chance(700)) {
+            let longest_us = world.rng.pick(&[2 * round_us, 400_000]);
+            let (in_us, for_us) = (world.rng.below(longest_us), world.rng.pick(&[1_000, 100_000, 2_000_000]));
+            let number = self.schedule.scheduled.len();
+            self.schedule.scheduled.push(Scheduled {
+                at_us: world.now_us + in_us,
+                for_us,
+                what: Misfortune::Wipe(joiner),
+            });
+            world.alarm(in_us.saturating_sub(round_us), Alarm::Burst(key));
+            world.alarm(in_us, Alarm::Begin(number));
+            world.alarm(in_us + for_us, Alarm::End(number));
+            world.alarm(in_us + for_us + round_us, Alarm::Burst(key));
+        } else if world.rng.chance(2 * profile.aimed_per_mille) {
+            self.burst(key);
+        }
+    }
+
+    /// Takes the next step of a rolling upgrade, which ends with the creation of the linearizable bucket.
+    pub(super) fn upgrade(&mut self) {
+        let world = &mut self.world;
+        if world.linearizable_bucket().is_some() {
+            return world.sometimes.count("linearizable bucket created after an upgrade");
+        }
+        world.is_upgraded = true;
+        let author = Author { name: "admin-of-upgrades".to_owned(), serial: "98".to_owned() };
+        let member = crate::commands::any_member(world);
+        if let Some(old) =
+            world.machines.iter().position(|one| one.is_running() && one.me.program != Program::this())
+        {
+            world.was_disturbed = true;
+            world.stop(old, Stop::Killed);
+            world.start(old);
+        } else if world.in_force().protocol < Protocol::NEWEST {
+            world.ask(member, |call| Input::Admin(call, author, Admin::FinishUpgrade(Protocol::NEWEST)));
+        } else {
+            let mut options = BucketOptionsPatch::default();
+            options.linearizable = Some(true);
+            let patch = Box::new(BucketPatch {
+                conflict_policy: Some(ConflictPolicy::Lww),
+                ..BucketPatch::default()
+            });
+            let create = Command::SetBucket {
+                name: name(LINEARIZABLE_NAME),
+                expects: BucketExpects::Either,
+                patch,
+                options,
+            };
+            world.ask(member, |call| Input::Command(call, author, create));
+        }
+        world.alarm(300_000, Alarm::Upgrade);
+    }
+
+    /// Updates every key through any member but the one that is away. `None` writes a new value.
+    pub(super) fn update_all(
+        &mut self,
+        action: Option<Action>,
+        away: Option<usize>,
+    ) -> Result<(), Violation> {
+        if self.world.in_force().protocol < Protocol::NEWEST {
+            return Ok(());
+        }
+        for key in 0..self.conditional.keys.len() {
+            let Some(row) = self.conditional.keys.get(key).and_then(|key| key.row(&self.world)) else {
+                continue;
+            };
+            if !self.is_updated(key, action, away)? {
+                let when = away.map_or("after healing".to_owned(), |away| format!("without n{}", away + 1));
+                return Err(self.violation(Check::Progress, format!("{row:?} cannot be updated {when}")));
+            }
+            let state = self.world.in_force();
+            let placed = state.placed(state.partitions.of(row.token()));
+            if away.is_some_and(|away| placed.is_holder(self.world.machine(away).me.node)) {
+                self.world.sometimes.count("update applied with an owner away");
+            }
+        }
+        Ok(())
+    }
+
+    fn is_updated(
+        &mut self,
+        key: usize,
+        action: Option<Action>,
+        away: Option<usize>,
+    ) -> Result<bool, Violation> {
+        let members: Vec<usize> =
+            self.world.members().into_iter().filter(|&member| Some(member) != away).collect();
+        for _ in 0..PROBES_MAX {
+            self.await_clients()?;
+            let member = self.world.rng.pick(&members);
+            self.conditional.probe(&mut self.world, key, action, member, PROBE_TIMEOUT_US);
+            self.await_clients()?;
+            let last = self.conditional.keys.get(key).and_then(|key| key.entries.last());
+            if last.is_some_and(|entry| entry.operation.outcome == Outcome::Applied) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn await_clients(&mut self) -> Result<(), Violation> {
+        while !self.conditional.is_idle() {
+            self.step()?;
+        }
+        Ok(())
+    }
+
+    /// Every key was deleted, and purging has ended: no row may be left, not even a promise.
+    pub(super) fn check_purged(&mut self) {
+        if self.options.setup.config.reap_after_ms > REAP_AFTER_MAX_MS
+            || self.world.in_force().protocol < Protocol::NEWEST
+        {
+            return;
+        }
+        let mut rows = self.conditional.keys.iter().filter_map(|key| key.row(&self.world));
+        if let Some(what) = rows.find_map(|row| unpurged(&self.world, &row)) {
+            self.violations.push(self.violation(Check::Purged, what));
+        }
+    }
+
+    pub(super) fn judge_conditional(&mut self, data_lost_us: u64) {
+        let world = &mut self.world;
+        for key in &self.conditional.keys {
+            let Some(row) = key.row(world) else { continue };
+            let limits = Limits {
+                void_us: world.exemptions.void_us.unwrap_or(u64::MAX),
+                // Older releases order writes by their clocks alone.
+                plain_void_us: if world.setup.mixes_releases && key.bucket == BucketKind::Lww {
+                    0
+                } else {
+                    data_lost_us
+                },
+                clock_changes_us: &world.exemptions.clock_changes_us,
+                is_truncated: world.cut_rows.contains(&row) || world.forgetful_rows.contains(&row),
+            };
+            self.violations.extend(check(key, &limits, &mut world.sometimes));
+        }
+    }
+}

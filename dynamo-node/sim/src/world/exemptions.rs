@@ -1,0 +1,107 @@
+//! Notes the faults that limit the guarantees of per-key consensus (rule P17).
+
+use std::collections::BTreeMap;
+
+use shared::id::Boot;
+
+use super::World;
+use crate::machine::Machine;
+
+/// What the checks have to allow for.
+#[derive(Debug, Default)]
+pub(crate) struct Exemptions {
+    /// When a disk was rolled back undetectably, or a majority lacked data at once.
+    pub(crate) void_us: Option<u64>,
+    /// When a node's time changed, or keys changed owners among clocks that disagree.
+    pub(crate) clock_changes_us: Vec<u64>,
+    /// How far each node's cluster time is ahead of the world's, in milliseconds.
+    offsets_ms: BTreeMap<usize, u64>,
+    /// A machine that only others can tell of its rollback, and the memory id of its copy.
+    rolled_back: Option<(usize, Option<u64>)>,
+}
+
+impl World {
+    /// Once a clock has jumped, a node's cluster time also changes when it hears from others.
+    pub(super) fn note_time(&mut self, position: usize) {
+        let machine = self.machine(position);
+        let Some(node) = machine.node.as_ref().filter(|_| !self.exemptions.clock_changes_us.is_empty())
+        else {
+            return;
+        };
+        let offset_ms = node.cluster_time(machine.now(self.now_us)).0 - self.now_us / 1_000;
+        if self
+            .exemptions
+            .offsets_ms
+            .insert(position, offset_ms)
+            .is_some_and(|before_ms| before_ms < offset_ms)
+        {
+            self.exemptions.clock_changes_us.push(self.now_us);
+        }
+    }
+
+    /// A disk went back to a copy from this start, and its store cannot tell. Any peer must be able to.
+    pub(super) fn note_rollback(&mut self, position: usize, boot: Boot) {
+        let node = self.machine(position).me.node;
+        let knows = |other: usize| {
+            let known = self.machine(other).disk.kept.as_ref().and_then(|kept| kept.lives.get(&node));
+            other == position || known.is_some_and(|&(latest, _)| latest > boot)
+        };
+        if !self.members().into_iter().all(knows) {
+            self.void_guarantees();
+        }
+        self.exemptions.rolled_back = Some((position, self.memory_of(position)));
+        self.count_losses();
+    }
+
+    /// With each start, a node that has not heard of its rollback catches up with the start that its peers know.
+    pub(super) fn note_stop(&mut self, position: usize) {
+        if self.unaware_of_rollback() == Some(position) {
+            self.void_guarantees();
+        }
+    }
+
+    /// A disk was wiped, or restored from a copy.
+    pub(super) fn note_data_loss(&mut self, position: usize) {
+        let (state, node) = (self.in_force(), self.machine(position).me.node);
+        let mut placements = self.ledger.keys().map(|row| state.placed(state.partitions.of(row.token())));
+        let is_joiner = placements.any(|placed| placed.is_holder(node) && !placed.current.contains(&node));
+        self.sometimes.add("new owner wiped while a decided key moved", is_joiner.into());
+        if self.unaware_of_rollback().is_some_and(|unaware| unaware != position) {
+            self.void_guarantees();
+        }
+        self.count_losses();
+    }
+
+    /// A node that rebuilds cannot recover what a majority has lost or cannot read.
+    pub(crate) fn count_losses(&mut self) {
+        let rebuilds = |member: usize| {
+            let Machine { disk, was_wiped, .. } = self.machine(member);
+            let is_rebuilt = !disk.is_known_copy && disk.kept.as_ref().is_some_and(|kept| !kept.lacks_data);
+            (*was_wiped && !is_rebuilt) || self.unaware_of_rollback() == Some(member)
+        };
+        let is_corrupt = |member: usize| {
+            self.ledger.keys().any(|row| self.machine(member).disk.live.damaged.contains(row))
+        };
+        let members = self.members();
+        let losses = members.iter().filter(|&&member| rebuilds(member) || is_corrupt(member)).count();
+        if members.into_iter().any(rebuilds) && losses >= usize::from(self.in_force().key_majority()) {
+            self.void_guarantees();
+        }
+    }
+
+    fn unaware_of_rollback(&self) -> Option<usize> {
+        let (position, memory) = self.exemptions.rolled_back?;
+        (self.memory_of(position) == memory).then_some(position)
+    }
+
+    fn memory_of(&self, position: usize) -> Option<u64> {
+        self.machine(position).disk.kept.as_ref()?.memory
+    }
+
+    fn void_guarantees(&mut self) {
+        if self.setup.has_updates && self.exemptions.void_us.is_none() {
+            self.exemptions.void_us = Some(self.now_us);
+            self.sometimes.count("guarantees of consensus voided");
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Watches per-key consensus at the stores (rule P17).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_core::record::{Ballot, History, Motion, Proposal, Record};
+use dynamo_core::row::Row;
+use dynamo_core::state::ClusterState;
+use dynamo_core::version::Actor;
+use shared::id::{BucketId, RequestId};
+use shared::wire::cluster::Phase;
+
+use super::World;
+use crate::check::Check;
+use crate::event::Alarm;
+
+/// What was proposed and decided for one key.
+#[derive(Debug, Default)]
+pub(super) struct Rounds {
+    proposals: BTreeMap<Ballot, Round>,
+    /// The versions of decided proposals, by counter.
+    versions: BTreeMap<u64, RequestId>,
+    /// A new chain may begin after this proposal, because a replica has purged it.
+    purged: Option<Ballot>,
+}
+
+#[derive(Debug)]
+struct Round {
+    counter: u64,
+    history: History,
+    acceptors: BTreeSet<usize>,
+    is_decided: bool,
+}
+
+impl Rounds {
+    /// A decided proposal and a higher one that lacks it, of which one has this ballot.
+    fn fork(&self, ballot: Ballot) -> Option<(Ballot, Ballot)> {
+        let (&low, decided) = self.proposals.range(..=ballot).rfind(|(_, round)| round.is_decided)?;
+        let lacks_it =
+            |round: &Round| round.counter < decided.counter || round.history.last_of(low.node) < Some(low);
+        let (&high, _) = self.proposals.range(ballot..).find(|(_, round)| lacks_it(round))?;
+        (Some(low) > self.purged).then_some((low, high))
+    }
+}
+
+/// The counter and request of a record's conditional write.
+fn version_of(record: &Record) -> Option<(u64, RequestId)> {
+    let (dot, sibling) = record.siblings.iter().find(|(dot, _)| dot.actor == Actor::CONSENSUS)?;
+    Some((dot.counter, sibling.request))
+}
+
+fn record_of(proposal: &Proposal) -> Record {
+    proposal.record.decode().expect("a proposer has encoded it")
+}
+
+impl World {
+    pub(crate) fn linearizable_bucket(&self) -> Option<BucketId> {
+        let state = self.in_force();
+        state.bucket_options.keys().copied().find(|&bucket| state.is_linearizable(bucket))
+    }
+
+    /// A store has run a motion.
+    pub(super) fn note_motion(&mut self, position: usize, row: &Row, motion: &Motion) {
+        let Some(record) = self.machine(position).disk.object(row) else { return };
+        let (ballot, is_pending) = (motion.ballot(), record.is_pending());
+        match motion {
+            Motion::Commit(..) => {}
+            _ if record.promised() != ballot => self.sometimes.count("ballot preempted"),
+            Motion::Prepare(_) => self.sometimes.add("prepare found a pending proposal", is_pending.into()),
+            Motion::Accept(_, proposal) => {
+                let proposals = &mut self.ledger.entry(row.clone()).or_default().proposals;
+                let round = proposals.entry(ballot).or_insert_with(|| Round {
+                    counter: record_of(proposal).clock.get(Actor::CONSENSUS),
+                    history: proposal.history.clone(),
+                    acceptors: BTreeSet::new(),
+                    is_decided: false,
+                });
+                round.acceptors.insert(position);
+                self.check_chain(row, ballot);
+            }
+        }
+    }
+
+    /// A node has asked its store to commit a proposal.
+    pub(super) fn note_decision(&mut self, row: &Row, ballot: Ballot, proposal: &Proposal) {
+        let rounds = self.ledger.entry(row.clone()).or_default();
+        let Some(round) = rounds.proposals.get_mut(&ballot).filter(|round| !round.is_decided) else { return };
+        if round.acceptors.len() <= usize::from(self.setup.quorum.n() / 2) {
+            let what = format!("{ballot:?} is committed, but only {:?} accepted it", round.acceptors);
+            return self.breaks_consensus(Check::Undecided, row, &what);
+        }
+        round.is_decided = true;
+        if let Some((counter, request)) = version_of(&record_of(proposal))
+            && *rounds.versions.entry(counter).or_insert(request) != request
+        {
+            self.breaks_consensus(Check::UniqueVersions, row, &format!("counter {counter} is decided twice"));
+        }
+        self.check_chain(row, ballot);
+        self.count_decision(row);
+    }
+
+    fn check_chain(&mut self, row: &Row, ballot: Ballot) {
+        if let Some((low, high)) = self.ledger.get(row).and_then(|rounds| rounds.fork(ballot)) {
+            self.breaks_consensus(Check::Chain, row, &format!("{low:?} is decided, and {high:?} lacks it"));
+        }
+    }
+
+    fn count_decision(&mut self, row: &Row) {
+        let state = self.in_force();
+        let placed = state.placed(state.partitions.of(row.token()));
+        let holders = || self.machines.iter().filter(|machine| placed.is_holder(machine.me.node));
+        let purged = self.ledger.get(row).and_then(|rounds| rounds.purged);
+        let has_wiped = holders().any(|machine| machine.was_wiped);
+        let cases = [
+            ("proposal decided", true),
+            ("proposal decided in the joint phase", placed.phase == Phase::Joint),
+            ("proposal decided during a handover", placed.phase == Phase::Handover),
+            ("proposal decided after an owner lost data", has_wiped),
+            ("proposal decided in a move with a wiped node", has_wiped && placed.next.is_some()),
+            ("proposal decided after a purge", purged.is_some()),
+            ("proposal decided among five owners", placed.current.len() == 5),
+        ];
+        for (case, applies) in cases {
+            self.sometimes.add(case, (applies && self.exemptions.void_us.is_none()).into());
+        }
+    }
+
+    /// A store has changed a row.
+    pub(super) fn check_visible(&mut self, position: usize, row: &Row) {
+        let Some((counter, request)) = self.machine(position).disk.object(row).and_then(version_of) else {
+            return;
+        };
+        if self.ledger.get(row).and_then(|rounds| rounds.versions.get(&counter)) != Some(&request) {
+            let what = format!("{} shows the undecided {request:?}", self.machine(position).me.name);
+            self.breaks_consensus(Check::Undecided, row, &what);
+        }
+    }
+
+    fn breaks_consensus(&mut self, check: Check, row: &Row, what: &str) {
+        if self.exemptions.void_us.is_none() {
+            self.breaks(check, format!("{row:?}: {what}"));
+        }
+    }
+
+    /// A store has purged a record with acceptor state.
+    pub(super) fn note_purge(&mut self, row: &Row, record: &Record) {
+        self.sometimes.count("acceptor state purged");
+        let purged = &mut self.ledger.entry(row.clone()).or_default().purged;
+        if *purged < Some(record.accepted()) && !record.is_pending() {
+            *purged = Some(record.accepted());
+            self.alarm(0, Alarm::Aim(self.declared.state.partitions.of(row.token())));
+        }
+    }
+
+    /// A metadata version has come into force.
+    pub(super) fn note_moves(&mut self, state: &ClusterState) {
+        if !self.setup.has_updates {
+            return;
+        }
+        for partition in
+            state.partitions.iter().filter(|&partition| state.placed(partition).epoch == state.version)
+        {
+            self.alarm(0, Alarm::Aim(partition));
+            if self.exemptions.clock_changes_us.last().is_some_and(|&last_us| last_us < self.now_us) {
+                self.exemptions.clock_changes_us.push(self.now_us);
+            }
+        }
+    }
+}
