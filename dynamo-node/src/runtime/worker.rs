@@ -138,8 +138,15 @@ impl Worker {
                 }
                 ShardEvent::Asked(asks) => {
                     for ask in asks {
+                        let refusal = runtime.node.declared().and_then(|declared| {
+                            let failure = runtime.server.usage.refusal(&declared.state, &ask.request)?;
+                            Some(Response::new(declared.state.version, Err(failure)))
+                        });
                         let input = self.call(ask);
-                        self.tell(runtime, now, input);
+                        match refusal {
+                            Some(response) => self.reply(self.last_call, response),
+                            None => drop(self.tell(runtime, now, input)),
+                        }
                     }
                 }
             }
