@@ -2,14 +2,14 @@
 
 use std::fs;
 
-use dynamo_client::findings::Code;
+use dynamo_client::findings::Check;
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Lab, await_until};
 use serde_json::Value;
 
 use crate::site::{PACKAGING, own_network};
 
-fn alert(code: Code) -> String {
+fn alert(code: Check) -> String {
     let name: String = code.as_str().split('-').map(|word| word[..1].to_uppercase() + &word[1..]).collect();
     format!(
         r#"      - alert: Dynamo{name}
@@ -25,7 +25,7 @@ fn alert(code: Code) -> String {
 
 #[test]
 fn each_finding_has_an_alert() {
-    let alerts: String = Code::ALL.iter().copied().map(alert).collect();
+    let alerts: String = Check::ALL.iter().copied().map(alert).collect();
     let rules = format!(
         "# Generated from the findings of dynamo-ctl doctor.\ngroups:\n  - name: dynamo-findings\n    rules:\n{alerts}"
     );

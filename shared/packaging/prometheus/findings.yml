@@ -278,3 +278,75 @@ groups:
         annotations:
           summary: "Nodes run different releases, or an upgrade has not been finished."
           runbook: dynamo-ctl explain upgrade
+      - alert: DynamoFlapping
+        expr: max by (cluster, node, severity) (dynamo_finding{code="flapping",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A node or a link keeps going down and coming back, without a restart."
+          runbook: dynamo-ctl explain flapping
+      - alert: DynamoLossyLink
+        expr: max by (cluster, node, severity) (dynamo_finding{code="lossy-link",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A link between nodes keeps losing packets, which adds latency."
+          runbook: dynamo-ctl explain lossy-link
+      - alert: DynamoMtuBlackHole
+        expr: max by (cluster, node, severity) (dynamo_finding{code="mtu-black-hole",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A path between nodes carries small packets, but drops the 1,200-byte UDP payloads that QUIC requires."
+          runbook: dynamo-ctl explain mtu-black-hole
+      - alert: DynamoConnections
+        expr: max by (cluster, node, severity) (dynamo_finding{code="connections",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A client port is at or near its connection limit. At the limit, new clients are rejected."
+          runbook: dynamo-ctl explain connections
+      - alert: DynamoDescriptors
+        expr: max by (cluster, node, severity) (dynamo_finding{code="descriptors",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A node is running out of file descriptors. Without them it accepts no connections, and its store fails."
+          runbook: dynamo-ctl explain descriptors
+      - alert: DynamoRejectedTokens
+        expr: max by (cluster, node, severity) (dynamo_finding{code="rejected-tokens",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "Requests are rejected because their token is missing, unknown or revoked, or lacks a permission."
+          runbook: dynamo-ctl explain rejected-tokens
+      - alert: DynamoRejectedRequests
+        expr: max by (cluster, node, severity) (dynamo_finding{code="rejected-requests",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "An application sends oversized values or unsupported commands, or exceeds its rate limit."
+          runbook: dynamo-ctl explain rejected-requests
+      - alert: DynamoQuota
+        expr: max by (cluster, node, severity) (dynamo_finding{code="quota",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A bucket is near or over its quota. Over it, writes are rejected and deletes still work."
+          runbook: dynamo-ctl explain quota
+      - alert: DynamoClientErrors
+        expr: max by (cluster, node, severity) (dynamo_finding{code="client-errors",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "Applications are getting errors that no other finding explains."
+          runbook: dynamo-ctl explain client-errors
+      - alert: DynamoStaleBackup
+        expr: max by (cluster, node, severity) (dynamo_finding{code="stale-backup",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "Backups have stopped, or the last one is older than the `backup-age` threshold."
+          runbook: dynamo-ctl explain stale-backup
+      - alert: DynamoReplicationFactor
+        expr: max by (cluster, node, severity) (dynamo_finding{code="replication-factor",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "The replication factor is too low. At 1, a lost disk loses data however many nodes there are."
+          runbook: dynamo-ctl explain replication-factor
+      - alert: DynamoPendingRestart
+        expr: max by (cluster, node, severity) (dynamo_finding{code="pending-restart",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A node's configuration file has changes that are not in effect: they need a restart, or the reload failed."
+          runbook: dynamo-ctl explain pending-restart

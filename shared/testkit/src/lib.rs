@@ -6,6 +6,7 @@
 //! | [`cluster`] | a `dynamo-node dev` that runs, and what may befall its nodes |
 //! | [`disk`] | what befalls a node's files while it is stopped |
 //! | [`damage`] | the ways in which any one of those files is not what was written |
+//! | [`relay`] | packet loss between the nodes of a cluster |
 //! | [`output`] | what a program that ended has said |
 //! | [`handout`] | completions and manual pages, compared with what the command line says |
 //! | [`transcript`] | what somebody types who follows a text |
@@ -31,6 +32,7 @@ pub mod output;
 pub mod patience;
 pub mod prerequisite;
 mod process;
+pub mod relay;
 pub mod transcript;
 
 pub use cluster::Cluster;

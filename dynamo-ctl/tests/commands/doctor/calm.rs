@@ -6,7 +6,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
-use dynamo_client::findings::Code;
+use dynamo_client::findings::Check;
 use dynamo_testkit::{await_until, patience::PATIENCE};
 
 use super::fixture::{Fixture, LONG};
@@ -15,21 +15,21 @@ use super::fixture::{Fixture, LONG};
 const NOW: &str = "recent=1s";
 
 /// What is found here.
-pub(crate) const PROVOKES: &[Code] = &[
-    Code::Objective,
-    Code::AuthorityChange,
-    Code::AuthorityEnds,
-    Code::CertificateEnds,
-    Code::Clock,
-    Code::Disk,
-    Code::HotKey,
-    Code::HotRange,
-    Code::Late,
-    Code::ManySiblings,
-    Code::NoOverlap,
-    Code::SiblingLimit,
-    Code::SlowReplica,
-    Code::Unreachable,
+pub(crate) const PROVOKES: &[Check] = &[
+    Check::Objective,
+    Check::AuthorityChange,
+    Check::AuthorityEnds,
+    Check::CertificateEnds,
+    Check::Clock,
+    Check::Disk,
+    Check::HotKey,
+    Check::HotRange,
+    Check::Late,
+    Check::ManySiblings,
+    Check::NoOverlap,
+    Check::SiblingLimit,
+    Check::SlowReplica,
+    Check::Unreachable,
 ];
 
 #[test]
@@ -52,7 +52,7 @@ fn nothing(fixture: &Fixture) {
     let line = [
         "doctor",
         "--except",
-        "late,slow-replica,objective",
+        "late,slow-replica,objective,lossy-link",
         "--until",
         ".items == []",
         "--watch=200ms",
@@ -60,17 +60,17 @@ fn nothing(fixture: &Fixture) {
         LONG,
     ];
     fixture.patient(&line).expect_code(0);
-    let told = fixture.expect(0, "doctor --except late,slow-replica,objective");
+    let told = fixture.expect(0, "doctor --except late,slow-replica,objective,lossy-link");
     assert!(told.text().starts_with("no ") && told.text().contains(" (3 nodes checked"), "{told:?}");
 }
 
 fn overlap(fixture: &mut Fixture) {
     fixture.expect(0, "bucket set fast --create --r 1 --w 1");
-    let found = fixture.find(Code::NoOverlap, None, &[]);
+    let found = fixture.find(Check::NoOverlap, None, &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "bucket set fast --w 3"));
     fixture.expect(0, "doctor --only no-overlap");
     fixture.expect(0, &found.command);
-    fixture.gone(Code::NoOverlap, None, &[]);
+    fixture.gone(Check::NoOverlap, None, &[]);
 }
 
 fn siblings(fixture: &mut Fixture) {
@@ -78,12 +78,12 @@ fn siblings(fixture: &mut Fixture) {
     for value in ["one", "two"] {
         fixture.expect(0, &format!("put shared {value} --bucket tight"));
     }
-    let many = fixture.find(Code::ManySiblings, None, &["conflicts-least=1"]);
+    let many = fixture.find(Check::ManySiblings, None, &["conflicts-least=1"]);
     assert_eq!(many.severity, "warning");
     fixture.expect(0, &many.command);
-    fixture.gone(Code::ManySiblings, None, &[]);
+    fixture.gone(Check::ManySiblings, None, &[]);
     fixture.expect(5, "put shared three --bucket tight");
-    let limit = fixture.find_as("critical", Code::SiblingLimit, None, &[]);
+    let limit = fixture.find_as("critical", Check::SiblingLimit, None, &[]);
     assert_eq!(
         (limit.severity.as_str(), limit.what.contains("`shared` in tight has 2 siblings")),
         ("critical", true),
@@ -99,8 +99,8 @@ fn siblings(fixture: &mut Fixture) {
         "what lost is saved"
     );
     fixture.expect(0, "put shared three --bucket tight --update");
-    fixture.gone(Code::ManySiblings, None, &["conflicts-least=1"]);
-    fixture.gone(Code::SiblingLimit, None, &[NOW]);
+    fixture.gone(Check::ManySiblings, None, &["conflicts-least=1"]);
+    fixture.gone(Check::SiblingLimit, None, &[NOW]);
 }
 
 /// Many keys are asked for a little, and one of them very often.
@@ -110,27 +110,27 @@ fn load(fixture: &mut Fixture) {
     let rates = ["hot-rate=1/s", "hot-range=8x", "hot-key=20%"];
     // At such a low threshold, the key of the step before may be found first.
     assert!(await_until(4 * PATIENCE, || {
-        let key = fixture.find_by(Code::HotKey, None, &rates, |fixture| _ = fixture.expect(0, hot));
+        let key = fixture.find_by(Check::HotKey, None, &rates, |fixture| _ = fixture.expect(0, hot));
         fixture.expect(0, &key.command);
         key.shows("`hot:0` in bucket ")
     }));
     // A range is hot only beside others that are asked for in the same seconds.
     let uneven =
         "bench --prefix cold: --keys 250 --no-fill --distribution zipf --count 1200 --warm-up 0s --reads 100";
-    let range = fixture.find_by(Code::HotRange, None, &rates, |fixture| _ = fixture.expect(0, uneven));
+    let range = fixture.find_by(Check::HotRange, None, &rates, |fixture| _ = fixture.expect(0, uneven));
     assert!(range.shows("ops/s") && range.shows("replicas of its first partition: "), "{range:?}");
     fixture.expect(0, &range.command);
-    fixture.find_by(Code::Objective, None, &["objective=0"], |fixture| _ = fixture.expect(0, hot));
-    fixture.gone(Code::HotKey, None, &[NOW, "hot-rate=1/s"]);
-    fixture.gone(Code::HotRange, None, &[NOW, "hot-rate=1/s"]);
+    fixture.find_by(Check::Objective, None, &["objective=0"], |fixture| _ = fixture.expect(0, hot));
+    fixture.gone(Check::HotKey, None, &[NOW, "hot-rate=1/s"]);
+    fixture.gone(Check::HotRange, None, &[NOW, "hot-rate=1/s"]);
 }
 
 /// Nothing here fills a disk; but whoever wants all of it free is told how much is.
 fn disk(fixture: &mut Fixture) {
-    let found = fixture.find(Code::Disk, Some("node-1"), &["disk-free=100%"]);
+    let found = fixture.find(Check::Disk, Some("node-1"), &["disk-free=100%"]);
     assert!(found.shows("used by the store") && found.what.contains("only"), "{found:?}");
     fixture.expect(0, &found.command);
-    fixture.gone(Code::Disk, None, &[]);
+    fixture.gone(Check::Disk, None, &[]);
 }
 
 /// Writes reach their quorum by the others while one is frozen, and what it answers afterwards is late.
@@ -143,10 +143,10 @@ fn frozen(fixture: &mut Fixture) {
         fixture.cluster.thaw(3);
     };
     let late = ["late=100ms"];
-    let found = fixture.find_by(Code::Late, Some("node-3"), &late, pulse);
+    let found = fixture.find_by(Check::Late, Some("node-3"), &late, pulse);
     assert!(found.shows("scheduling delay") || found.what.contains("stalled from"), "{found:?}");
     fixture.expect(0, &found.command);
-    fixture.gone(Code::Late, Some("node-3"), &[NOW]);
+    fixture.gone(Check::Late, Some("node-3"), &[NOW]);
     fixture.await_healthy();
 }
 
@@ -165,7 +165,7 @@ fn certificates(fixture: &mut Fixture) {
     fixture.expect(0, "cert renew node-2/node-2.pem --dir authority --days 10");
     copied(&given_out, "node-2", &node, "node");
     fixture.cluster.reload(2);
-    let found = fixture.find(Code::CertificateEnds, Some("node-2"), &[]);
+    let found = fixture.find(Check::CertificateEnds, Some("node-2"), &[]);
     assert_eq!(
         (found.severity.as_str(), found.what.as_str()),
         ("warning", "the certificate of node-2 expires in 9d23h")
@@ -173,18 +173,18 @@ fn certificates(fixture: &mut Fixture) {
     fixture.expect(0, &found.command);
     copied(&given_out, "node-2", &node, "node");
     fixture.cluster.reload(2);
-    fixture.gone(Code::CertificateEnds, Some("node-2"), &[]);
+    fixture.gone(Check::CertificateEnds, Some("node-2"), &[]);
 
     fixture.expect(0, &format!("cert renew {}/operator.pem --dir authority --days 2", authority.display()));
-    let own = fixture.find(Code::CertificateEnds, None, &[]);
+    let own = fixture.find(Check::CertificateEnds, None, &[]);
     assert_eq!(own.severity, "critical");
     assert!(own.what.starts_with("the certificate of the operator in profile dev expires in 1d"), "{own:?}");
     fixture.expect(0, &own.command);
-    fixture.gone(Code::CertificateEnds, None, &[]);
+    fixture.gone(Check::CertificateEnds, None, &[]);
 }
 
-/// A node of a machine whose clock is a minute ahead, and whose disk is slow.
-fn clock(fixture: &mut Fixture) {
+/// Builds the library that shifts the clock and slows down syncs.
+pub(super) fn preload_library(fixture: &Fixture) -> String {
     let (source, library) = (
         concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/doctor/clock.c"),
         fixture.lab.path().join("clock.so"),
@@ -192,8 +192,13 @@ fn clock(fixture: &mut Fixture) {
     let compiled =
         Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
     assert!(compiled.unwrap().success(), "whatever links the nodes compiles a page of C");
+    library.display().to_string()
+}
+
+/// A node of a machine whose clock is a minute ahead, and whose disk is slow.
+fn clock(fixture: &mut Fixture) {
+    let library = preload_library(fixture);
     fixture.cluster.kill9(3);
-    let library = library.display().to_string();
     fixture.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("CLOCK_AHEAD_S", "60"), ("SYNC_MS", "200")]);
     // Its answers may be found slow before its disk is.
     let names_the_disk = || {
@@ -201,24 +206,24 @@ fn clock(fixture: &mut Fixture) {
         fixture.run("doctor --only slow-replica").text().contains("the disk of node-3 is slow since ")
     };
     assert!(await_until(4 * PATIENCE, names_the_disk), "{:?}", fixture.run("doctor"));
-    fixture.find_by(Code::SlowReplica, Some("node-3"), &[], |fixture| {
+    fixture.find_by(Check::SlowReplica, Some("node-3"), &[], |fixture| {
         _ = fixture.run("put slow again --update --w 3");
     });
-    let found = fixture.find(Code::Clock, Some("node-3"), &[]);
+    let found = fixture.find(Check::Clock, Some("node-3"), &[]);
     assert!(found.what.contains("ahead of the others") && found.severity == "warning", "{found:?}");
     fixture.expect(10, &found.command);
     let own = fixture.lab.bash(&format!("LD_PRELOAD={library} CLOCK_AHEAD_S=3600 dynamo-ctl doctor --only own-clock --threshold clock-difference=5m"));
     assert!(own.text().contains("this machine's clock is about "), "{own:?}");
     // The same skew is far below this threshold, and counts only once a bucket is last-writer-wins.
     let lenient = ["clock-difference=10m"];
-    fixture.gone(Code::Clock, Some("node-3"), &lenient);
+    fixture.gone(Check::Clock, Some("node-3"), &lenient);
     fixture.expect(0, "bucket set latest --create --conflicts lww");
-    let found = fixture.find(Code::Clock, Some("node-3"), &lenient);
+    let found = fixture.find(Check::Clock, Some("node-3"), &lenient);
     assert!(found.what.contains("is at least "), "{found:?}");
     fixture.cluster.kill9(3);
     believe_only_the_old_authority(fixture);
     fixture.cluster.restart(3);
-    fixture.gone(Code::Clock, Some("node-3"), &[]);
+    fixture.gone(Check::Clock, Some("node-3"), &[]);
     fixture.await_healthy();
 }
 
@@ -246,7 +251,7 @@ fn refused(fixture: &mut Fixture) {
     for name in ["operator.pem", "operator.key"] {
         fs::copy(successor.join(name), fixture.authority().join(name)).unwrap();
     }
-    let found = fixture.find(Code::Unreachable, Some("node-3"), &[]);
+    let found = fixture.find(Check::Unreachable, Some("node-3"), &[]);
     assert!(
         found.severity == "warning"
             && found.shows("reported up by node-")
@@ -254,7 +259,7 @@ fn refused(fixture: &mut Fixture) {
         "{found:?}"
     );
     fixture.expect(10, &found.command);
-    let replaced = fixture.find(Code::AuthorityChange, None, &[]);
+    let replaced = fixture.find(Check::AuthorityChange, None, &[]);
     assert!(
         replaced.what.contains("issued the certificate of node-1, node-2, the admin in profile dev"),
         "{replaced:?}"
@@ -263,9 +268,9 @@ fn refused(fixture: &mut Fixture) {
         replaced.command,
         format!("cert renew {}/node.pem --dir successor", fixture.cluster.node(1).display())
     );
-    let ends = fixture.find(Code::AuthorityEnds, None, &[]);
+    let ends = fixture.find(Check::AuthorityEnds, None, &[]);
     assert_eq!((ends.severity.as_str(), ends.what.as_str()), ("warning", "the cluster CA expires in 29d23h"));
     fs::copy(successor.join("ca.pem"), fixture.cluster.node(3).join("ca.pem")).unwrap();
     fixture.cluster.reload(3);
-    fixture.gone(Code::Unreachable, Some("node-3"), &[]);
+    fixture.gone(Check::Unreachable, Some("node-3"), &[]);
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_client::findings::Code;
+use dynamo_client::findings::Check;
 use dynamo_testkit::{await_until, patience::PATIENCE};
 
 use super::fixture::{Fixture, LONG};
@@ -11,20 +11,20 @@ use super::fixture::{Fixture, LONG};
 const COMPARES_OFTEN: &str = "[core]\nrepair_interval_ms = 1000\n";
 
 /// What is found here.
-pub(crate) const PROVOKES: &[Code] = &[
-    Code::Staged,
-    Code::Operation,
-    Code::Refill,
-    Code::ComparisonOverdue,
-    Code::CutOff,
-    Code::Down,
-    Code::EmptyMember,
-    Code::NotAdmitted,
-    Code::OldState,
-    Code::Paused,
-    Code::Skew,
-    Code::Stalled,
-    Code::StalledTransfer,
+pub(crate) const PROVOKES: &[Check] = &[
+    Check::Staged,
+    Check::Operation,
+    Check::Refill,
+    Check::ComparisonOverdue,
+    Check::CutOff,
+    Check::Down,
+    Check::EmptyMember,
+    Check::NotAdmitted,
+    Check::OldState,
+    Check::Paused,
+    Check::Skew,
+    Check::Stalled,
+    Check::StalledTransfer,
 ];
 
 #[test]
@@ -38,30 +38,30 @@ fn findings_while_the_ring_changes_and_a_member_is_shut_out() {
     skew(&mut fixture);
     shut_out(&mut fixture);
     empty(&mut fixture);
-    let refill = fixture.find(Code::Refill, Some("node-4"), &[]);
+    let refill = fixture.find(Check::Refill, Some("node-4"), &[]);
     assert!(refill.what.contains("restarted with an empty store"), "{refill:?}");
     fixture.end(PROVOKES);
 }
 
 fn waits(fixture: &mut Fixture) {
     assert_eq!(fixture.cluster.add(None), 4);
-    let found = fixture.find(Code::NotAdmitted, Some("node-4"), &[]);
+    let found = fixture.find(Check::NotAdmitted, Some("node-4"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node join node-4"));
     fixture.expect(0, &found.command);
-    fixture.find(Code::Staged, None, &[]);
+    fixture.find(Check::Staged, None, &[]);
     fixture.expect(0, "transfer pause");
     fixture.expect(0, "plan commit --yes --insist");
-    fixture.gone(Code::NotAdmitted, None, &[]);
+    fixture.gone(Check::NotAdmitted, None, &[]);
 }
 
 /// An old owner dies before a new one was compared with it.
 fn stalls(fixture: &mut Fixture) {
-    let paused = fixture.find(Code::Paused, None, &[]);
+    let paused = fixture.find(Check::Paused, None, &[]);
     assert!(paused.severity == "warning" && paused.shows("handed off"), "{paused:?}");
     fixture.expect(0, "transfer limit --bytes-per-second 1KiB");
     assert!(fixture.expect(10, "doctor --only paused --fix").stderr.contains("pass --yes to approve"));
     assert!(fixture.expect(0, "doctor --only paused --fix --yes").stderr.contains("fixed\n"));
-    fixture.find(Code::Operation, None, &[]);
+    fixture.find(Check::Operation, None, &[]);
     let is_filling = [
         "transfer",
         "list",
@@ -73,18 +73,18 @@ fn stalls(fixture: &mut Fixture) {
     ];
     fixture.patient(&is_filling).expect_code(0);
     fixture.cluster.kill9(3);
-    fixture.find_as("critical", Code::Down, Some("node-3"), &[]);
+    fixture.find_as("critical", Check::Down, Some("node-3"), &[]);
     fixture.expect(0, "transfer limit --bytes-per-second none");
-    let transfer = fixture.find(Code::StalledTransfer, None, &[]);
+    let transfer = fixture.find(Check::StalledTransfer, None, &[]);
     assert!(transfer.shows("2 of the 3 required source replicas are reachable"), "{transfer:?}");
     let listed = fixture.run(&transfer.command);
     assert!(listed.text().contains("node-4"), "{listed:?}");
-    let stalled = fixture.find(Code::Stalled, None, &[]);
+    let stalled = fixture.find(Check::Stalled, None, &[]);
     let is_shown = || fixture.run(&stalled.command).text().contains("stalled: ");
     assert!(await_until(PATIENCE, is_shown));
     fixture.cluster.restart(3);
-    fixture.gone(Code::StalledTransfer, None, &[]);
-    fixture.gone(Code::Stalled, None, &[]);
+    fixture.gone(Check::StalledTransfer, None, &[]);
+    fixture.gone(Check::Stalled, None, &[]);
     fixture.expect(0, &format!("op wait --progress none --timeout {LONG}"));
     fixture.await_healthy();
 }
@@ -93,10 +93,10 @@ fn stalls(fixture: &mut Fixture) {
 fn skew(fixture: &mut Fixture) {
     fs::write(fixture.lab.path().join("large"), vec![b'x'; 900_000]).unwrap();
     fixture.expect(0, "put large @large --w 3");
-    let found = fixture.find(Code::Skew, None, &["skew-least=100KiB", "skew=1.2x"]);
+    let found = fixture.find(Check::Skew, None, &["skew-least=100KiB", "skew=1.2x"]);
     assert!(found.what.contains("times its share") && found.node.is_some(), "{found:?}");
     fixture.expect(0, &found.command);
-    fixture.gone(Code::Skew, None, &[]);
+    fixture.gone(Check::Skew, None, &[]);
 }
 
 /// A member's certificate is revoked while it is away: nobody speaks to it any more, and it is not told why. The tool does.
@@ -107,14 +107,14 @@ fn shut_out(fixture: &mut Fixture) {
         .unwrap()
         .to_owned();
     fixture.cluster.freeze(4);
-    fixture.find_as("critical", Code::Down, Some("node-4"), &[]);
+    fixture.find_as("critical", Check::Down, Some("node-4"), &[]);
     fixture.expect(0, &format!("cert revoke --serial {serial} --confirm={serial} --timeout 5s"));
     // Whatever of the revocation is on its way to it, of this there is nothing.
     fixture.expect(0, "bucket set later --create --timeout 5s");
     fixture.cluster.thaw(4);
-    let old = fixture.find(Code::OldState, Some("node-4"), &[]);
+    let old = fixture.find(Check::OldState, Some("node-4"), &[]);
     assert!(old.severity == "warning" && old.what.contains("cluster metadata version"), "{old:?}");
-    let cut_off = fixture.find(Code::CutOff, Some("node-4"), &[]);
+    let cut_off = fixture.find(Check::CutOff, Some("node-4"), &[]);
     assert!(
         cut_off.severity == "critical" && cut_off.shows(&format!("{serial} was revoked on ")),
         "{cut_off:?}"
@@ -123,8 +123,8 @@ fn shut_out(fixture: &mut Fixture) {
         cut_off.command,
         format!("cert renew {} --dir {}", certificate.display(), fixture.authority().display())
     );
-    fixture.gone(Code::CutOff, Some("node-1"), &[]);
-    let overdue = fixture.find(Code::ComparisonOverdue, None, &[]);
+    fixture.gone(Check::CutOff, Some("node-1"), &[]);
+    let overdue = fixture.find(Check::ComparisonOverdue, None, &[]);
     assert!(overdue.what.contains("node-4") && overdue.shows("the repair interval is 1s"), "{overdue:?}");
     let compared = fixture.run(&format!("{} --progress none --timeout {LONG}", overdue.command));
     assert!(compared.code == 3 || compared.stderr.contains("node-4"), "{compared:?}");
@@ -135,7 +135,7 @@ fn empty(fixture: &mut Fixture) {
     fixture.cluster.kill9(4);
     fs::remove_dir_all(fixture.cluster.node(4).join("data")).unwrap();
     fixture.cluster.restart(4);
-    let found = fixture.find(Code::EmptyMember, Some("node-4"), &[]);
+    let found = fixture.find(Check::EmptyMember, Some("node-4"), &[]);
     assert!(found.severity == "critical" && found.shows("no cluster metadata"), "{found:?}");
     fixture.run(&found.command);
     let (node, authority) = (fixture.cluster.node(4), fixture.authority());
@@ -143,7 +143,7 @@ fn empty(fixture: &mut Fixture) {
     fixture.cluster.reload(4);
     let is_let_in = await_until(PATIENCE, || fixture.run("doctor --only empty-member").code == 0);
     assert!(is_let_in, "{}", fixture.cluster.log(4));
-    for code in [Code::EmptyMember, Code::OldState, Code::CutOff, Code::ComparisonOverdue, Code::Down] {
+    for code in [Check::EmptyMember, Check::OldState, Check::CutOff, Check::ComparisonOverdue, Check::Down] {
         fixture.gone(code, None, &[]);
     }
     fixture.await_healthy();

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use dynamo_client::findings::Code;
+use dynamo_client::findings::Check;
 use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ const TRIES: usize = 4;
 pub(crate) struct Fixture {
     pub(crate) lab: Lab,
     pub(crate) cluster: Cluster,
-    provoked: Vec<Code>,
+    provoked: Vec<Check>,
 }
 
 /// What the doctor says.
@@ -100,7 +100,7 @@ impl Fixture {
     }
 
     /// Waits for a finding, and looks whether it has all that a finding has to have.
-    pub(crate) fn find(&mut self, code: Code, node: Option<&str>, thresholds: &[&str]) -> Found {
+    pub(crate) fn find(&mut self, code: Check, node: Option<&str>, thresholds: &[&str]) -> Found {
         let told = self.doctor(code, &format!("any(.items[]; {})", about(node)), thresholds);
         self.note(code, node, &told)
     }
@@ -109,7 +109,7 @@ impl Fixture {
     pub(crate) fn find_as(
         &mut self,
         severity: &str,
-        code: Code,
+        code: Check,
         node: Option<&str>,
         thresholds: &[&str],
     ) -> Found {
@@ -124,7 +124,7 @@ impl Fixture {
     /// Brings about a finding by doing something again and again.
     pub(crate) fn find_by(
         &mut self,
-        code: Code,
+        code: Check,
         node: Option<&str>,
         thresholds: &[&str],
         act: impl Fn(&Self),
@@ -139,13 +139,13 @@ impl Fixture {
                 .as_array()
                 .into_iter()
                 .flatten()
-                .any(|one| is_about(one, node) && (code == Code::Late || one["until_ms"].is_null()))
+                .any(|one| is_about(one, node) && (code == Check::Late || one["until_ms"].is_null()))
         });
         assert!(is_found, "{code}: {:?}", self.ctl(&["doctor"]));
         self.note(code, node, &told)
     }
 
-    fn note(&mut self, code: Code, node: Option<&str>, told: &Value) -> Found {
+    pub(crate) fn note(&mut self, code: Check, node: Option<&str>, told: &Value) -> Found {
         let finding =
             told["items"].as_array().unwrap().iter().find(|finding| is_about(finding, node)).unwrap();
         assert_eq!(finding["code"], code.as_str());
@@ -158,11 +158,11 @@ impl Fixture {
     }
 
     /// Waits until a finding is gone.
-    pub(crate) fn gone(&self, code: Code, node: Option<&str>, thresholds: &[&str]) {
+    pub(crate) fn gone(&self, code: Check, node: Option<&str>, thresholds: &[&str]) {
         self.doctor(code, &format!("all(.items[]; .until_ms or ({} | not))", about(node)), thresholds);
     }
 
-    fn doctor(&self, code: Code, condition: &str, thresholds: &[&str]) -> Value {
+    fn doctor(&self, code: Check, condition: &str, thresholds: &[&str]) -> Value {
         let line = [
             "doctor",
             "--only",
@@ -190,8 +190,8 @@ impl Fixture {
     }
 
     /// Everything that was to be provoked was.
-    pub(crate) fn end(self, promised: &[Code]) {
-        let missing: Vec<&Code> = promised.iter().filter(|code| !self.provoked.contains(code)).collect();
+    pub(crate) fn end(self, promised: &[Check]) {
+        let missing: Vec<&Check> = promised.iter().filter(|code| !self.provoked.contains(code)).collect();
         assert!(missing.is_empty(), "nobody has provoked {missing:?}");
     }
 }

@@ -8,42 +8,56 @@
 //! | `quorums` | nodes die, and come back |
 //! | `change` | the ring changes, and a member is shut out |
 //! | `rot` | disks lose, keep and bring back what they should not |
+//! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must name too, checked by `incident` |
 
 mod calm;
 mod change;
+mod clients;
 mod fixture;
+mod incident;
+mod maintenance;
+mod network;
 mod quorums;
 mod rot;
 
 use std::collections::BTreeSet;
 
-use dynamo_client::findings::Code;
+use dynamo_client::findings::Check;
 
 /// What is not provoked here, with the reason.
-const NOT_PROVOKED: [(Code, &str); 7] = [
-    (Code::OwnClock, "it befalls the tool, not the cluster: `calm` looks for it in its own way"),
+const NOT_PROVOKED: [(Check, &str); 7] = [
+    (Check::OwnClock, "it befalls the tool, not the cluster: `calm` looks for it in its own way"),
     (
-        Code::Failures,
+        Check::Failures,
         "it takes failures in five seconds in a row, which a busy machine cannot promise: the screens of `dynamo-top` have it",
     ),
     (
-        Code::AllDown,
+        Check::AllDown,
         "for `doctor` it is an error, which `quorums` has; the screens of `dynamo-top` have the finding",
     ),
-    (Code::Notice, "only `dynamo-top` has it"),
-    (Code::Upgrade, "it takes the programs of an earlier release: `releases.rs` has them"),
-    (Code::Stranger, "it takes a cluster that nothing else befalls: `moving.rs` has one"),
-    (Code::Twin, "so does this one"),
+    (Check::Notice, "only `dynamo-top` has it"),
+    (Check::Upgrade, "it takes the programs of an earlier release: `releases.rs` has them"),
+    (Check::Stranger, "it takes a cluster that nothing else befalls: `moving.rs` has one"),
+    (Check::Twin, "so does this one"),
 ];
 
 /// Each scene fails if anything of its list was not found on its cluster.
 #[test]
 fn every_finding_there_is_has_a_scene_that_provokes_it() {
-    let scenes = [calm::PROVOKES, change::PROVOKES, quorums::PROVOKES, rot::PROVOKES].concat();
-    let provoked: BTreeSet<Code> = scenes.into_iter().collect();
-    let excused: BTreeSet<Code> = NOT_PROVOKED.iter().map(|(code, _)| *code).collect();
-    let is_missing = |code: &&Code| !provoked.contains(code) && !excused.contains(code);
-    let missing: Vec<&str> = Code::ALL.iter().filter(is_missing).map(|code| code.as_str()).collect();
+    let scenes = [
+        calm::PROVOKES,
+        change::PROVOKES,
+        quorums::PROVOKES,
+        rot::PROVOKES,
+        clients::PROVOKES,
+        maintenance::PROVOKES,
+        network::PROVOKES,
+    ]
+    .concat();
+    let provoked: BTreeSet<Check> = scenes.into_iter().collect();
+    let excused: BTreeSet<Check> = NOT_PROVOKED.iter().map(|(code, _)| *code).collect();
+    let is_missing = |code: &&Check| !provoked.contains(code) && !excused.contains(code);
+    let missing: Vec<&str> = Check::ALL.iter().filter(is_missing).map(|code| code.as_str()).collect();
     assert!(missing.is_empty(), "nobody provokes {missing:?}");
     let needless: Vec<&str> = excused.intersection(&provoked).map(|code| code.as_str()).collect();
     assert!(needless.is_empty(), "these are provoked, and excused all the same: {needless:?}");

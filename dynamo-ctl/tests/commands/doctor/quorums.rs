@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use dynamo_client::findings::Code;
+use dynamo_client::findings::Check;
 
 use super::fixture::{Fixture, append};
 
@@ -14,16 +14,16 @@ const WRITE_AGAIN: &str =
     "bench --prefix key: --keys 24 --no-fill --count 96 --warm-up 0s --reads 0 --concurrency 4";
 
 /// What is found here.
-pub(crate) const PROVOKES: &[Code] = &[
-    Code::Restarts,
-    Code::Down,
-    Code::Drained,
-    Code::Hints,
-    Code::NoQuorum,
-    Code::Refuses,
-    Code::ShortQuorum,
-    Code::TruncatedClocks,
-    Code::Uncompared,
+pub(crate) const PROVOKES: &[Check] = &[
+    Check::Restarts,
+    Check::Down,
+    Check::Drained,
+    Check::Hints,
+    Check::NoQuorum,
+    Check::Refuses,
+    Check::ShortQuorum,
+    Check::TruncatedClocks,
+    Check::Uncompared,
 ];
 
 #[test]
@@ -40,23 +40,23 @@ fn findings_while_nodes_die_and_come_back() {
 
 fn drained(fixture: &mut Fixture) {
     fixture.expect(0, "node drain node-2");
-    let found = fixture.find(Code::Drained, Some("node-2"), &[]);
+    let found = fixture.find(Check::Drained, Some("node-2"), &[]);
     assert_eq!((found.severity.as_str(), found.command.as_str()), ("note", "node drain node-2 --undo"));
     fixture.expect(0, &found.command);
-    fixture.gone(Code::Drained, None, &[]);
+    fixture.gone(Check::Drained, None, &[]);
 }
 
 fn one_is_down(fixture: &mut Fixture) {
     fixture.expect(0, "bucket set whole --create --r 3 --w 3 --strict");
     fixture.expect(0, "bench --prefix key: --keys 24 --count 1 --warm-up 0s");
     fixture.cluster.kill9(3);
-    let down = fixture.find_as("critical", Code::Down, Some("node-3"), &[]);
+    let down = fixture.find_as("critical", Check::Down, Some("node-3"), &[]);
     assert!(down.what.starts_with("node-3 is down"), "{down:?}");
     fixture.run(&down.command);
-    let short = fixture.find(Code::ShortQuorum, None, &[]);
+    let short = fixture.find(Check::ShortQuorum, None, &[]);
     assert!(short.severity == "warning" && short.shows("missing: node-3"), "{short:?}");
     fixture.expect(10, &short.command);
-    let lost = fixture.find(Code::NoQuorum, None, &[]);
+    let lost = fixture.find(Check::NoQuorum, None, &[]);
     assert!(
         lost.severity == "critical" && lost.what.contains("for bucket whole (N=3 R=3 W=3, strict)"),
         "{lost:?}"
@@ -80,10 +80,10 @@ fn one_is_down(fixture: &mut Fixture) {
     fixture.expect(11, &lost.command);
     fixture.expect(10, "doctor --node node-3");
 
-    let cut = fixture.find_by(Code::TruncatedClocks, None, &[], |fixture| _ = fixture.run(WRITE_AGAIN));
+    let cut = fixture.find_by(Check::TruncatedClocks, None, &[], |fixture| _ = fixture.run(WRITE_AGAIN));
     assert!(cut.severity == "warning" && cut.what.contains("truncated"), "{cut:?}");
     fixture.expect(0, &cut.command);
-    let hints = fixture.find(Code::Hints, Some("node-3"), &["hints-age=1s"]);
+    let hints = fixture.find(Check::Hints, Some("node-3"), &["hints-age=1s"]);
     assert!(
         hints.what.contains("for node-3 are") && hints.command == "hint list --owner node-3",
         "{hints:?}"
@@ -91,28 +91,28 @@ fn one_is_down(fixture: &mut Fixture) {
     let listed = fixture.run(&hints.command);
     assert!(listed.text().contains("node-3"), "{listed:?}");
     fixture.expect(0, "bucket delete whole --confirm=whole");
-    fixture.gone(Code::NoQuorum, None, &[]);
+    fixture.gone(Check::NoQuorum, None, &[]);
 }
 
 /// The second dies, and the first is started anew with nobody to compare itself with; then all come back.
 fn one_is_alone(fixture: &mut Fixture) {
     fixture.cluster.kill9(2);
-    let lost = fixture.find(Code::NoQuorum, None, &[]);
+    let lost = fixture.find(Check::NoQuorum, None, &[]);
     assert!(lost.what.starts_with("16 of 16 partitions have no quorum: "), "{lost:?}");
     assert!(lost.shows("node-2") && lost.shows("node-3") && lost.command == "health", "{lost:?}");
     fixture.expect(11, &lost.command);
     fixture.cluster.kill9(1);
     fixture.cluster.restart(1);
-    let alone = fixture.find_as("warning", Code::Uncompared, Some("node-1"), &["compared-within=1s"]);
+    let alone = fixture.find_as("warning", Check::Uncompared, Some("node-1"), &["compared-within=1s"]);
     assert_eq!((alone.severity.as_str(), alone.command.as_str()), ("warning", "repair start --node node-1"));
     fixture.cluster.restart(2);
     fixture.cluster.restart(3);
     fixture.run(&alone.command);
-    fixture.gone(Code::Uncompared, None, &["compared-within=1s"]);
-    for code in [Code::NoQuorum, Code::ShortQuorum, Code::Down] {
+    fixture.gone(Check::Uncompared, None, &["compared-within=1s"]);
+    for code in [Check::NoQuorum, Check::ShortQuorum, Check::Down] {
         fixture.gone(code, None, &[]);
     }
-    fixture.gone(Code::Hints, None, &["hints-age=0"]);
+    fixture.gone(Check::Hints, None, &["hints-age=0"]);
     fixture.await_healthy();
 }
 
@@ -122,13 +122,13 @@ fn no_room(fixture: &mut Fixture) {
     append(&file, &format!("[store]\ndisk_free_bytes_min = {}\n", i64::MAX));
     fixture.cluster.kill9(3);
     fixture.cluster.restart(3);
-    let found = fixture.find(Code::Refuses, Some("node-3"), &[]);
+    let found = fixture.find(Check::Refuses, Some("node-3"), &[]);
     assert!(found.severity == "critical" && found.what.contains(" free, "), "{found:?}");
     fixture.run(&found.command);
     fs::write(&file, roomy).unwrap();
     fixture.cluster.kill9(3);
     fixture.cluster.restart(3);
-    fixture.gone(Code::Refuses, None, &[]);
+    fixture.gone(Check::Refuses, None, &[]);
 }
 
 fn crashes(fixture: &mut Fixture) {
@@ -137,7 +137,7 @@ fn crashes(fixture: &mut Fixture) {
         fixture.cluster.kill9(2);
         fixture.cluster.restart(2);
     }
-    let found = fixture.find_as("warning", Code::Restarts, Some("node-2"), &[]);
+    let found = fixture.find_as("warning", Check::Restarts, Some("node-2"), &[]);
     assert!(found.what.starts_with("node-2 has crashed"), "{found:?}");
 }
 

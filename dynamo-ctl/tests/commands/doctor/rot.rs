@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use dynamo_client::findings::Code;
+use dynamo_client::findings::Check;
 use dynamo_testkit::disk::{copy_folder, damage_records, flip, spoil_behind, tables};
 use dynamo_testkit::{await_until, patience::PATIENCE};
 
@@ -17,8 +17,8 @@ const LINES: &str = "[core]\nrequest_timeout_max_ms = 4000\nreap_after_ms = 4500
 const KEYS: u64 = 160;
 
 /// What is found here.
-pub(crate) const PROVOKES: &[Code] =
-    &[Code::DamagedRecords, Code::Quarantine, Code::Reaping, Code::StalledRepair];
+pub(crate) const PROVOKES: &[Check] =
+    &[Check::DamagedRecords, Check::Quarantine, Check::Reaping, Check::StalledRepair];
 
 #[test]
 fn findings_of_disks() {
@@ -43,11 +43,11 @@ fn held_up(fixture: &mut Fixture, copied: &Path) {
     fixture.cluster.kill9(1);
     replace(&fixture.cluster.node(1).join("data"), copied);
     fixture.expect(0, "delete deleted");
-    let found = fixture.find_as("warning", Code::Reaping, Some("node-1"), &["reaping-age=1s"]);
+    let found = fixture.find_as("warning", Check::Reaping, Some("node-1"), &["reaping-age=1s"]);
     assert!(found.what.contains("cannot be purged") && found.shows("node-1 is unreachable"), "{found:?}");
     fixture.run(&found.command);
     fixture.cluster.restart(1);
-    fixture.gone(Code::Reaping, None, &["reaping-age=0"]);
+    fixture.gone(Check::Reaping, None, &["reaping-age=0"]);
     let is_reaped = || records(fixture) == 3 * KEYS;
     assert!(await_until(3 * PATIENCE, is_reaped), "not reaped: {:?}", fixture.run("repair status"));
 }
@@ -57,7 +57,7 @@ fn brought_back(fixture: &mut Fixture, copied: &Path) {
     fixture.cluster.kill9(1);
     replace(copied, &fixture.cluster.node(1).join("data"));
     fixture.cluster.restart(1);
-    let found = fixture.find(Code::Quarantine, None, &[]);
+    let found = fixture.find(Check::Quarantine, None, &[]);
     assert!(found.severity == "warning" && found.shows(" on node-1"), "{found:?}");
     fixture.await_healthy();
     let list = format!("{} -o name", found.command);
@@ -69,7 +69,7 @@ fn brought_back(fixture: &mut Fixture, copied: &Path) {
         "{:?}",
         fixture.run("repair quarantine list")
     );
-    fixture.gone(Code::Quarantine, None, &[]);
+    fixture.gone(Check::Quarantine, None, &[]);
 }
 
 /// A few rows of a node that is stopped are changed behind its back.
@@ -80,13 +80,13 @@ fn damaged(fixture: &mut Fixture) {
     fixture.await_healthy();
     let verify = format!("repair verify --node node-2 --wait --progress none --timeout {LONG}");
     fixture.expect(0, &verify);
-    let found = fixture.find(Code::DamagedRecords, Some("node-2"), &[]);
+    let found = fixture.find(Check::DamagedRecords, Some("node-2"), &[]);
     assert!(found.what.contains("corrupt record") && verify.starts_with(&found.command), "{found:?}");
     let whole = fixture.json(0, &verify);
     assert_eq!(whole["items"][0]["told"]["damaged"], 0, "{whole}");
     fixture.cluster.kill9(2);
     fixture.cluster.restart(2);
-    fixture.gone(Code::DamagedRecords, None, &[]);
+    fixture.gone(Check::DamagedRecords, None, &[]);
     fixture.await_healthy();
 }
 
@@ -97,8 +97,8 @@ fn unreadable(fixture: &mut Fixture) {
     fixture.cluster.terminate(3);
     flip(&tables(&fixture.cluster.node(3).join("data"))[0]);
     fixture.cluster.restart(3);
-    fixture.gone(Code::Down, None, &[]);
-    fixture.gone(Code::Unreachable, None, &[]);
+    fixture.gone(Check::Down, None, &[]);
+    fixture.gone(Check::Unreachable, None, &[]);
     let verify = format!("repair verify --node node-3 --wait --progress none --timeout {LONG}");
     fixture.expect(0, &verify);
     fixture.await_healthy();
@@ -114,12 +114,12 @@ fn unreadable(fixture: &mut Fixture) {
         spoil_behind(&table, 16 * 1024);
     }
     fixture.expect(0, "repair verify --node node-3");
-    let found = fixture.find(Code::StalledRepair, Some("node-3"), &[]);
+    let found = fixture.find(Check::StalledRepair, Some("node-3"), &[]);
     assert!(found.shows("cannot read all of partition"), "{found:?}");
     fixture.expect(0, &found.command);
     fixture.cluster.kill9(3);
     fixture.cluster.restart(3);
-    fixture.gone(Code::StalledRepair, None, &[]);
+    fixture.gone(Check::StalledRepair, None, &[]);
     fixture.await_healthy();
     await_refilled(fixture);
 }

@@ -47,7 +47,7 @@ fn outages(
     let outage = |ago_ms| Outage::new(kind, NOON_MS - ago_ms - 7_000, Some(NOON_MS - ago_ms));
     diagnose(facts, |from| {
         links(from, |to, link| {
-            link.outages.extend(ago_ms.iter().filter(|_| is_affected([from, to])).map(outage))
+            link.outages.extend(ago_ms.iter().filter(|_| is_affected([from, to])).map(outage));
         })
     })
 }
@@ -96,7 +96,7 @@ fn a_burst_of_loss_is_not_a_lossy_link() {
         diagnose(facts(), |from| {
             links(from, |to, link| {
                 (0..30).for_each(|second| {
-                    link.recent.add_second(100, if to == 3 && second < seconds { lost } else { 0 })
+                    link.recent.add_second(100, if to == 3 && second < seconds { lost } else { 0 });
                 });
             })
         })

@@ -1,0 +1,106 @@
+//! Incidents that applications cause.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+
+use dynamo_client::findings::Check;
+use dynamo_testkit::patience::PATIENCE;
+
+use super::fixture::Fixture;
+
+pub(crate) const PROVOKES: &[Check] = &[
+    Check::RejectedTokens,
+    Check::RejectedRequests,
+    Check::ClientErrors,
+    Check::Connections,
+    Check::Descriptors,
+];
+
+/// Sends a request to a gateway port of node-1, and waits for the reply to begin.
+fn send(fixture: &Fixture, protocol: &str, request: &str) -> TcpStream {
+    let config = fs::read_to_string(fixture.cluster.node(1).join("node.toml")).unwrap();
+    let address =
+        config.lines().find_map(|line| line.strip_prefix(&format!("{protocol}_listen = "))).unwrap();
+    let mut stream = TcpStream::connect(address.trim_matches('"')).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    // The node may reject it before reading all of it.
+    _ = stream.write_all(request.as_bytes());
+    _ = BufReader::new(&stream).read_line(&mut String::new());
+    stream
+}
+
+fn http(method: &str, query: &str, token: &str, body: &str) -> String {
+    format!(
+        "{method} /v1/buckets/default/keys/cart{query} HTTP/1.1\r\nHost: localhost\r\n\
+         Authorization: Bearer {token}\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    )
+}
+
+fn repeat(protocol: &str, request: &str) -> impl Fn(&Fixture) {
+    move |fixture| (0..4).for_each(|_| drop(send(fixture, protocol, request)))
+}
+
+fn token(fixture: &Fixture, name: &str) -> String {
+    fixture.expect(0, &format!("token issue {name}")).text().trim().to_owned()
+}
+
+#[test]
+fn application_faults_are_named_first() {
+    let mut fixture = Fixture::for_incidents("");
+    let (shop, old) = (token(&fixture, "shop"), token(&fixture, "old"));
+    let client = "token:shop at 127.0.0.1 (http)";
+
+    let large = http("PUT", "", &shop, &"x".repeat(900_000));
+    send(&fixture, "http", &large.replacen("cart", "large", 1));
+    assert_eq!(fixture.json(0, "doctor --only rejected-requests")["notes"], 0, "a large value is no fault");
+
+    let oversized = http("PUT", "", &shop, &"x".repeat(shared::key::VALUE_BYTES_MAX + 1));
+    let words = format!("{client} writes oversized values in bucket default");
+    let found = fixture.first(Check::RejectedRequests, &words, repeat("http", &oversized));
+    fixture.follow(&found, "value-too-long");
+
+    fixture.expect(0, "token revoke old --yes");
+    let revoked = http("GET", "", &old, "");
+    fixture.first(Check::RejectedTokens, "the revoked token old is still in use", repeat("http", &revoked));
+
+    let stream = "*2\r\n$4\r\nXLEN\r\n$1\r\nk\r\n";
+    fixture.first(Check::RejectedRequests, "unsupported commands or options (XLEN)", repeat("redis", stream));
+
+    let words = format!("{client} gets `bad-quorum` errors in bucket default on node-1");
+    fixture.first(Check::ClientErrors, &words, repeat("http", &http("GET", "?r=7", &shop, "")));
+
+    let read = http("GET", "", &shop, "");
+    fixture.expect(0, "token set shop --rate 1");
+    fixture.first(
+        Check::RejectedRequests,
+        &format!("{client} exceeds its rate limit"),
+        repeat("http", &read),
+    );
+    fixture.expect(0, "token set shop --rate off");
+    fixture.gone(Check::RejectedRequests, None, &[]);
+
+    leak(&mut fixture, &read, client);
+    fixture.end(PROVOKES);
+}
+
+fn leak(fixture: &mut Fixture, request: &str, client: &str) {
+    let file = fixture.cluster.node(1).join("node.toml");
+    let config = fs::read_to_string(&file).unwrap();
+    fs::write(&file, config.replace("[gateway]", "[gateway]\nconnections_max = 8")).unwrap();
+    fixture.expect(0, "node reload node-1");
+    let mut leaked = Vec::new();
+    let words = format!("the http port of node-1 is at its connection limit (8 of 8 open); {client} holds 8");
+    let found =
+        fixture.first(Check::Connections, &words, |fixture| leaked.push(send(fixture, "http", request)));
+    fixture.follow(&found, "shop");
+
+    let pid = fixture.cluster.pid(1);
+    let found = fixture.first(Check::Descriptors, "out of file descriptors", |fixture| {
+        let open = fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count();
+        // A few stay free, or the store could fail at any time.
+        fixture.lab.bash(&format!("prlimit --pid {pid} --nofile={}:", open + open / 10)).expect_code(0);
+    });
+    assert!(found.what.starts_with("node-1 ") && found.what.contains(client), "{found:?}");
+}
