@@ -1,9 +1,6 @@
-"""Unmodified Python and JavaScript libraries work before and after a node is killed, and lose no acknowledged write."""
+"""Unmodified Python and JavaScript libraries work through nodes 1 and 3."""
 
-import os
-import signal
 import subprocess
-import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -13,7 +10,7 @@ import flask_caching
 import flask_session
 import limits
 import redis
-from common import CLUSTER, eventually, port, same
+from common import port, same
 from django.conf import settings
 from django.contrib.sessions.backends.cache import SessionStore
 from django.core.cache import caches
@@ -99,7 +96,7 @@ def redis_py():
     same(clients[1].mget("total", "lock"), [b"6", None])
 
 
-def all_libraries():
+if __name__ == "__main__":
     for alias in settings.CACHES:
         django_cache(alias)
     flask_extensions()
@@ -107,45 +104,3 @@ def all_libraries():
     redis_py()
     same(sum(concurrently(20, lambda number: limiters[number % 2].hit(limits.parse("5/day"), "ann"))), 5)
     subprocess.run(["node", Path(__file__).with_suffix(".js"), str(PORTS[1])], check=True)
-
-
-def kill_under_load():
-    """Only a hit whose outcome was reported as unknown may or may not have counted."""
-    limit, stop = limits.parse("1000000/day"), threading.Event()
-    counted = [0] * 8
-
-    def hit(user):
-        limiter, unknown = limiters[user % 2], 0
-        while not stop.wait(0.03):
-            try:
-                counted[user] += limiter.hit(limit, str(user))
-            except redis.ResponseError as error:
-                unknown += "[outcome-unknown]" in str(error)
-        used = limit.amount - limiter.get_window_stats(limit, str(user)).remaining
-        assert counted[user] <= used <= counted[user] + unknown, (counted[user], used, unknown)
-
-    with ThreadPoolExecutor(len(counted)) as pool:
-        results = pool.map(hit, range(len(counted)))
-        try:
-            eventually(lambda: min(counted) > 2)
-            os.kill(int((CLUSTER / "node-2/pid").read_text()), signal.SIGKILL)
-            before = counted.copy()
-            eventually(lambda: all(now > then + 2 for now, then in zip(counted, before, strict=True)))
-        finally:
-            stop.set()
-        list(results)
-
-
-all_libraries()
-login, held = SessionStore(), clients[0].lock("held", timeout=900)
-login["user"] = "eve"
-login.save()
-assert held.acquire()
-
-kill_under_load()
-
-same(SessionStore(login.session_key)["user"], "eve")
-assert not clients[1].lock("held").acquire(blocking=False)
-held.release()
-assert not limiters[0].hit(limits.parse("5/day"), "ann")
-all_libraries()

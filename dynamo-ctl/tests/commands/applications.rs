@@ -60,6 +60,9 @@ fn clients_of_other_languages_are_served() {
 fn frameworks_run_unmodified_while_a_node_is_killed() {
     let lab = Lab::new();
     if lab.has("python3 -c 'import django' && node -e 'require(\"keyv\")'") {
-        script(&lab, &lab.dev(&["--nodes", "3", "--partitions", "16"]), "libraries");
+        let cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
+        for name in ["libraries", "libraries_node_killed", "libraries"] {
+            script(&lab, &cluster, name);
+        }
     }
 }
