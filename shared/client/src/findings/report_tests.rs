@@ -172,6 +172,21 @@ fn every_error_is_reported_unless_a_related_finding_explains_it() {
 }
 
 #[test]
+fn overload_is_reported_although_the_native_client_retries() {
+    for (busy, severity) in [(20, Severity::Note), (150, Severity::Warning)] {
+        let (mut client, mut errors) = (ClientStats::default(), ClientErrors::default());
+        (client.id, client.recent.requests) = (shop(Port::Quic), 10_000);
+        (errors.client, errors.code, errors.recent, errors.last_ms) =
+            (shop(Port::Quic), "busy".into(), busy, NOON_MS);
+        let found = on_node_2(facts(), |report| {
+            report.clients.push(client.clone());
+            report.errors.push(errors.clone());
+        });
+        assert_eq!((found[0].code, found[0].severity), (Check::ClientErrors, severity));
+    }
+}
+
+#[test]
 fn a_slow_client_with_little_traffic_is_named_and_one_stall_is_not() {
     let with = |fast| {
         let mut client = ClientStats::default();

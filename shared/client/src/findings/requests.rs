@@ -5,12 +5,15 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use shared::id::Name;
-use shared::wire::clients::{ClientErrors, ClientStats, ClientsReport, Credential, Port, code};
+use shared::wire::clients::{ClientErrors, Credential, Port, code};
 
 use super::{Check, Details, Diagnosis, Severity, count, few, ms, reaches, time};
 
-/// The share of one client's requests above which retries or slow requests are more than noise.
+/// The share of one client's requests above which slow requests are more than noise.
 const NOTICEABLE_PERMILLE: u64 = 50;
+
+/// The share of `busy` responses from which they are a warning.
+const OVERLOAD_PERMILLE: u64 = 5;
 
 /// Where an error is reported.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,7 +81,7 @@ pub(super) fn errors(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     for (node, report) in &details.clients {
         let current =
             report.errors.iter().filter(|errors| details.is_current(report, errors.recent, errors.last_ms));
-        for errors in current.filter(|errors| !is_retried(report, errors)) {
+        for errors in current.filter(|errors| !is_retried(errors)) {
             let group = match findings.iter().position(|finding| explains(finding, &node.name, errors)) {
                 Some(place) => explained.entry(place).or_default(),
                 None => classes.entry(class(errors)).or_default(),
@@ -96,17 +99,17 @@ pub(super) fn errors(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     findings.extend(classes.iter().filter_map(|(class, errors)| report(details, *class, errors)));
 }
 
-/// The native client hides restarts and occasional backpressure from the application.
-fn is_retried(report: &ClientsReport, errors: &ClientErrors) -> bool {
-    let is_rare = |client: &ClientStats| {
-        client.id == errors.client && !reaches(errors.recent, client.recent.requests, NOTICEABLE_PERMILLE)
-    };
-    errors.client.port == Port::Quic
-        && match errors.code.as_str() {
-            "stopping" | "waiting" | "left" => true,
-            "busy" => report.clients.iter().any(is_rare),
-            _ => false,
-        }
+/// The native client hides a node's restart from the application.
+fn is_retried(errors: &ClientErrors) -> bool {
+    errors.client.port == Port::Quic && ["stopping", "waiting", "left"].contains(&errors.code.as_str())
+}
+
+/// Whether these are only occasional `busy` responses to native clients, whose retries usually succeed.
+fn is_backpressure(details: &Details<'_>, errors: &Errors<'_>) -> bool {
+    let clients = details.clients.iter().flat_map(|(_, report)| &report.clients);
+    let requests = clients.map(|client| client.recent.requests).fold(0, u64::saturating_add);
+    errors.0.iter().all(|(_, errors)| errors.client.port == Port::Quic && errors.code == "busy")
+        && !reaches(errors.total(), requests, OVERLOAD_PERMILLE)
 }
 
 fn explains(finding: &Diagnosis, node: &Name, errors: &ClientErrors) -> bool {
@@ -188,7 +191,8 @@ fn report(details: &Details<'_>, class: Class, errors: &Errors<'_>) -> Option<Di
             "no specific check explains this: look for the full error in the application's log",
         ),
     };
-    let severity = if total >= details.criteria.errors_least { Severity::Warning } else { Severity::Note };
+    let is_frequent = total >= details.criteria.errors_least && !is_backpressure(details, errors);
+    let severity = if is_frequent { Severity::Warning } else { Severity::Note };
     let window = time(details.clients.iter().map(|(_, report)| report.recent_ms).max()?);
     let has_others = errors.0.iter().any(|(_, other)| (&other.client, &other.code) != (client, &top.code));
     let others = if has_others { ", among others" } else { "" };
