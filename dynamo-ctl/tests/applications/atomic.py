@@ -70,7 +70,8 @@ same(third.script_exists("0" * 40, ADD), [False, True])
 # In a linearizable bucket, DEL and EXPIRE are atomic on plainly written values too.
 shell("dynamo-ctl bucket set redis-1 --linearizable")
 linearizable = [connect(node, db=1) for node in [1, 2, 3]]
-linearizable[0].mset({"k": "v"})
+for node in linearizable * 2:
+    node.mset({"k": "v"})
 same(sum(race(*[lambda node: node.expire("k", 900, nx=True)] * 12, clients=linearizable)), 1)
 same(sum(race(*[lambda node: node.delete("k")] * 12, clients=linearizable)), 1)
 

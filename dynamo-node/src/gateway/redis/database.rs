@@ -152,7 +152,10 @@ impl Database {
 
     /// What the client last read or wrote of a key, in a bucket that keeps siblings.
     pub(super) fn seen(&self, key: &Key) -> Option<Context> {
-        self.contexts.get(self.token(key)?)
+        // In a linearizable bucket, a context would make the write conditional.
+        self.contexts
+            .get(self.token(key)?)
+            .filter(|_| !matches!(self.bucket(), Ok(Some(bucket)) if self.backend.is_linearizable(bucket)))
     }
 
     /// Writes in the place of what the client has seen.
@@ -226,11 +229,13 @@ impl Database {
         seal(&declared.secret, token, past).ok()
     }
 
-    /// `None` under last-writer-wins, where nothing has to be remembered.
+    /// `None` in a bucket without siblings, where nothing has to be remembered.
     fn token(&self, key: &Key) -> Option<Token> {
         self.bucket()
             .ok()?
-            .filter(|bucket| bucket.policy == ConflictPolicy::Siblings)
+            .filter(|bucket| {
+                bucket.policy == ConflictPolicy::Siblings && !self.backend.is_linearizable(*bucket)
+            })
             .map(|bucket| Token::of(bucket.id, key))
     }
 }
