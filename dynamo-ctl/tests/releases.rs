@@ -8,26 +8,46 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
-use dynamo_testkit::{Cluster, Lab};
+use dynamo_testkit::{Cluster, Lab, Output};
 use serde_json::Value;
 
 const OVER: &str = "50s";
+
+const CONDITION_FALSE: i32 = 16;
 
 struct Releases {
     lab: Lab,
     old: Option<PathBuf>,
     new: Option<PathBuf>,
+    /// The version of the old programs.
+    release: String,
 }
 
 impl Releases {
     fn open() -> Self {
         let old = std::env::var_os("DYNAMO_RELEASED")
             .expect("DYNAMO_RELEASED names the directory of an earlier release");
-        Self {
-            lab: Lab::new(),
-            old: Some(fs::canonicalize(old).unwrap()),
-            new: std::env::var_os("BIN").map(PathBuf::from),
-        }
+        let (lab, old) = (Lab::new(), Some(fs::canonicalize(old).unwrap()));
+        lab.install(old.as_deref());
+        let version = lab.run("dynamo-node", &["--version"]).expect_code(0);
+        let release = version.text().split_whitespace().nth(1).unwrap().to_owned();
+        Self { lab, old, new: std::env::var_os("BIN").map(PathBuf::from), release }
+    }
+
+    fn has_gateways_and_backups(&self) -> bool {
+        !self.release.starts_with("0.1.")
+    }
+
+    #[track_caller]
+    fn ctl(&self, line: &str, code: i32) -> Output {
+        self.lab.ctl(&line.split(' ').collect::<Vec<_>>()).expect_code(code)
+    }
+
+    /// Sends a command to the Redis port of node-3.
+    fn redis(&self, cluster: &Cluster, command: &str) -> String {
+        let config = fs::read_to_string(cluster.node(3).join("node.toml")).unwrap();
+        let address = config.lines().find_map(|line| line.strip_prefix("redis_listen = ")).unwrap();
+        self.lab.shell(&format!("redis-cli -u redis://{address} {command}")).text().trim().to_owned()
     }
 
     fn old(&self) -> Option<&Path> {
@@ -74,6 +94,81 @@ impl Releases {
         bench.args(["--prefix", "load:", "-o", "json"]).stdout(Stdio::piped()).stderr(Stdio::null());
         bench.spawn().unwrap()
     }
+
+    /// Only node-3 runs the new release.
+    fn check_diagnostics_with_old_members(&self) {
+        for command in ["client list", "slowlog", "node config"] {
+            let partial = self.ctl(command, 3).stderr;
+            let names_the_old = ["node-1", "node-2", "too old"].iter().all(|word| partial.contains(word));
+            assert!(names_the_old && !partial.contains("node-3"), "{command}: {partial}");
+        }
+        assert!(self.ctl("node config node-1", 9).stderr.contains("too old"));
+        assert!(self.ctl("node config node-3", 0).text().contains("core.down_after_ms"));
+        assert!(self.ctl("bucket list", 0).text().contains("default"));
+    }
+
+    fn check_conditional_writes_are_disabled(&self, cluster: &Cluster) {
+        // The keys differ in their first owner, which may run either release.
+        let puts = (0..8).map(|key| format!("put early:{key} value --if-absent"));
+        for command in puts.chain(["bucket set locks --linearizable".to_owned()]) {
+            let error = self.ctl(&command, 9).stderr;
+            assert!(error.contains("upgrade finish"), "{command}: {error}");
+        }
+        assert_eq!(self.ctl("keys --prefix early: -o name", 0).text(), "");
+        if self.has_gateways_and_backups() {
+            for command in ["SET k 1 NX", "INCR k"] {
+                let error = self.redis(cluster, command);
+                assert!(error.starts_with("ERR") && error.contains("upgrade finish"), "{command}: {error}");
+            }
+            self.check_released_redis_commands(cluster);
+        }
+    }
+
+    /// These become conditional writes when the upgrade is finished.
+    fn check_released_redis_commands(&self, cluster: &Cluster) {
+        let commands = ["GETSET k a", "GETSET k b", "EXPIRE k 900", "PERSIST k", "GETDEL k", "EXISTS k"];
+        assert_eq!(commands.map(|command| self.redis(cluster, command)), ["", "a", "1", "1", "b", "0"]);
+    }
+
+    fn check_old_tool_on_conditional_writes(&self, bucket: &str) {
+        let ctl = |line: &str| self.ctl(&format!("{line} --bucket {bucket}"), 0).text().to_owned();
+        for key in ["kept", "replaced", "deleted"] {
+            ctl(&format!("put {key} conditional --if-absent"));
+        }
+        self.install(self.old());
+        assert_eq!(ctl("get kept"), "conditional");
+        ctl("put replaced plain --update");
+        ctl("put added plain");
+        ctl("delete deleted");
+        let expected = ["added=plain", "kept=conditional", "replaced=plain"];
+        assert_eq!(pairs(&ctl("export")), expected);
+        if self.has_gateways_and_backups() {
+            ctl(&format!("backup create {bucket}"));
+            for (tools, copy) in [(self.old(), "old"), (None, "new")] {
+                self.install(tools);
+                ctl(&format!("restore {bucket} --into {bucket}-{copy}"));
+                assert_eq!(pairs(self.ctl(&format!("export --bucket {bucket}-{copy}"), 0).text()), expected);
+            }
+        }
+        self.install(None);
+        ctl("put deleted again --if-absent");
+        self.ctl(&format!("put added again --if-absent --bucket {bucket}"), CONDITION_FALSE);
+        assert_eq!(ctl("get replaced"), "plain");
+    }
+}
+
+/// The sorted `key=value` pairs of an export.
+fn pairs(export: &str) -> Vec<String> {
+    let mut pairs = Vec::new();
+    for line in export.lines() {
+        let row: Value = serde_json::from_str(line).unwrap();
+        for sibling in row["siblings"].as_array().into_iter().flatten() {
+            let pair = [&row["key"], &sibling["value"]].map(|bytes| bytes["utf8"].as_str().expect(line));
+            pairs.push(pair.join("="));
+        }
+    }
+    pairs.sort();
+    pairs
 }
 
 fn failed(bench: Child) -> (u64, u64) {
@@ -85,10 +180,8 @@ fn failed(bench: Child) -> (u64, u64) {
 #[ignore = "DYNAMO_RELEASED names the directory of an earlier release"]
 fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished() {
     let releases = Releases::open();
-    let lab = &releases.lab;
+    let Releases { lab, release, .. } = &releases;
     releases.install(releases.old());
-    let version = lab.run("dynamo-node", &["--version"]).expect_code(0);
-    let release = version.text().split_whitespace().nth(1).unwrap().to_owned();
     let mut cluster = lab.dev(&[]);
     lab.ctl(&["put", "first", "kept"]).expect_code(0);
     let load = releases.load("60s");
@@ -103,9 +196,12 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     lab.ctl(&["doctor", "--until", half_finished, "--timeout", OVER]).expect_code(0);
     let early = lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(9);
     assert!(early.stderr.contains(&format!("node-1 still runs release {release}")), "{}", early.stderr);
+    releases.check_diagnostics_with_old_members();
+    releases.check_conditional_writes_are_disabled(&cluster);
     for node in [1, 2] {
         releases.exchange(&mut cluster, node, None);
     }
+    releases.check_conditional_writes_are_disabled(&cluster);
     let (done, failures) = failed(load);
     assert_eq!(failures, 0, "of {done} requests");
     assert!(done > 1_000, "{done}");
@@ -115,6 +211,16 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     for tools in [releases.old(), None] {
         releases.install(tools);
         assert_eq!(lab.ctl(&["get", "first", "--r", "3"]).expect_code(0).text(), "kept");
+    }
+    releases.ctl("bucket set locks --linearizable", 0);
+    releases.ctl("bucket set ordinary", 0);
+    for bucket in ["locks", "ordinary"] {
+        releases.check_old_tool_on_conditional_writes(bucket);
+    }
+    if releases.has_gateways_and_backups() {
+        releases.check_released_redis_commands(&cluster);
+        let replies = ["SET k 1 NX", "SET k 5 NX", "INCR k"].map(|command| releases.redis(&cluster, command));
+        assert_eq!(replies, ["OK", "", "2"]);
     }
 
     // An older program on this store refuses in words, and the node is there again as soon as the newer one is started.
