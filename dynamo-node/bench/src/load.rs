@@ -27,6 +27,8 @@ const WORKERS_AT_A_RATE: u32 = 8_192;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Turn {
     pub(crate) done: Done,
+    /// The measured successes of each worker.
+    pub(crate) successes: Vec<usize>,
     pub(crate) took: Duration,
     /// By all of its servers, from the first operation until they were quiet; the memory is that of the load's end.
     pub(crate) used: Cost,
@@ -42,6 +44,8 @@ pub(crate) struct Done {
     pub(crate) latencies: Vec<Duration>,
     /// How many failed after it.
     pub(crate) failed: u64,
+    /// Compare-and-swap attempts after it that found another version.
+    pub(crate) conflicts: u64,
     /// What the first one said that failed.
     pub(crate) complaint: Option<String>,
 }
@@ -55,12 +59,13 @@ pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
     let report = Report::begin(options, &systems);
     let mut turn = 0;
     for cell in options.cells() {
-        for system in &mut systems {
+        for system in systems.iter_mut().filter(|system| system.runs(cell.workload)) {
             system.prepare(cell).await?;
             Cost::when_quiet(|| system.cost(), options.duration).await;
         }
         let closed = take_rounds(&mut systems, options, cell, &[], &mut turn).await?;
         report.tell(cell, &closed);
+        report.tell_contention(&closed);
         for &percent in &options.offers {
             let gaps: Vec<Duration> = closed.iter().map(|turns| gap(turns) * 100 / percent).collect();
             let turns = take_rounds(&mut systems, options, cell, &gaps, &mut turn).await?;
@@ -93,6 +98,7 @@ async fn take_rounds(
     for round in 0..options.rounds {
         *turn += 1;
         let mut order: Vec<_> = systems.iter_mut().zip(&mut turns).enumerate().collect();
+        order.retain(|(_, (system, _))| system.runs(cell.workload));
         if round % 2 == 1 {
             // So that nobody always follows the same one.
             order.reverse();
@@ -152,15 +158,16 @@ async fn take_turn(
     sleep_until(window.to).await;
     drop(frozen);
     let (took, memory_bytes) = (began.elapsed(), system.cost().memory_bytes);
-    let (mut done, mut hands) = (Done::default(), Vec::new());
+    let (mut done, mut hands, mut successes) = (Done::default(), Vec::new(), Vec::new());
     for worker in workers {
         let (hand, did) = worker.await?;
         hands.push(hand);
+        successes.push(did.latencies.len());
         done.add(did);
     }
     system.give_back(hands);
     let used = Cost::when_quiet(|| system.cost(), duration).await.since(before);
-    Ok(Turn { done, took, used: Cost { memory_bytes, ..used } })
+    Ok(Turn { done, successes, took, used: Cost { memory_bytes, ..used } })
 }
 
 /// Each value starts at another offset of a random buffer: equal values would compress to nothing in a table.
@@ -186,17 +193,23 @@ async fn work(
         let operation = worker.next();
         let offset = ((window.to - began).subsec_nanos() as usize).wrapping_mul(7_919) % OFFSETS;
         let value = noise.slice(offset..offset + noise.len() - OFFSETS);
-        let ended = timeout(TIMEOUT, hand.operate(&operation, &value)).await;
-        let now = Instant::now();
-        if matches!(ended, Ok(Ok(()))) {
+        let (ended, now) = loop {
+            let ended = timeout(TIMEOUT, hand.operate(&operation, &value)).await;
+            let now = Instant::now();
+            if !matches!(ended, Ok(Ok(false))) || now > window.to {
+                break (ended, now);
+            }
+            done.conflicts += u64::from(now >= window.from);
+        };
+        if matches!(ended, Ok(Ok(true))) {
             done.operations += 1;
-            done.puts += u64::from(matches!(operation, Operation::Put { .. }));
+            done.puts += u64::from(!matches!(operation, Operation::Get { .. }));
         }
         if now < window.from || now > window.to {
             continue;
         }
         match ended {
-            Ok(Ok(())) => done.latencies.push(now - began),
+            Ok(Ok(_)) => done.latencies.push(now - began),
             Ok(Err(problem)) => done.fail(problem.to_string()),
             Err(_) => done.fail(format!("no answer within {TIMEOUT:?}")),
         }
@@ -215,6 +228,7 @@ impl Done {
         self.operations += other.operations;
         self.puts += other.puts;
         self.failed += other.failed;
+        self.conflicts += other.conflicts;
         self.complaint = self.complaint.take().or(other.complaint);
     }
 }

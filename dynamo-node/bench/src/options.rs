@@ -13,7 +13,7 @@ use crate::workload::{Cell, Workload};
 ///
 /// Starts three nodes of each system on loopback, puts the same load on one after the other, round by round, and prints what an operation
 /// costs all three nodes together. Without --workload, --value-size and --in-flight it measures a standard set;
-/// with any of them, every combination of what is named.
+/// with any of them, every combination of what is named. The cas workloads run only on dynamo, unshared and etcd.
 #[derive(Debug, Parser)]
 #[command(version, args_conflicts_with_subcommands = true)]
 pub(crate) struct Cli {

@@ -48,8 +48,8 @@ impl Report {
 
     /// A table of one cell: for each system what it has shown in all of its turns.
     pub(crate) fn tell(&self, cell: impl std::fmt::Display, turns: &[Vec<Turn>]) {
-        let sums: Vec<(&str, Sum)> =
-            self.names.iter().map(String::as_str).zip(turns.iter().map(|turns| Sum::of(turns))).collect();
+        let measured = self.names.iter().zip(turns).filter(|(_, turns)| !turns.is_empty());
+        let sums: Vec<_> = measured.map(|(name, turns)| (name.as_str(), Sum::of(turns))).collect();
         say(&format!("\n**{cell}**\n\n{}", table(&sums)));
         for (name, Sum { done, .. }) in &sums {
             if let Some(complaint) = &done.complaint {
@@ -62,13 +62,22 @@ impl Report {
         }
     }
 
+    /// Where clients competed for a key, prints how evenly they succeeded.
+    pub(crate) fn tell_contention(&self, turns: &[Vec<Turn>]) {
+        for (name, turns) in self.names.iter().zip(turns) {
+            if let Some(contention) = contention(turns) {
+                say(&format!("\n{name}: {contention}"));
+            }
+        }
+    }
+
     /// Says where less was sent than was to be offered: latencies are then those of the load's own backlog.
     pub(crate) fn tell_shortfall(&self, turns: &[Vec<Turn>], gaps: &[Duration]) {
         for ((name, turns), gap) in self.names.iter().zip(turns).zip(gaps) {
             let Sum { done, took, .. } = Sum::of(turns);
             let ended = u128::from(done.latencies.len() as u64 + done.failed);
             let percent = ended * gap.as_nanos() * 100 / took.as_nanos().max(1);
-            if percent < 95 {
+            if percent < 95 && !turns.is_empty() {
                 complain(&format!(
                     "{name}: only {percent} % of what was due has ended; the load itself is behind"
                 ));
@@ -152,6 +161,17 @@ impl Sum {
     }
 }
 
+fn contention(turns: &[Turn]) -> Option<String> {
+    let conflicts: u64 = turns.iter().map(|turn| turn.done.conflicts).sum();
+    let of_client = |client| turns.iter().filter_map(|turn| turn.successes.get(client)).sum();
+    let mut successes: Vec<usize> = (0..turns.first()?.successes.len()).map(of_client).collect();
+    successes.sort_unstable();
+    let (min, median, max) = (successes.first()?, successes.get(successes.len() / 2)?, successes.last()?);
+    (conflicts > 0).then(|| {
+        format!("{conflicts} conflicts; successes per client: min {min}, median {median}, max {max}")
+    })
+}
+
 fn table(sums: &[(&str, Sum)]) -> String {
     let named = |wanted: &str| sums.iter().find(|(name, _)| *name == wanted).map(|(_, sum)| sum);
     let mut rows = vec![HEADINGS.map(str::to_owned), WIDTHS.map(|width| "-".repeat(width))];
@@ -207,7 +227,7 @@ mod tests {
         let done = Done { latencies, operations: 100, puts: 100, ..Done::default() };
         let cpu = Duration::from_millis(cpu_ms);
         let used = Cost { cpu, written_bytes: 200 * 1024, memory_bytes: 3 << 20 };
-        Sum::of(&[Turn { done, took: Duration::from_secs(1), used }])
+        Sum::of(&[Turn { done, successes: vec![100], took: Duration::from_secs(1), used }])
     }
 
     #[test]
@@ -215,6 +235,14 @@ mod tests {
         let row = sum(50).row(STORE, Some(&sum(10)));
         let told = [STORE, "500 us", "5.00", "100", "51.0 ms", "100 ms", "100 ms", "3 MiB", "2.00 KiB"];
         assert_eq!(row, told.map(str::to_owned));
+    }
+
+    #[test]
+    fn the_successes_of_each_client_are_summed_over_its_turns() {
+        let done = Done { conflicts: 10, ..Done::default() };
+        let turn = |successes| Turn { done: done.clone(), successes, ..Turn::default() };
+        let text = contention(&[turn(vec![5, 0, 1]), turn(vec![4, 2, 0])]).unwrap();
+        assert_eq!(text, "20 conflicts; successes per client: min 1, median 2, max 9");
     }
 
     #[test]

@@ -17,6 +17,12 @@ pub(crate) enum Workload {
     Mixed,
     /// A put and a get of one key by turns, by everybody at once; the last writer wins.
     Hot,
+    /// Puts if absent, each of a key that was never written.
+    CasNew,
+    /// Compare-and-swap, by each client on its own key.
+    CasOverwritten,
+    /// Compare-and-swap, by all clients on one key. Each retries at once until it succeeds.
+    CasHot,
 }
 
 /// One line of the table.
@@ -29,6 +35,10 @@ pub(crate) struct Cell {
 }
 
 impl Workload {
+    pub(crate) fn is_conditional(self) -> bool {
+        matches!(self, Self::CasNew | Self::CasOverwritten | Self::CasHot)
+    }
+
     /// As the table has it.
     pub(crate) fn words(self) -> &'static str {
         match self {
@@ -37,6 +47,9 @@ impl Workload {
             Self::Get => "gets",
             Self::Mixed => "puts and gets",
             Self::Hot => "one hot key",
+            Self::CasNew => "compare-and-swap, new keys",
+            Self::CasOverwritten => "compare-and-swap, overwritten keys",
+            Self::CasHot => "compare-and-swap, one hot key",
         }
     }
 }
@@ -56,6 +69,7 @@ impl fmt::Display for Cell {
 pub(crate) enum Operation {
     Put { key: String, how: How },
     Get { key: String, how: How },
+    Swap { key: String, how: How },
 }
 
 /// What a key is to those who write it.
@@ -65,7 +79,7 @@ pub(crate) enum How {
     New,
     /// One writes it, in the place of what that one wrote last.
     Again,
-    /// Many write it, and the last one wins.
+    /// Many write it. Of plain puts, the last one wins.
     Shared,
 }
 
@@ -114,14 +128,21 @@ impl Worker {
             }
             (Workload::Hot, true) => Operation::Put { key: "hot".into(), how: How::Shared },
             (Workload::Hot, false) => Operation::Get { key: "hot".into(), how: How::Shared },
-            (Workload::New, _) | (Workload::Mixed, true) => self.put_new(),
+            (Workload::New, _) | (Workload::Mixed, true) => {
+                Operation::Put { key: self.new_key(), how: How::New }
+            }
             (Workload::Get, _) | (Workload::Mixed, false) => self.get(),
+            (Workload::CasNew, _) => Operation::Swap { key: self.new_key(), how: How::New },
+            (Workload::CasOverwritten, _) => {
+                Operation::Swap { key: format!("cas:{}", self.number), how: How::Again }
+            }
+            (Workload::CasHot, _) => Operation::Swap { key: "cas:hot".into(), how: How::Shared },
         }
     }
 
-    fn put_new(&self) -> Operation {
+    fn new_key(&self) -> String {
         let Self { turn, number, count, .. } = self;
-        Operation::Put { key: format!("new:{turn}:{number}:{count}"), how: How::New }
+        format!("new:{turn}:{number}:{count}")
     }
 
     fn get(&mut self) -> Operation {

@@ -6,13 +6,16 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use bytes::Bytes;
-use dynamo_client::{Administrator, Client, GetOptions, Profile, Profiles, PutOptions, Settings};
+use dynamo_client::{
+    Administrator, Client, ConditionalOptions, GetOptions, Profile, Profiles, PutOptions, Settings,
+};
 use shared::context::Context;
 use shared::id::Name;
 use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
 use shared::wire::Plane;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
+use shared::wire::update::{Expiry, Operation, Version};
 
 use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
 use crate::Problem;
@@ -37,6 +40,7 @@ pub(super) struct Connections {
 pub(crate) struct Hand {
     connections: Connections,
     seen: HashMap<String, Context>,
+    versions: HashMap<String, Version>,
 }
 
 pub(super) async fn start(
@@ -111,7 +115,7 @@ async fn connect(profile: &Profile, options: &Options) -> Result<Connections, Pr
 
 impl Connections {
     pub(super) fn hand(&self) -> Hand {
-        Hand { connections: self.clone(), seen: HashMap::new() }
+        Hand { connections: self.clone(), seen: HashMap::new(), versions: HashMap::new() }
     }
 
     pub(super) async fn hand_with_own_client(&self) -> Result<Hand, Problem> {
@@ -138,6 +142,21 @@ impl Hand {
             self.seen.insert(key.to_owned(), context);
         }
         Ok(())
+    }
+
+    /// Replaces the version that it saw last. A conflict returns the current one.
+    pub(super) async fn swap(&mut self, key: &str, value: &Bytes, how: How) -> Result<bool, Problem> {
+        let Connections { client, usual, .. } = &self.connections;
+        let expected = self.versions.get(key).copied().unwrap_or_else(Version::absent);
+        let put = vec![Operation::Put(Value(value.clone()), Expiry::BucketDefault)];
+        let (name, options) = (Key::new(key.to_owned())?, ConditionalOptions::default());
+        let updated = client.apply(usual, &name, vec![expected.into()], put, &options).await?;
+        if how != How::New {
+            self.versions.insert(key.to_owned(), updated.version);
+        } else if !updated.is_applied {
+            return Err("a new key already exists".into());
+        }
+        Ok(updated.is_applied)
     }
 
     pub(super) async fn get(&self, key: &str, how: How) -> Result<usize, Problem> {

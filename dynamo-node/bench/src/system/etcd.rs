@@ -1,8 +1,9 @@
 //! Three members of etcd, spoken to as its own clients do: gRPC over HTTP/2, one connection to each member, linearizable gets.
 //!
 //! gRPC needs little of itself here: a message behind five bytes, and a status behind the answer. So there is no code made from etcd's
-//! definitions, only the two requests of <https://etcd.io/docs/v3.4/learning/api/>, field by field.
+//! definitions, only a few requests of <https://etcd.io/docs/v3.4/learning/api/>, field by field.
 
+use std::collections::HashMap;
 use std::path::Path;
 use std::process::Command;
 
@@ -11,8 +12,10 @@ use h2::client::SendRequest;
 use http::Request;
 use tokio::net::TcpStream;
 
+use super::protobuf::{bytes_at, integer_at, message, put_integer};
 use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
 use crate::Problem;
+use crate::workload::How;
 
 /// What a stream and a connection may have under way, bytes.
 const WINDOW_BYTES: u32 = 8 * 1024 * 1024;
@@ -20,10 +23,22 @@ const WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 /// Where its journal may not grow beyond: far above what a benchmark writes.
 const QUOTA_BYTES: &str = "8589934592";
 
+/// `Compare.target` for the revision of a key's last change, which is 0 for a missing key.
+const TARGET_MOD: u64 = 2;
+
+/// The field of a `RangeRequest` that omits values.
+const KEYS_ONLY: u64 = 8;
+
+/// The leader's comes first, so that a single client has the shortest path.
 pub(super) struct Connections(Vec<SendRequest<Bytes>>);
 
-/// One worker's: a member's connection.
-pub(crate) struct Hand(SendRequest<Bytes>);
+/// One worker's connections, and the revisions that it has seen.
+pub(crate) struct Hand {
+    members: Vec<SendRequest<Bytes>>,
+    worker: usize,
+    shared_swaps: usize,
+    revisions: HashMap<String, u64>,
+}
 
 pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connections), Problem> {
     let (clients, peers) = (servers::free_tcp::<3>()?, servers::free_tcp::<3>()?);
@@ -43,14 +58,17 @@ pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connectio
     let serving = async {
         let mut connections = Vec::new();
         for client in clients {
-            connections.push(loop {
+            loop {
                 if let Ok(line) = connect(client).await
-                    && Hand(line.clone()).put("ready", &Bytes::from_static(b"yes")).await.is_ok()
+                    && let hand = Connections(vec![line.clone()]).hand(0)
+                    && hand.put("ready", &Bytes::from_static(b"yes")).await.is_ok()
+                    && let Ok(is_leader) = hand.is_leader().await
                 {
-                    break line;
+                    connections.insert(if is_leader { 0 } else { connections.len() }, line);
+                    break;
                 }
                 tokio::time::sleep(LOOK_EVERY).await;
-            });
+            }
         }
         connections
     };
@@ -69,29 +87,58 @@ async fn connect(member: std::net::SocketAddr) -> Result<SendRequest<Bytes>, Pro
 }
 
 impl Connections {
-    pub(super) fn hand(&self, worker: usize) -> Result<Hand, Problem> {
-        Ok(Hand(self.0.get(worker % self.0.len().max(1)).ok_or("etcd has no members")?.clone()))
+    pub(super) fn hand(&self, worker: usize) -> Hand {
+        Hand { members: self.0.clone(), worker, shared_swaps: 0, revisions: HashMap::new() }
     }
 }
 
 impl Hand {
-    pub(super) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), Problem> {
-        let mut put = BytesMut::new();
-        put_field(&mut put, 1, key.as_bytes());
-        put_field(&mut put, 2, value);
-        self.call("/etcdserverpb.KV/Put", &put).await.map(|_| ())
+    pub(super) async fn put(&self, key: &str, value: &Bytes) -> Result<(), Problem> {
+        let put = message(&[(1, key.as_bytes()), (2, value)]);
+        self.call(self.worker, "/etcdserverpb.KV/Put", &put).await.map(|_| ())
     }
 
-    /// How long the answer is if it has a key-value pair in it.
-    pub(super) async fn get(&mut self, key: &str) -> Result<usize, Problem> {
-        let mut range = BytesMut::new();
-        put_field(&mut range, 1, key.as_bytes());
-        let answer = self.call("/etcdserverpb.KV/Range", &range).await?;
-        // An answer without a pair is no more than its header: four numbers.
-        Ok(if has_pair(&answer) { answer.len() } else { 0 })
+    /// A transaction that replaces the revision that it saw last. A conflict returns the current one.
+    pub(super) async fn swap(&mut self, key: &str, value: &Bytes, how: How) -> Result<bool, Problem> {
+        let mut compare = message(&[(3, key.as_bytes())]);
+        put_integer(&mut compare, 2, TARGET_MOD);
+        put_integer(&mut compare, 6, self.revisions.get(key).copied().unwrap_or(0));
+        let put = message(&[(2, &message(&[(1, key.as_bytes()), (2, value)]))]);
+        let mut range = message(&[(1, key.as_bytes())]);
+        put_integer(&mut range, KEYS_ONLY, 1);
+        let mut member = self.worker;
+        if how == How::Shared {
+            // Round robin, so that no client has the advantage of always asking the leader.
+            self.shared_swaps += 1;
+            member += self.shared_swaps;
+        }
+        let transaction = message(&[(1, &compare), (2, &put), (3, &message(&[(1, &range)]))]);
+        let answer = self.call(member, "/etcdserverpb.KV/Txn", &transaction).await?;
+        let succeeded = integer_at(&answer, &[2]) == Some(1);
+        if how != How::New {
+            // header.revision, or responses.response_range.kvs.mod_revision
+            let revision = integer_at(&answer, if succeeded { &[1, 3] } else { &[3, 1, 2, 3] });
+            self.revisions.insert(key.to_owned(), revision.ok_or("etcd returned no revision")?);
+        } else if !succeeded {
+            return Err("a new key already exists".into());
+        }
+        Ok(succeeded)
     }
 
-    async fn call(&mut self, method: &str, message: &[u8]) -> Result<Bytes, Problem> {
+    async fn is_leader(&self) -> Result<bool, Problem> {
+        let status = self.call(self.worker, "/etcdserverpb.Maintenance/Status", &[]).await?;
+        let (member, leader) = (integer_at(&status, &[1, 2]), integer_at(&status, &[4]));
+        Ok(member.ok_or("etcd returned no member id")? == leader.ok_or("etcd has no leader")?)
+    }
+
+    /// The length of the key-value pair, or 0 if there is none.
+    pub(super) async fn get(&self, key: &str) -> Result<usize, Problem> {
+        let answer =
+            self.call(self.worker, "/etcdserverpb.KV/Range", &message(&[(1, key.as_bytes())])).await?;
+        Ok(bytes_at(&answer, &[2]).map_or(0, <[u8]>::len))
+    }
+
+    async fn call(&self, member: usize, method: &str, message: &[u8]) -> Result<Bytes, Problem> {
         let request = Request::post(format!("http://etcd{method}"))
             .header("content-type", "application/grpc")
             .header("te", "trailers")
@@ -100,7 +147,8 @@ impl Hand {
         framed.put_u8(0);
         framed.put_u32(u32::try_from(message.len())?);
         framed.put_slice(message);
-        let mut line = self.0.clone().ready().await?;
+        let member = self.members.get(member % self.members.len().max(1)).ok_or("etcd has no members")?;
+        let mut line = member.clone().ready().await?;
         let (response, mut body) = line.send_request(request, false)?;
         body.send_data(framed.freeze(), true)?;
         let mut response = response.await?;
@@ -114,51 +162,8 @@ impl Hand {
         // Where there is no answer the status comes with the headers.
         let said = trailers.as_ref().unwrap_or(response.headers());
         match said.get("grpc-status").map(http::HeaderValue::as_bytes) {
-            Some(b"0") => Ok(answer.freeze()),
+            Some(b"0") if answer.len() >= 5 => Ok(answer.freeze().slice(5..)),
             _ => Err(format!("etcd refuses: {:?}", said.get("grpc-message")).into()),
         }
-    }
-}
-
-/// A field of bytes as protobuf has it: its number and type, its length in sevens of bits, the bytes.
-fn put_field(message: &mut BytesMut, number: u8, bytes: &[u8]) {
-    message.put_u8(number << 3 | 2);
-    let mut length = bytes.len();
-    while length >= 0x80 {
-        message.put_u8(0x80 | length.to_le_bytes().first().copied().unwrap_or_default());
-        length >>= 7;
-    }
-    message.put_u8(u8::try_from(length).unwrap_or_default());
-    message.put_slice(bytes);
-}
-
-/// Whether the second field of a `RangeResponse`, the pairs, is there. It follows the first, a header of less than 128 bytes.
-fn has_pair(answer: &[u8]) -> bool {
-    let Some((&[_, _, _, _, _, 0x0a, header_bytes], rest)) = answer.split_first_chunk::<7>() else {
-        return false;
-    };
-    rest.get(usize::from(header_bytes)) == Some(&(2 << 3 | 2))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn fields_are_those_of_protobuf() {
-        let mut message = BytesMut::new();
-        put_field(&mut message, 1, b"key");
-        assert_eq!(&message[..], b"\x0a\x03key");
-        message.clear();
-        put_field(&mut message, 2, &[7; 300]);
-        assert_eq!(&message[..4], [0x12, 0xac, 0x02, 7]);
-    }
-
-    #[test]
-    fn an_answer_has_a_pair_or_none() {
-        let header = [0, 0, 0, 0, 9, 0x0a, 2, 0x18, 1];
-        assert!(has_pair(&[&header[..], &[0x12, 3, 0x0a, 1, b'k'], &[0x20, 1]].concat()));
-        assert!(!has_pair(&header));
-        assert!(!has_pair(&[]));
     }
 }

@@ -3,6 +3,7 @@
 mod baseline;
 mod dynamo;
 mod etcd;
+mod protobuf;
 mod redis;
 mod servers;
 
@@ -110,6 +111,12 @@ impl System {
         Self { name: name.to_owned(), servers, connections, hands, filled, overwritten: 0 }
     }
 
+    /// Whether it takes part in a workload. An earlier build may lack conditional writes.
+    pub(crate) fn runs(&self, workload: Workload) -> bool {
+        let is_plain = matches!(self.connections, Connections::Baseline(_) | Connections::Redis(_));
+        !(workload.is_conditional() && (is_plain || self.name == report::BEFORE))
+    }
+
     /// What its servers have used so far.
     pub(crate) fn cost(&self) -> Cost {
         Cost::of(&self.servers.processes)
@@ -137,7 +144,7 @@ impl System {
     /// Writes whatever has to be there before a cell can be measured.
     pub(crate) async fn prepare(&mut self, cell: Cell) -> Result<(), Problem> {
         match cell.workload {
-            Workload::New => Ok(()),
+            Workload::New | Workload::CasNew | Workload::CasOverwritten | Workload::CasHot => Ok(()),
             Workload::Get | Workload::Mixed => self.fill(cell.value_bytes).await,
             Workload::Overwritten => self.overwrite(cell.in_flight).await,
             Workload::Hot => {
@@ -212,7 +219,7 @@ impl Connections {
             Self::Baseline(connections) => connections.hand(worker).map(Hand::Baseline),
             Self::Dynamo(connections) => Ok(Hand::Dynamo(connections.hand())),
             Self::Unshared(connections) => connections.hand_with_own_client().await.map(Hand::Dynamo),
-            Self::Etcd(connections) => connections.hand(worker).map(Hand::Etcd),
+            Self::Etcd(connections) => Ok(Hand::Etcd(connections.hand(worker))),
             Self::Redis(connections) => connections.hand().await.map(Hand::Redis),
         }
     }
@@ -220,18 +227,30 @@ impl Connections {
 
 impl Hand {
     /// Does it and waits for the answer. A get that finds nothing has failed: all that is read was written before.
-    pub(crate) async fn operate(&mut self, operation: &Operation, value: &Bytes) -> Result<(), Problem> {
+    /// Returns false if a swap found another version, which the next attempt then expects.
+    pub(crate) async fn operate(&mut self, operation: &Operation, value: &Bytes) -> Result<bool, Problem> {
         let found_bytes = match (operation, self) {
-            (Operation::Put { key, .. }, Self::Baseline(hand)) => return hand.put(key, value).await,
-            (Operation::Put { key, how }, Self::Dynamo(hand)) => return hand.put(key, value, *how).await,
-            (Operation::Put { key, .. }, Self::Etcd(hand)) => return hand.put(key, value).await,
-            (Operation::Put { key, .. }, Self::Redis(hand)) => return hand.put(key, value).await,
+            (Operation::Swap { key, how }, Self::Dynamo(hand)) => return hand.swap(key, value, *how).await,
+            (Operation::Swap { key, how }, Self::Etcd(hand)) => return hand.swap(key, value, *how).await,
+            (Operation::Swap { .. }, _) => return Err("compare-and-swap is not supported".into()),
+            (Operation::Put { key, .. }, Self::Baseline(hand)) => {
+                return hand.put(key, value).await.map(|()| true);
+            }
+            (Operation::Put { key, how }, Self::Dynamo(hand)) => {
+                return hand.put(key, value, *how).await.map(|()| true);
+            }
+            (Operation::Put { key, .. }, Self::Etcd(hand)) => {
+                return hand.put(key, value).await.map(|()| true);
+            }
+            (Operation::Put { key, .. }, Self::Redis(hand)) => {
+                return hand.put(key, value).await.map(|()| true);
+            }
             (Operation::Get { key, .. }, Self::Baseline(hand)) => hand.get(key).await?,
             (Operation::Get { key, how }, Self::Dynamo(hand)) => hand.get(key, *how).await?,
             (Operation::Get { key, .. }, Self::Etcd(hand)) => hand.get(key).await?,
             (Operation::Get { key, .. }, Self::Redis(hand)) => hand.get(key).await?,
         };
-        if found_bytes == 0 { Err("a get found nothing where a value was written".into()) } else { Ok(()) }
+        if found_bytes == 0 { Err("a get found nothing where a value was written".into()) } else { Ok(true) }
     }
 }
 
