@@ -195,6 +195,7 @@ impl Context<'_> {
                 | Failure::BadQuorum { .. }
                 | Failure::ContextForged
                 | Failure::ContextForeign
+                | Failure::Conflict { .. }
         );
         self.counters.refused_requests += u64::from(is_refusal);
         if let Failure::QuorumNotMet { uncompared: 1.., .. } | Failure::DeadlinePassed { uncompared: 1.., .. } =

@@ -173,6 +173,20 @@ fn a_late_retry_of_a_put_changes_nothing_in_a_linearizable_bucket() {
 }
 
 #[test]
+fn a_stale_context_stays_refused_after_the_newer_value_expires() {
+    let mut fixture = with_bucket(ConflictPolicy::Siblings, true);
+    let stale = How { context: fixture.put(1, KEY, "old").context, ..How::default() };
+    run(&mut fixture, 1, put("new", Expiry::After(500)), Precondition::Present);
+    for _ in 0..2 {
+        assert!(matches!(fixture.put_with(2, KEY, Some("late"), &stale), Err(Failure::Conflict { .. })));
+        fixture.pass(600);
+    }
+    let fresh = How { context: Some(fixture.context(3, KEY)), ..How::default() };
+    fixture.put_with(2, KEY, None, &stale).expect("there is nothing to delete");
+    fixture.put_with(3, KEY, Some("next"), &fresh).unwrap();
+}
+
+#[test]
 fn an_expired_lease_stays_expired_when_clocks_go_back() {
     let mut fixture = with_bucket(ConflictPolicy::Lww, true);
     run(&mut fixture, 1, put("held", Expiry::After(500)), Precondition::Absent);

@@ -120,14 +120,7 @@ impl<'a> Draft<'a> {
         let is_duplicate =
             self.history.has_put(write.request, sent, self.earliest).ok_or_else(|| unknown(self.view))?;
         if !is_duplicate {
-            self.history.add_put(write.request, sent, self.earliest);
-            self.is_changed = true;
-            if waiter.backdated_ms().is_none() {
-                let expires = ttl_ms(waiter).map(|ttl_ms| Timestamp(self.latest.0.saturating_add(ttl_ms)));
-                self.write(cx, waiter, write.content.clone(), expires);
-            } else if self.is_seen_by(write) {
-                self.write(cx, waiter, write.content.clone(), write.expires);
-            }
+            self.put_once(cx, waiter, write)?;
         }
         let is_current = self.record.siblings.values().any(|sibling| sibling.request == write.request);
         let written = Written {
@@ -141,9 +134,28 @@ impl<'a> Draft<'a> {
         Ok((Answer::Written(written), true))
     }
 
-    /// Whether an old version may be written again: it must not replace anything newer.
-    fn is_seen_by(&self, write: &Write) -> bool {
-        self.record.siblings.keys().all(|&dot| write.past.clock.contains(dot))
+    /// A put with a context, or of an old version, must not drop a concurrent write.
+    fn put_once(&mut self, cx: &Context<'_>, waiter: &Waiter, write: &Write) -> Result<(), Failure> {
+        let is_backdated = waiter.backdated_ms().is_some();
+        let is_stale = if write.circumstances.blind {
+            is_backdated && !self.record.siblings.is_empty()
+        } else {
+            // The clock outlasts an expiry, so a late duplicate of a refused put is refused too.
+            !write.past.clock.descends(&self.record.clock)
+        };
+        let is_redundant = write.content == Content::Tombstone && !self.record.is_visible(self.earliest);
+        if is_stale && !is_redundant {
+            let reason = "the key has a version that this write has not read, and a linearizable bucket \
+                          keeps no siblings; nothing was written";
+            return Err(Failure::Conflict { reason: reason.to_owned() });
+        }
+        self.history.add_put(write.request, Timestamp(waiter.named.sent_ms), self.earliest);
+        self.is_changed = true;
+        if !is_stale {
+            let expires = ttl_ms(waiter).map(|ttl_ms| Timestamp(self.latest.0.saturating_add(ttl_ms)));
+            self.write(cx, waiter, write.content.clone(), if is_backdated { write.expires } else { expires });
+        }
+        Ok(())
     }
 
     fn write(&mut self, cx: &Context<'_>, waiter: &Waiter, content: Content, expires: Option<Timestamp>) {
