@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use crate::address::resolve_within;
 use crate::clock::{now_ms, now_us};
-use crate::error::{Attempts, ClientError};
+use crate::error::ClientError;
 use crate::near::near;
 use crate::options::{DeleteOptions, GetOptions, PutOptions};
 use crate::profile::Profile;
@@ -131,6 +131,9 @@ impl Client {
     }
 
     /// Writes a value, replacing the versions that [`PutOptions::context`] covers.
+    ///
+    /// A linearizable bucket keeps no siblings. There, a put without a context replaces the value, and one with a
+    /// stale context fails: see [`ClientError::is_conflict`].
     ///
     /// After an error, [`ClientError::outcome`] says whether the write may have been applied.
     pub async fn put(
@@ -264,17 +267,23 @@ impl Client {
     ) -> Result<Completed, ClientError> {
         let (dispatcher, partition) = (&self.inner.dispatcher, map.partitions.of(token));
         let rounds_max = dispatcher.settings.rounds_max;
-        // Half of the time is left for the request itself.
-        let half = (deadline - Instant::now()) / 2;
-        let patience = if rounds_max > 1 { half } else { half.min(IMPATIENT_WAIT) };
-        let _slot =
-            dispatcher.throttle.slot(patience).await.map_err(|node| failed(Failure::Busy { node }))?;
+        let _slot = dispatcher
+            .throttle
+            .slot(self.queue_timeout(deadline))
+            .await
+            .map_err(|node| failed(Failure::Busy { node }))?;
         let mut candidates = route::owners_and_others(map, partition);
         let owners = candidates.get_mut(..map.owners(partition).len()).unwrap_or_default();
         if let Some(latencies) = dispatcher.latencies(&call.verb) {
             latencies.sort(owners, Instant::now());
         }
         self.run(Call { rounds_max, ..call }, candidates, deadline).await
+    }
+
+    /// How long a request may queue under overload. Half of the time is left for the request itself.
+    pub(crate) fn queue_timeout(&self, deadline: Instant) -> Duration {
+        let half = (deadline - Instant::now()) / 2;
+        if self.dispatcher().settings.rounds_max > 1 { half } else { half.min(IMPATIENT_WAIT) }
     }
 
     /// Asks these nodes one after the other, each only once the one before has said that it did nothing, or cannot be reached.
@@ -387,7 +396,7 @@ async fn fetch_map(
 }
 
 /// A new request: named once, dated once, for one round.
-fn call(verb: Verb) -> Result<Call, ClientError> {
+pub(crate) fn call(verb: Verb) -> Result<Call, ClientError> {
     Ok(Call::new(request_id()?, now_ms(), verb))
 }
 
@@ -399,18 +408,11 @@ pub(crate) fn request_id() -> Result<RequestId, ClientError> {
 
 /// A write has failed, but replicas may show an earlier attempt.
 pub(crate) fn outcome_unknown(error: ClientError) -> ClientError {
-    let attempts = match error {
-        ClientError::OutcomeUnknown { attempts }
-        | ClientError::Failed { attempts, .. }
-        | ClientError::NoAnswer { attempts }
-        | ClientError::NoNodeReachable { attempts } => attempts,
-        _ => Attempts::default(),
-    };
-    ClientError::OutcomeUnknown { attempts }
+    ClientError::OutcomeUnknown { attempts: error.into_attempts() }
 }
 
 /// Whether another node may do what this one certainly did not.
-fn is_for_another(error: &ClientError) -> bool {
+pub(crate) fn is_for_another(error: &ClientError) -> bool {
     match error {
         ClientError::NoNodeReachable { .. } => true,
         ClientError::Failed { failure, .. } => {
@@ -420,7 +422,7 @@ fn is_for_another(error: &ClientError) -> bool {
     }
 }
 
-fn in_ms(duration: Duration) -> u64 {
+pub(crate) fn in_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 

@@ -131,6 +131,22 @@ impl ClientError {
         }
     }
 
+    /// Whether a concurrent change got there first, as when a write in a linearizable bucket has a stale
+    /// context. Nothing was written.
+    pub fn is_conflict(&self) -> bool {
+        matches!(self.failure(), Some(Failure::Conflict { .. }))
+    }
+
+    pub(crate) fn into_attempts(self) -> Attempts {
+        match self {
+            Self::OutcomeUnknown { attempts }
+            | Self::Failed { attempts, .. }
+            | Self::NoAnswer { attempts }
+            | Self::NoNodeReachable { attempts } => attempts,
+            _ => Attempts::default(),
+        }
+    }
+
     /// The node that returned the error, if every attempt ended the same way on that node.
     pub fn answered_by(&self) -> Option<&str> {
         let Self::Failed { failure, attempts: Attempts(attempts) } = self else { return None };

@@ -52,6 +52,7 @@
 //! |---|---|
 //! | Connect | [`profile`], [`settings`], [`address`], [`acquaintances`] (peer cache) |
 //! | Read and write | [`client`], [`options`], [`update`], [`batch`], [`error`] |
+//! | Compare and swap, count, lock | [`conditional`] |
 //! | List keys and conflicts | [`keys`], [`conflicts`] |
 //! | Query status | [`look`] (one node), [`census`] (all nodes) |
 //! | Diagnose | [`health`], [`findings`], [`trace`] |
@@ -61,12 +62,14 @@
 pub mod acquaintances;
 pub mod address;
 pub mod admin;
+mod at_most_once;
 pub mod batch;
 pub mod census;
 mod channel;
 pub mod client;
 pub mod clients;
 mod clock;
+pub mod conditional;
 pub mod conflicts;
 pub mod error;
 pub mod findings;
@@ -92,6 +95,7 @@ pub mod update;
 pub use admin::Administrator;
 pub use batch::BatchWrite;
 pub use client::Client;
+pub use conditional::{Conditional, ConditionalOptions};
 pub use conflicts::{ConflictStream, KnownConflict, NodeConflicts};
 pub use error::{Attempt, Attempts, ClientError, Trouble};
 pub use keys::{KeyStream, PartitionMissing, ScanOptions};

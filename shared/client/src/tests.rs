@@ -1,6 +1,7 @@
 //! The client against nodes that answer as each story needs it.
 
 mod batches;
+mod conditional;
 mod listing;
 mod overload;
 

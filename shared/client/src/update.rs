@@ -18,6 +18,9 @@ impl Client {
     ///
     /// Returns the result of the last write, or `None` if nothing was written. If [`Written::siblings`] is
     /// still above 1, the merged value is one of the siblings and nothing is lost.
+    ///
+    /// In a linearizable bucket, a concurrent write makes the put fail instead, and the cycle repeats. If every
+    /// round fails, the error [is a conflict](ClientError::is_conflict).
     pub async fn update(
         &self,
         bucket: &Name,
@@ -26,11 +29,14 @@ impl Client {
         mut merge: impl FnMut(Vec<Sibling>) -> Option<Value>,
     ) -> Result<Option<Written>, ClientError> {
         let mut last = None;
-        for _ in 0..options.rounds_max.max(1) {
+        for round in 1..=options.rounds_max.max(1) {
             let got = self.get(bucket, key, &options.get).await?;
             let Some(value) = merge(got.siblings) else { return Ok(last) };
             let put = PutOptions { context: Some(got.context), ..options.put.clone() };
-            let written = self.put(bucket, key, value, &put).await?;
+            let written = match self.put(bucket, key, value, &put).await {
+                Err(error) if error.is_conflict() && round < options.rounds_max => continue,
+                result => result?,
+            };
             let settled = written.siblings <= 1;
             last = Some(written);
             if settled {

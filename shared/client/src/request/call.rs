@@ -2,14 +2,14 @@
 //!
 //! A slow attempt stays open while the next node is tried. This is safe for writes because all attempts carry
 //! the same request id, which nodes deduplicate (rule P3). No attempt starts after the deadline or is given a
-//! later one.
+//! later one. Updates are not deduplicated, so their calls have one candidate and one round.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -41,6 +41,9 @@ const WAY_BACK_MAX: Duration = Duration::from_millis(100);
 /// The longest pause that an overloaded node is granted.
 const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
 
+const UPDATES_NEED_UPGRADE: &str = "conditional writes need release 0.3; nothing was written: upgrade every \
+                                    node, then run `dynamo-ctl upgrade finish`";
+
 /// State shared by all calls: the connection pool and per-node health.
 #[derive(Debug)]
 pub(crate) struct Dispatcher {
@@ -51,6 +54,7 @@ pub(crate) struct Dispatcher {
     pub(crate) scans: ScanMemory,
     pub(crate) clock: StampClock,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
+    last_updates: Mutex<HashMap<SocketAddr, Instant>>,
     gets: Latencies,
     puts: Latencies,
 }
@@ -99,8 +103,13 @@ impl Dispatcher {
     /// One that knows nothing of any node yet.
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts) = (Latencies::default(), Latencies::default());
-        let (detector, throttle, scans, clock, sent_once) = Default::default();
-        Self { pool, detector, settings, throttle, scans, clock, sent_once, gets, puts }
+        let (detector, throttle, scans, clock, sent_once, last_updates) = Default::default();
+        Self { pool, detector, settings, throttle, scans, clock, sent_once, last_updates, gets, puts }
+    }
+
+    /// When each node last completed an update.
+    pub(crate) fn last_updates(&self) -> MutexGuard<'_, HashMap<SocketAddr, Instant>> {
+        self.last_updates.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn with_sent_once<R>(&self, node: SocketAddr, act: impl FnOnce(&mut SentOnce) -> R) -> R {
@@ -170,9 +179,9 @@ impl Dispatcher {
     }
 
     /// The same candidates, those that failed lately last.
-    fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
+    pub(crate) fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
         let (now, detector) = (Instant::now(), &self.detector);
-        let avoids_suspects = matches!(verb, Verb::Get(_) | Verb::Put(_) | Verb::Batch(_));
+        let avoids_suspects = matches!(verb, Verb::Get(_) | Verb::Put(_) | Verb::Batch(_) | Verb::Update(_));
         // Who is only overloaded answers at once, so it comes before who may not answer at all. And one late read is enough for a
         // suspicion, so who has been suspected longest comes last.
         candidates.sort_by_cached_key(|node| {
@@ -468,6 +477,13 @@ impl<'a> CallState<'a> {
             {
                 self.failed_attempts.push(Attempt { node: candidate.name, trouble });
             }
+            Err(Trouble::Failure(old))
+                if matches!(self.call.verb, Verb::Update(_) | Verb::TraceUpdate(_)) =>
+            {
+                self.failed_attempts.push(Attempt { node: candidate.name, trouble: Trouble::Failure(old) });
+                let failure = Failure::Refused { reason: UPDATES_NEED_UPGRADE.to_owned() };
+                return Some(Err(ClientError::Failed { failure, attempts: self.give_up().into_attempts() }));
+            }
             Err(trouble) => {
                 self.dispatcher.detector.failed(candidate.address, Instant::now(), &self.dispatcher.settings);
                 self.maybe_done |=
@@ -492,7 +508,10 @@ impl<'a> CallState<'a> {
             let silent = self.open_attempts.iter().map(|in_flight| &in_flight.candidate.address);
             silent.chain(&self.unreachable).for_each(|&address| self.dispatcher.detector.give_up(address));
         }
-        let mut maybe_done = self.maybe_done;
+        let is_update =
+            matches!(&self.call.verb, Verb::Update(update) | Verb::TraceUpdate(update) if update.may_write());
+        // An attempt that is still dialling runs in its own task, and may send at this moment.
+        let mut maybe_done = self.maybe_done || (is_update && !self.open_attempts.is_empty());
         let mut reached = false;
         for in_flight in std::mem::take(&mut self.open_attempts) {
             let sent = in_flight.is_sent();
@@ -502,8 +521,8 @@ impl<'a> CallState<'a> {
             self.failed_attempts.push(Attempt { node: in_flight.candidate.name, trouble });
         }
         let attempts = Attempts(std::mem::take(&mut self.failed_attempts));
-        if maybe_done && matches!(self.call.verb, Verb::Put(_) | Verb::Batch(_) | Verb::Trace(Traced::Put(_)))
-        {
+        let is_put = matches!(self.call.verb, Verb::Put(_) | Verb::Batch(_) | Verb::Trace(Traced::Put(_)));
+        if maybe_done && (is_put || is_update) {
             return ClientError::OutcomeUnknown { attempts };
         }
         verdict(attempts, reached || maybe_done)

@@ -1,0 +1,112 @@
+//! Failover for updates, which nodes do not deduplicate (rule P17).
+//!
+//! An update goes to one node at a time, and to the next only after a failure that wrote nothing. Silence
+//! leaves its outcome unknown, so a harmless probe first finds a node that is alive.
+
+use std::time::Duration;
+
+use shared::error::Failure;
+use shared::map::ClusterMap;
+use shared::token::Token;
+use shared::wire::rpc::Verb;
+use tokio::time::{Instant, sleep_until};
+
+use crate::client::{Client, call, is_for_another};
+use crate::error::{Attempt, Attempts, ClientError, Trouble};
+use crate::request::call::{Call, Completed, deadline_after, failed, verdict};
+use crate::request::route::{self, Candidate};
+
+/// A node that completed an update this recently is not probed.
+const ALIVE_FOR: Duration = Duration::from_millis(20);
+
+/// One update across its attempts.
+struct Failover<'a> {
+    client: &'a Client,
+    call: Call,
+    nodes: Vec<Candidate>,
+    deadline: Instant,
+    /// A later retry would probably time out, and turn a clean failure into an unknown outcome.
+    retry_until: Instant,
+    failures: Vec<Attempt>,
+}
+
+impl Client {
+    pub(crate) async fn send_at_most_once(
+        &self,
+        map: &ClusterMap,
+        token: Token,
+        verb: Verb,
+        deadline: Instant,
+    ) -> Result<Completed, ClientError> {
+        let (dispatcher, settings) = (self.dispatcher(), &self.dispatcher().settings);
+        let _slot = dispatcher
+            .throttle
+            .slot(self.queue_timeout(deadline))
+            .await
+            .map_err(|node| failed(Failure::Busy { node }))?;
+        let retry_until = deadline - settings.attempt_max.min((deadline - Instant::now()) / 4);
+        let nodes = route::owners_and_others(map, map.partitions.of(token));
+        let mut failover =
+            Failover { client: self, call: call(verb)?, nodes, deadline, retry_until, failures: Vec::new() };
+        for round in 1.. {
+            if let Some(completed) = failover.round().await? {
+                return Ok(completed);
+            }
+            // As for other requests, retries under overload continue until the deadline.
+            let counted = if failover.is_overloaded() { 1 } else { round };
+            let next_at = deadline_after(settings.pause_before(round + 1));
+            if counted >= settings.rounds_max || next_at >= retry_until || failover.nodes.is_empty() {
+                break;
+            }
+            sleep_until(next_at).await;
+        }
+        Err(verdict(Attempts(failover.failures), false))
+    }
+}
+
+impl Failover<'_> {
+    /// Tries each node once. `None`: nothing was written.
+    async fn round(&mut self) -> Result<Option<Completed>, ClientError> {
+        let dispatcher = self.client.dispatcher();
+        let mut untried = dispatcher.in_order(&self.call.verb, self.nodes.clone());
+        while !untried.is_empty() && (self.failures.is_empty() || Instant::now() < self.retry_until) {
+            let node = match self.first_alive(&untried).await {
+                Ok(node) => node,
+                Err(error) if self.failures.is_empty() => return Err(error),
+                Err(error) => {
+                    self.failures.extend(error.into_attempts().0);
+                    self.nodes.retain(|node| untried.iter().all(|dead| dead.address != node.address));
+                    break;
+                }
+            };
+            untried.retain(|other| other.address != node.address);
+            match self.client.run(self.call.clone(), vec![node], self.deadline).await {
+                Ok(completed) => {
+                    dispatcher.last_updates().insert(completed.from.address, Instant::now());
+                    return Ok(Some(completed));
+                }
+                Err(error) if is_for_another(&error) => self.failures.extend(error.into_attempts().0),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(None)
+    }
+
+    async fn first_alive(&self, nodes: &[Candidate]) -> Result<Candidate, ClientError> {
+        let dispatcher = self.client.dispatcher();
+        let is_alive = |node: &&Candidate| {
+            dispatcher.last_updates().get(&node.address).is_some_and(|at| at.elapsed() < ALIVE_FOR)
+        };
+        if let Some(node) = nodes.first().filter(is_alive) {
+            return Ok(node.clone());
+        }
+        // Dead nodes must not use up the time for another round on the live ones.
+        let timeout = if self.failures.is_empty() { Duration::MAX } else { dispatcher.settings.attempt_max };
+        let deadline = self.retry_until.min(deadline_after(timeout));
+        Ok(self.client.ask_any(nodes.to_vec(), Verb::Map { known_version: u64::MAX }, deadline).await?.from)
+    }
+
+    fn is_overloaded(&self) -> bool {
+        matches!(self.failures.last(), Some(Attempt { trouble: Trouble::Failure(Failure::Busy { .. }), .. }))
+    }
+}

@@ -1,0 +1,192 @@
+//! Conditional writes: an atomic read-modify-write of one key, decided by a majority of its owners.
+//!
+//! | Outcome | Result | Safe to repeat |
+//! |---|---|---|
+//! | Applied | [`Conditional::Applied`] | |
+//! | Condition false | [`Conditional::NotMet`] | yes |
+//! | Failed, nothing written | an error whose [`ClientError::outcome`] is `Unchanged` | yes |
+//! | Unknown: applied once or never, possibly later | [`ClientError::OutcomeUnknown`] | no |
+//!
+//! The client tries another node only while it is certain that nothing was written. In an ordinary bucket, a
+//! concurrent plain write can overwrite the result or become its sibling; in a linearizable bucket it cannot
+//! intervene.
+//!
+//! ```no_run
+//! use dynamo_client::conditional::{Conditional, ConditionalOptions, Operation, Version};
+//! use dynamo_client::{Client, GetOptions, Key, Value};
+//!
+//! # async fn example(client: Client) -> Result<(), Box<dyn std::error::Error>> {
+//! let (bucket, key) = ("default".parse()?, Key::new("leader")?);
+//! let options = ConditionalOptions::default();
+//!
+//! // Compare and swap.
+//! let seen = Version::of(&client.get(&bucket, &key, &GetOptions::default()).await?);
+//! match client.put_if(&bucket, &key, Value::from("alice"), seen.into(), &options).await? {
+//!     Conditional::Applied(version) => println!("wrote version {version}"),
+//!     Conditional::NotMet(version) => println!("another client wrote version {version} first"),
+//! }
+//!
+//! // An exact counter.
+//! let increment = vec![Operation::Increment(1)];
+//! let updated = client.apply(&bucket, &Key::new("visits")?, vec![], increment, &options).await?;
+//! println!("{:?}", updated.results); // [Ok(Integer(1))]
+//! # Ok(())
+//! # }
+//! ```
+
+use std::time::Duration;
+
+use shared::error::Failure;
+use shared::id::Name;
+use shared::key::{Key, Value};
+use shared::token::Token;
+pub use shared::wire::conditional::UpdateTrace;
+use shared::wire::rpc::{Answer, Verb};
+use shared::wire::update::Update;
+pub use shared::wire::update::{
+    Expiry, Operation, OperationError, Output, Precondition, SetCondition, TtlCondition, Updated, Version,
+};
+
+use crate::client::{Client, in_ms, outcome_unknown, strange};
+use crate::error::ClientError;
+use crate::request::call::{Completed, failed};
+
+/// The result of a conditional write that was decided.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[must_use = "the condition may have been false"]
+pub enum Conditional {
+    /// The write was applied, and created this version.
+    Applied(Version),
+    /// The condition was false, so nothing was written. The key has this version.
+    NotMet(Version),
+}
+
+impl Conditional {
+    /// Whether the condition held.
+    pub fn is_applied(self) -> bool {
+        matches!(self, Self::Applied(_))
+    }
+}
+
+impl From<Updated> for Conditional {
+    fn from(updated: Updated) -> Self {
+        if updated.is_applied { Self::Applied(updated.version) } else { Self::NotMet(updated.version) }
+    }
+}
+
+/// Options for conditional writes, which always use a synced majority.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ConditionalOptions {
+    /// The TTL for [`Client::put_if`] and [`Client::put_if_absent`]. Zero is none; the default is the bucket's.
+    pub time_to_live: Option<Duration>,
+    /// The total timeout, including retries.
+    pub timeout: Option<Duration>,
+}
+
+impl ConditionalOptions {
+    /// Sets the TTL.
+    #[must_use]
+    pub fn with_time_to_live(self, time_to_live: Duration) -> Self {
+        Self { time_to_live: Some(time_to_live), ..self }
+    }
+
+    /// Sets the timeout.
+    #[must_use]
+    pub fn with_timeout(self, timeout: Duration) -> Self {
+        Self { timeout: Some(timeout), ..self }
+    }
+}
+
+impl Client {
+    /// Writes a value if the key is missing, deleted or expired. See the [outcomes](crate::conditional).
+    pub async fn put_if_absent(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        value: Value,
+        options: &ConditionalOptions,
+    ) -> Result<Conditional, ClientError> {
+        self.put_if(bucket, key, value, Precondition::Absent, options).await
+    }
+
+    /// Replaces all siblings if a condition holds; `version.into()` requires that [`Version`]. See the
+    /// [outcomes](crate::conditional).
+    pub async fn put_if(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        value: Value,
+        condition: Precondition,
+        options: &ConditionalOptions,
+    ) -> Result<Conditional, ClientError> {
+        // A lease of under a millisecond must not become permanent.
+        let ttl_ms = options.time_to_live.map(|ttl| in_ms(ttl).max(u64::from(!ttl.is_zero())));
+        let put = Operation::Put(value, Expiry::from_time_to_live_ms(ttl_ms));
+        Ok(self.apply(bucket, key, vec![condition], vec![put], options).await?.into())
+    }
+
+    /// Deletes all siblings if a condition holds. See the [outcomes](crate::conditional).
+    pub async fn delete_if(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        condition: Precondition,
+        options: &ConditionalOptions,
+    ) -> Result<Conditional, ClientError> {
+        Ok(self.apply(bucket, key, vec![condition], vec![Operation::Delete], options).await?.into())
+    }
+
+    /// Runs operations on one key atomically, if all conditions hold.
+    ///
+    /// Check [`Updated::is_applied`], and [`Updated::results`] for operations that failed, such as an increment
+    /// of text. Set a TTL with [`Operation::Expire`]. See the [outcomes](crate::conditional).
+    pub async fn apply(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        conditions: Vec<Precondition>,
+        operations: Vec<Operation>,
+        options: &ConditionalOptions,
+    ) -> Result<Updated, ClientError> {
+        match self.send_update(Verb::Update, bucket, key, conditions, operations, options).await? {
+            Completed { answer: Answer::Updated(updated), .. } => Ok(updated),
+            other => Err(outcome_unknown(strange(&other))),
+        }
+    }
+
+    /// Like [`Client::apply`], but returns the consensus rounds. See [`UpdateTrace::result`] for the outcome.
+    pub async fn trace_apply(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        conditions: Vec<Precondition>,
+        operations: Vec<Operation>,
+        options: &ConditionalOptions,
+    ) -> Result<UpdateTrace, ClientError> {
+        match self.send_update(Verb::TraceUpdate, bucket, key, conditions, operations, options).await? {
+            Completed { answer: Answer::UpdateTraced(trace), .. } => Ok(*trace),
+            other => Err(outcome_unknown(strange(&other))),
+        }
+    }
+
+    async fn send_update(
+        &self,
+        verb: fn(Update) -> Verb,
+        bucket: &Name,
+        key: &Key,
+        conditions: Vec<Precondition>,
+        operations: Vec<Operation>,
+        options: &ConditionalOptions,
+    ) -> Result<Completed, ClientError> {
+        let deadline = self.deadline(options.timeout);
+        let (bucket, map) = self.bucket(bucket).await?;
+        let bytes = operations.iter().filter_map(Operation::value).map(Value::len).max().unwrap_or(0) as u64;
+        if bytes > map.value_bytes_max {
+            return Err(failed(Failure::ValueTooLong { bytes, max: map.value_bytes_max }));
+        }
+        let mut update = Update::new(bucket, key.clone(), operations);
+        update.preconditions = conditions;
+        self.send_at_most_once(&map, Token::of(bucket, key), verb(update), deadline).await
+    }
+}

@@ -1,0 +1,50 @@
+//! An update is sent again only if it certainly wrote nothing.
+
+use super::*;
+use crate::conditional::{Conditional, ConditionalOptions, Updated, Version};
+
+async fn create(client: &Client, options: &ConditionalOptions) -> Result<Conditional, ClientError> {
+    client.put_if_absent(&default_bucket(), &key("lock"), Value::from("me"), options).await
+}
+
+#[tokio::test]
+async fn an_update_moves_on_after_failures_that_wrote_nothing() {
+    let fixture = Fixture::of(3);
+    let (owners, version) = (fixture.owners(&key("lock")), Version::of_dots([[1, 1]]));
+    fixture.script(owners[0], |_| Reply::Overloaded(1));
+    fixture.script(owners[1], |_| Reply::Fail(quorum_not_met()));
+    fixture.script(owners[2], move |_| Reply::Answer(Answer::Updated(Updated::new(false, version, 0))));
+    let (client, options) = (fixture.client().await, ConditionalOptions::default());
+    assert_eq!(create(&client, &options).await.unwrap(), Conditional::NotMet(version));
+    assert_eq!(nodes(&fixture.heard()), owners);
+
+    fixture.script_all(|_| Reply::Fail(quorum_not_met()));
+    let error = create(&client, &options).await.unwrap_err();
+    assert_eq!((error.code(), error.outcome()), ("quorum-not-met", Outcome::Unchanged));
+}
+
+#[tokio::test]
+async fn an_update_that_may_have_been_applied_is_never_sent_again() {
+    let replies: [fn(&Request) -> Reply; 4] = [
+        |_| Reply::Silence,
+        |_| Reply::Hang,
+        |_| Reply::Fail(Failure::OutcomeUnknown { needed: 2, reached: 1 }),
+        |_| Reply::Answer(written(1)),
+    ];
+    for reply in replies {
+        let fixture = Fixture::of(3);
+        fixture.script_all(reply);
+        let options = ConditionalOptions::default().with_timeout(Duration::from_secs(5));
+        let error = create(&fixture.client().await, &options).await.unwrap_err();
+        assert!(matches!(error, ClientError::OutcomeUnknown { .. }), "{error}");
+        assert_eq!(fixture.heard().len(), 1);
+    }
+}
+
+#[tokio::test]
+async fn an_old_node_is_not_sent_an_update() {
+    let fixture = Fixture::speaking(Protocol::FIRST, 3);
+    let error = create(&fixture.client().await, &ConditionalOptions::default()).await.unwrap_err();
+    assert!(error.to_string().contains("upgrade finish"), "{error}");
+    assert_eq!((error.outcome(), fixture.heard().len()), (Outcome::Unchanged, 0));
+}
