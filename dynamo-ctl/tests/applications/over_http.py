@@ -61,7 +61,7 @@ same([watcher.result(50)[0] for watcher in waiting], [404] * 5)
 
 for status, code, *request in [
     (400, "malformed", "PUT", f"{key}?tll=1h", b"x"),
-    (400, "malformed", "PUT", key, b"x", {"If-None-Match": "*"}),
+    (400, "malformed", "PUT", key, b"x", {"If-Unmodified-Since": "Thu, 01 Jan 2026 00:00:00 GMT"}),
     (400, "malformed", "PUT", key, b"6789", {"Content-Range": "bytes 6-9/10"}),
     (415, "malformed", "PUT", key, b"x", {"Content-Encoding": "gzip"}),
     (415, "malformed", "POST", f"{bucket}/write", b"x", {"Content-Encoding": "gzip"}),

@@ -1,63 +1,85 @@
-//! Entity tags, and the preconditions of a GET (RFC 9110, section 13).
-
-use std::fmt;
+//! Entity tags, which are key versions, and the preconditions on them (RFC 9110, section 13).
 
 use dynamo_core::version::context::Past;
-use hyper::HeaderMap;
-use hyper::header::{IF_MATCH, IF_NONE_MATCH};
-use shared::wire::client::Got;
-use xxhash_rust::xxh3::xxh3_128;
+use hyper::header::{ETAG, IF_MATCH, IF_NONE_MATCH};
+use hyper::{HeaderMap, StatusCode};
+use shared::wire::update::{Precondition, Version};
 
+use super::form::{Page, Problem, with_header};
 use super::headers::list;
-use crate::gateway::backend::Found;
 
-/// Names the versions that a read has found. It is the same at every node, and stays when a deleted key is purged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct ETag {
-    hash: u128,
-    has_value: bool,
+/// The version of a value that was just written and has no siblings, if its context tells which dot it got.
+pub(super) fn of_written(past: &Past) -> Option<Version> {
+    let written = past.stamp?.wall;
+    let mut dots = past.clock.entries().filter(|(_, at)| *at == written).map(|(dot, _)| dot);
+    let dot = past.lww.map(|(_, dot)| dot).or_else(|| dots.next().filter(|_| dots.next().is_none()))?;
+    Some(Version::of_dots([[dot.actor.0, dot.counter]]))
 }
 
-impl ETag {
-    pub(super) fn of(got: &Got) -> Self {
-        let has_value = !matches!(Found::of(got), Found::Nothing);
-        Self::of_dots(
-            got.siblings.iter().filter(|_| has_value).map(|sibling| [sibling.dot.actor, sibling.dot.counter]),
-        )
-    }
-
-    /// The tag of a value that was just written and has no siblings, if its context tells which dot it got.
-    pub(super) fn of_written(past: &Past) -> Option<Self> {
-        let written = past.stamp?.wall;
-        let mut dots = past.clock.entries().filter(|(_, at)| *at == written).map(|(dot, _)| dot);
-        let dot = past.lww.map(|(_, dot)| dot).or_else(|| dots.next().filter(|_| dots.next().is_none()))?;
-        Some(Self::of_dots([[dot.actor.0, dot.counter]]))
-    }
-
-    fn of_dots(dots: impl IntoIterator<Item = [u64; 2]>) -> Self {
-        let bytes: Vec<u8> = dots.into_iter().flatten().flat_map(u64::to_be_bytes).collect();
-        Self { hash: xxh3_128(&bytes), has_value: !bytes.is_empty() }
-    }
-
-    /// Whether `If-Match` is absent or satisfied. A weak tag never satisfies it.
-    pub(super) fn is_expected(self, headers: &HeaderMap) -> bool {
-        !headers.contains_key(IF_MATCH)
-            || list(headers, IF_MATCH).any(|tag| !tag.starts_with("W/") && self.matches(tag))
-    }
-
-    /// Whether `If-None-Match` names it.
-    pub(super) fn is_known(self, headers: &HeaderMap) -> bool {
-        list(headers, IF_NONE_MATCH).any(|tag| self.matches(tag))
-    }
-
-    /// Shells strip the quotes, and compressing proxies add a suffix.
-    fn matches(self, tag: &str) -> bool {
-        if tag == "*" { self.has_value } else { tag.contains(&self.to_string()) }
-    }
+/// A weak tag never satisfies `If-Match`.
+pub(super) fn if_match(headers: &HeaderMap) -> Option<Precondition> {
+    let tags = || list(headers, IF_MATCH).filter(|tag| !tag.starts_with("W/"));
+    headers.contains_key(IF_MATCH).then(|| {
+        if tags().any(|tag| tag == "*") {
+            Precondition::Present
+        } else {
+            Precondition::OneOf(versions(tags()))
+        }
+    })
 }
 
-impl fmt::Display for ETag {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:032x}", self.hash)
+pub(super) fn if_none_match(headers: &HeaderMap) -> Option<Precondition> {
+    let tags = || list(headers, IF_NONE_MATCH);
+    headers.contains_key(IF_NONE_MATCH).then(|| {
+        if tags().any(|tag| tag == "*") {
+            Precondition::Absent
+        } else {
+            Precondition::NoneOf(versions(tags()))
+        }
+    })
+}
+
+/// Whether `If-Match` is absent or satisfied.
+pub(super) fn is_expected(version: Version, headers: &HeaderMap) -> bool {
+    if_match(headers).is_none_or(|condition| condition.holds(version))
+}
+
+/// Whether `If-None-Match` names the version.
+pub(super) fn is_known(version: Version, headers: &HeaderMap) -> bool {
+    if_none_match(headers).is_some_and(|condition| !condition.holds(version))
+}
+
+/// Shells strip the quotes, and compressing proxies add a suffix.
+fn versions<'a>(tags: impl Iterator<Item = &'a str>) -> Vec<Version> {
+    let words = tags.flat_map(|tag| tag.split(|character: char| !character.is_ascii_hexdigit()));
+    words.filter_map(|word| word.get(..32)?.parse().ok()).collect()
+}
+
+pub(super) fn with_etag(page: Page, version: Version) -> Page {
+    with_header(page, ETAG, &format!("\"{version}\""))
+}
+
+pub(super) fn precondition_failed(detail: &str) -> Page {
+    Problem::new(StatusCode::PRECONDITION_FAILED, "precondition-failed", detail).into_page()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_list_matches_only_its_versions(counter: u64, weak in "(W/)?", suffix in "(-gzip)?", noise in "[ -)+-~]{0,40}") {
+            let (version, other) = (Version::of_dots([[1, counter]]), Version::of_dots([[2, counter]]));
+            let tags = format!("{noise}, {weak}\"{version}{suffix}\"");
+            let headers = HeaderMap::from_iter([IF_MATCH, IF_NONE_MATCH].map(|name| (name, tags.parse().unwrap())));
+            prop_assert_eq!(is_expected(version, &headers), weak.is_empty());
+            prop_assert!(is_known(version, &headers) && !is_known(other, &headers) && !is_expected(other, &headers));
+        }
     }
 }

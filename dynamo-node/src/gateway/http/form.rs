@@ -13,6 +13,7 @@ use hyper::{Response, StatusCode};
 use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::{Value, json};
+use shared::context::Context;
 use shared::error::{Failure, Outcome};
 use shared::key::Key;
 use shared::wire::client::{Got, Written};
@@ -25,6 +26,9 @@ use crate::gateway::memory::{Charge, Exhausted, Pool};
 pub(super) type Page = Response<UnsyncBoxBody<Bytes, Exhausted>>;
 
 pub(super) const CONTEXT: HeaderName = HeaderName::from_static("dynamo-context");
+
+/// HTTP clients refuse longer headers. Such a context is only in the JSON.
+const HEADER_BYTES_MAX: usize = 12 * 1024;
 
 pub(super) fn page(kind: &str, body: impl Into<Bytes>) -> Page {
     with_header(Response::new(boxed(Full::new(body.into()))), CONTENT_TYPE, kind)
@@ -64,6 +68,11 @@ pub(super) fn json_page(value: &Value) -> Page {
 pub(super) fn with_header(mut page: Page, name: HeaderName, value: &str) -> Page {
     page.headers_mut().extend(HeaderValue::from_str(value).map(|value| (name, value)));
     page
+}
+
+pub(super) fn with_context(page: Page, context: Option<&Context>) -> Page {
+    let text = context.map(Context::to_string).filter(|text| text.len() <= HEADER_BYTES_MAX);
+    text.iter().fold(page, |page, text| with_header(page, CONTEXT, text))
 }
 
 pub(super) fn with_status(mut page: Page, status: StatusCode) -> Page {
@@ -149,7 +158,9 @@ impl From<Failure> for Problem {
             Failure::NotAuthorised { .. } => StatusCode::FORBIDDEN,
             Failure::UnknownBucket | Failure::NoSuchBucket { .. } => StatusCode::NOT_FOUND,
             Failure::ValueTooLong { .. } => StatusCode::PAYLOAD_TOO_LARGE,
-            Failure::TooManySiblings { .. } | Failure::SiblingsTooLarge { .. } => StatusCode::CONFLICT,
+            Failure::Conflict { .. } | Failure::TooManySiblings { .. } | Failure::SiblingsTooLarge { .. } => {
+                StatusCode::CONFLICT
+            }
             Failure::OutcomeUnknown { .. } | Failure::DeadlinePassed { .. } => StatusCode::GATEWAY_TIMEOUT,
             Failure::Full { .. } => StatusCode::INSUFFICIENT_STORAGE,
             _ if failure.is_over_quota() => StatusCode::INSUFFICIENT_STORAGE,
@@ -232,7 +243,11 @@ pub(super) fn of_got(got: &Got) -> Value {
 }
 
 pub(super) fn of_written(written: &Written) -> Value {
-    json!({ "context": written.context.as_ref().map(ToString::to_string), "siblings": written.siblings, "replicas": written.replicas })
+    self::written(written.context.as_ref(), written.siblings, written.replicas)
+}
+
+pub(super) fn written(context: Option<&Context>, siblings: u32, replicas: u8) -> Value {
+    json!({ "context": context.map(ToString::to_string), "siblings": siblings, "replicas": replicas })
 }
 
 #[cfg(test)]

@@ -33,8 +33,7 @@ fn quality(headers: &HeaderMap, kind: &str) -> f32 {
 pub(super) fn refuse_conditions(headers: &HeaderMap) -> Result<(), Problem> {
     if [IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE].iter().any(|name| headers.contains_key(name)) {
         return Err(Problem::malformed(
-            "conditional writes are not supported; send Dynamo-Context instead, and concurrent writes \
-             are kept as siblings",
+            "a condition applies to one key, so nothing was written; send it with PUT or DELETE",
         ));
     }
     Ok(())

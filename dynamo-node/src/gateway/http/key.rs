@@ -3,26 +3,26 @@
 use std::pin::pin;
 
 use dynamo_core::version::context::open;
-use hyper::header::{ETAG, HeaderName, IF_NONE_MATCH};
+use hyper::header::{HeaderName, IF_NONE_MATCH};
 use hyper::{HeaderMap, StatusCode};
 use shared::context::Context;
 use shared::error::Failure;
 use shared::key::{Key, Value};
 use shared::token::Token;
 use shared::wire::client::{Get, Got, Put, Written};
+use shared::wire::update::Version;
 use tokio::time::sleep;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::etag::ETag;
-use super::form::{self, CONTEXT, Page, Problem, charged_page, json_page, page, with_header, with_status};
-use super::headers::{prefers_multipart, refuse_conditions};
+use super::etag::{self, precondition_failed, with_etag};
+use super::form::{
+    self, CONTEXT, Page, Problem, charged_page, json_page, page, with_context, with_header, with_status,
+};
+use super::headers::prefers_multipart;
 use super::upload::Upload;
-use super::{Call, watch};
+use super::{Call, conditional, watch};
 use crate::gateway::access::Access;
 use crate::gateway::backend::Found;
-
-/// HTTP clients refuse longer headers. Such a context is only in the JSON.
-const HEADER_BYTES_MAX: usize = 12 * 1024;
 
 const EXPIRES: HeaderName = HeaderName::from_static("dynamo-expires-ms");
 
@@ -31,9 +31,9 @@ impl Call {
         self.backend.get(Get { r: self.query.r, ..self.bucket.get(key) }).await
     }
 
-    /// A deletion without a context deletes what a read finds now.
+    /// A deletion without a context deletes what a read finds now. A linearizable bucket needs no read for that.
     pub(super) async fn write(&self, mut put: Put) -> Result<Written, Failure> {
-        if put.value.is_none() && put.context.is_none() {
+        if put.value.is_none() && put.context.is_none() && !self.backend.is_linearizable(self.bucket) {
             put.context = Some(self.read(put.key.clone()).await?.context);
         }
         let time_to_live_ms = put.time_to_live_ms.or(self.query.ttl_ms).filter(|_| put.value.is_some());
@@ -56,16 +56,15 @@ pub(super) async fn get(
         Box::pin(await_change(call, key, headers, end)).await?
     } else {
         let got = call.read(key).await?;
-        let is_known = ETag::of(&got).is_known(headers);
+        let is_known = etag::is_known(Version::of(&got), headers);
         (got, is_known)
     };
-    let tag = ETag::of(&got);
+    let tag = Version::of(&got);
     // An error takes precedence over a failed precondition.
     let page = match (!is_known).then(|| represent(call, &got, headers)) {
         Some(error) if !error.status().is_success() => error,
-        _ if !tag.is_expected(headers) => {
-            let detail = "the key's ETag does not match If-Match; read it without that header";
-            Problem::new(StatusCode::PRECONDITION_FAILED, "precondition-failed", detail).into_page()
+        _ if !etag::is_expected(tag, headers) => {
+            precondition_failed("the key's ETag does not match If-Match; read it without that header")
         }
         Some(page) => page,
         None => with_status(Page::default(), StatusCode::NOT_MODIFIED),
@@ -85,13 +84,13 @@ async fn await_change(
     loop {
         // A shared poll may be older than this request, so the answer always comes from a read of its own.
         let got = call.backend.poll(get.clone()).await?;
-        let tag = ETag::of(&got);
+        let tag = Version::of(&got);
         let is_known = if headers.contains_key(IF_NONE_MATCH) {
-            tag.is_known(headers)
+            etag::is_known(tag, headers)
         } else {
             *first.get_or_insert(tag) == tag
         };
-        if has_ended || !is_known || !tag.is_expected(headers) {
+        if has_ended || !is_known || !etag::is_expected(tag, headers) {
             return Ok((got, is_known));
         }
         drop(got);
@@ -144,7 +143,7 @@ fn multipart(got: &Got) -> Page {
         values
             .any(|value| value.as_bytes().windows(boundary.len()).any(|window| window == boundary.as_bytes()))
     };
-    let mut boundary = ETag::of(got).to_string();
+    let mut boundary = Version::of(got).to_string();
     while occurs(&boundary) {
         boundary = format!("{:032x}", xxh3_128(boundary.as_bytes()));
     }
@@ -172,33 +171,27 @@ pub(super) async fn put(
     headers: &HeaderMap,
     body: Option<Upload>,
 ) -> Result<Page, Problem> {
-    refuse_conditions(headers)?;
+    let preconditions = conditional::preconditions(call, headers)?;
     let context =
         headers.get(CONTEXT).map(|value| context(&String::from_utf8_lossy(value.as_bytes()))).transpose()?;
     let (value, _charge) = match body {
         Some(body) => Some(body.value(call.bucket.value_bytes_max).await?).unzip(),
         None => (None, None),
     };
+    if !preconditions.is_empty() {
+        return Box::pin(conditional::write(call, key, value, preconditions)).await;
+    }
     let token = value.is_some().then(|| Token::of(call.bucket.id, &key));
     let written = call.write(Put { value, context, ..call.bucket.put(key) }).await?;
     let tag = token.and_then(|token| {
-        ETag::of_written(&open(&call.backend.declared().ok()?.secret, token, written.context.as_ref()?).ok()?)
+        etag::of_written(&open(&call.backend.declared().ok()?.secret, token, written.context.as_ref()?).ok()?)
     });
     let page = tag.into_iter().fold(json_page(&form::of_written(&written)), with_etag);
     Ok(with_context(page, written.context.as_ref()))
-}
-
-fn with_etag(page: Page, tag: ETag) -> Page {
-    with_header(page, ETAG, &format!("\"{tag}\""))
 }
 
 pub(super) fn context(text: &str) -> Result<Context, Problem> {
     text.trim()
         .parse()
         .map_err(|error| Problem::malformed(format!("invalid context; use one returned by a read: {error}")))
-}
-
-fn with_context(page: Page, context: Option<&Context>) -> Page {
-    let text = context.map(Context::to_string).filter(|text| text.len() <= HEADER_BYTES_MAX);
-    text.iter().fold(page, |page, text| with_header(page, CONTEXT, text))
 }

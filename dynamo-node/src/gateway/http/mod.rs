@@ -4,13 +4,14 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `key`, `etag`, `watch` | one key, its preconditions, and long polls |
+//! | `key`, `etag`, `conditional`, `watch` | one key, its preconditions, conditional writes and long polls |
 //! | `bulk`, `lines` | many keys, and the streamed answer |
 //! | `query`, `headers`, `upload` | the parts of a request |
 //! | `form` | the shapes of answers |
 //! | `socket` | notices clients that lag or hang up |
 
 mod bulk;
+mod conditional;
 mod etag;
 mod form;
 mod headers;

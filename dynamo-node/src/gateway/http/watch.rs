@@ -7,16 +7,16 @@ use std::time::Duration;
 use shared::id::BucketId;
 use shared::key::Key;
 use shared::wire::client::Get;
+use shared::wire::update::Version;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::etag::ETag;
 use crate::gateway::backend::Backend;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// By bucket, key and R. `None` is sent for a poll that failed.
-type Polls = HashMap<(BucketId, Key, Option<u8>), watch::Sender<Option<ETag>>>;
+type Polls = HashMap<(BucketId, Key, Option<u8>), watch::Sender<Option<Version>>>;
 
 #[derive(Debug, Default)]
 pub(in crate::gateway) struct Watches(Mutex<Polls>);
@@ -26,7 +26,7 @@ fn polls(backend: &Backend) -> MutexGuard<'_, Polls> {
 }
 
 /// The result of each poll from now on. The first may have been read before this call.
-pub(super) fn subscribe(backend: &Arc<Backend>, get: &Get) -> watch::Receiver<Option<ETag>> {
+pub(super) fn subscribe(backend: &Arc<Backend>, get: &Get) -> watch::Receiver<Option<Version>> {
     let start = || {
         let results = watch::Sender::new(None);
         tokio::spawn(poll(Arc::clone(backend), get.clone(), results.clone()));
@@ -35,7 +35,7 @@ pub(super) fn subscribe(backend: &Arc<Backend>, get: &Get) -> watch::Receiver<Op
     polls(backend).entry((get.bucket, get.key.clone(), get.r)).or_insert_with(start).subscribe()
 }
 
-async fn poll(backend: Arc<Backend>, get: Get, results: watch::Sender<Option<ETag>>) {
+async fn poll(backend: Arc<Backend>, get: Get, results: watch::Sender<Option<Version>>) {
     loop {
         sleep(POLL_INTERVAL).await;
         {
@@ -46,6 +46,6 @@ async fn poll(backend: Arc<Backend>, get: Get, results: watch::Sender<Option<ETa
                 return;
             }
         }
-        results.send_replace(backend.poll(get.clone()).await.ok().as_ref().map(ETag::of));
+        results.send_replace(backend.poll(get.clone()).await.ok().as_ref().map(Version::of));
     }
 }

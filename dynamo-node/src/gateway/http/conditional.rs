@@ -1,0 +1,86 @@
+//! PUT and DELETE with `If-Match` or `If-None-Match`.
+
+use hyper::header::{IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
+use hyper::{HeaderMap, StatusCode};
+use shared::error::{Failure, Outcome};
+use shared::key::{Key, Value};
+use shared::wire::update::{Expiry, Operation, Precondition, Update};
+
+use super::Call;
+use super::etag::{if_match, if_none_match, precondition_failed, with_etag};
+use super::form::{CONTEXT, Page, Problem, json_page, with_context, written};
+use super::headers::list;
+
+/// Empty for a plain write.
+pub(super) fn preconditions(call: &Call, headers: &HeaderMap) -> Result<Vec<Precondition>, Problem> {
+    let conditions: Vec<_> = if_match(headers).into_iter().chain(if_none_match(headers)).collect();
+    let is_empty = |name| headers.contains_key(&name) && list(headers, name).next().is_none();
+    let detail = if headers.contains_key(IF_UNMODIFIED_SINCE) && !headers.contains_key(IF_MATCH) {
+        "If-Unmodified-Since is not supported; send If-Match with the key's ETag"
+    } else if conditions.is_empty() {
+        return Ok(conditions);
+    } else if is_empty(IF_MATCH) || is_empty(IF_NONE_MATCH) {
+        "If-Match and If-None-Match must not be empty; send ETags or *"
+    } else if headers.contains_key(CONTEXT) {
+        "a conditional write replaces all siblings; omit Dynamo-Context"
+    } else if call.query.w.or(call.query.r).is_some() {
+        "a conditional write always uses a majority; omit r and w"
+    } else {
+        return Ok(conditions);
+    };
+    Err(Problem::malformed(detail))
+}
+
+/// Writes the value, or deletes if there is none.
+pub(super) async fn write(
+    call: &Call,
+    key: Key,
+    value: Option<Value>,
+    preconditions: Vec<Precondition>,
+) -> Result<Page, Problem> {
+    let expiry = Expiry::from_time_to_live_ms(call.query.ttl_ms);
+    let operation = value.map_or(Operation::Delete, |value| Operation::Put(value, expiry));
+    let mut update = Update::new(call.bucket.id, key, vec![operation]);
+    update.preconditions = preconditions;
+    let majority = call.backend.declared()?.state.key_majority();
+    // Not 503: no other node can serve it before the upgrade is finished.
+    call.backend
+        .check_updates()
+        .map_err(|failure| Problem { status: StatusCode::NOT_IMPLEMENTED, ..failure.into() })?;
+    let updated = call.backend.update(update).await.map_err(problem)?;
+    // A 412 has no context, which would replace a value that the client has not read.
+    let page = if updated.is_applied {
+        let context = updated.context.as_ref();
+        with_context(json_page(&written(context, 1, majority)), context)
+    } else if updated.version.is_absent() {
+        precondition_failed("the key has no value; nothing was written")
+    } else {
+        precondition_failed(
+            "the key's current ETag fails the condition; nothing was written: read the key again",
+        )
+    };
+    Ok(with_etag(page, updated.version))
+}
+
+fn problem(failure: Failure) -> Problem {
+    let mut problem = Problem::from(failure);
+    if problem.outcome == Outcome::Unknown {
+        problem.detail +=
+            "; the write may still take effect, so read the key: a retry could get 412 because of it";
+    }
+    problem
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::header::RETRY_AFTER;
+
+    use super::*;
+
+    #[test]
+    fn an_unknown_outcome_invites_no_retry() {
+        let problem = problem(Failure::OutcomeUnknown { needed: 2, reached: 1 });
+        assert_eq!((problem.status.as_u16(), problem.outcome), (504, Outcome::Unknown));
+        assert!(!problem.into_page().headers().contains_key(RETRY_AFTER));
+    }
+}
