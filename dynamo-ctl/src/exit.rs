@@ -29,6 +29,7 @@ pub enum Exit {
     NotAuthorised = 13,
     OperationFailed = 14,
     GateMissed = 15,
+    ConditionFalse = 16,
     Interrupted = 130,
     Terminated = 143,
 }
@@ -129,6 +130,7 @@ pub const TABLE: &[(Exit, &str)] = &[
     ),
     (Exit::OperationFailed, "The operation was cancelled."),
     (Exit::GateMissed, "The benchmark missed a --gate threshold."),
+    (Exit::ConditionFalse, "The condition of --if-absent or --if-match was false; nothing was written."),
     (Exit::Interrupted, "Interrupted by SIGINT (Ctrl-C); any work in the cluster continues."),
     (Exit::Terminated, "Terminated by SIGTERM; any work in the cluster continues."),
 ];

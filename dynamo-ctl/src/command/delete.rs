@@ -4,12 +4,13 @@ mod bulk;
 mod list;
 mod selection;
 
+use dynamo_client::conditional::{Operation, Version};
 use dynamo_client::{DeleteOptions, GetOptions};
 
 use crate::command::backup::throttle::Limits;
 use crate::command::get::not_found;
 use crate::command::place::{KeyLocation, Place, WriteArgs};
-use crate::command::put::{Done, would_write};
+use crate::command::put::{Done, condition, would_write, write_if};
 use crate::prelude::*;
 use crate::stdio::{self, ContextFile};
 
@@ -17,7 +18,9 @@ use crate::stdio::{self, ContextFile};
 ///
 /// Reads the key and deletes the versions that it read. With `--context-in` it deletes the versions that an
 /// earlier get returned. A concurrent write survives, and is reported on standard error. Exits 4 if the key
-/// does not exist, unless `--if-exists` is given.
+/// does not exist, unless `--if-exists` is given. In a linearizable bucket, a concurrent write makes it exit 5.
+///
+/// `--if-match` checks and deletes atomically, and needs a majority of the key's replicas.
 ///
 /// With --prefix or --from, all keys are selected first, and then confirmed, read and deleted in batches. A
 /// value written after its key was read survives, even under last-writer-wins. Missing keys are counted;
@@ -51,6 +54,10 @@ pub(super) struct Delete {
     /// Write the new context to this file. Exits 5, with no context, if the key has other siblings.
     #[arg(long, value_name = "FILE")]
     context_out: Option<PathBuf>,
+    /// Delete only if the key has this version; otherwise exit 16.
+    #[arg(long, value_name = "VERSION", conflicts_with_all = condition::PLAIN_ONLY)]
+    #[arg(conflicts_with_all = ["prefix", "from", "if_exists"])]
+    if_match: Option<Version>,
     /// Succeed even if the key does not exist.
     #[arg(long)]
     if_exists: bool,
@@ -67,6 +74,7 @@ impl Verb for Delete {
         "dynamo-ctl delete cart:42",
         "dynamo-ctl delete cart:42 --if-exists",
         "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl delete cart:42 --context-in seen",
+        "dynamo-ctl get cart:42 --version-out v && dynamo-ctl delete cart:42 --if-match $(cat v)",
         "dynamo-ctl delete --prefix session: --dry-run",
         "dynamo-ctl keys --prefix tmp: -o jsonl | dynamo-ctl delete --from - --yes",
     ];
@@ -81,8 +89,8 @@ impl Verb for Delete {
         };
         let client = app.client_to_change(self.dry_run).await?;
         let (strict, timeout) = (self.write.strictness.wanted(), Some(app.timeout()));
-        let context = if let Some(context) = given {
-            context
+        let context = if given.is_some() || self.if_match.is_some() {
+            given
         } else {
             let got = client.get(bucket, &key, &GetOptions { r: None, strict, timeout }).await?;
             if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
@@ -93,20 +101,18 @@ impl Verb for Delete {
                 app.output.note(&absent.error);
                 return Ok(Exit::Ok);
             }
-            got.context
+            Some(got.context)
         };
         if self.dry_run {
             let whereabouts = KeyLocation::of(&client, bucket, &key)?;
             return would_write(&mut app.output, "delete", whereabouts, 0).map_err(Stop::from);
         }
         let receipt = self.context_out.as_deref().map(ContextFile::open).transpose()?;
-        let options = DeleteOptions {
-            context: Some(context),
-            w: self.write.w,
-            strict,
-            durability: self.write.durability,
-            timeout,
-        };
+        if let Some(version) = self.if_match {
+            return write_if(app, &client, bucket, &key, version.into(), Operation::Delete, receipt).await;
+        }
+        let options =
+            DeleteOptions { context, w: self.write.w, strict, durability: self.write.durability, timeout };
         let written = client.delete(bucket, &key, &options).await?;
         Done::new("delete", bucket, &key, &written).tell_and_keep(&mut app.output, true, receipt, &written)
     }

@@ -2,6 +2,7 @@
 
 use shared::map::ConflictPolicy;
 use shared::wire::client::{ClockEntry, Got, Sibling};
+use shared::wire::update::Version;
 
 use crate::command::place::{Place, ReadArgs};
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
@@ -30,6 +31,9 @@ pub(super) struct Get {
     /// Write the causal context to this file, for a later `put --context-in`.
     #[arg(long, value_name = "FILE")]
     context_out: Option<PathBuf>,
+    /// Write the key's version to this file, for a later `put --if-match`. A missing key has one too.
+    #[arg(long, value_name = "FILE")]
+    version_out: Option<PathBuf>,
     /// Print only this sibling (numbered from 1).
     #[arg(long, value_name = "NUMBER", conflicts_with = "all")]
     sibling: Option<usize>,
@@ -49,6 +53,7 @@ impl Verb for Get {
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl get cart:42",
         "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl put cart:42 eggs --context-in seen",
+        "dynamo-ctl get cart:42 --version-out v && dynamo-ctl put cart:42 eggs --if-match $(cat v)",
         "dynamo-ctl get cart:42 -o json",
         "dynamo-ctl get cart:42 --sibling 2",
         "dynamo-ctl get photo --raw > photo.jpg",
@@ -61,6 +66,9 @@ impl Verb for Get {
         let got = client.get(&self.place.bucket, &key, &options).await?;
         if let Some(path) = &self.context_out {
             ContextFile::open(path)?.write(&got.context)?;
+        }
+        if let Some(path) = &self.version_out {
+            save_version(path, Version::of(&got))?;
         }
         if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
             return Err(not_found(&key, &self.place.bucket).into());
@@ -134,6 +142,14 @@ impl Get {
     }
 }
 
+fn save_version(path: &Path, version: Version) -> Result<(), Problem> {
+    if path == Path::new("-") {
+        return Err(Problem::usage("cannot write the version to standard output")
+            .try_this("give a file name, or use -o json, which includes the version"));
+    }
+    std::fs::write(path, format!("{version}\n")).map_err(|error| Problem::file("write", path, &error))
+}
+
 /// Whether nobody has to choose between two siblings.
 fn is_same(one: &Sibling, other: &Sibling) -> bool {
     one.value.is_some() && one.value == other.value
@@ -178,6 +194,7 @@ struct Found {
     bucket: Name,
     key: JsonBytes,
     context: String,
+    version: String,
     replicas: u8,
     clock: Vec<EntryForm>,
     #[serde(skip)]
@@ -225,6 +242,7 @@ impl Found {
             bucket: bucket.clone(),
             key: key.as_bytes().into(),
             context: got.context.to_string(),
+            version: Version::of(got).to_string(),
             replicas: got.replicas,
             clock,
             items,
@@ -235,7 +253,7 @@ impl Found {
         let items = std::mem::take(&mut self.items);
         let clock = clock_for_people(&self.clock);
         let count = match items.len() {
-            1 => "1 value".to_owned(),
+            1 => format!("1 value, version {}", self.version),
             several => format!("{several} siblings (concurrent writes)"),
         };
         Document { kind: "siblings", lines: vec![count, format!("vector clock {clock}")], head: self, items }

@@ -1,5 +1,8 @@
 //! `put`: writes a value, which replaces the versions in its context or becomes a sibling.
 
+pub(super) mod condition;
+
+use dynamo_client::conditional::{Operation, Precondition};
 use dynamo_client::{Client, GetOptions, PutOptions};
 use shared::context::Context;
 use shared::key::Value;
@@ -18,7 +21,12 @@ use crate::units::duration_or_none;
 /// standard error says so.
 ///
 /// `--update` reads the key first, and replaces the versions that it read. `--context-in` replaces the
-/// versions that an earlier get returned.
+/// versions that an earlier get returned. A linearizable bucket keeps no siblings: a plain put replaces the
+/// value, and these two exit 5 if the key has changed since the read.
+///
+/// `--if-absent` and `--if-match` check and write atomically, and print the new version. They need a majority
+/// of the key's replicas. Exit status 16 means that the condition was false. After status 7 the write may have
+/// been applied, so read the key instead of repeating it.
 #[derive(Debug, Args)]
 pub(super) struct Put {
     /// The key.
@@ -43,6 +51,8 @@ pub(super) struct Put {
     /// Replace the versions covered by the context in this file; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     context_in: Option<PathBuf>,
+    #[command(flatten)]
+    condition: condition::Condition,
     /// Write the new context to this file. Exits 5, with no context, if the key has other siblings.
     #[arg(long, value_name = "FILE")]
     context_out: Option<PathBuf>,
@@ -59,6 +69,9 @@ impl Verb for Put {
         "dynamo-ctl put photo @photo.jpg --durability synced",
         "date | dynamo-ctl put now - --ttl 1h",
         "dynamo-ctl get cart:42 --context-out seen && dynamo-ctl put cart:42 eggs --context-in seen",
+        "v=$(dynamo-ctl put lock $$ --if-absent --ttl 1m) && date && dynamo-ctl delete lock --if-match $v",
+        "dynamo-ctl put hits 0 --if-absent",
+        "n=$(dynamo-ctl get hits --version-out v) && dynamo-ctl put hits $((n + 1)) --if-match $(cat v)",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
@@ -77,6 +90,10 @@ impl Verb for Put {
             return would_write(&mut app.output, "put", whereabouts, value.len()).map_err(Stop::from);
         }
         let receipt = self.context_out.as_deref().map(ContextFile::open).transpose()?;
+        if let Some(precondition) = self.condition.precondition() {
+            let put = condition::put(value, self.ttl);
+            return write_if(app, &client, &self.place.bucket, &key, precondition, put, receipt).await;
+        }
         let context = if self.update { Some(self.seen(&client, &key, app).await?) } else { given };
         let options = PutOptions {
             context,
@@ -108,6 +125,30 @@ impl Put {
     ) -> Result<Written, Stop> {
         Ok(client.put(&self.place.bucket, key, value, options).await?)
     }
+}
+
+/// Runs a conditional put or delete, and reports it.
+pub(super) async fn write_if(
+    app: &mut App,
+    client: &Client,
+    bucket: &Name,
+    key: &Key,
+    precondition: Precondition,
+    operation: Operation,
+    receipt: Option<ContextFile>,
+) -> Result<Exit, Stop> {
+    let verb = if operation == Operation::Delete { "delete" } else { "put" };
+    let updated =
+        client.apply(bucket, key, vec![precondition], vec![operation], &condition::options(app)).await?;
+    condition::check(key, &updated)?;
+    let version = Some(updated.version.to_string());
+    let written = condition::written(&client.map(), bucket, updated);
+    Done { version, ..Done::new(verb, bucket, key, &written) }.tell_and_keep(
+        &mut app.output,
+        true,
+        receipt,
+        &written,
+    )
 }
 
 /// After how long a value hides that is to hide then; zero: never, even if the bucket has it otherwise.
@@ -160,6 +201,8 @@ pub(crate) struct Done {
     fallbacks: u8,
     durability: Durability,
     context: Option<String>,
+    /// Null unless the write was conditional.
+    version: Option<String>,
     #[serde(skip)]
     name: String,
 }
@@ -176,6 +219,7 @@ impl Done {
             fallbacks: written.fallbacks,
             durability: written.durability,
             context: written.context.as_ref().map(Context::to_string),
+            version: None,
             name: preview(key.as_bytes(), 80),
         }
     }
@@ -216,7 +260,7 @@ impl Done {
         }
     }
 
-    /// Nothing on standard output unless a format was asked for; siblings are always worth a word.
+    /// Without a format, only the version of a conditional put goes to standard output.
     pub(crate) fn tell(self, output: &mut Output, had_context: bool) -> std::io::Result<()> {
         if self.siblings > 1 {
             let (name, siblings) = (&self.name, self.siblings);
@@ -237,10 +281,13 @@ impl Done {
             self.fallbacks,
             self.durability
         ));
+        let version = self.version.as_ref().filter(|_| self.verb == "put");
         if output.format.is_none() {
-            return Ok(());
+            return version.map_or(Ok(()), |version| output.bytes(format!("{version}\n").as_bytes()));
         }
-        let lines = vec![format!("{}: {} sibling(s), {} replicas", self.name, self.siblings, self.replicas)];
+        let mut lines =
+            vec![format!("{}: {} sibling(s), {} replicas", self.name, self.siblings, self.replicas)];
+        lines.extend(version.map(|version| format!("version {version}")));
         output.document(&Document::plain("written", self, lines))
     }
 }

@@ -1,12 +1,16 @@
 //! `trace`: reads or writes a key, and shows each step of the request.
 
-use dynamo_client::{Client, GetOptions, PutOptions};
+use dynamo_client::conditional::{Operation, Precondition};
+use dynamo_client::{Client, ClientError, Failure, GetOptions, PutOptions};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use shared::level::Durability;
-use shared::wire::trace::{Trace as Traced, TraceStep};
+use shared::wire::control::{Query, Report};
+use shared::wire::trace::Trace as PlainTrace;
 
 use crate::command::place::{KeyLocation, Place, Strictness};
-use crate::command::put::would_write;
-use crate::form::trace::{EventForm, LEGEND, events};
+use crate::command::put::{condition, would_write};
+use crate::form::trace::{EventForm, LEGEND, events, rounds};
 use crate::form::verdict::Verdict;
 use crate::prelude::*;
 use crate::stdio;
@@ -18,8 +22,12 @@ use crate::units::{duration_or_none, micros_for_people};
 /// The request runs like any other. The trace is printed when the coordinator has finished, which with slow
 /// nodes is later than a client would get its response. The value itself is not printed.
 ///
+/// A conditional write, or a request in a linearizable bucket, shows the phases of its consensus rounds. With
+/// --update or --context-in, only the last phase is shown.
+///
 /// A read that finds nothing exits 0. A failed request exits as get or put would.
 #[derive(Debug, Args)]
+#[command(group(clap::ArgGroup::new("conditional").args(["if_absent", "if_match"]).requires("put")))]
 pub(super) struct Trace {
     /// The key.
     #[arg(value_name = "KEY")]
@@ -53,6 +61,8 @@ pub(super) struct Trace {
     /// With --put: replace the versions covered by the context in this file; `-` for standard input.
     #[arg(long, value_name = "FILE", requires = "put")]
     context_in: Option<PathBuf>,
+    #[command(flatten)]
+    condition: condition::Condition,
     /// With --put: show where the value would be written, without writing it.
     #[arg(short = 'n', long, requires = "put")]
     dry_run: bool,
@@ -64,6 +74,7 @@ impl Verb for Trace {
         "dynamo-ctl trace cart:42",
         "dynamo-ctl trace cart:42 --r 3 --strict",
         "dynamo-ctl trace cart:42 --put milk --update",
+        "dynamo-ctl trace leader --put alice --if-absent --ttl 10s",
         "dynamo-ctl trace cart:42 -o jsonl | jq -c 'select(.counts == false) | {node, note}'",
     ];
 
@@ -80,7 +91,14 @@ impl Verb for Trace {
         let (client, trace) = match &self.put {
             None => {
                 let client = app.client().await?;
-                let trace = client.trace_get(&self.place.bucket, &key, &self.get_options(app)).await?;
+                let trace = if self.is_linearizable(app, &client).await {
+                    self.consensus(app, &client, &key, None, Operation::Get).await?
+                } else {
+                    self.plain(
+                        &client,
+                        client.trace_get(&self.place.bucket, &key, &self.get_options(app)).await?,
+                    )
+                };
                 (client, trace)
             }
             Some(value) => match self.write(app, &key, value).await? {
@@ -92,17 +110,83 @@ impl Verb for Trace {
         let after =
             if document.items.is_empty() { Vec::new() } else { vec![String::new(), LEGEND.to_owned()] };
         app.output.document_then(&document, &after)?;
-        match trace.result {
-            Ok(_) => Ok(Exit::Ok),
-            Err(failure) => {
-                let failed = Problem::new(Exit::of_failure(&failure), failure.code(), failure.to_string());
-                Err(Problem { outcome: failure.outcome().into(), ..failed }.into())
-            }
-        }
+        trace.result?;
+        Ok(Exit::Ok)
     }
 }
 
+/// A finished request, with or without consensus.
+struct Traced {
+    coordinator: NodeId,
+    owners: Vec<NodeId>,
+    needed: u8,
+    is_consensus: bool,
+    events: Vec<EventForm>,
+    verdict: Verdict,
+    result: Result<(), Problem>,
+}
+
+fn problem(failure: &Failure) -> Problem {
+    let failed = Problem::new(Exit::of_failure(failure), failure.code(), failure.to_string());
+    Problem { outcome: failure.outcome().into(), ..failed }
+}
+
 impl Trace {
+    /// Asks the fastest member. False if it cannot tell, since a plain trace works in any bucket.
+    async fn is_linearizable(&self, app: &mut App, client: &Client) -> bool {
+        let map = client.map();
+        let (Some((bucket, _)), Ok(observer)) = (map.bucket_named(&self.place.bucket), app.observer().await)
+        else {
+            return false;
+        };
+        let query = Query::BucketOptions;
+        let mut answers: FuturesUnordered<_> =
+            map.members.values().map(|member| observer.query(member.address, &query)).collect();
+        loop {
+            match answers.next().await {
+                Some(Ok(Report::BucketOptions(all))) => {
+                    return all.get(&bucket).is_some_and(|options| options.linearizable);
+                }
+                Some(Err(ClientError::NoNodeReachable { .. })) => {}
+                _ => return false,
+            }
+        }
+    }
+
+    fn plain(&self, client: &Client, trace: PlainTrace) -> Traced {
+        Traced {
+            events: events(&trace, self.put.is_some(), &client.map()),
+            verdict: Verdict::of(&trace),
+            result: trace.result.as_ref().map(|_| ()).map_err(problem),
+            coordinator: trace.coordinator,
+            owners: trace.owners,
+            needed: trace.needed,
+            is_consensus: false,
+        }
+    }
+
+    async fn consensus(
+        &self,
+        app: &App,
+        client: &Client,
+        key: &Key,
+        precondition: Option<Precondition>,
+        operation: Operation,
+    ) -> Result<Traced, Problem> {
+        let (conditions, options) = (Vec::from_iter(precondition), condition::options(app));
+        let trace =
+            client.trace_apply(&self.place.bucket, key, conditions, vec![operation], &options).await?;
+        Ok(Traced {
+            events: rounds(&trace, &client.map()),
+            verdict: Verdict::of_update(&trace),
+            result: trace.result.as_ref().map_err(problem).and_then(|updated| condition::check(key, updated)),
+            coordinator: trace.proposer,
+            owners: trace.owners,
+            needed: trace.needed,
+            is_consensus: true,
+        })
+    }
+
     fn get_options(&self, app: &App) -> GetOptions {
         GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) }
     }
@@ -134,6 +218,12 @@ impl Trace {
         } else {
             given
         };
+        let precondition = self.condition.precondition();
+        if precondition.is_some() || (context.is_none() && self.is_linearizable(app, &client).await) {
+            let trace =
+                self.consensus(app, &client, key, precondition, condition::put(value, self.ttl)).await?;
+            return Ok(Some((client, trace)));
+        }
         let options = PutOptions {
             context,
             w: self.w,
@@ -142,7 +232,7 @@ impl Trace {
             time_to_live: self.ttl,
             timeout: Some(app.timeout()),
         };
-        let trace = client.trace_put(bucket, key, value, &options).await?;
+        let trace = self.plain(&client, client.trace_put(bucket, key, value, &options).await?);
         Ok(Some((client, trace)))
     }
 
@@ -153,13 +243,15 @@ impl Trace {
         trace: &Traced,
     ) -> Result<Document<TraceHead, EventForm>, Problem> {
         let (map, is_write) = (client.map(), self.put.is_some());
-        let verdict = Verdict::of(trace);
+        let verdict = trace.verdict.clone();
         let whereabouts = KeyLocation::of(client, &self.place.bucket, key)?;
-        let at_us = |wanted: fn(&TraceStep) -> bool| {
-            trace.events.iter().find(|event| wanted(&event.step)).map(|event| event.at_us)
-        };
-        let quorum_us = at_us(|step| matches!(step, TraceStep::Quorum { .. }));
-        let (request, letter) = if is_write { ("put", 'W') } else { ("get", 'R') };
+        // Each phase of a round has a quorum, and only the last one decides.
+        let is_undecided = trace.is_consensus
+            && trace.result.as_ref().is_err_and(|problem| problem.exit != Exit::ConditionFalse);
+        let quorum = trace.events.iter().rfind(|event| event.step == "quorum");
+        let quorum_us = quorum.filter(|_| !is_undecided).map(|event| event.at_us);
+        let (request, letter) = if is_write { ("put", "W") } else { ("get", "R") };
+        let size = if trace.is_consensus { "majority" } else { letter };
         let coordinator = map.name_of(trace.coordinator);
         let answered = quorum_us.map_or_else(
             || "quorum not reached".to_owned(),
@@ -167,7 +259,7 @@ impl Trace {
         );
         let lines = vec![
             format!(
-                "{request} {}  {}  {letter}={}  coordinator {coordinator}",
+                "{request} {}  {}  {size}={}  coordinator {coordinator}",
                 preview(key.as_bytes(), 40),
                 whereabouts.line(),
                 trace.needed
@@ -184,7 +276,7 @@ impl Trace {
             took_us: trace.events.iter().map(|event| event.at_us).max().unwrap_or(0),
             verdict,
         };
-        Ok(Document { kind: "trace", head, lines, items: events(trace, is_write, &map) })
+        Ok(Document { kind: "trace", head, lines, items: trace.events.clone() })
     }
 }
 
@@ -197,7 +289,7 @@ struct TraceHead {
     coordinator: String,
     /// The owners by the coordinator's own state.
     owners_asked: Vec<String>,
-    /// R or W.
+    /// R, W or the majority.
     needed: u8,
     /// Null: it never stood.
     quorum_us: Option<u64>,

@@ -3,8 +3,8 @@
 //! Debug builds check every run against this table, so any test that provokes an unlisted status fails.
 
 use super::Exit::{
-    self, Conflict, Degraded, GateMissed, Interrupted, NoNode, NotAuthorised, NotFinished, NotFound,
-    OperationFailed, Other, Partly, Quorum, Refused, Terminated, Unavailable, Unknown, Usage,
+    self, ConditionFalse, Conflict, Degraded, GateMissed, Interrupted, NoNode, NotAuthorised, NotFinished,
+    NotFound, OperationFailed, Other, Partly, Quorum, Refused, Terminated, Unavailable, Unknown, Usage,
 };
 use super::TABLE;
 
@@ -55,7 +55,7 @@ const COMMANDS: &[(&str, &[&[Exit]])] = &[
     ("conflict show", &[CONNECT, &[Quorum]]),
     ("conflict stats", &[CONNECT, UNTIL, &[Partly]]),
     ("conflict watch", &[CONNECT]),
-    ("delete", &[CONNECT, WRITE, &[Partly]]),
+    ("delete", &[CONNECT, WRITE, &[Partly, ConditionFalse]]),
     ("doctor", &[CONNECT, UNTIL, &[Refused, Degraded]]),
     ("explain", &[&[NotFound]]),
     ("export", &[CONNECT, &[Partly, Conflict, Refused]]),
@@ -96,7 +96,7 @@ const COMMANDS: &[(&str, &[&[Exit]])] = &[
     ("profile remove", &[&[NotFound]]),
     ("profile show", &[&[NotFound]]),
     ("profile use", &[&[NotFound]]),
-    ("put", &[CONNECT, WRITE]),
+    ("put", &[CONNECT, WRITE, &[ConditionFalse]]),
     ("repair quarantine drop", &[CONNECT, NODE_ACTION, &[Partly]]),
     ("repair quarantine list", &[CONNECT, &[Partly]]),
     ("repair quarantine restore", &[CONNECT, WRITE, &[Partly]]),
@@ -114,7 +114,7 @@ const COMMANDS: &[(&str, &[&[Exit]])] = &[
     ("token list", &[CONNECT, UNTIL, &[Refused]]),
     ("token revoke", &[CONNECT, WRITE]),
     ("token set", &[CONNECT, WRITE]),
-    ("trace", &[CONNECT, WRITE]),
+    ("trace", &[CONNECT, WRITE, &[ConditionFalse]]),
     ("transfer limit", &[CONNECT, WRITE]),
     ("transfer list", &[CONNECT, UNTIL, &[Partly]]),
     ("transfer pause", &[CONNECT, WRITE]),

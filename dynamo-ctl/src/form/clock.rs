@@ -11,12 +11,15 @@ use crate::units::moment;
 /// Digits that tell two starts of a node apart.
 const START_DIGITS: usize = 4;
 
+/// The actor of all versions that consensus decided (rule P17). It belongs to no node.
+pub const CONSENSUS_ACTOR: u64 = 0xca5;
+
 /// An entry of a vector clock, or a dot: the count of what one start of a node has written.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct EntryForm {
     /// Which start of a node.
     pub actor: String,
-    /// The node; null where nobody knows any more whose it was.
+    /// The node, or `consensus`; null where nobody knows any more whose it was.
     pub node: Option<String>,
     /// How many it had written.
     pub counter: u64,
@@ -32,7 +35,7 @@ impl EntryForm {
     pub fn new(entry: &ClockEntry, name_of: &dyn Fn(&ClockEntry) -> Option<String>) -> Self {
         Self {
             actor: format!("{:016x}", entry.actor),
-            node: name_of(entry),
+            node: if entry.actor == CONSENSUS_ACTOR { Some("consensus".to_owned()) } else { name_of(entry) },
             counter: entry.counter,
             written: (entry.wall_ms > 0).then(|| moment(entry.wall_ms)),
             is_one_of_several_starts: false,

@@ -7,6 +7,7 @@ use shared::id::NodeId;
 use shared::level::Durability;
 use shared::map::ClusterMap;
 use shared::wire::client::ClockEntry;
+use shared::wire::conditional::{RoundEvent, RoundStep, UpdateTrace};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep};
 
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
@@ -28,6 +29,8 @@ pub struct EventForm {
     pub node: String,
     pub node_id: String,
     pub step: &'static str,
+    /// In a consensus round: read, prepare, accept or commit.
+    pub phase: Option<&'static str>,
     pub stands_in_for: Option<String>,
     pub clock: Option<Vec<EntryForm>>,
     pub dots: Option<Vec<EntryForm>>,
@@ -62,7 +65,41 @@ enum Part {
 
 /// Everything that happened, in order.
 pub fn events(trace: &Trace, is_write: bool, map: &ClusterMap) -> Vec<EventForm> {
-    let end_us = trace.events.iter().map(|event| event.at_us).max().unwrap_or(0);
+    waterfall(&trace.events, trace.coordinator, is_write, map)
+}
+
+/// The same for consensus rounds.
+pub fn rounds(trace: &UpdateTrace, map: &ClusterMap) -> Vec<EventForm> {
+    let convert = |event: &RoundEvent| {
+        let step = match &event.step {
+            RoundStep::Sent => TraceStep::Asked { stands_in_for: None },
+            RoundStep::Acknowledged => {
+                TraceStep::Answered { clock: vec![], dots: vec![], same: false, counts: true, note: None }
+            }
+            RoundStep::Majority => TraceStep::Quorum { reached: trace.needed },
+            RoundStep::Failed(reason) => TraceStep::Failed { reason: reason.clone() },
+            RoundStep::Retry(us) => TraceStep::Failed {
+                reason: format!("round abandoned; retrying in {}", micros_for_people(*us)),
+            },
+            other => TraceStep::Failed { reason: format!("{other:?}") },
+        };
+        TraceEvent { at_us: event.at_us, node: event.node, step }
+    };
+    let steps: Vec<_> = trace.events.iter().map(convert).collect();
+    let forms = waterfall(&steps, trace.proposer, false, map).into_iter().zip(&trace.events);
+    forms
+        .map(|(form, event)| EventForm {
+            phase: Some(event.phase.name()),
+            clock: None,
+            dots: None,
+            same: None,
+            ..form
+        })
+        .collect()
+}
+
+fn waterfall(steps: &[TraceEvent], coordinator: NodeId, is_write: bool, map: &ClusterMap) -> Vec<EventForm> {
+    let end_us = steps.iter().map(|event| event.at_us).max().unwrap_or(0);
     let width = micros_for_people(end_us).len();
     let mut asked_us = BTreeMap::<NodeId, u64>::new();
     let form = |event: &TraceEvent| {
@@ -73,7 +110,7 @@ pub fn events(trace: &Trace, is_write: bool, map: &ClusterMap) -> Vec<EventForm>
         EventForm {
             bar: bar(event, since_us, end_us),
             time: format!("{:>width$}", micros_for_people(event.at_us)),
-            part: match (is_write, event.node == trace.coordinator) {
+            part: match (is_write, event.node == coordinator) {
                 (false, false) => Part::Read,
                 (false, true) => Part::OwnRead,
                 (true, false) => Part::Write,
@@ -82,7 +119,7 @@ pub fn events(trace: &Trace, is_write: bool, map: &ClusterMap) -> Vec<EventForm>
             ..EventForm::new(event, map)
         }
     };
-    let mut events: Vec<EventForm> = trace.events.iter().map(form).collect();
+    let mut events: Vec<EventForm> = steps.iter().map(form).collect();
     let clocks = events.iter_mut().flat_map(|event| event.clock.iter_mut().chain(&mut event.dots));
     tell_starts_apart(clocks.flatten());
     events
@@ -98,6 +135,7 @@ impl EventForm {
             node: map.name_of(event.node),
             node_id: event.node.to_string(),
             step: "",
+            phase: None,
             stands_in_for: None,
             clock: None,
             dots: None,
@@ -139,6 +177,15 @@ impl EventForm {
 
     /// What happened, in words.
     fn what(&self) -> String {
+        if let Some(phase) = self.phase {
+            let what = match self.step {
+                "asked" => "sent",
+                "answered" => "acknowledged",
+                "quorum" => "majority reached",
+                _ => self.reason.as_deref().unwrap_or_default(),
+            };
+            return format!("{phase}: {what}");
+        }
         let for_whom = self.stands_in_for.as_deref();
         let clock = || clock_for_people(self.clock.as_deref().unwrap_or_default());
         match self.step {

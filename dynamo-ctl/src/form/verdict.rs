@@ -3,12 +3,14 @@
 use serde::Serialize;
 use shared::key::Value;
 use shared::level::Durability;
+use shared::wire::conditional::UpdateTrace;
 use shared::wire::trace::{Trace, TracedAnswer};
+use shared::wire::update::Output;
 
 use crate::units::{bytes_for_people, count};
 
 /// How a traced request ended.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Verdict {
     /// Whether it was done.
     pub ok: bool,
@@ -35,20 +37,9 @@ pub struct Verdict {
 impl Verdict {
     /// How this one ended.
     pub fn of(trace: &Trace) -> Self {
-        let nothing = Self {
-            ok: trace.result.is_ok(),
-            found: None,
-            siblings: None,
-            deletions: None,
-            value_bytes: None,
-            replicas: None,
-            fallbacks: None,
-            durability: None,
-            code: None,
-            error: None,
-        };
+        let nothing = Self { ok: trace.result.is_ok(), ..Self::default() };
         match &trace.result {
-            Err(failure) => Self { code: Some(failure.code()), error: Some(failure.to_string()), ..nothing },
+            Err(failure) => Self::failed(failure.code(), failure.to_string()),
             Ok(TracedAnswer::Got(got)) => {
                 let values = || got.siblings.iter().filter_map(|sibling| sibling.value.as_ref());
                 let number = |length: usize| u32::try_from(length).unwrap_or(u32::MAX);
@@ -69,6 +60,29 @@ impl Verdict {
                 ..nothing
             },
         }
+    }
+
+    /// How an update with a single get or put ended.
+    pub fn of_update(trace: &UpdateTrace) -> Self {
+        let done = Self { ok: true, siblings: Some(1), replicas: Some(trace.needed), ..Self::default() };
+        let read = |found: bool, bytes: usize| Self {
+            found: Some(found),
+            siblings: Some(found.into()),
+            deletions: Some(0),
+            value_bytes: Some(bytes as u64),
+            ..done.clone()
+        };
+        match trace.result.as_ref().map(|updated| updated.results.first()) {
+            Err(failure) => Self::failed(failure.code(), failure.to_string()),
+            Ok(None) => Self::failed("precondition-failed", "condition not met".to_owned()),
+            Ok(Some(Ok(Output::Absent))) => read(false, 0),
+            Ok(Some(Ok(Output::Value(value)))) => read(true, value.len()),
+            Ok(Some(_)) => Self { fallbacks: Some(0), durability: Some(Durability::Synced), ..done },
+        }
+    }
+
+    fn failed(code: &'static str, error: String) -> Self {
+        Self { code: Some(code), error: Some(error), ..Self::default() }
     }
 
     /// In one line.

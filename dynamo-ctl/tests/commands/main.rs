@@ -12,6 +12,7 @@ mod bucket;
 mod certificates;
 mod clients;
 mod cluster;
+mod conditional_api;
 mod conflict;
 mod data;
 mod doctor;

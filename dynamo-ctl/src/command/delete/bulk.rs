@@ -187,11 +187,12 @@ impl Delete {
             }
         }
         for (key, written) in found.into_iter().zip(client.write_batch(writes).await) {
-            // There is a context only if the tombstone is all that is left.
-            outcomes.push((
-                key,
-                written.map(|written| written.context.map_or(Outcome::Kept, |_| Outcome::Deleted)),
-            ));
+            let outcome = match written {
+                Err(error) if error.is_conflict() => Ok(Outcome::Kept),
+                // There is a context only if the tombstone is all that is left.
+                written => written.map(|written| written.context.map_or(Outcome::Kept, |_| Outcome::Deleted)),
+            };
+            outcomes.push((key, outcome));
         }
         (outcomes, bytes)
     }

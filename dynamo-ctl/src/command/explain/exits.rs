@@ -97,6 +97,12 @@ pub(super) const ENTRIES: &[Entry] = &[
         "`dynamo-ctl latency` shows where the time goes.",
     ),
     entry(
+        "16",
+        "The condition of --if-absent or --if-match was false.",
+        UNCHANGED,
+        "Read the current value and version with `dynamo-ctl get KEY --version-out FILE`.",
+    ),
+    entry(
         "130",
         "Interrupted by Ctrl-C.",
         "Operations already started continue. A write may or may not have been applied.",

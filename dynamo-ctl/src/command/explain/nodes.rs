@@ -92,9 +92,9 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "conflict",
-        "The change conflicts with the current cluster metadata.",
+        "The change conflicts with the cluster metadata, or a write in a linearizable bucket has a stale context.",
         UNCHANGED,
-        "See the error message, `dynamo-ctl plan show` and `op list`.",
+        "For a key, read it again. Otherwise see the error message, `dynamo-ctl plan show` and `op list`.",
     ),
     entry("refused", "The change is not allowed in the current state.", UNCHANGED, "See the error message."),
     entry(
@@ -219,8 +219,8 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "precondition-failed",
-        "The key's version does not match If-Match (HTTP 412).",
+        "A condition was false: --if-absent or --if-match, or If-Match or If-None-Match (HTTP 412).",
         UNCHANGED,
-        "Read the key without If-Match to get its current value and ETag.",
+        "Read the key to get its current value and version (ETag).",
     ),
 ];

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dynamo_client::{BatchWrite, Client, GetOptions, PutOptions};
+use dynamo_client::{BatchWrite, Client, GetOptions, Origin, PutOptions};
 use futures_util::future::join_all;
 use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
@@ -14,6 +14,7 @@ use super::writes::{Purpose, Target, Write};
 use crate::command::place::unknown_bucket;
 use crate::command::put::time_to_live;
 use crate::dump::sibling::Wanted;
+use crate::form::clock::CONSENSUS_ACTOR;
 use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::text::preview;
@@ -296,7 +297,16 @@ async fn write(
         }
         for (mut line, written) in writing.into_iter().zip(client.write_batch(batch).await) {
             if let Err(error) = written {
-                results.push(line.result.failed(error.into()));
+                // In a linearizable bucket, the key was written after the read.
+                let is_kept = error.is_conflict()
+                    && (how.policy == Policy::IfAbsent || how.purpose != Purpose::Import)
+                    && line.target.in_place
+                    && line.work.siblings.len() == 1;
+                results.push(if is_kept {
+                    LineResult { result: Fate::Kept, ..line.result }
+                } else {
+                    line.result.failed(error.into())
+                });
             } else {
                 line.result.siblings_written += 1;
                 lines.push(line);
@@ -315,7 +325,12 @@ fn request(line: &Planned<'_>, write: &Write<'_>, how: &ImportOptions) -> BatchW
         ..how.put.clone()
     };
     let mut request = BatchWrite::new(line.work.bucket.clone(), line.work.key.clone(), value, options);
-    request.origin = write.origin;
+    // A value written by consensus may be in a linearizable bucket. A blind put would replace it there, whereas
+    // a backdated one fails.
+    let could_replace =
+        !write.replaces && line.got.siblings.iter().any(|found| found.dot.actor == CONSENSUS_ACTOR);
+    request.origin =
+        write.origin.or_else(|| could_replace.then(|| Origin::new(now_ms(), line.target.policy)));
     // One coordinator sees all siblings of a key, and so enforces their limit.
     request.needs_first_owner = line.work.siblings.len() > 1;
     request

@@ -1,8 +1,11 @@
 //! `repair quarantine restore`: writes quarantined values back, beside any present value.
 
-use dynamo_client::{Client, GetOptions, PutOptions};
-use shared::key::Value;
+use std::collections::BTreeMap;
+
+use dynamo_client::{BucketId, Client, GetOptions, PutOptions};
 use shared::map::{Bucket, ConflictPolicy};
+use shared::wire::client::Got;
+use shared::wire::options::BucketOptions;
 
 use crate::command::put::time_to_live;
 use crate::command::repair::quarantine::drop::drop_all;
@@ -20,8 +23,8 @@ const KEYS_AT_ONCE: usize = 64;
 /// become siblings. A record leaves the quarantine only after that. Values keep their remaining TTL.
 ///
 /// A value is skipped if the key already has it, if it has expired, or if the key has a value in a
-/// last-writer-wins bucket. Corrupt records cannot be restored. Exits 3 if some records could not be
-/// restored, or some members do not respond.
+/// last-writer-wins or linearizable bucket. Corrupt records cannot be restored. Exits 3 if some records could
+/// not be restored, or some members do not respond.
 #[derive(Debug, Args)]
 pub(super) struct QuarantineRestore {
     #[command(flatten)]
@@ -44,7 +47,8 @@ impl Verb for QuarantineRestore {
         let map = members.map().await?;
         let (held, missing) = Quarantine::select(app, &members, &map, &self.selection).await?;
         let client = app.client_to_change(self.dry_run).await?;
-        let restore = Restore { client, map, dry_run: self.dry_run, timeout: app.timeout() };
+        let options = members.bucket_options().await?;
+        let restore = Restore { client, map, options, dry_run: self.dry_run, timeout: app.timeout() };
         let mut lines = Vec::new();
         for held in held.chunks(KEYS_AT_ONCE) {
             let first = lines.len();
@@ -83,6 +87,7 @@ async fn forget(
 struct Restore {
     client: Client,
     map: ClusterMap,
+    options: BTreeMap<BucketId, BucketOptions>,
     dry_run: bool,
     timeout: Duration,
 }
@@ -111,11 +116,23 @@ impl Restore {
         let is_over = |held: &&HeldValue| held.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms());
         let (expired, current): (Vec<&HeldValue>, Vec<&HeldValue>) = held.values.iter().partition(is_over);
         line.values_expired = expired.len();
-        for HeldValue { value, expires_ms } in self.to_put(bucket, &held.key, current).await? {
+        if current.is_empty() {
+            return Ok(());
+        }
+        let get = GetOptions { timeout: Some(self.timeout), ..GetOptions::default() };
+        let got = self.client.get(&bucket.name, &held.key, &get).await?;
+        let is_linearizable = self.options.get(&held.bucket).is_some_and(|options| options.linearizable);
+        for HeldValue { value, expires_ms } in Self::missing(bucket, is_linearizable, &got, current)? {
             if !self.dry_run {
                 let time_to_live = Some(time_to_live(*expires_ms, now_ms()));
-                let options =
-                    PutOptions { time_to_live, timeout: Some(self.timeout), ..PutOptions::default() };
+                // In a linearizable bucket, the context makes the put fail after a concurrent write.
+                let context = is_linearizable.then(|| got.context.clone());
+                let options = PutOptions {
+                    context,
+                    time_to_live,
+                    timeout: Some(self.timeout),
+                    ..PutOptions::default()
+                };
                 self.client.put(&bucket.name, &held.key, value.clone(), &options).await?;
             }
             line.values_put += 1;
@@ -124,19 +141,16 @@ impl Restore {
     }
 
     /// Those of the values that are not there. Where one would win over what is there, nothing is to be put.
-    async fn to_put<'a>(
-        &self,
+    fn missing<'a>(
         bucket: &Bucket,
-        key: &Key,
+        is_linearizable: bool,
+        got: &Got,
         mut lacking: Vec<&'a HeldValue>,
     ) -> Result<Vec<&'a HeldValue>, Problem> {
-        if lacking.is_empty() {
-            return Ok(lacking);
-        }
-        let there = self.there(&bucket.name, key).await?;
-        lacking.retain(|held| !there.contains(&held.value));
-        let is_lww = bucket.conflict_policy == ConflictPolicy::Lww;
-        if is_lww && !lacking.is_empty() && !there.is_empty() {
+        let there: Vec<_> = got.siblings.iter().flat_map(|sibling| &sibling.value).collect();
+        lacking.retain(|held| !there.contains(&&held.value));
+        let keeps_one = is_linearizable || bucket.conflict_policy == ConflictPolicy::Lww;
+        if keeps_one && !lacking.is_empty() && !there.is_empty() {
             return Err(Problem::new(
                 Exit::Conflict,
                 "would-replace",
@@ -144,7 +158,7 @@ impl Restore {
             )
             .because(format!("the bucket {} keeps only the newest value", bucket.name)));
         }
-        if is_lww && lacking.len() > 1 {
+        if keeps_one && lacking.len() > 1 {
             return Err(Problem::new(
                 Exit::Conflict,
                 "would-replace",
@@ -153,12 +167,6 @@ impl Restore {
             .because(format!("the bucket {} keeps only the newest value", bucket.name)));
         }
         Ok(lacking)
-    }
-
-    async fn there(&self, bucket: &Name, key: &Key) -> Result<Vec<Value>, Problem> {
-        let options = GetOptions { timeout: Some(self.timeout), ..GetOptions::default() };
-        let got = self.client.get(bucket, key, &options).await?;
-        Ok(got.siblings.into_iter().filter_map(|sibling| sibling.value).collect())
     }
 }
 
