@@ -32,6 +32,12 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Run `dynamo-ctl backup list DIR`.",
     ),
     entry(
+        "backup-too-old",
+        "The newest backup is older than --max-age.",
+        UNCHANGED,
+        "Check the job that runs `dynamo-ctl backup create`.",
+    ),
+    entry(
         "ambiguous-backup",
         "The directory has backups of several clusters, nodes or sets of buckets, so the newest may not be the one you need.",
         UNCHANGED,
