@@ -18,11 +18,20 @@ pub(super) struct Details<'a> {
     /// Their times are on the node's clock.
     pub(super) clients: Vec<(&'a NodeFacts, &'a ClientsReport)>,
     pub(super) buckets: &'a [BucketUsage],
+    /// The cluster's `--latency-objective`.
+    pub(super) cluster_objective_ms: Option<u64>,
 }
 
 impl<'a> Details<'a> {
     pub(super) fn new(criteria: &'a Criteria) -> Self {
-        Self { criteria, nodes: Vec::new(), links: Vec::new(), clients: Vec::new(), buckets: &[] }
+        Self {
+            criteria,
+            nodes: Vec::new(),
+            links: Vec::new(),
+            clients: Vec::new(),
+            buckets: &[],
+            cluster_objective_ms: None,
+        }
     }
 
     /// A node as each of its peers sees it.

@@ -13,7 +13,7 @@
 //! | `nodes` | Outdated, empty, full and pending nodes |
 //! | `paths`, `outages` | Packet loss and MTU black holes; flapping and crash loops |
 //! | `capacity` | Connection limits, file descriptors and quotas |
-//! | `requests` | Errors and latency that applications see |
+//! | `requests`, `slow_clients` | Errors and latency that applications see |
 //! | `maintenance` | Backups, the replication factor and unapplied settings |
 //! | `past` | Resolved findings |
 //! | [`clocks`], `clock_skew` | Clock skew |
@@ -56,6 +56,7 @@ mod requests;
 #[cfg(test)]
 mod sample;
 mod sibling_limit;
+mod slow_clients;
 pub mod thresholds;
 pub mod units;
 pub mod viewpoint;
@@ -110,7 +111,7 @@ fn unordered(facts: &Facts, details: &Details<'_>) -> Vec<Diagnosis> {
     requests::errors(details, &mut findings);
     outages::look(facts, details, &mut findings);
     load::look(facts, &mut findings);
-    requests::latency(details, &mut findings);
+    slow_clients::look(details, &mut findings);
     for look in [certificates::look, authorities::look, releases::look] {
         look(facts, &mut findings);
     }

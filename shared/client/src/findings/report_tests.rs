@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use shared::id::NodeId;
 use shared::quorum::Quorum;
 use shared::wire::clients::{ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port};
-use shared::wire::control::Report;
+use shared::wire::control::{Report, Tuning};
 use shared::wire::node::{BackupRecord, NodeReport, Outage, OutageKind, PeerLink};
 use shared::wire::telemetry::Histogram;
 
@@ -21,6 +21,7 @@ fn diagnose(mut facts: Facts, report: impl Fn(u64) -> Report) -> Vec<Diagnosis> 
     for (port, node) in (1..).zip(&mut facts.nodes) {
         let address = *node.background.address.insert(SocketAddr::from(([127, 0, 0, 1], port)));
         evidence.hear_report(NOON_MS, address, &report(node.node.0));
+        evidence.hear_report(NOON_MS, address, &Report::Tuning(Tuning::default()));
     }
     evidence.diagnose_facts(&facts, &Criteria::default())
 }
@@ -188,15 +189,19 @@ fn overload_is_reported_although_the_native_client_retries() {
 
 #[test]
 fn a_slow_client_with_little_traffic_is_named_and_one_stall_is_not() {
-    let with = |fast| {
+    let with = |fast, slow_us| {
         let mut client = ClientStats::default();
         (client.id, client.last_ms, client.bucket) = (shop(Port::Redis), NOON_MS, "carts".parse().ok());
-        client.latency = Histogram::new(vec![(1_000, fast), (2_000_000, 30)]).unwrap();
+        client.latency = Histogram::new(vec![(1_000, fast), (slow_us, 30)]).unwrap();
         on_node_2(facts(), |report| report.clients.push(client.clone()))
     };
-    assert_eq!(with(5_000), []);
+    assert_eq!(with(5_000, 2_000_000), []);
+    assert_eq!(with(100, 200_000), []);
+    let mostly_slow = with(5, 200_000).remove(0);
+    assert_eq!(mostly_slow.severity, Severity::Note);
+    assert!(mostly_slow.what.contains("objective 30ms; most affected: token:shop"), "{mostly_slow:?}");
     assert_eq!(
-        active(&with(30)),
+        active(&with(30, 2_000_000)),
         [
             "client p99 2000.0ms, objective 1000ms; most affected: token:shop (redis) in bucket carts on node-2"
         ]

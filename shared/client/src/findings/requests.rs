@@ -1,4 +1,4 @@
-//! Findings about the errors and latency that applications see. Every current error ends up in a finding: one
+//! Findings about the errors that applications see. Every current error ends up in a finding: one
 //! that explains it, one for its kind, or `client-errors`.
 
 use std::cmp::Reverse;
@@ -7,10 +7,7 @@ use std::collections::BTreeMap;
 use shared::id::Name;
 use shared::wire::clients::{ClientErrors, Credential, Port, code};
 
-use super::{Check, Details, Diagnosis, Severity, count, few, ms, reaches, time};
-
-/// The share of one client's requests above which slow requests are more than noise.
-const NOTICEABLE_PERMILLE: u64 = 50;
+use super::{Check, Details, Diagnosis, Severity, count, few, reaches, time};
 
 /// The share of `busy` responses from which they are a warning.
 const OVERLOAD_PERMILLE: u64 = 5;
@@ -144,7 +141,7 @@ fn class(errors: &ClientErrors) -> Class {
     }
 }
 
-fn in_bucket(bucket: Option<&Name>) -> String {
+pub(super) fn in_bucket(bucket: Option<&Name>) -> String {
     bucket.map_or_else(String::new, |bucket| format!(" in bucket {bucket}"))
 }
 
@@ -208,46 +205,4 @@ fn report(details: &Details<'_>, class: Class, errors: &Errors<'_>) -> Option<Di
             .shown_by_all(lines.into_iter().flatten())
             .advise(advice),
     )
-}
-
-/// Names the client that misses the latency objective most often. Also reports one whose traffic is too light
-/// to move the cluster's p99.
-pub(super) fn latency(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
-    let objective_ms = details.criteria.objective_ms;
-    let is_missed = findings.iter().any(|finding| finding.code == Check::Objective);
-    let clients =
-        details.clients.iter().flat_map(|(node, report)| {
-            report.clients.iter().filter_map(move |client| {
-                let slow = client
-                    .latency
-                    .buckets()
-                    .iter()
-                    .filter(|(us, _)| u64::from(*us) > objective_ms.saturating_mul(1000));
-                let slow = slow.map(|(_, count)| *count).fold(0, u64::saturating_add);
-                let is_noticeable = slow >= details.criteria.errors_least
-                    && reaches(slow, client.latency.count(), NOTICEABLE_PERMILLE);
-                (details.is_current(report, slow, client.last_ms) && (is_missed || is_noticeable))
-                    .then_some((slow, client, &node.name, report.recent_ms))
-            })
-        });
-    let Some((slow, client, node, window_ms)) = clients.max_by_key(|(slow, ..)| *slow) else { return };
-    if !is_missed {
-        let p99 = ms(client.latency.quantile_us(990_000).unwrap_or(0));
-        let what = format!("client p99 {p99}, objective {objective_ms}ms");
-        findings.push(Diagnosis::new(Severity::Warning, Check::Objective, what, ""));
-    }
-    for finding in findings.iter_mut().filter(|finding| finding.code == Check::Objective) {
-        finding.what = format!(
-            "{}; most affected: {}{} on {node}",
-            finding.what,
-            client.id,
-            in_bucket(client.bucket.as_ref())
-        );
-        finding.evidence.push(format!(
-            "{slow} of its {} requests in {} were too slow",
-            client.latency.count(),
-            time(window_ms)
-        ));
-        "slowlog --since 5m".clone_into(&mut finding.command);
-    }
 }

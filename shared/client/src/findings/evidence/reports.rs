@@ -13,7 +13,7 @@ use crate::findings::details::{Details, Link};
 use crate::findings::{Criteria, Facts};
 
 /// What to ask each member, at least once a minute. One member is enough for [`Query::BucketUsage`].
-pub const QUERIES: &[Query] = &[Query::Node, Query::Clients, Query::BucketUsage];
+pub const QUERIES: &[Query] = &[Query::Node, Query::Clients, Query::BucketUsage, Query::Tuning];
 
 const VALID_MS: u64 = 60_000;
 
@@ -23,6 +23,7 @@ pub(super) struct Latest {
     nodes: BTreeMap<SocketAddr, (u64, NodeReport)>,
     clients: BTreeMap<SocketAddr, (u64, ClientsReport)>,
     usage: Option<(u64, UsageReport)>,
+    cluster_objective_ms: Option<u64>,
 }
 
 impl Latest {
@@ -31,12 +32,16 @@ impl Latest {
             Report::Node(node) => drop(self.nodes.insert(from, (at_ms, on_own_clock(at_ms, node)))),
             Report::Clients(clients) => drop(self.clients.insert(from, (at_ms, clients.clone()))),
             Report::BucketUsage(usage) => self.usage = Some((at_ms, usage.clone())),
+            Report::Tuning(tuning) => {
+                self.cluster_objective_ms = Some(tuning.background.latency_objective_ms.into());
+            }
             _ => {}
         }
     }
 
     pub(super) fn details<'a>(&'a self, facts: &'a Facts, criteria: &'a Criteria) -> Details<'a> {
-        let mut details = Details::new(criteria);
+        let mut details =
+            Details { cluster_objective_ms: self.cluster_objective_ms, ..Details::new(criteria) };
         let members: BTreeMap<_, _> = facts.nodes.iter().map(|node| (node.node, node)).collect();
         for (node, _) in facts.told() {
             let Some(address) = &node.background.address else { continue };
