@@ -136,6 +136,27 @@ fn concurrent_clients_share_rounds_and_each_gets_its_own_number() {
 }
 
 #[test]
+fn every_client_that_keeps_swapping_one_key_succeeds() {
+    let mut fixture = cluster(3, 3);
+    let [first, ..] = owners::<3>(&fixture);
+    let swap = |fixture: &mut Fixture, version: Version| {
+        let update = update(fixture, Operation::Increment(1)).only_if(version.into());
+        fixture.submit(4_000, first, None, Verb::Update(update))
+    };
+    let mut clients = [(); 64].map(|()| (swap(&mut fixture, Version::absent()), 0));
+    for _ in 0..20_000 {
+        fixture.step();
+        for (call, result) in fixture.take_ended() {
+            let (call, wins) = clients.iter_mut().find(|client| client.0 == call).unwrap();
+            let updated = updated(result).unwrap();
+            *wins += u32::from(updated.is_applied);
+            *call = swap(&mut fixture, updated.version);
+        }
+    }
+    assert!(clients.iter().all(|&(_, wins)| wins > 0), "{clients:?}");
+}
+
+#[test]
 fn only_the_first_write_prepares_and_a_false_condition_only_reads() {
     use RoundPhase::{Accept, Commit, Prepare, Read};
     let mut fixture = cluster(3, 3);

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::conditional::{RoundPhase, RoundStep};
+use shared::wire::rpc::Answer;
 
 use super::batch::{Draft, would_write};
 use super::poll::{Poll, Status};
@@ -349,11 +350,20 @@ impl Proposer {
             && !self.batch.iter().any(Waiter::may_have_written)
     }
 
+    /// Keeps compare-and-swap fair. Losers would always learn a version that the last winner, queued behind them, is about
+    /// to replace. So they wait for one more round, and then hear before the winner.
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>, results: Vec<Evaluated>) -> State {
-        self.batch
-            .drain(..)
-            .zip(results)
-            .for_each(|(waiter, evaluated)| waiter.answer(cx, view, &self.row, evaluated));
+        let mut answers: Vec<_> = self.batch.drain(..).zip(results).collect();
+        answers.sort_by_key(|(_, evaluated)| evaluated.writes);
+        let defers = !self.queue.is_empty() && answers.iter().all(|(_, evaluated)| !evaluated.writes);
+        for (waiter, evaluated) in answers {
+            let has_lost = matches!(&evaluated.result, Ok(Answer::Updated(updated)) if !updated.is_applied);
+            if defers && has_lost && !waiter.was_deferred {
+                self.queue.push_back(waiter.deferred());
+            } else {
+                waiter.answer(cx, view, &self.row, evaluated);
+            }
+        }
         (self.preemptions, self.stalls) = (0, 0);
         State::Idle
     }

@@ -49,6 +49,7 @@ pub(in crate::coordinator) struct Waiter {
     /// The proposals that contain it. Another proposer may complete any of them.
     pub(super) attempts: Vec<(Ballot, Evaluated)>,
     pub(super) was_queued: bool,
+    pub(super) was_deferred: bool,
     pub(super) retries: u32,
     /// `None` unless it is traced.
     pub(super) events: Option<Vec<RoundEvent>>,
@@ -101,6 +102,7 @@ impl Waiter {
             deadline,
             attempts,
             was_queued: false,
+            was_deferred: false,
             retries: 0,
             events,
             stopwatch,
@@ -117,6 +119,11 @@ impl Waiter {
     /// The original time of a version that a restore or a TTL change writes again.
     pub(super) fn backdated_ms(&self) -> Option<u64> {
         if let Stamping::Backdated(origin) = self.named.stamping { Some(origin.wall_ms) } else { None }
+    }
+
+    /// The same for another round, after it was decided that it wrote nothing.
+    pub(super) fn deferred(self) -> Self {
+        Self { attempts: Vec::new(), was_deferred: true, ..self }
     }
 
     pub(super) fn may_have_written(&self) -> bool {
