@@ -37,6 +37,7 @@ pub const WANTED: &[&str] = &[
     "lease checked with skewed clocks",
     "leave done",
     "linearizable bucket created after an upgrade",
+    "linearizable put had a stale context",
     "linearizable put resent",
     "link lost",
     "listing checked for a deleted key",

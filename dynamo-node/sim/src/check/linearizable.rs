@@ -23,6 +23,8 @@ pub enum Condition {
     Present,
     /// The key has this value. If values are unique, this also models a match on a version.
     Equals(u64),
+    /// The key has this value or none.
+    AbsentOr(u64),
 }
 
 /// What an operation does if its condition holds.
@@ -89,6 +91,7 @@ impl Condition {
             Self::Absent => value.is_none(),
             Self::Present => value.is_some(),
             Self::Equals(expected) => value == Some(expected),
+            Self::AbsentOr(expected) => value.is_none_or(|value| value == expected),
         }
     }
 }
@@ -185,13 +188,15 @@ impl Search {
             }
         }
         let named: BTreeSet<_> = history.iter().flat_map(|one| [one.condition, one.found]).collect();
+        let is_named =
+            |value| named.contains(&Condition::Equals(value)) || named.contains(&Condition::AbsentOr(value));
         let unique = writes.iter().filter(|(_, count)| **count == 1);
         Self {
             orders: Orders([(State::default(), vec![Ids::new()])].into()),
             open: BTreeMap::new(),
             unknown: BTreeMap::new(),
             unrepeatable: unique.map(|(&value, _)| Condition::Equals(value)).collect(),
-            unseen: writes.into_keys().filter(|&value| !named.contains(&Condition::Equals(value))).collect(),
+            unseen: writes.into_keys().filter(|&value| !is_named(value)).collect(),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Tests the linearizability check on known histories and against an exhaustive search.
 
 use super::linearizable::Action::{Delete, Increment, Read, Set};
-use super::linearizable::Condition::{Absent, Always, Equals, Present};
+use super::linearizable::Condition::{Absent, AbsentOr, Always, Equals, Present};
 use super::linearizable::Outcome::{Applied, ConditionFalse, NothingWritten, Unknown};
 use super::linearizable::{Action, Condition, Operation, Outcome, check};
 use crate::rng::Rng;
@@ -47,8 +47,9 @@ fn a_stale_read_is_found_among_hundreds_of_unknown_outcomes() {
 
 /// The definition of linearizability, without any pruning.
 fn has_order(value: Option<u64>, rest: &[Operation]) -> bool {
-    let holds = |condition| {
-        [Always, Condition::exactly(value), value.map_or(Absent, |_| Present)].contains(&condition)
+    let holds = |condition| match value {
+        None => matches!(condition, Always | Absent | AbsentOr(_)),
+        Some(value) => [Always, Present, Equals(value), AbsentOr(value)].contains(&condition),
     };
     let answered = rest.iter().filter(|one| matches!(one.outcome, Applied | ConditionFalse));
     let Some(first_response) = answered.map(|one| one.ended).min() else { return true };
@@ -74,7 +75,7 @@ fn the_check_agrees_with_an_exhaustive_search() {
             let [a, b, c] = [(); 3].map(|()| rng.between(1, 4));
             let mut operation = write(
                 rng.below(25),
-                rng.pick(&[Always, Always, Absent, Present, Equals(a)]),
+                rng.pick(&[Always, Always, Absent, Present, Equals(a), AbsentOr(a)]),
                 rng.pick(&[Set(b), Set(b), Set(b), Delete, if seed % 2 == 0 { Read } else { Increment }]),
                 rng.pick(&[
                     Applied,

@@ -120,15 +120,18 @@ impl KeyHistory {
             if rng.chance(100) { known.find(|seen| !seen.values.is_empty()) } else { known.next_back() };
         let seen = seen.filter(|_| form == Form::IfMatch || action == Action::Delete || rng.chance(600));
         let seen = seen.filter(|_| action != Action::Read && !matches!(form, Form::If(_)));
+        let is_ordinary = self.bucket != BucketKind::Linearizable;
+        let known_value = seen.and_then(|seen| seen.values.first().copied());
         let condition = match form {
-            Form::Plain => Condition::Always,
+            Form::Plain if is_ordinary || seen.is_none() => Condition::Always,
+            // Without siblings, a put must not replace a value that its context lacks.
+            Form::Plain => known_value.map_or(Condition::Absent, Condition::AbsentOr),
             Form::If(condition) => condition,
-            Form::IfMatch => Condition::exactly(seen.and_then(|seen| seen.values.first().copied())),
+            Form::IfMatch => Condition::exactly(known_value),
         };
         let value = if let Action::Set(number) = action { Some(value_of(number)) } else { None };
         let ttl_ms = (self.usage == Usage::Lease && value.is_some()).then(|| rng.pick(&[20, 300, 2_000]));
         // A linearizable bucket must not honour a request for a weak quorum.
-        let is_ordinary = self.bucket != BucketKind::Linearizable;
         let replicas = |own: u8| Some(if is_ordinary { own.max(quorum.n() / 2 + 1) } else { 1 });
         let strict = Some(is_ordinary);
         let verb = match (form, action) {
@@ -157,7 +160,7 @@ impl KeyHistory {
                         Condition::Always => None,
                         Condition::Absent => Some(Precondition::Absent),
                         Condition::Present => Some(Precondition::Present),
-                        Condition::Equals(_) => seen.map(|seen| seen.version.into()),
+                        Condition::Equals(_) | Condition::AbsentOr(_) => seen.map(|seen| seen.version.into()),
                     });
                 }
                 update.returns_contents = true;
@@ -192,6 +195,14 @@ impl Entry {
         }
         if let Some(values) = &self.values {
             self.operation.found = Condition::exactly(values.first().copied());
+        }
+    }
+
+    /// A put was refused for a stale context, so the value that it had read was gone.
+    pub(super) fn conflicted(&mut self) {
+        if let Condition::AbsentOr(value) = self.operation.condition {
+            (self.operation.condition, self.operation.outcome) =
+                (Condition::Equals(value), Outcome::ConditionFalse);
         }
     }
 
@@ -234,7 +245,7 @@ fn redis_set(value: Value, expiry: Expiry, condition: Condition) -> update::Oper
         Condition::Always => SetCondition::Always,
         Condition::Absent => SetCondition::Absent,
         Condition::Present => SetCondition::Present,
-        Condition::Equals(number) => SetCondition::Equals(value_of(number)),
+        Condition::Equals(number) | Condition::AbsentOr(number) => SetCondition::Equals(value_of(number)),
     };
     update::Operation::Set { value, expiry: Some(expiry), condition, returns_old: true }
 }

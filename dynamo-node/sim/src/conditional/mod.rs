@@ -171,6 +171,10 @@ impl Clients {
             }
             Next::Done(Err(failure)) if failure.outcome() == error::Outcome::Unchanged => {
                 entry.operation.outcome = Outcome::NothingWritten;
+                if matches!(failure, Failure::Conflict { .. }) {
+                    world.sometimes.count("linearizable put had a stale context");
+                    entry.conflicted();
+                }
             }
             Next::Done(Err(_)) => {}
         }

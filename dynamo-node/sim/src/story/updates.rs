@@ -41,9 +41,14 @@ impl Cluster {
         self.world.machine(number - 1).disk.object(&row(key)).cloned().unwrap_or_default()
     }
 
+    /// Whether the response to [`At::begin_update`] has arrived.
+    pub fn is_answered(&self, call: CallId) -> bool {
+        self.responses.contains_key(&call)
+    }
+
     /// Waits for the response to [`At::begin_update`].
     pub fn updated(&mut self, call: CallId) -> Result<Updated, Failure> {
-        self.until(|cluster| cluster.responses.contains_key(&call));
+        self.until(|cluster| cluster.is_answered(call));
         match self
             .responses
             .remove(&call)

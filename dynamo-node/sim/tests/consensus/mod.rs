@@ -4,6 +4,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in a test is a finding")]
 
+mod moves;
+
 use dynamo_core::flaws::Flaws;
 use dynamo_core::ids::CallId;
 use dynamo_core::message::{Body, Question, Reap};
@@ -21,6 +23,7 @@ const KEY: &str = "counter";
 /// The messages that a race controls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
+    Probe,
     Prepare,
     Accept,
     Commit,
@@ -30,23 +33,26 @@ enum Kind {
     Transfer,
 }
 
+fn kind_of(body: &Body) -> Option<Kind> {
+    Some(match body {
+        Body::AskVote(request) => match request.question {
+            Question::Probe => Kind::Probe,
+            Question::Read | Question::Vote(Motion::Prepare(_)) => Prepare,
+            Question::Vote(Motion::Accept(..)) => Accept,
+            Question::Vote(Motion::Commit(..)) => Commit,
+        },
+        Body::Voted(_) => Vote,
+        Body::Compare(_) | Body::Replicate(_) | Body::ReplicateEncoded(_) => Repair,
+        Body::Reap(Reap::Go { .. }) => Purge,
+        Body::Transfer(_) => Transfer,
+        _ => return None,
+    })
+}
+
 /// Holds back all of those messages but the allowed ones. Probes never pass, so each owner proposes for its own clients.
 fn allow(t: &mut Cluster, passes: impl Fn(usize, usize, Kind) -> bool + 'static) {
     t.hold(move |from, to, body| {
-        let kind = match body {
-            Body::AskVote(request) => match request.question {
-                Question::Probe => return true,
-                Question::Read | Question::Vote(Motion::Prepare(_)) => Prepare,
-                Question::Vote(Motion::Accept(..)) => Accept,
-                Question::Vote(Motion::Commit(..)) => Commit,
-            },
-            Body::Voted(_) => Vote,
-            Body::Compare(_) | Body::Replicate(_) | Body::ReplicateEncoded(_) => Repair,
-            Body::Reap(Reap::Go { .. }) => Purge,
-            Body::Transfer(_) => Transfer,
-            _ => return false,
-        };
-        !passes(from, to, kind)
+        kind_of(body).is_some_and(|kind| kind == Kind::Probe || !passes(from, to, kind))
     });
 }
 
