@@ -15,6 +15,7 @@
 //! | [`levelling`] | an owner misses writes, and the hints of them are lost |
 //! | [`damage`] | records and tables rot on a node's disk |
 //! | [`opening`] | parts of a node's store are gone or damaged when it starts |
+//! | [`conditional`] | nodes are killed, paused and added while clients race with conditional writes |
 //! | [`conflicts`] | clients do not read what they replace, or two sides do not meet |
 //! | [`refusals`] | an administrator asks for what cannot be |
 //!
@@ -30,6 +31,7 @@
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
 mod agreement;
+mod conditional;
 mod conflicts;
 mod damage;
 mod deletes;
