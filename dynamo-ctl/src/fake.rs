@@ -18,7 +18,7 @@ use shared::map::{Bucket, ClusterMap, Member};
 use shared::token::Partitions;
 use shared::wire::admin::{Admin, AdminResult, Done};
 use shared::wire::cluster::{ClusterView, RingView};
-use shared::wire::control::{Query, QueryResult, Received};
+use shared::wire::control::{Query, QueryResult, Received, Report};
 use shared::wire::look::{Look, LookResult, Seen};
 use shared::wire::operation::{OperationState, Transfer};
 use shared::wire::plan::{Author, Change, Plan, Proposal, Staged};
@@ -211,15 +211,15 @@ async fn converse(connection: Connection, number: usize, fake: Arc<Mutex<Fake>>)
         let Incoming::Ask { payload, responder } = incoming else { continue };
         let mut fake = fake.lock().unwrap();
         responder.answer(match connection.plane() {
-            Plane::Look
-                if matches!(
-                    Received::<Look, Query>::decode(connection.protocol(), "look", &payload),
-                    Ok(Received::Extension(_))
-                ) =>
-            {
-                encode(&QueryResult::Err(Failure::Refused { reason: "unsupported".into() }))
-            }
-            Plane::Look => encode(&fake.look(number, decode("look", &payload).unwrap())),
+            Plane::Look => match Received::<Look, Query>::decode(connection.protocol(), "look", &payload) {
+                Ok(Received::Extension(Query::BucketOptions)) => {
+                    encode(&QueryResult::Ok(Report::BucketOptions([].into())))
+                }
+                Ok(Received::Extension(_)) => {
+                    encode(&QueryResult::Err(Failure::Refused { reason: "unsupported".into() }))
+                }
+                _ => encode(&fake.look(number, decode("look", &payload).unwrap())),
+            },
             Plane::Client => encode(&fake.request(&decode("request", &payload).unwrap())),
             _ => encode(&fake.change(number, decode("admin", &payload).unwrap())),
         });
