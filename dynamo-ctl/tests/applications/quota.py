@@ -19,7 +19,8 @@ shell("dynamo-ctl bucket set redis-0 --quota-keys 1")
 eventually(lambda: put_status() == 507)
 for write in [lambda: client.set("g", 1), lambda: client.set("g", 1, nx=True), lambda: client.incr("g")]:
     assert "quota exceeded: bucket redis-0" in error_of(write)
-refused = subprocess.run("dynamo-ctl put -b redis-0 g 1".split(), capture_output=True, text=True)
+put = ["dynamo-ctl", "put", "-b", "redis-0", "g", "1"]
+refused = subprocess.run(put, check=False, capture_output=True, text=True)
 same((refused.returncode, "quota exceeded" in refused.stderr), (9, True))
 
 same([client.get("g"), client.get("b"), client.getdel("b"), client.delete("c")], [None, b"1", b"1", 1])

@@ -153,7 +153,7 @@ impl Fixture {
     pub(crate) async fn start(&self, n: u8) -> Daemon {
         let deadline = Instant::now() + PATIENCE;
         loop {
-            match Daemon::start(self.config(n)).await {
+            match Box::pin(Daemon::start(self.config(n))).await {
                 Ok(daemon) => return daemon,
                 Err(
                     StartError::Address(LinkError::AddressInUse { .. })

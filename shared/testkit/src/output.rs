@@ -4,8 +4,12 @@ use std::io::{Read, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
+use std::time::Duration;
 
 use crate::patience::{PATIENCE, await_until};
+
+/// A script may run thousands of commands on a loaded machine.
+const RUN_TIMEOUT: Duration = Duration::from_mins(4);
 
 /// What a program left behind.
 #[derive(Clone, PartialEq, Eq)]
@@ -64,10 +68,12 @@ pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
     let bytes = stdin.to_vec();
     // A program that does not read all of its input is not wrong for that.
     let writer = thread::spawn(move || input.write_all(&bytes).is_ok());
-    let status = end_of(&mut child);
+    let status = end_within(&mut child, RUN_TIMEOUT);
     if status.is_none() {
         let _ = child.kill();
         let _ = child.wait();
+        let are_closed = await_until(Duration::from_secs(5), || stdout.is_finished() && stderr.is_finished());
+        assert!(are_closed, "{described} timed out, and its children are still running");
     }
     let collect = |reader: thread::JoinHandle<Vec<u8>>| reader.join().unwrap_or_default();
     let (stdout, stderr) = (collect(stdout), String::from_utf8_lossy(&collect(stderr)).into_owned());
@@ -75,7 +81,7 @@ pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
     let Some(status) = status else {
         panic!(
             "{described} did not end within {} s\nstdout: {}\nstderr: {stderr}",
-            PATIENCE.as_secs(),
+            RUN_TIMEOUT.as_secs(),
             String::from_utf8_lossy(&stdout)
         );
     };
@@ -84,8 +90,12 @@ pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
 
 /// How a child ended; `None`: it has not, within anybody's patience.
 pub(crate) fn end_of(child: &mut Child) -> Option<ExitStatus> {
+    end_within(child, PATIENCE)
+}
+
+fn end_within(child: &mut Child, timeout: Duration) -> Option<ExitStatus> {
     let mut status = None;
-    await_until(PATIENCE, || {
+    await_until(timeout, || {
         status = child.try_wait().ok().flatten();
         status.is_some()
     });
