@@ -1,5 +1,7 @@
 //! One client's random requests on one key, in the checker's terms.
 
+use std::time::Duration;
+
 use dynamo_client::{Client, ClientError, ConditionalOptions, DeleteOptions, GetOptions, PutOptions};
 use shared::error;
 use shared::id::Name;
@@ -9,6 +11,9 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::LINEARIZABLE;
 use super::linearizable::{Action, Condition, Operation, Outcome};
+
+/// An update that is in flight to a dead node waits this long, because it cannot be resent.
+const UPDATE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A counter, or a register whose values are unique. In both, a value identifies its version.
 #[derive(Debug, Clone)]
@@ -101,7 +106,8 @@ impl Session {
             Action::Delete => Some(update::Operation::Delete),
             Action::Increment => Some(update::Operation::Increment(1)),
         });
-        let (Target { bucket, key, .. }, options) = (&self.target, ConditionalOptions::default());
+        let Target { bucket, key, .. } = &self.target;
+        let options = ConditionalOptions::default().with_timeout(UPDATE_TIMEOUT);
         let updated = self.client.apply(bucket, key, preconditions, operations, &options).await?;
         let found = match updated.results.first() {
             None if !updated.is_applied => return Ok((Outcome::ConditionFalse, Condition::Always)),
