@@ -28,6 +28,7 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::HidesHigherStamp, 12),
     (Mutant::RestampsDuplicates, 17),
     (Mutant::ScanOmitsTombstones, 19),
+    (Mutant::PartitionActor, 41),
 ];
 
 /// So many seeds run without the flaw, beside the one that caught it.
