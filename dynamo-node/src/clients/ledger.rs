@@ -41,14 +41,23 @@ pub(super) struct PortCounts {
 }
 
 impl Key for ClientId {
+    fn group(&self) -> Self {
+        Self::new(self.credential.clone(), None, self.port)
+    }
+
     fn catch_all(&self) -> Self {
         Self::new(Credential::Other, None, self.port)
     }
 }
 
 impl Key for (ClientId, ErrorKey) {
+    fn group(&self) -> Self {
+        (self.0.group(), self.1)
+    }
+
     fn catch_all(&self) -> Self {
-        (self.0.catch_all(), ErrorKey::new(self.1.code, None))
+        let command = self.1.command.filter(|_| self.1.code == code::REFUSED_COMMAND);
+        (self.0.catch_all(), ErrorKey { bucket: None, command, ..self.1 })
     }
 }
 

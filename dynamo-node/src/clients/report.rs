@@ -31,7 +31,13 @@ impl Clients {
         };
         holders.sort_by_key(|(_, open)| Reverse(*open));
         for (rank, (id, open)) in holders.into_iter().enumerate() {
-            let id = if rank < HOLDERS_MAX || clients.contains_key(&id) { id } else { id.catch_all() };
+            let id = if rank < HOLDERS_MAX || clients.contains_key(&id) {
+                id
+            } else if clients.contains_key(&id.group()) {
+                id.group()
+            } else {
+                id.catch_all()
+            };
             clients.entry(id).or_default().connections += open;
         }
         for (id, mut stats) in clients {

@@ -45,6 +45,25 @@ fn among_10000_clients_the_heavy_ones_are_named_and_the_totals_are_exact() {
 }
 
 #[test]
+fn an_application_on_10000_addresses_keeps_its_name() {
+    let (clients, shop) =
+        (Clients::new(name("node"), watch::channel(None).1), Credential::Token(name("shop")));
+    let connect =
+        |address: u32| clients.connect(shop.clone(), (Ipv4Addr::from(address), 1).into(), Port::Redis);
+    let open: Vec<_> = (0..10_000).map(connect).collect();
+    for meter in &open {
+        meter.count(1, Some(ErrorKey { code: code::REFUSED_COMMAND, bucket: None, command: Some("hset") }));
+    }
+    let report = clients.report();
+    assert!(report.clients.iter().all(|client| client.id.credential == shop));
+    assert!(
+        report.errors.iter().all(|of| of.client.credential == shop && of.command.as_deref() == Some("hset"))
+    );
+    assert_eq!(report.errors.iter().map(|errors| errors.total).sum::<u64>(), 10_000);
+    assert!(report.errors.len() <= top::TRACKED_MAX);
+}
+
+#[test]
 fn the_recent_window_forgets_after_a_minute() {
     let at = |second: u64| Moment { uptime_ms: second * 1_000, wall_ms: 0 };
     let mut window = Window::<u64>::default();
