@@ -95,6 +95,11 @@ fn options_are_audited_and_restored_even_over_quota() {
         json!(["linearizable", "quota_bytes", "keys", "over_quota"].map(|field| &copy[field])),
         json!([true, 50, 20, true])
     );
+    run(&lab, "bucket set copy --quota-bytes none");
+    let again = lab.shell_in(lab.path(), "dynamo-ctl restore saved --bucket locks --into copy 2>&1", &[]);
+    let advice = "bucket set copy --quota-bytes 50 --quota-keys none";
+    assert!(String::from_utf8_lossy(&again.expect_code(0).stdout).contains(advice));
+    run(&lab, advice);
     assert_eq!(run(&lab, "delete -b copy --prefix k --yes")["deleted"], 20);
     await_usage(&lab, "copy", 0, 0);
 }

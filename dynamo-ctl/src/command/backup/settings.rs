@@ -109,6 +109,12 @@ impl<'a> Destination<'a> {
                 self.name(),
                 serde_json::json!(self.options)
             ));
+            // After a killed restore, the bucket looks like one whose quota was removed on purpose.
+            if quota.is_set() {
+                let [bytes, keys] = [quota.bytes, quota.keys]
+                    .map(|max| max.map_or_else(|| "none".to_owned(), |max| max.to_string()));
+                app.output.note(&format!("to apply its quota, run `dynamo-ctl bucket set {} --quota-bytes {bytes} --quota-keys {keys}`", self.name()));
+            }
         }
         Ok(())
     }
