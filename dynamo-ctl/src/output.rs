@@ -6,6 +6,7 @@
 mod colour;
 mod column;
 mod document;
+mod fit;
 mod format;
 mod frame;
 mod jq;
@@ -21,6 +22,7 @@ pub use format::Format;
 pub use frame::{Frame, terminal_columns};
 pub use jq::Filter;
 pub use shape::Shape;
+pub use stream::Layout;
 pub(crate) use table::table_lines;
 
 use std::io::{self, IsTerminal, Write};
@@ -108,9 +110,10 @@ impl Output {
         if let Some(frame) = &mut self.frame {
             frame.keep(machine::whole(document, &Shape::default())?);
         }
+        let hidden = self.hide_columns(document.items);
         // What is asked for now stays as it is while it is written.
         let shape = std::mem::take(&mut self.shape);
-        let written = self.write_document(document, &shape);
+        let written = self.write_document(document, &shape, &hidden);
         self.shape = shape;
         written?;
         if self.format().is_table() {
@@ -120,10 +123,12 @@ impl Output {
         self.flush()
     }
 
-    fn write_document(&mut self, document: &Erased<'_>, shape: &Shape) -> io::Result<()> {
+    fn write_document(&mut self, document: &Erased<'_>, shape: &Shape, hidden: &[&str]) -> io::Result<()> {
         match self.format() {
-            Format::Table => self.write(table::table(document, false, self.colour, shape)?.as_bytes()),
-            Format::Wide => self.write(table::table(document, true, self.colour, shape)?.as_bytes()),
+            Format::Table => {
+                self.write(table::table(document, false, self.colour, shape, hidden)?.as_bytes())
+            }
+            Format::Wide => self.write(table::table(document, true, self.colour, shape, hidden)?.as_bytes()),
             Format::Json if self.frame.is_some() || self.filter.is_some() => {
                 let text = self.json_text_of(machine::whole(document, shape)?)?;
                 self.write(text.as_bytes())

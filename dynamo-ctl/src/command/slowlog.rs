@@ -9,6 +9,7 @@ use shared::wire::slowlog::{SlowLogPage, SlowLogQuery, SlowRequest};
 use super::client::reports::Reports;
 use super::client::{Who, is_selected};
 use crate::output::Format;
+use crate::output::Layout;
 use crate::prelude::*;
 use crate::stdio;
 use crate::text::preview;
@@ -127,9 +128,9 @@ impl SlowLog {
         mut cursors: Cursors,
         mut rows: Vec<SlowRow>,
     ) -> Result<Exit, Stop> {
-        let (mut widths, mut silent) = (Vec::new(), Vec::new());
+        let (mut layout, mut silent) = (Layout::default(), Vec::new());
         loop {
-            output.stream(rows, &mut widths)?;
+            output.stream(rows, &mut layout)?;
             tokio::time::sleep(POLL_INTERVAL).await;
             // The last known members will do while none responds.
             _ = members.refresh().await;
@@ -200,6 +201,7 @@ impl SlowRow {
 
 impl Item for SlowRow {
     const KIND: &str = "slow-request";
+    const OPTIONAL: &[&str] = &["SIZE", "OP", "BUCKET", "AT", "CLIENT"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("AT", |row| cell(&row.at)),
         Column::wide("NODE", |row| cell(&row.node)),

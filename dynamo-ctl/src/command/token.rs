@@ -202,6 +202,7 @@ struct TokenRow {
 
 impl Item for TokenRow {
     const KIND: &str = "token";
+    const OPTIONAL: &[&str] = &["BY", "ISSUED"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NAME", |row| cell(&row.name)),
         Column::new("BUCKETS", |row| {

@@ -238,6 +238,7 @@ fn time_to_live(ms: Option<u64>) -> String {
 
 impl Item for BucketForm {
     const KIND: &str = "bucket";
+    const OPTIONAL: &[&str] = &["SIBLINGS MAX", "VALUE MAX", "DURABILITY", "QUORUM"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("BUCKET", |row| cell(&row.bucket)),
         Column::new("R", |row| row.setting("r").warning_if(!row.overlaps)),

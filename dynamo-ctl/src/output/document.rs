@@ -17,6 +17,9 @@ pub trait Item: Serialize + Sized + 'static {
     /// The columns of the table, from left to right.
     const COLUMNS: &[Column<Self>];
 
+    /// The headings that a narrow terminal may hide, least important first.
+    const OPTIONAL: &[&str] = &[];
+
     /// What `-o name` prints: the first column, unless the row says otherwise.
     fn name(&self) -> String {
         Self::COLUMNS.first().map(|column| (column.cell)(self).text).unwrap_or_default()
@@ -96,6 +99,7 @@ impl Erased<'_> {
 pub(super) trait Rows {
     fn kind(&self) -> &'static str;
     fn count(&self) -> usize;
+    fn optional(&self) -> &'static [&'static str];
     fn headings(&self, wide: bool) -> Vec<Heading>;
     fn cells(&self, row: usize, wide: bool) -> Vec<Cell>;
     fn fields(&self, row: usize) -> io::Result<Map<String, Value>>;
@@ -105,6 +109,10 @@ pub(super) trait Rows {
 impl<T: Item> Rows for Vec<T> {
     fn kind(&self) -> &'static str {
         T::KIND
+    }
+
+    fn optional(&self) -> &'static [&'static str] {
+        T::OPTIONAL
     }
 
     fn count(&self) -> usize {

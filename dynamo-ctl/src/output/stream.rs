@@ -8,14 +8,25 @@ use super::table::{rows, safe};
 use super::{Format, Item, Output};
 use crate::text::padded;
 
+/// Keeps the columns of a streamed table aligned between calls.
+#[derive(Debug, Default)]
+pub struct Layout {
+    widths: Vec<usize>,
+    hidden: Vec<&'static str>,
+}
+
 impl Output {
-    /// Continues a table, or writes JSON Lines. `widths` starts empty, and keeps the columns aligned between calls.
-    pub fn stream<T: Item>(&mut self, items: Vec<T>, widths: &mut Vec<usize>) -> io::Result<()> {
+    /// Continues a table, or writes JSON Lines.
+    pub fn stream<T: Item>(&mut self, items: Vec<T>, layout: &mut Layout) -> io::Result<()> {
         if items.is_empty() || !self.format().is_table() {
             items.into_iter().try_for_each(|item| self.json_line(T::KIND, &item))?;
             return self.flush();
         }
-        let (headings, rows) = rows(&items, matches!(self.format(), Format::Wide), &self.shape)?;
+        let Layout { widths, hidden } = layout;
+        if widths.is_empty() {
+            *hidden = self.hide_columns(&items);
+        }
+        let (headings, rows) = rows(&items, matches!(self.format(), Format::Wide), &self.shape, hidden)?;
         let has_headings = widths.is_empty() && !self.shape.no_headers;
         widths.resize(headings.len(), 0);
         let rows = rows.iter().map(|row| row.iter().map(|cell| safe(&cell.text)).collect());

@@ -6,13 +6,19 @@ use comfy_table::presets::NOTHING;
 use comfy_table::{Color, ContentArrangement, Table};
 use serde_json::{Map, Value};
 
-use super::column::{Cell, Tone, cell};
+use super::column::{Cell, Heading, Tone, cell};
 use super::document::{Erased, Item, Rows};
 use super::shape::{Fields, Selector, Shape};
 use crate::text::{is_fit_for_a_terminal, visible};
 
 /// The document as text.
-pub(super) fn table(document: &Erased<'_>, wide: bool, colour: bool, shape: &Shape) -> io::Result<String> {
+pub(super) fn table(
+    document: &Erased<'_>,
+    wide: bool,
+    colour: bool,
+    shape: &Shape,
+    hidden: &[&str],
+) -> io::Result<String> {
     let mut text = String::new();
     if !shape.no_headers || document.items.count() == 0 {
         text.extend(document.lines.iter().map(|line| safe(line) + "\n"));
@@ -20,7 +26,7 @@ pub(super) fn table(document: &Erased<'_>, wide: bool, colour: bool, shape: &Sha
     if document.items.count() == 0 {
         return Ok(text);
     }
-    let (headings, rows) = rows(document.items, wide, shape)?;
+    let (headings, rows) = rows(document.items, wide, shape, hidden)?;
     Ok(text + &render((!shape.no_headers).then_some(headings), &rows, colour) + "\n")
 }
 
@@ -52,11 +58,22 @@ fn render(headings: Option<Vec<String>>, rows: &[Vec<Cell>], colour: bool) -> St
 }
 
 /// The headings and the rows that were asked for, in order.
-pub(super) fn rows(items: &dyn Rows, wide: bool, shape: &Shape) -> io::Result<(Vec<String>, Vec<Vec<Cell>>)> {
+pub(super) fn rows(
+    items: &dyn Rows,
+    wide: bool,
+    shape: &Shape,
+    hidden: &[&str],
+) -> io::Result<(Vec<String>, Vec<Vec<Cell>>)> {
     let order = shape.order(items)?;
     if shape.columns.is_empty() {
-        let headings = items.headings(wide).into_iter().map(|heading| heading.text.to_owned()).collect();
-        return Ok((headings, order.iter().map(|row| items.cells(*row, wide)).collect()));
+        let all = items.headings(wide);
+        let is_shown = |heading: &&Heading| !hidden.contains(&heading.text);
+        let headings = all.iter().filter(is_shown).map(|heading| heading.text.to_owned()).collect();
+        let rows = order.iter().map(|row| {
+            let cells = all.iter().zip(items.cells(*row, wide));
+            cells.filter(|(heading, _)| is_shown(heading)).map(|(_, cell)| cell).collect()
+        });
+        return Ok((headings, rows.collect()));
     }
     let fields: Vec<_> = order.iter().map(|row| items.fields(*row)).collect::<io::Result<_>>()?;
     let all = items.headings(true);

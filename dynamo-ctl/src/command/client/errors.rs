@@ -65,6 +65,7 @@ struct ErrorRow {
 
 impl Item for ErrorRow {
     const KIND: &str = "client-error";
+    const OPTIONAL: &[&str] = &["PROTOCOL", "ADDRESS", "TOTAL"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("CLIENT", |row| or_dash(row.who.client.as_ref())),
         Column::new("ADDRESS", |row| or_dash(row.who.address.as_ref())),

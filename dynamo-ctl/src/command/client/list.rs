@@ -16,7 +16,7 @@ use crate::units::micros_short;
 ///
 /// A client is a certificate or token at one address, over one protocol. Rates cover the last 5 to 10 seconds;
 /// errors and latency cover the last minute. Each key of a bulk request counts as a request. Each node tracks
-/// up to 256 of its busiest clients, and sums the rest as `other`. Exits 3 if some members do not respond.
+/// up to 256 of its busiest clients, and sums the rest by credential or as `other`. Exits 3 if some members do not respond.
 #[derive(Debug, Args)]
 pub(super) struct ClientList {
     /// Only the clients of this node.
@@ -151,6 +151,7 @@ impl ClientRow {
 
 impl Item for ClientRow {
     const KIND: &str = "client";
+    const OPTIONAL: &[&str] = &["TOP ERROR", "PROTOCOL", "OUT/S", "IN/S"];
     const COLUMNS: &[Column<Self>] = &[
         Column::new("CLIENT", |row| or_dash(row.who.client.as_ref())),
         Column::new("ADDRESS", |row| or_dash(row.who.address.as_ref())),
