@@ -87,6 +87,20 @@ same(errors("shop")["rate-limited", "default", None], 1)
 shell("dynamo-ctl token set shop --rate off")
 same(other.get("k"), b"v")
 
+# A command that walks a database pays for its keys, at a second each for FLUSHDB.
+other.mset(dict.fromkeys(range(600), "v"))
+sweeper_secret, sweeper = token("sweeper --rate 1")
+assert redis.Redis(port=port("redis", 1), password=sweeper_secret, db=1).flushdb()
+status, headers, _ = http("GET", KEY, None, sweeper)
+same((status, int(headers["Retry-After"]) > 1, other.dbsize()), (429, True, 0))
+shell("dynamo-ctl token revoke sweeper --yes")
+
+# Tables fit a narrow terminal, and keep every column in a pipe.
+for command, hidden in [("client list", "TOP ERROR"), ("client errors", "PROTOCOL"), ("bucket list", "SIBLINGS MAX"), ("token list", "BY")]:
+    note, *table = shell(f"script -qec 'stty cols 80; dynamo-ctl {command} -o table --color never' /dev/null </dev/null | grep -v estimates").splitlines()
+    assert hidden in note and hidden not in table[0] and max(map(len, table)) <= 80, (note, table)
+    assert hidden in shell(f"dynamo-ctl {command} -o table")
+
 # A bulk request is slowed down. Load can only make it slower.
 _, batch = token("batch --rate 20")
 same({name: row["rate"] for name, row in tokens().items()}, {"batch": 20, "cache": None, "shop": None})

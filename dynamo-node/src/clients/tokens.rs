@@ -69,6 +69,14 @@ impl Tokens {
         lock(limiter).take(rate, cost, now)
     }
 
+    /// Adds to the cost of a request that `take` has admitted.
+    pub(crate) fn add_cost(&self, name: &Name, cost: u32, now: Instant) {
+        if let Some(limiter) = self.limiters.read().unwrap_or_else(PoisonError::into_inner).get(name) {
+            let Limiter { rate, full_at } = &mut *lock(limiter);
+            *full_at = now.max(*full_at) + Duration::from_secs(cost.into()) / rate.get();
+        }
+    }
+
     /// The name of a token that has been valid since this node started.
     pub(crate) fn former_name(&self, hash: &SecretHash) -> Option<Name> {
         let names = lock(&self.names);

@@ -124,6 +124,16 @@ impl Caller {
         Ok(())
     }
 
+    /// Charges for work that an admitted request turned out to need. Only later requests are refused.
+    pub(super) fn add_cost(&self, backend: &Backend, requests: usize) {
+        if matches!(self.proof, Proof::Token(_))
+            && let Ok(declared) = backend.declared()
+            && let Some(Grant { name, .. }) = self.grant(&declared.state)
+        {
+            backend.clients().tokens.add_cost(name, requests.try_into().unwrap_or(u32::MAX), Instant::now());
+        }
+    }
+
     /// Waits until the rate limit allows one more request.
     pub(super) async fn pace(&self, backend: &Backend) {
         while let Err(RateLimited { wait, .. }) = self.charge(backend, 1) {

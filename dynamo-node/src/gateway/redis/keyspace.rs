@@ -23,6 +23,15 @@ const CURSOR_BITS: u32 = 52;
 /// Matching takes the product of the lengths of pattern and key.
 const PATTERN_BYTES_MAX: usize = 512;
 
+/// Under a rate limit, listing this many keys costs one request.
+const LISTED_KEYS_PER_REQUEST: usize = 100;
+
+async fn next_keys(database: &Database, walk: &mut Walk, limit: u32) -> Result<Option<Vec<Key>>, Error> {
+    let keys = walk.next(&database.backend, limit).await?;
+    database.caller.add_cost(&database.backend, keys.as_ref().map_or(0, Vec::len) / LISTED_KEYS_PER_REQUEST);
+    Ok(keys)
+}
+
 async fn present(database: &Database, key: &Key) -> Result<bool, Error> {
     Ok(database.look(key).await?.is_some_and(|got| !matches!(Found::of(&got), Found::Nothing)))
 }
@@ -53,7 +62,7 @@ pub(super) async fn delete(database: &Database, words: &[Bytes]) -> Outcome {
     }
 }
 
-async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
+pub(super) async fn delete_all(database: &Database, keys: &[Key]) -> Result<usize, Error> {
     let mut count = 0;
     for keys in keys.chunks(AT_ONCE) {
         count += join_all(keys.iter().map(|key| delete_one(database, key)))
@@ -72,7 +81,7 @@ async fn delete_one(database: &Database, key: &Key) -> Result<usize, Error> {
 pub(super) async fn size(database: &Database, _: &[Bytes]) -> Outcome {
     let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Integer(0)) };
     let (mut walk, mut count) = (Walk::new(&database.backend, bucket.id, None)?, 0);
-    while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
+    while let Some(keys) = next_keys(database, &mut walk, KEYS_PAGE_MAX).await? {
         count += keys.len();
     }
     Ok(Reply::number(count))
@@ -83,7 +92,7 @@ pub(super) async fn keys(database: &Database, words: &[Bytes]) -> Outcome {
     let Some(bucket) = database.existing_bucket().await? else { return Ok(Reply::Array(Vec::new())) };
     let (mut walk, mut found, mut bytes) = (Walk::new(&database.backend, bucket.id, None)?, Vec::new(), 0);
     let held = database.backend.memory.buffers.charge();
-    while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
+    while let Some(keys) = next_keys(database, &mut walk, KEYS_PAGE_MAX).await? {
         let before = bytes;
         for key in keys.into_iter().filter(|key| matches(pattern, key.as_bytes())) {
             bytes += key.as_bytes().len() + size_of::<Reply>();
@@ -137,9 +146,7 @@ pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
 
 /// The next cursor, and about `count` keys. Keys of one cursor stay together, so none is left out or comes twice.
 async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<Key>), Error> {
-    let (backend, Some(bucket)) =
-        (&database.backend, database.existing_bucket().await?.map(|bucket| bucket.id))
-    else {
+    let Some(bucket) = database.existing_bucket().await?.map(|bucket| bucket.id) else {
         return Ok((0, Vec::new()));
     };
     let cursor_of =
@@ -149,7 +156,7 @@ async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<
     };
     let mut walk = Walk::starting_at(bucket, Token(first));
     let mut found: Vec<Key> = Vec::new();
-    while let Some(keys) = walk.next(backend, count + 1).await? {
+    while let Some(keys) = next_keys(database, &mut walk, count + 1).await? {
         for key in keys {
             if let Some(last) =
                 found.last().filter(|last| found.len() >= count as usize && cursor_of(last) < cursor_of(&key))
@@ -200,12 +207,13 @@ async fn empty(databases: &[Database], words: &[Bytes]) -> Outcome {
     }
 }
 
-pub(super) async fn delete_listed(databases: &[Database], has_begun: &mut bool) -> Outcome {
+async fn delete_listed(databases: &[Database], has_begun: &mut bool) -> Outcome {
     for database in databases {
         let Some(bucket) = database.existing_bucket().await? else { continue };
         let mut walk = Walk::new(&database.backend, bucket.id, None)?;
-        while let Some(keys) = walk.next(&database.backend, KEYS_PAGE_MAX).await? {
+        while let Some(keys) = next_keys(database, &mut walk, KEYS_PAGE_MAX).await? {
             *has_begun |= !keys.is_empty();
+            database.caller.add_cost(&database.backend, keys.len());
             delete_all(database, &keys).await?;
         }
     }
