@@ -1,9 +1,11 @@
 """Conditional commands, transactions and scripts are atomic when clients of three nodes race."""
 
+import json
 from concurrent.futures import ThreadPoolExecutor
+from hashlib import sha1
 
 import redis
-from common import error_of, port, same, shell
+from common import error_of, http, port, same, shell
 
 
 def connect(node, **options):
@@ -24,6 +26,13 @@ def increment_watched(pipeline):
     pipeline.multi()
     pipeline.set("watched", count + 1)
 
+
+# An operator may have created the scripts' bucket, with siblings and with other data.
+shell("dynamo-ctl bucket set redis-scripts && dynamo-ctl put --bucket redis-scripts mine kept")
+(sha,) = {node.script_load("return 7") for node in nodes}
+same(len(json.loads(http("GET", f"/v1/buckets/redis-scripts/keys/{sha}?all")[2])["siblings"]), 1)
+first.script_flush()
+same([first.script_exists(sha), shell("dynamo-ctl get --bucket redis-scripts mine")], [[False], "kept"])
 
 # A script that was loaded through one node runs on all of them.
 ADD = first.script_load("local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('set', KEYS[1], n) return n")
@@ -66,6 +75,12 @@ assert "is read-only" in error_of(reader.script_flush)
 # A stored script is run only under its own SHA-1.
 shell(f"dynamo-ctl put --bucket redis-scripts {'0' * 40} 'return 1'")
 same(third.script_exists("0" * 40, ADD), [False, True])
+
+# EVAL stores only 1 MiB of ever-new scripts, and SCRIPT LOAD still shares after that.
+sources = [f"return {number} --{'x' * 120_000}".encode() for number in range(10)]
+same([first.eval(source, 0) for source in sources], list(range(10)))
+same(second.script_exists(*[sha1(source).hexdigest() for source in sources]), [True] * 8 + [False] * 2)
+same(second.evalsha(first.script_load(sources[9]), 0), 9)
 
 # In a linearizable bucket, DEL and EXPIRE are atomic on plainly written values too.
 shell("dynamo-ctl bucket set redis-1 --linearizable")

@@ -49,6 +49,8 @@ return cjson.encode({1, 0.1, 1e15, 'a/"\n\1\255', {a = {}}, {[1] = true, [3] = c
 local t = cjson.decode(' {"a": [1.5, null, "\\u00e9"]}') return {t.a[1] * 2, t.a[2] == cjson.null, t.a[3], (pcall(cjson.decode, '{'))}
 local t = {3, 1} table.insert(t, 1, 2) table.insert(t, 4) table.sort(t) return {table.remove(t, 1), table.remove(t), unpack(t)}
 return {math.random(1), math.random(4, 4), xpcall(function() error('a', 0) end, string.upper)}
+local x = -987654321 return {bit.band(x, 2^40 - 2, '255'), bit.bor(x, 2^31, 16), bit.bxor(x, -7), bit.bnot(x), bit.tobit(2.5)}
+local x = -987654321 return {bit.lshift(x, 31), bit.rshift(x, 36), bit.arshift(x, 4), bit.rol(x, 0), bit.bswap(x), bit.tohex(x, -4)}
 return {string.gsub(1231, 1, 7), string.match('k=v', '(%w+)=(%w+)')}
 leaked = 1
 return io

@@ -38,3 +38,10 @@ with ThreadPoolExecutor() as pool:
         same(two.getdel("taken"), str(number).encode())
         prolonged.result()
         same(three.get("taken"), None)
+
+# Plain and conditional writes take effect in the order in which they were made.
+for plain, conditional in permutations([one, two, three], 2):
+    same([plain.set("count", 5), conditional.incr("count"), two.get("count")], [True, 6, b"6"])
+    same([plain.set("count", 1), two.get("count"), conditional.incr("count")], [True, b"1", 2])
+    same([plain.delete("count"), two.get("count")], [1, None])
+    same([conditional.set("count", 9, nx=True, ex=600), plain.setnx("count", 0), two.get("count")], [True, False, b"9"])

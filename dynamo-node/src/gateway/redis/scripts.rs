@@ -1,21 +1,26 @@
 //! SCRIPT, and where scripts are kept: in each node's cache, and in a bucket through which the nodes share them.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 use std::{fmt, slice};
 
 use bytes::Bytes;
+use futures_util::future::try_join_all;
+use shared::key::Key;
+use shared::wire::client::KEYS_PAGE_MAX;
 use shared::wire::update::Expiry;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::codec::{Error, Outcome, Reply, keyword};
+use super::codec::{Error, OK, Outcome, Reply, keyword};
 use super::database::{Database, key_of};
 use super::optimistic::Queues;
-use super::{keyspace, lua};
+use super::{AT_ONCE, keyspace, lua};
 use crate::gateway::access::Access;
 use crate::gateway::backend::TIMEOUT;
+use crate::gateway::listing::Walk;
 
 /// The cache holds two generations of this size.
 const GENERATION_BYTES_MAX: usize = 4 << 20;
@@ -26,6 +31,10 @@ const ENTRY_BYTES: usize = 256;
 /// Clients load a script again after NOSCRIPT, so unused ones can expire.
 const STORED_FOR: Expiry = Expiry::After(7 * 24 * 3_600_000);
 
+/// What EVAL may store per node and period. An application that formats its data into scripts would otherwise fill the disks.
+const EVAL_BYTES_MAX: usize = 1 << 20;
+const EVAL_PERIOD: Duration = Duration::from_hours(1);
+
 /// Scripts that run at once. Each has its own memory limit.
 const WORKERS: usize = 4;
 
@@ -33,7 +42,9 @@ const WORKERS: usize = 4;
 pub(in crate::gateway) struct Scripts {
     pub(super) queues: Queues,
     cache: Mutex<Cache>,
-    workers: Semaphore,
+    /// The start of the period, and the bytes of new EVAL scripts since.
+    evaluated: Mutex<(Instant, usize)>,
+    workers: Arc<Semaphore>,
 }
 
 impl fmt::Debug for Scripts {
@@ -44,7 +55,12 @@ impl fmt::Debug for Scripts {
 
 impl Scripts {
     pub(in crate::gateway) fn new() -> Self {
-        Self { queues: Queues::default(), cache: Mutex::default(), workers: Semaphore::new(WORKERS) }
+        Self {
+            queues: Queues::default(),
+            cache: Mutex::default(),
+            evaluated: Mutex::new((Instant::now(), 0)),
+            workers: Arc::new(Semaphore::new(WORKERS)),
+        }
     }
 
     /// Keeps Lua off the threads that serve connections.
@@ -53,8 +69,23 @@ impl Scripts {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
         let busy = |_| Error("TRYAGAIN too many scripts are running; nothing was written [busy]".to_owned());
-        let _worker = timeout(TIMEOUT, self.workers.acquire()).await.map_err(busy)?;
+        let worker = timeout(TIMEOUT, Arc::clone(&self.workers).acquire_owned()).await.map_err(busy)?;
+        // The thread holds the permit, because it runs on if this future is dropped.
+        let work = move || {
+            let _worker = worker;
+            work()
+        };
         spawn_blocking(work).await.map_err(|_| Error::new("the script was interrupted; nothing was written"))
+    }
+
+    /// Counts a new script of an EVAL, and says whether it may be stored.
+    fn admit(&self, source: &[u8]) -> bool {
+        let (since, bytes) = &mut *self.evaluated.lock().unwrap_or_else(PoisonError::into_inner);
+        if since.elapsed() >= EVAL_PERIOD {
+            (*since, *bytes) = (Instant::now(), 0);
+        }
+        *bytes = bytes.saturating_add(source.len() + ENTRY_BYTES);
+        *bytes <= EVAL_BYTES_MAX
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {
@@ -98,10 +129,30 @@ pub(super) async fn find(database: &Database, sha: &[u8]) -> Result<Option<Bytes
     if let Some(source) = scripts.cache().get(&sha) {
         return Ok(Some(source));
     }
-    let stored = database.of_scripts().peek(&key_of(slice::from_ref(&sha))?).await?;
-    // Other clients can write to the bucket.
-    let source = stored.map(|entry| entry.value.0).filter(|source| lua::sha1_hex(source) == sha);
+    let source = stored(&database.of_scripts(), &key_of(slice::from_ref(&sha))?).await?;
     Ok(source.inspect(|source| scripts.cache().insert(&sha, source)))
+}
+
+/// The script under a key. Other clients can write to the bucket, so a value counts only under its own SHA-1.
+async fn stored(store: &Database, key: &Key) -> Result<Option<Bytes>, Error> {
+    let siblings = store.look(key).await?.into_iter().flat_map(|got| got.siblings);
+    let mut values = siblings.filter_map(|sibling| Some(sibling.value?.0));
+    Ok(values.find(|source| name_of(source).is_ok_and(|sha| sha == key.as_bytes())))
+}
+
+/// Deletes nothing but scripts, since the client's token need not cover their bucket.
+async fn flush(store: &Database) -> Outcome {
+    let Some(bucket) = store.existing_bucket().await? else { return Ok(OK) };
+    let mut walk = Walk::new(&store.backend, bucket.id, None)?;
+    while let Some(keys) = walk.next(&store.backend, KEYS_PAGE_MAX).await? {
+        for keys in keys.chunks(AT_ONCE) {
+            let found = try_join_all(keys.iter().map(|key| stored(store, key))).await?;
+            let scripts: Vec<_> =
+                keys.iter().zip(found).filter_map(|(key, source)| source.map(|_| key.clone())).collect();
+            keyspace::delete_all(store, &scripts).await?;
+        }
+    }
+    Ok(OK)
 }
 
 /// Makes the script of an EVAL available to EVALSHA.
@@ -110,7 +161,9 @@ pub(super) async fn remember(database: &Database, source: &Bytes) -> Result<(), 
     if database.backend.scripts.cache().get(&sha).is_none() {
         cache(database, &sha, source).await?;
         // EVAL itself works without the shared copy.
-        drop(share(database, &sha, source).await);
+        if database.backend.scripts.admit(source) {
+            drop(share(database, &sha, source).await);
+        }
     }
     Ok(())
 }
@@ -131,7 +184,12 @@ async fn share(database: &Database, sha: &Bytes, source: &Bytes) -> Result<(), E
     if database.may(Access::Write).is_err() {
         return Ok(());
     }
-    database.of_scripts().set(&key_of(slice::from_ref(sha))?, source.clone(), STORED_FOR).await
+    let (store, key) = (database.of_scripts(), key_of(slice::from_ref(sha))?);
+    // If an operator created the bucket with siblings, every load would otherwise add one.
+    if let Ok(Some(entry)) = store.peek(&key).await {
+        store.has_seen(&key, entry.context);
+    }
+    store.set(&key, source.clone(), STORED_FOR).await
 }
 
 pub(super) async fn script(database: &Database, words: &[Bytes]) -> Outcome {
@@ -152,7 +210,7 @@ pub(super) async fn script(database: &Database, words: &[Bytes]) -> Outcome {
         }
         ("FLUSH", _) => {
             keyspace::check_flush(&[], rest).and(database.may(Access::Write))?;
-            let outcome = keyspace::delete_listed(&[database.of_scripts()], &mut false).await;
+            let outcome = flush(&database.of_scripts()).await;
             *database.backend.scripts.cache() = Cache::default();
             outcome
         }

@@ -130,6 +130,7 @@ fn natives(lua: &Lua, budget: &Rc<Budget>) -> mlua::Result<Table> {
     define!("caught", caught);
     define!("spend", |_, budget: &Budget, steps| budget.spend(steps));
     natives.raw_set("sha1hex", lua.create_function(|_, text: LuaString| Ok(sha1_hex(&text.as_bytes())))?)?;
+    natives.raw_set("band", lua.create_function(|_, (left, right): (i32, i32)| Ok(left & right))?)?;
     natives.raw_set("null", Value::NULL)?;
     natives.raw_set("seed", getrandom::u32().unwrap_or(0))?;
     Ok(natives)

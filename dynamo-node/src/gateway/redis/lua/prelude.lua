@@ -136,6 +136,35 @@ end
 
 -- The libraries of Redis
 
+-- Adding 1.5 * 2 ^ 52 rounds to an integer.
+local function tobit(x) return (x + 1.5 * 2 ^ 52 - 1.5 * 2 ^ 52 + 2 ^ 31) % 2 ^ 32 - 2 ^ 31 end
+
+local function folding(combine)
+  local function fold(x, y, ...)
+    if not y then return tobit(x) end
+    return fold(combine(tobit(x), tobit(y)), ...)
+  end
+  return fold
+end
+
+local function power(n) return 2 ^ (tobit(n) % 32) end
+
+bit = { tobit = tobit, band = folding(native.band) }
+bit.bor = folding(function(x, y) return x + y - native.band(x, y) end)
+bit.bxor = folding(function(x, y) return x + y - 2 * native.band(x, y) end)
+function bit.bnot(x) return -1 - tobit(x) end
+function bit.lshift(x, n) return tobit(tobit(x) * power(n) % 2 ^ 32) end
+function bit.rshift(x, n) return tobit(floor(tobit(x) % 2 ^ 32 / power(n))) end
+function bit.arshift(x, n) return floor(tobit(x) / power(n)) end
+function bit.rol(x, n) return bit.bor(bit.lshift(x, n), bit.rshift(x, -n)) end
+function bit.ror(x, n) return bit.rol(x, -n) end
+function bit.bswap(x) return bit.band(bit.rol(x, 8), 0x00ff00ff) + bit.band(bit.ror(x, 8), 0xff00ff00) end
+
+function bit.tohex(x, digits)
+  digits = tobit(digits or 8)
+  return sub((digits < 0 and "%08X" or "%08x"):format(tobit(x) % 2 ^ 32), 9 - math.min(abs(digits), 8))
+end
+
 cjson = { null = native.null }
 function cjson.encode(value) return native.encode(value) end
 function cjson.decode(text) return native.decode(text) end

@@ -17,7 +17,7 @@ fn assert_fails(source: &str, expected: &str) {
 
 #[test]
 fn only_harmless_globals_exist() {
-    let names = "ARGV KEYS _G _VERSION assert cjson error getmetatable ipairs math next pairs pcall rawequal rawget rawset redis select \
+    let names = "ARGV KEYS _G _VERSION assert bit cjson error getmetatable ipairs math next pairs pcall rawequal rawget rawset redis select \
                  setmetatable string table tonumber tostring type unpack xpcall";
     let list = "local all = {} for name in pairs(_G) do table.insert(all, name) end table.sort(all) return table.concat(all, ' ')";
     assert_eq!(eval(list), Ok(Reply::text(names)));
