@@ -8,7 +8,6 @@ use std::collections::VecDeque;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::conditional::{RoundPhase, RoundStep};
-use shared::wire::rpc::Answer;
 
 use super::batch::{Draft, would_write};
 use super::poll::{Poll, Status};
@@ -36,6 +35,9 @@ const PHASE_US_MAX: u64 = 50_000;
 const STALLS_MAX: u32 = 4;
 const STALL_US: u64 = 100_000;
 
+/// The longest that a winner's response waits for those of the losers.
+const HOLD_MS_MAX: u64 = 50;
+
 #[derive(Debug, Default)]
 enum State {
     #[default]
@@ -52,6 +54,9 @@ pub(in crate::coordinator) struct Proposer {
     state: State,
     batch: Vec<Waiter>,
     queue: VecDeque<Waiter>,
+    /// Decided requests whose responses wait for the next round, or until `held_until`.
+    held: Vec<(Waiter, Evaluated)>,
+    held_until: Instant,
     /// No request ends earlier.
     deadline: Instant,
     /// Counts phases.
@@ -75,6 +80,8 @@ impl Proposer {
             state: State::Idle,
             batch: Vec::new(),
             queue: VecDeque::new(),
+            held: Vec::new(),
+            held_until: Instant(u64::MAX),
             deadline: Instant(u64::MAX),
             serial: 0,
             highest: Ballot::default(),
@@ -95,10 +102,13 @@ impl Proposer {
         self.batch.len() + self.queue.len()
     }
 
-    /// Fails all requests.
+    /// Fails all undecided requests.
     pub(in crate::coordinator) fn end(&self, cx: &mut Context<'_>, state_version: u64, failure: &Failure) {
         for (caller, failure) in self.batch.iter().chain(&self.queue).map(|waiter| waiter.ending(failure)) {
             cx.answer(caller, state_version, Err(failure));
+        }
+        for (waiter, evaluated) in &self.held {
+            cx.answer(waiter.caller, state_version, evaluated.result.clone());
         }
     }
 
@@ -129,7 +139,14 @@ impl Proposer {
             (_, state) => self.state = state,
         }
         self.expire(cx, view);
-        self.advance(cx, view)
+        let step = self.advance(cx, view);
+        match step {
+            Step::Wait(wake) if cx.now.monotonic < self.held_until => Step::Wait(wake.min(self.held_until)),
+            _ => {
+                self.release(cx, view);
+                step
+            }
+        }
     }
 
     /// Takes every step that needs no further response.
@@ -350,22 +367,30 @@ impl Proposer {
             && !self.batch.iter().any(Waiter::may_have_written)
     }
 
-    /// Keeps compare-and-swap fair. Losers would always learn a version that the last winner, queued behind them, is about
-    /// to replace. So they wait for one more round, and then hear before the winner.
+    /// Keeps compare-and-swap fair. A winner that learnt the new version first would win every round, so it hears after
+    /// the losers, including those that are still queued.
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>, results: Vec<Evaluated>) -> State {
-        let mut answers: Vec<_> = self.batch.drain(..).zip(results).collect();
-        answers.sort_by_key(|(_, evaluated)| evaluated.writes);
-        let defers = !self.queue.is_empty() && answers.iter().all(|(_, evaluated)| !evaluated.writes);
-        for (waiter, evaluated) in answers {
-            let has_lost = matches!(&evaluated.result, Ok(Answer::Updated(updated)) if !updated.is_applied);
-            if defers && has_lost && !waiter.was_deferred {
-                self.queue.push_back(waiter.deferred());
+        let mut winners = Vec::new();
+        for (waiter, evaluated) in self.batch.drain(..).zip(results) {
+            if evaluated.writes && waiter.is_swap() {
+                winners.push((waiter, evaluated));
             } else {
                 waiter.answer(cx, view, &self.row, evaluated);
             }
         }
+        self.release(cx, view);
+        let is_contended = !winners.is_empty() && self.queue.iter().any(Waiter::is_swap);
+        (self.held, self.held_until) = (winners, cx.now.monotonic.plus_ms(HOLD_MS_MAX));
+        if !is_contended || self.deadline <= self.held_until {
+            self.release(cx, view);
+        }
         (self.preemptions, self.stalls) = (0, 0);
         State::Idle
+    }
+
+    fn release(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.held.drain(..).for_each(|(waiter, evaluated)| waiter.answer(cx, view, &self.row, evaluated));
+        self.held_until = Instant(u64::MAX);
     }
 
     /// Owners that miss the commit get the record by hinted handoff.

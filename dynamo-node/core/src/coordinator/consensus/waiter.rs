@@ -41,7 +41,7 @@ pub(super) struct Evaluated {
 /// A request that waits for a decision.
 #[derive(Debug)]
 pub(in crate::coordinator) struct Waiter {
-    caller: Caller,
+    pub(super) caller: Caller,
     pub(super) named: Named,
     pub(super) task: Task,
     pub(super) settings: Settings,
@@ -49,7 +49,6 @@ pub(in crate::coordinator) struct Waiter {
     /// The proposals that contain it. Another proposer may complete any of them.
     pub(super) attempts: Vec<(Ballot, Evaluated)>,
     pub(super) was_queued: bool,
-    pub(super) was_deferred: bool,
     pub(super) retries: u32,
     /// `None` unless it is traced.
     pub(super) events: Option<Vec<RoundEvent>>,
@@ -102,7 +101,6 @@ impl Waiter {
             deadline,
             attempts,
             was_queued: false,
-            was_deferred: false,
             retries: 0,
             events,
             stopwatch,
@@ -121,9 +119,10 @@ impl Waiter {
         if let Stamping::Backdated(origin) = self.named.stamping { Some(origin.wall_ms) } else { None }
     }
 
-    /// The same for another round, after it was decided that it wrote nothing.
-    pub(super) fn deferred(self) -> Self {
-        Self { attempts: Vec::new(), was_deferred: true, ..self }
+    /// Whether it is an untraced update with a precondition.
+    pub(super) fn is_swap(&self) -> bool {
+        self.events.is_none()
+            && matches!(&self.task, Task::Update(update) if !update.preconditions.is_empty())
     }
 
     pub(super) fn may_have_written(&self) -> bool {
