@@ -122,6 +122,7 @@ fn it_is_small_and_names_no_place_of_the_machine_that_recorded_it() {
 #[test]
 fn the_readme_shows_a_screen_of_the_demo() {
     let mut play = Play::new();
+    play.app.settings.objective_us = play.app.settings.thresholds.objective_ms * 1_000;
     play.until(|_, _| false);
     let screen = screen_of(&play.app, 100, 24);
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md");
