@@ -58,6 +58,12 @@ for commands in [["WATCH a", "WATCH b", "MULTI", "DEL a"], ["WATCH a", "MULTI", 
     assert "WATCH across keys" in str(list(map(str, replies))) and "discarded" in str(replies[-1]), replies
     same(client.exists("a", "b"), 2)
 
+# A key that was created and deleted again has changed.
+ask(link, "WATCH brief")
+same([client.set("brief", 1), client.delete("brief")], [True, 1])
+same([ask(link, command) for command in ["MULTI", "INCR brief", "EXEC"]][-1], None)
+same([ask(link, command) for command in ["WATCH brief", "MULTI", "DEL brief", "EXEC"]][-1], [0])
+
 # More commands and more bytes than one update carries.
 many, large = client.pipeline(), b"x" * 700_000
 for _ in range(300):

@@ -25,6 +25,7 @@ use shared::quorum::Quorum;
 use shared::token::Partitions;
 use shared::wire::admin::{Admin, AdminResult, Init, InitMember};
 use shared::wire::client::{Get, Got, Put, Written};
+use shared::wire::control::{Extension, Query, QueryResult, Report};
 use shared::wire::look::{Look, LookResult, NodeStatus, Seen, Whoami};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::{self, Plane};
@@ -368,6 +369,19 @@ impl Caller {
                 return status;
             }
             assert!(Instant::now() < deadline, "not in time: {what}; {status:#?}");
+            pause().await;
+        }
+    }
+
+    /// Waits until the bucket usage is exact.
+    pub(crate) async fn await_usage(&self) {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let report: QueryResult = self.ask(&Extension::new(Query::BucketUsage)).await;
+            if matches!(&report, Ok(Report::BucketUsage(usage)) if !usage.is_estimate) {
+                return;
+            }
+            assert!(Instant::now() < deadline, "still counting: {report:?}");
             pause().await;
         }
     }

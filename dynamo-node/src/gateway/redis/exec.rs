@@ -58,8 +58,8 @@ impl Plan {
     }
 
     /// Makes the commands that follow, all on this key, depend on its version.
-    pub(super) fn require(&mut self, database: Database, target: Target, version: Version) {
-        self.stages.push(Stage::Keys([(target, Group::new(&Arc::new(database), Some(version)))].into()));
+    pub(super) fn require(&mut self, database: &Arc<Database>, target: Target, version: Version) {
+        self.stages.push(Stage::Keys([(target, Group::new(database, Some(version)))].into()));
     }
 
     /// Adds the next command. One about the connection runs at once.

@@ -14,7 +14,7 @@ use super::database::{Database, key_of};
 use super::exec::Plan;
 use super::session::{Session, selected};
 use super::table::{Command, Run};
-use super::watch::{Target, Watch, across_keys};
+use super::watch::{Target, Watch, across_keys, is_written_since};
 use super::{decoder, eval};
 use crate::gateway::memory::{Charge, Exhausted, Pool};
 
@@ -40,7 +40,7 @@ impl Transaction {
         let charge = database.backend.memory.buffers.charge();
         let watch = std::mem::take(&mut *database.watch());
         let (target, aborted) = match &watch {
-            Watch::Key(target, _) => (Some(target.clone()), None),
+            Watch::Key(target, ..) => (Some(target.clone()), None),
             Watch::Failed(error) => (None, Some(discarded(Some(error)))),
             Watch::Nothing | Watch::Changed => (None, None),
         };
@@ -105,17 +105,27 @@ impl Transaction {
     pub(super) fn execute(self, session: &mut Session) -> Result<BoxFuture<'static, Outcome>, Error> {
         self.aborted.map_or(Ok(()), Err)?;
         let mut plan = Plan::new(&self.database, self.charge);
+        let mut absent = None;
         match self.watch {
             Watch::Changed => return Ok(ready(Ok(Reply::NullArray)).boxed()),
-            Watch::Key(target, version) => {
-                plan.require(self.database.other(target.0).ok_or_else(across_keys)?, target, version);
+            Watch::Key(target, version, clock) => {
+                let database = Arc::new(self.database.other(target.0).ok_or_else(across_keys)?);
+                plan.require(&database, target.clone(), version);
+                absent = version.is_absent().then_some((database, target.1, clock));
             }
             Watch::Nothing | Watch::Failed(_) => {}
         }
         for (command, arguments) in self.queued {
             plan.add(session, command, arguments).map_err(|error| discarded(Some(&error)))?;
         }
-        Ok(plan.run().boxed())
+        Ok(Box::pin(async move {
+            match absent {
+                Some((database, key, clock)) if is_written_since(&database, &key, &clock).await? => {
+                    Ok(Reply::NullArray)
+                }
+                _ => plan.run().await,
+            }
+        }))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use shared::key::Key;
+use shared::wire::client::ClockEntry;
 use shared::wire::update::Version;
 
 use super::codec::{Error, OK, Outcome};
@@ -14,7 +15,7 @@ pub(super) type Target = (usize, Key);
 pub(super) enum Watch {
     #[default]
     Nothing,
-    Key(Target, Version),
+    Key(Target, Version, Vec<ClockEntry>),
     /// The connection has read another version since, be it newer or stale.
     Changed,
     /// The client may have sent its transaction before reading this error.
@@ -24,7 +25,7 @@ pub(super) enum Watch {
 impl Watch {
     /// Takes note of a read on this connection.
     pub(super) fn observe(&mut self, number: usize, key: &Key, version: impl FnOnce() -> Version) {
-        if matches!(self, Self::Key(target, watched) if (target.0, &target.1) == (number, key) && *watched != version())
+        if matches!(self, Self::Key(target, watched, _) if (target.0, &target.1) == (number, key) && *watched != version())
         {
             *self = Self::Changed;
         }
@@ -41,14 +42,28 @@ async fn start(database: &Database, words: &[Bytes]) -> Outcome {
         return Err(across_keys());
     }
     database.backend.check_updates()?;
-    let version = database.look(&key).await?.as_ref().map_or_else(Version::absent, Version::of);
+    let got = database.look(&key).await?;
+    let version = got.as_ref().map_or_else(Version::absent, Version::of);
     let target = (database.number, key);
     match &mut *database.watch() {
-        watch @ Watch::Nothing => *watch = Watch::Key(target, version),
-        Watch::Key(watched, _) if *watched != target => return Err(across_keys()),
+        watch @ Watch::Nothing => {
+            *watch = Watch::Key(target, version, got.map(|got| got.clock).unwrap_or_default())
+        }
+        Watch::Key(watched, ..) if *watched != target => return Err(across_keys()),
         _ => {}
     }
     Ok(OK)
+}
+
+/// All absent keys share one version, so only the clock shows that one was created and deleted again.
+pub(super) async fn is_written_since(
+    database: &Database,
+    key: &Key,
+    clock: &[ClockEntry],
+) -> Result<bool, Error> {
+    let is_known =
+        |new: &ClockEntry| clock.iter().any(|old| old.actor == new.actor && old.counter >= new.counter);
+    Ok(database.look(key).await?.is_some_and(|got| !got.clock.iter().all(is_known)))
 }
 
 pub(super) fn across_keys() -> Error {
