@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use dynamo_core::durable::{Durable, Me, Recovery, next_boot};
 use dynamo_core::node::Node;
+use dynamo_core::ring::Ring;
 use dynamo_core::state::Edition;
 use dynamo_core::time::Now;
 use shared::id::{Boot, ClusterId, Name, NodeId};
@@ -41,6 +42,8 @@ pub struct Machine {
     pub lacks_data: bool,
     /// What every other machine held when this one's node started.
     pub(crate) held_by_others: Vec<(usize, Snapshot)>,
+    /// The ring that was in force then.
+    pub(crate) ring_at_start: Option<Ring>,
     /// Whether its disk was ever replaced: by an empty one, or by an old copy.
     pub was_wiped: bool,
     /// Whether its disk was replaced since everybody was last seen to hold the same, so that it may lack what it once acknowledged.
@@ -86,6 +89,7 @@ impl Machine {
             copy: None,
             lacks_data: false,
             held_by_others: Vec::new(),
+            ring_at_start: None,
             was_wiped: false,
             may_lack_data: false,
             was_ahead: false,

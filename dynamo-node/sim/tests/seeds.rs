@@ -132,3 +132,10 @@ fn a_joiner_that_abstains_does_not_record_a_data_loss() {
     let report = run(Options::of_seed(490_000_486).focused_on_updates(), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// A restarted node caught up with an old owner. The move then ended, and the new owners had an unacknowledged write.
+#[test]
+fn a_comparison_with_the_old_owners_counts_after_the_move_has_ended() {
+    let report = run_seed(491_001_766);
+    assert!(report.violations.is_empty(), "{report}");
+}

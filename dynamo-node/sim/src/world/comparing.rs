@@ -24,6 +24,7 @@ impl World {
         let others = (0..self.machines.len()).filter(|&other| other != position);
         let held_by_others = others.map(|other| (other, self.clocks_at(other))).collect();
         self.machine_mut(position).held_by_others = held_by_others;
+        self.machine_mut(position).ring_at_start = Some(self.in_force().ring.clone());
     }
 
     /// A machine's disk is another now: nobody can learn from it any more what it held before.
@@ -72,7 +73,10 @@ impl World {
                     && machine.held_by_others.iter().filter(caught_up).count() >= usize::from(needed)
             };
             // It may have been compared before the partition was handed over. Until that is done, writes need W of the old owners too.
-            !is_enough(state.placed(partition).readers()) && !is_enough(state.ring.owners(partition))
+            // The move may even have ended while the node was catching up in other partitions.
+            let mut rings = machine.ring_at_start.iter().chain([&state.ring]);
+            !is_enough(state.placed(partition).readers())
+                && !rings.any(|ring| is_enough(ring.owners(partition)))
         });
         if let Some(partition) = wrong.filter(|_| !self.was_damaged && self.cut_rows.is_empty()) {
             let what = format!(
