@@ -332,10 +332,16 @@ fn is_member(node: &NodeView) -> bool {
     matches!(node.status, Status::Joining | Status::Active | Status::Leaving)
 }
 
-/// Whoever answered, then whoever did not, then every other member.
+/// Whoever answered, then whoever did not, then every other member. Among those that answered, joining and leaving
+/// members come last: one that loses its membership during a change never reports the outcome.
 fn order(answered: Vec<SocketAddr>, asked: &[SocketAddr], view: &ClusterView) -> Vec<SocketAddr> {
     let members = view.nodes.iter().filter(|node| is_member(node)).map(|node| node.address);
     let mut order = answered;
+    order.sort_by_key(|address| {
+        view.nodes
+            .iter()
+            .any(|node| node.address == *address && matches!(node.status, Status::Joining | Status::Leaving))
+    });
     for address in asked.iter().copied().chain(members) {
         if !order.contains(&address) {
             order.push(address);
@@ -372,6 +378,14 @@ mod tests {
         let view = sample::view();
         let order = order(vec![address(7402)], &[address(7401), address(7402), address(9000)], &view);
         assert_eq!(order, [7402, 7401, 9000, 7403].map(address), "node-4 waits, and cannot say");
+    }
+
+    #[test]
+    fn a_joiner_is_asked_after_the_active_members_that_answered() {
+        let mut view = sample::view();
+        view.nodes[0].status = Status::Joining;
+        let [joiner, active] = [0, 1].map(|place| view.nodes[place].address);
+        assert_eq!(order(vec![joiner, active], &[], &view)[..2], [active, joiner]);
     }
 
     #[test]

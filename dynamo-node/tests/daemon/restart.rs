@@ -121,8 +121,6 @@ async fn a_node_ends_when_it_is_told_to_though_its_disk_does_not_answer() {
     while std::net::UdpSocket::bind(fixture.address(1)).is_ok() {
         crate::fixture::pause().await;
     }
-    // Otherwise the next start would count the keys, which opens every table.
-    fixture.observer(1).await.await_usage().await;
     node.signal(Signal::TERM);
     assert_eq!(node.code().await, Some(0));
 }
@@ -139,6 +137,8 @@ async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() 
     for key in &keys {
         client.put(bucket, key, Some(&value), None).await.unwrap();
     }
+    // Otherwise the next start would count the keys, which opens every table.
+    fixture.observer(1).await.await_usage().await;
     node.signal(Signal::TERM);
     assert_eq!(node.code().await, Some(0));
 
