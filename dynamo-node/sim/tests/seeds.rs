@@ -139,3 +139,10 @@ fn a_comparison_with_the_old_owners_counts_after_the_move_has_ended() {
     let report = run_seed(491_001_766);
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// Two owners' clocks were an hour ahead when the third's was set ahead too, so they rightly purged an expired value.
+#[test]
+fn a_value_that_has_expired_on_every_owner_s_clock_is_not_owed() {
+    let report = run(Options::of_seed(494_000_204).rougher(), Trace::default());
+    assert!(report.violations.is_empty(), "{report}");
+}

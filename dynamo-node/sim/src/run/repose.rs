@@ -80,6 +80,7 @@ impl Run {
         let mut owners =
             members.iter().filter(|&&member| owners.is_some_and(|owners| owners.contains(member)));
         let is_excused = owners.all(|&owner| self.world.machine(owner).clock.wall_offset_ms > HOUR_MS / 2);
+        self.world.machine_mut(wrong).was_ahead |= is_excused;
         let write = self.workload.history.writes.len();
         let lives_ms = Some(HOUR_MS.unsigned_abs());
         let deed =
