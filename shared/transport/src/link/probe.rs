@@ -57,7 +57,13 @@ impl ProbingSocket {
         let mut contents = header.concat();
         contents.resize(bytes.clamp(contents.len(), BYTES_MAX), 0);
         // A probe that cannot be sent counts as lost.
-        _ = self.try_send(&Transmit { destination, ecn: None, contents: &contents, segment_size: None, src_ip });
+        _ = self.try_send(&Transmit {
+            destination,
+            ecn: None,
+            contents: &contents,
+            segment_size: None,
+            src_ip,
+        });
     }
 
     fn inspect(&self, datagram: &[u8], meta: &RecvMeta) {
