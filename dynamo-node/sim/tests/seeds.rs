@@ -146,3 +146,10 @@ fn a_value_that_has_expired_on_every_owner_s_clock_is_not_owed() {
     let report = run(Options::of_seed(494_000_204).rougher(), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// A wiped member gained a partition from three of its four old owners, while the fourth alone had a write.
+#[test]
+fn a_partition_that_a_wiped_member_gains_needs_only_its_transfer() {
+    let report = run_seed(493_004_439);
+    assert!(report.violations.is_empty(), "{report}");
+}

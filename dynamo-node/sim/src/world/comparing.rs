@@ -64,14 +64,21 @@ impl World {
             needed = (needed + 1).min(state.quorum.n() - 1);
         }
         let wrong = state.answered_by(machine.me.node).find(|&partition| {
-            let is_enough = |owners: &[NodeId]| {
+            let sources = |owners: &[NodeId]| {
                 let caught_up = |(other, snapshot): &&(usize, Snapshot)| {
                     owners.contains(&self.machine(*other).me.node)
                         && self.holds_all_of(position, partition, snapshot)
                 };
-                owners.contains(&machine.me.node)
-                    && machine.held_by_others.iter().filter(caught_up).count() >= usize::from(needed)
+                machine.held_by_others.iter().filter(caught_up).count()
             };
+            let is_enough = |owners: &[NodeId]| {
+                owners.contains(&machine.me.node) && sources(owners) >= usize::from(needed)
+            };
+            // A partition that it has gained since its start comes from N-W+1 old owners (rule P14).
+            let spare = usize::from(state.quorum.n() - state.quorum.w());
+            if machine.ring_at_start.as_ref().is_some_and(|ring| sources(ring.owners(partition)) > spare) {
+                return false;
+            }
             // It may have been compared before the partition was handed over. Until that is done, writes need W of the old owners too.
             // The move may even have ended while the node was catching up in other partitions.
             let mut rings = machine.ring_at_start.iter().chain([&state.ring]);
