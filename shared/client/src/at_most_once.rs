@@ -1,4 +1,4 @@
-//! Failover for updates, which nodes do not deduplicate (rule P17).
+//! Failover for updates, which nodes do not deduplicate (rules P17, P18).
 //!
 //! An update goes to one node at a time, and to the next only after a failure that wrote nothing. Silence
 //! leaves its outcome unknown, so a harmless probe first finds a node that is alive.

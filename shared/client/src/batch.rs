@@ -13,7 +13,7 @@ use shared::key::{Key, Value};
 use shared::map::ClusterMap;
 use shared::token::Token;
 use shared::wire::client::{Got, Put, Written};
-use shared::wire::rpc::{Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Origin, Stamping, Verb};
+use shared::wire::rpc::{Answer, BATCH_ITEMS_MAX, BatchItem, BatchOutcome, Options, Origin, Stamping, Verb};
 use tokio::time::Instant;
 
 use crate::client::{Client, outcome_unknown, request_id};
@@ -22,6 +22,7 @@ use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
 use crate::request::call::{Call, Completed};
 use crate::request::route;
+use crate::types::any_type;
 
 /// A request ends with the value that reaches so many bytes.
 const VALUE_BYTES_MAX: usize = 1 << 20;
@@ -77,6 +78,7 @@ struct Group {
 struct Batch<'a> {
     client: &'a Client,
     map: &'a ClusterMap,
+    options: Options,
     sent_ms: u64,
     deadline: Instant,
 }
@@ -90,6 +92,24 @@ impl Client {
         keys: &[(Name, Key)],
         options: &GetOptions,
     ) -> Vec<Result<Got, ClientError>> {
+        self.read_batch(keys, options, Options::default()).await
+    }
+
+    /// Like [`Client::get_batch`], but also reads sets and maps, as [`Client::get_any`] does.
+    pub async fn get_any_batch(
+        &self,
+        keys: &[(Name, Key)],
+        options: &GetOptions,
+    ) -> Vec<Result<Got, ClientError>> {
+        self.read_batch(keys, options, any_type()).await
+    }
+
+    async fn read_batch(
+        &self,
+        keys: &[(Name, Key)],
+        options: &GetOptions,
+        accepted: Options,
+    ) -> Vec<Result<Got, ClientError>> {
         let (mut gets, mut items) = (Vec::new(), Vec::new());
         for (bucket, key) in keys {
             let get = self.get_of(bucket, key, options).await.map(|(_, get)| get);
@@ -101,12 +121,12 @@ impl Client {
             gets.push(get);
         }
         let map = self.map();
-        let batch = &Batch::new(self, &map, options.timeout);
+        let batch = &Batch { options: accepted, ..Batch::new(self, &map, options.timeout) };
         let attempts = batch.attempt(items).await;
         join_all(gets.into_iter().zip(attempts).map(|(get, attempted)| async move {
             match attempted.outcome {
                 Some(BatchOutcome::Got(got)) => Ok(got),
-                _ => Box::pin(self.send_get(batch.map, get?, batch.deadline)).await,
+                _ => Box::pin(self.send_get(batch.map, get?, accepted, batch.deadline)).await,
             }
         }))
         .await
@@ -146,7 +166,13 @@ impl Client {
 
 impl<'a> Batch<'a> {
     fn new(client: &'a Client, map: &'a ClusterMap, timeout: Option<Duration>) -> Self {
-        Self { client, map, sent_ms: now_ms(), deadline: client.deadline(timeout) }
+        Self {
+            client,
+            map,
+            options: Options::default(),
+            sent_ms: now_ms(),
+            deadline: client.deadline(timeout),
+        }
     }
 
     /// Sends the items to their owners. `None` keeps the place of an invalid item.
@@ -193,7 +219,8 @@ impl<'a> Batch<'a> {
         let nodes = route::owners_and_others(self.map, self.map.partitions.of(group.token));
         // Half of the time is left for retries.
         let deadline = self.deadline - (self.deadline - Instant::now()) / 2;
-        let call = Call::new(RequestId(0), self.sent_ms, Verb::Batch(group.items));
+        let call =
+            Call { options: self.options, ..Call::new(RequestId(0), self.sent_ms, Verb::Batch(group.items)) };
         let (outcomes, maybe_done) = match self.client.run(call, nodes, deadline).await {
             Ok(Completed { answer: Answer::Batch(outcomes), maybe_done_elsewhere, .. })
                 if outcomes.len() == group.positions.len() =>

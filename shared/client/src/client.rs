@@ -100,19 +100,23 @@ impl Client {
     }
 
     /// Reads all siblings of a key. A missing key has no siblings, but still has a context.
+    ///
+    /// A counter is one sibling with its decimal value. A set or a map is an error: see [`types`](crate::types).
     pub async fn get(&self, bucket: &Name, key: &Key, options: &GetOptions) -> Result<Got, ClientError> {
         let deadline = self.deadline(options.timeout);
         let (map, get) = self.get_of(bucket, key, options).await?;
-        self.send_get(&map, get, deadline).await
+        self.send_get(&map, get, Options::default(), deadline).await
     }
 
     pub(crate) async fn send_get(
         &self,
         map: &ClusterMap,
         get: Get,
+        options: Options,
         deadline: Instant,
     ) -> Result<Got, ClientError> {
-        match self.ask(map, Token::of(get.bucket, &get.key), call(Verb::Get(get))?, deadline).await? {
+        let token = Token::of(get.bucket, &get.key);
+        match self.ask(map, token, Call { options, ..call(Verb::Get(get))? }, deadline).await? {
             Completed { answer: Answer::Got(got), .. } => Ok(got),
             other => Err(strange(&other)),
         }
@@ -258,7 +262,7 @@ impl Client {
         Err(ClientError::UnknownBucket { name: name.clone(), near: near(name.as_str(), &known), known })
     }
 
-    async fn ask(
+    pub(crate) async fn ask(
         &self,
         map: &ClusterMap,
         token: Token,
@@ -291,10 +295,9 @@ impl Client {
         &self,
         map: &ClusterMap,
         token: Token,
-        verb: &Verb,
+        call: &Call,
         deadline: Instant,
     ) -> Result<Completed, ClientError> {
-        let call = call(verb.clone())?;
         let mut last = None;
         for candidate in route::owners_and_others(map, map.partitions.of(token)) {
             match self.run(call.clone(), vec![candidate], deadline).await {

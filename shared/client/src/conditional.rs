@@ -46,6 +46,7 @@ use shared::wire::update::Update;
 pub use shared::wire::update::{
     Expiry, Operation, OperationError, Output, Precondition, SetCondition, TtlCondition, Updated, Version,
 };
+use tokio::time::Instant;
 
 use crate::client::{Client, in_ms, outcome_unknown, strange};
 use crate::error::ClientError;
@@ -120,9 +121,7 @@ impl Client {
         condition: Precondition,
         options: &ConditionalOptions,
     ) -> Result<Conditional, ClientError> {
-        // A lease of under a millisecond must not become permanent.
-        let ttl_ms = options.time_to_live.map(|ttl| in_ms(ttl).max(u64::from(!ttl.is_zero())));
-        let put = Operation::Put(value, Expiry::from_time_to_live_ms(ttl_ms));
+        let put = Operation::Put(value, expiry(options.time_to_live));
         Ok(self.apply(bucket, key, vec![condition], vec![put], options).await?.into())
     }
 
@@ -149,10 +148,8 @@ impl Client {
         operations: Vec<Operation>,
         options: &ConditionalOptions,
     ) -> Result<Updated, ClientError> {
-        match self.send_update(Verb::Update, bucket, key, conditions, operations, options).await? {
-            Completed { answer: Answer::Updated(updated), .. } => Ok(updated),
-            other => Err(outcome_unknown(strange(&other))),
-        }
+        let deadline = self.deadline(options.timeout);
+        self.send_update(self.update_of(bucket, key, conditions, operations).await?, deadline).await
     }
 
     /// Like [`Client::apply`], but returns the consensus rounds. See [`UpdateTrace::result`] for the outcome.
@@ -164,22 +161,18 @@ impl Client {
         operations: Vec<Operation>,
         options: &ConditionalOptions,
     ) -> Result<UpdateTrace, ClientError> {
-        match self.send_update(Verb::TraceUpdate, bucket, key, conditions, operations, options).await? {
-            Completed { answer: Answer::UpdateTraced(trace), .. } => Ok(*trace),
-            other => Err(outcome_unknown(strange(&other))),
-        }
+        let deadline = self.deadline(options.timeout);
+        self.trace_update(self.update_of(bucket, key, conditions, operations).await?, deadline).await
     }
 
-    async fn send_update(
+    /// Resolves the bucket, and refuses values that no node would accept.
+    pub(crate) async fn update_of(
         &self,
-        verb: fn(Update) -> Verb,
         bucket: &Name,
         key: &Key,
         conditions: Vec<Precondition>,
         operations: Vec<Operation>,
-        options: &ConditionalOptions,
-    ) -> Result<Completed, ClientError> {
-        let deadline = self.deadline(options.timeout);
+    ) -> Result<Update, ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
         let bytes = operations.iter().filter_map(Operation::value).map(Value::len).max().unwrap_or(0) as u64;
         if bytes > map.value_bytes_max {
@@ -187,6 +180,35 @@ impl Client {
         }
         let mut update = Update::new(bucket, key.clone(), operations);
         update.preconditions = conditions;
-        self.send_at_most_once(&map, Token::of(bucket, key), verb(update), deadline).await
+        Ok(update)
     }
+
+    pub(crate) async fn send_update(
+        &self,
+        update: Update,
+        deadline: Instant,
+    ) -> Result<Updated, ClientError> {
+        let token = Token::of(update.bucket, &update.key);
+        match self.send_at_most_once(&self.map(), token, Verb::Update(update), deadline).await? {
+            Completed { answer: Answer::Updated(updated), .. } => Ok(updated),
+            other => Err(outcome_unknown(strange(&other))),
+        }
+    }
+
+    pub(crate) async fn trace_update(
+        &self,
+        update: Update,
+        deadline: Instant,
+    ) -> Result<UpdateTrace, ClientError> {
+        let token = Token::of(update.bucket, &update.key);
+        match self.send_at_most_once(&self.map(), token, Verb::TraceUpdate(update), deadline).await? {
+            Completed { answer: Answer::UpdateTraced(trace), .. } => Ok(*trace),
+            other => Err(outcome_unknown(strange(&other))),
+        }
+    }
+}
+
+/// Zero is no TTL, but a lease of under a millisecond must not become permanent.
+pub(crate) fn expiry(time_to_live: Option<Duration>) -> Expiry {
+    Expiry::from_time_to_live_ms(time_to_live.map(|ttl| in_ms(ttl).max(u64::from(!ttl.is_zero()))))
 }

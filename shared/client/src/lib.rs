@@ -52,7 +52,8 @@
 //! |---|---|
 //! | Connect | [`profile`], [`settings`], [`address`], [`acquaintances`] (peer cache) |
 //! | Read and write | [`client`], [`options`], [`update`], [`batch`], [`error`] |
-//! | Compare and swap, count, lock | [`conditional`] |
+//! | Counters, sets and maps | [`types`] |
+//! | Compare and swap, count exactly, lock | [`conditional`] |
 //! | List keys and conflicts | [`keys`], [`conflicts`] |
 //! | Query status | [`look`] (one node), [`census`] (all nodes) |
 //! | Diagnose | [`health`], [`findings`], [`trace`] |
@@ -90,6 +91,7 @@ pub mod shell;
 #[cfg(test)]
 mod tests;
 pub mod trace;
+pub mod types;
 pub mod update;
 
 pub use admin::Administrator;
@@ -103,6 +105,7 @@ pub use look::{Answers, Observer};
 pub use options::{DeleteOptions, GetOptions, KeysOptions, PutOptions, UpdateOptions};
 pub use profile::{Pair, Profile, ProfileError, Profiles};
 pub use settings::Settings;
+pub use types::{ConvergentOptions, TypedError};
 // The types in the signatures of reads and writes.
 pub use dynamo_transport::Settings as LinkSettings;
 pub use dynamo_transport::credentials::{Credentials, CredentialsError};

@@ -4,6 +4,7 @@ mod batches;
 mod conditional;
 mod listing;
 mod overload;
+mod types;
 
 use std::collections::BTreeSet;
 use std::net::UdpSocket;

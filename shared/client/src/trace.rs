@@ -4,14 +4,15 @@
 use shared::id::Name;
 use shared::key::{Key, Value};
 use shared::token::Token;
-use shared::wire::rpc::{Answer, Verb};
+use shared::wire::rpc::{Answer, Options, Verb};
 use shared::wire::trace::{Trace, Traced};
 use tokio::time::Instant;
 
-use crate::client::{Client, strange};
+use crate::client::{Client, call, strange};
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
-use crate::request::call::Completed;
+use crate::request::call::{Call, Completed};
+use crate::types::any_type;
 
 impl Client {
     /// Reads a key and returns a trace. A failed read also has one: see [`Trace::result`].
@@ -21,10 +22,30 @@ impl Client {
         key: &Key,
         options: &GetOptions,
     ) -> Result<Trace, ClientError> {
+        self.trace_read(bucket, key, options, Options::default()).await
+    }
+
+    /// Like [`Client::trace_get`], but also reads sets and maps, as [`Client::get_any`] does.
+    pub async fn trace_get_any(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        options: &GetOptions,
+    ) -> Result<Trace, ClientError> {
+        self.trace_read(bucket, key, options, any_type()).await
+    }
+
+    async fn trace_read(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        options: &GetOptions,
+        accepted: Options,
+    ) -> Result<Trace, ClientError> {
         let deadline = self.deadline(options.timeout);
         let (map, get) = self.get_of(bucket, key, options).await?;
         let token = Token::of(get.bucket, key);
-        self.trace(&map, token, Traced::Get(get), deadline).await
+        self.trace(&map, token, Traced::Get(get), accepted, deadline).await
     }
 
     /// Writes a value and returns a trace. A failed write also has one: see [`Trace::result`].
@@ -38,7 +59,7 @@ impl Client {
         let deadline = self.deadline(options.timeout);
         let (map, put) = self.put_of(bucket, key, Some(value), options).await?;
         let token = Token::of(put.bucket, key);
-        self.trace(&map, token, Traced::Put(put), deadline).await
+        self.trace(&map, token, Traced::Put(put), Options::default(), deadline).await
     }
 
     async fn trace(
@@ -46,9 +67,11 @@ impl Client {
         map: &shared::map::ClusterMap,
         token: Token,
         traced: Traced,
+        options: Options,
         deadline: Instant,
     ) -> Result<Trace, ClientError> {
-        match self.ask_in_turn(map, token, &Verb::Trace(traced), deadline).await? {
+        let call = Call { options, ..call(Verb::Trace(traced))? };
+        match self.ask_in_turn(map, token, &call, deadline).await? {
             Completed { answer: Answer::Traced(trace), .. } => Ok(*trace),
             other => Err(strange(&other)),
         }

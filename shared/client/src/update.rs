@@ -21,6 +21,9 @@ impl Client {
     ///
     /// In a linearizable bucket, a concurrent write makes the put fail instead, and the cycle repeats. If every
     /// round fails, the error [is a conflict](ClientError::is_conflict).
+    ///
+    /// A counter is passed as its decimal value, and the write resets it, which discards concurrent increments. A
+    /// set or a map is an error. Use [`types`](crate::types) for these.
     pub async fn update(
         &self,
         bucket: &Name,

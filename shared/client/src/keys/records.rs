@@ -13,10 +13,11 @@ use shared::wire::scan::{Digest, RecordPage, RecordScan, Scan, ScannedRecord};
 use tokio::time::Instant;
 
 use super::page::met_old_node;
-use crate::client::{Client, strange};
+use crate::client::{Client, call, strange};
 use crate::error::ClientError;
 use crate::options::GetOptions;
-use crate::request::call::Completed;
+use crate::request::call::{Call, Completed};
+use crate::types::any_type;
 
 /// Concurrent listings or gets, where nodes cannot scan records.
 const FALLBACK_REQUESTS_MAX: usize = 32;
@@ -29,7 +30,7 @@ pub struct Record {
     pub bucket: BucketId,
     /// The key.
     pub key: Key,
-    /// What [`Client::get`] would return.
+    /// What [`Client::get_any`] would return, so a set or a map is encoded.
     pub got: Result<Got, ClientError>,
 }
 
@@ -78,7 +79,8 @@ impl RecordCursor {
             r: self.scan.r,
             strict: self.options.strict,
         };
-        self.client.send_get(&self.client.map(), get, self.client.deadline(self.options.timeout)).await
+        let deadline = self.client.deadline(self.options.timeout);
+        self.client.send_get(&self.client.map(), get, any_type(), deadline).await
     }
 
     async fn fetch(&self) -> Result<RecordPage, ClientError> {
@@ -94,7 +96,8 @@ impl RecordCursor {
         if client.dispatcher().scans.has_only_old_nodes() {
             return Ok(None);
         }
-        match client.ask_any(client.coordinators(scan.first)?, Verb::Records(scan.clone()), deadline).await {
+        let call = Call { options: any_type(), ..call(Verb::Records(scan.clone()))? };
+        match client.run(call, client.coordinators(scan.first)?, deadline).await {
             Ok(Completed { answer: Answer::Records(page), .. })
                 if page.next.is_none_or(|next| next > scan.first) =>
             {

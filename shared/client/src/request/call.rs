@@ -41,8 +41,8 @@ const WAY_BACK_MAX: Duration = Duration::from_millis(100);
 /// The longest pause that an overloaded node is granted.
 const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
 
-const UPDATES_NEED_UPGRADE: &str = "conditional writes need release 0.3; nothing was written: upgrade every \
-                                    node, then run `dynamo-ctl upgrade finish`";
+const UPDATES_NEED_UPGRADE: &str = "conditional writes, counters, sets and maps need release 0.3; nothing was \
+                                    written: upgrade every node, then run `dynamo-ctl upgrade finish`";
 
 /// State shared by all calls: the connection pool and per-node health.
 #[derive(Debug)]
@@ -472,7 +472,7 @@ impl<'a> CallState<'a> {
             Err(trouble @ Trouble::Failure(_))
                 if matches!(
                     self.call.verb,
-                    Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Batch(_)
+                    Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Batch(_) | Verb::Inspect(_)
                 ) =>
             {
                 self.failed_attempts.push(Attempt { node: candidate.name, trouble });

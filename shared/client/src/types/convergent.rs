@@ -1,0 +1,124 @@
+//! Convergent updates, which one node applies and replicates like a put.
+
+use std::time::Duration;
+
+use shared::id::Name;
+use shared::key::Key;
+use shared::level::Durability;
+use shared::wire::conditional::UpdateTrace;
+use shared::wire::update::{Convergent, Operation, TtlCondition, Update, Updated};
+
+use crate::client::Client;
+use crate::conditional::expiry;
+use crate::error::ClientError;
+use crate::options::GetOptions;
+use crate::request::call::failed;
+
+/// Options for counters, sets and maps. Unset options default to the bucket's settings.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ConvergentOptions {
+    /// The read quorum. Additions proceed with fewer replicas unless the update is strict; removals fail.
+    pub r: Option<u8>,
+    /// The write quorum.
+    pub w: Option<u8>,
+    /// Whether to use strict quorums, in which fallback nodes do not count.
+    pub strict: Option<bool>,
+    /// The durability that a replica must reach before it acknowledges.
+    pub durability: Option<Durability>,
+    /// Each update sets the whole key's TTL to this; zero removes it. By default the key keeps its TTL.
+    pub time_to_live: Option<Duration>,
+    /// The total timeout, including retries.
+    pub timeout: Option<Duration>,
+}
+
+impl ConvergentOptions {
+    /// Sets the read quorum.
+    #[must_use]
+    pub fn with_r(self, r: u8) -> Self {
+        Self { r: Some(r), ..self }
+    }
+
+    /// Sets the write quorum.
+    #[must_use]
+    pub fn with_w(self, w: u8) -> Self {
+        Self { w: Some(w), ..self }
+    }
+
+    /// Chooses strict or sloppy quorums.
+    #[must_use]
+    pub fn with_strict(self, strict: bool) -> Self {
+        Self { strict: Some(strict), ..self }
+    }
+
+    /// Sets the durability.
+    #[must_use]
+    pub fn with_durability(self, durability: Durability) -> Self {
+        Self { durability: Some(durability), ..self }
+    }
+
+    /// Sets the TTL.
+    #[must_use]
+    pub fn with_time_to_live(self, time_to_live: Duration) -> Self {
+        Self { time_to_live: Some(time_to_live), ..self }
+    }
+
+    /// Sets the timeout.
+    #[must_use]
+    pub fn with_timeout(self, timeout: Duration) -> Self {
+        Self { timeout: Some(timeout), ..self }
+    }
+
+    pub(super) fn for_get(&self) -> GetOptions {
+        GetOptions { r: self.r, strict: self.strict, timeout: self.timeout }
+    }
+}
+
+impl Client {
+    /// Runs operations on one key, without a majority where that is possible.
+    ///
+    /// That takes a last-writer-wins bucket, and operations that [are convergent](Operation::is_convergent).
+    /// Otherwise they run by consensus, as in [`Client::apply`].
+    ///
+    /// Check [`Updated::results`]: if one operation failed, none was applied. A TTL in the options adds a last
+    /// result. See the [outcomes](crate::types#outcomes).
+    pub async fn apply_convergent(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        operations: Vec<Operation>,
+        options: &ConvergentOptions,
+    ) -> Result<Updated, ClientError> {
+        let deadline = self.deadline(options.timeout);
+        self.send_update(self.convergent_of(bucket, key, operations, options).await?, deadline).await
+    }
+
+    /// Like [`Client::apply_convergent`], but returns a trace. See [`UpdateTrace::result`] for the outcome.
+    pub async fn trace_apply_convergent(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        operations: Vec<Operation>,
+        options: &ConvergentOptions,
+    ) -> Result<UpdateTrace, ClientError> {
+        let deadline = self.deadline(options.timeout);
+        self.trace_update(self.convergent_of(bucket, key, operations, options).await?, deadline).await
+    }
+
+    async fn convergent_of(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        mut operations: Vec<Operation>,
+        options: &ConvergentOptions,
+    ) -> Result<Update, ClientError> {
+        let ConvergentOptions { r, w, strict, durability, time_to_live, .. } = *options;
+        operations.extend(time_to_live.map(|ttl| Operation::Expire(expiry(Some(ttl)), TtlCondition::Always)));
+        let mut update = self.update_of(bucket, key, Vec::new(), operations).await?;
+        self.map().quorum.with(r, w).map_err(|wrong| failed(wrong.into()))?;
+        let mut quorums = Convergent::default();
+        (quorums.r, quorums.w, quorums.strict, quorums.durability) = (r, w, strict, durability);
+        (update.convergent, update.is_all_or_nothing) = (Some(quorums), true);
+        Ok(update)
+    }
+}

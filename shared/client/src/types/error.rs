@@ -1,0 +1,55 @@
+//! The error of counters, sets and maps.
+
+use shared::error::Outcome;
+use shared::wire::update::OperationError;
+
+use crate::error::ClientError;
+
+/// Why an operation on a counter, a set or a map failed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum TypedError {
+    /// The request failed, or its outcome is unknown.
+    #[error(transparent)]
+    Request(#[from] ClientError),
+    /// The operation does not suit the key's type, size or bucket. Nothing was changed.
+    #[error(transparent)]
+    Rejected(#[from] OperationError),
+}
+
+impl TypedError {
+    /// A stable name for scripts.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Request(error) => error.code(),
+            Self::Rejected(error) => error.code(),
+        }
+    }
+
+    /// Whether something may have been changed.
+    pub fn outcome(&self) -> Outcome {
+        match self {
+            Self::Request(error) => error.outcome(),
+            Self::Rejected(_) => Outcome::Unchanged,
+        }
+    }
+
+    /// What to try, in one line.
+    pub fn hint(&self) -> Option<String> {
+        let hint = match self {
+            Self::Request(error) => return error.hint(),
+            Self::Rejected(OperationError::WrongType(_) | OperationError::NotAnInteger) => {
+                "use another key, or delete this one first"
+            }
+            Self::Rejected(
+                OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. },
+            ) => "remove entries, or split the collection over several keys",
+            Self::Rejected(OperationError::BucketKeepsSiblings) => {
+                "use another bucket, or run `dynamo-ctl bucket set NAME --conflicts lww`"
+            }
+            Self::Rejected(OperationError::Siblings(_)) => "merge the siblings with `Client::update` first",
+            Self::Rejected(_) => return None,
+        };
+        Some(hint.to_owned())
+    }
+}
