@@ -273,8 +273,12 @@ pub(crate) fn any_member(world: &mut World) -> usize {
 
 /// A node's cluster time, with a skew that is too small to be corrected.
 pub(crate) fn skewed_time(world: &mut World, position: usize) -> u64 {
+    cluster_time(world, position)
+        .saturating_add_signed(world.rng.pick(&[0, 0, 0, 0, 2, -2, 20, -20, 300, -4_000]))
+}
+
+pub(crate) fn cluster_time(world: &World, position: usize) -> u64 {
     let machine = world.machine(position);
     let now = machine.now(world.now_us);
-    let time = machine.node.as_ref().map_or(now.wall, |node| node.cluster_time(now));
-    time.0.saturating_add_signed(world.rng.pick(&[0, 0, 0, 0, 2, -2, 20, -20, 300, -4_000]))
+    machine.node.as_ref().map_or(now.wall, |node| node.cluster_time(now)).0
 }

@@ -15,6 +15,7 @@ use dynamo_core::store::{
     Change, Found, LaneOp, MemoryStore, OpKind, Outcome, Quarantine, Query, Raise, StoreFailure, StoreView,
     Sweep, Ticket, answer, quarantine, raise, run, sweep,
 };
+use dynamo_core::time::Timestamp;
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::PartitionId;
@@ -210,7 +211,7 @@ impl Disk {
 
     /// The hint that the next operation of a lane may forget: for whom, of which row, and what it says.
     pub fn about_to_forget(&self, lane: usize) -> Option<(NodeId, Row, Option<Arc<Record>>)> {
-        let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? else { return None };
+        let op = self.next_op(lane)?;
         let OpKind::ForgetIf { owner, .. } = op.kind else { return None };
         Some((owner, op.row.clone(), self.live.hinted(owner, &op.row)))
     }
@@ -223,21 +224,34 @@ impl Disk {
         Some((step.partition, gone.unwrap_or_default()))
     }
 
+    /// The next operation of a lane, if it is on a row.
+    pub(crate) fn next_op(&self, lane: usize) -> Option<&LaneOp> {
+        if let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? { Some(op) } else { None }
+    }
+
+    /// Lets the mutant change the next operation of a lane, at this time.
+    pub(crate) fn tamper(&mut self, lane: usize, wall: Timestamp) {
+        let next = self.lanes.get_mut(lane).and_then(|lane| lane.waiting.front_mut());
+        if let (Some(mutant), Some((_, Task::Run(op)))) = (self.mutant, next) {
+            mutant::tamper(mutant, &mut op.kind, self.live.objects.get(&op.row).map(AsRef::as_ref), wall);
+        }
+    }
+
     /// The row that the next operation of a lane is on, if it is on one.
     pub fn next_row(&self, lane: usize) -> Option<Row> {
-        let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? else { return None };
+        let op = self.next_op(lane)?;
         Some(op.row.clone())
     }
 
     /// The motion that the next operation of a lane votes on.
     pub(crate) fn about_to_vote(&self, lane: usize) -> Option<Box<Motion>> {
-        let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? else { return None };
+        let op = self.next_op(lane)?;
         if let OpKind::Vote { motion, .. } = &op.kind { Some(motion.clone()) } else { None }
     }
 
     /// The row that the next operation of a lane may reap, and what lies there.
     pub fn about_to_reap(&self, lane: usize) -> Option<(Row, Arc<Record>)> {
-        let (_, Task::Run(op)) = self.lanes.get(lane)?.waiting.front()? else { return None };
+        let op = self.next_op(lane)?;
         let reaps = matches!(op.kind, OpKind::Reap { .. });
         let record = self.live.objects.get(&op.row).filter(|_| reaps)?;
         Some((op.row.clone(), Arc::clone(record)))

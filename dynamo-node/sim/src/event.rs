@@ -70,6 +70,10 @@ pub enum Alarm {
     Conditional(u64),
     /// Such clients start on this key, or on the one whose turn it is.
     Burst(Option<usize>),
+    /// The same as `Conditional` for a client of typed keys.
+    Typed(u64),
+    /// Such clients start on the key whose turn it is.
+    TypedBurst,
     /// A partition is being purged or moved, which is a good moment for a burst.
     Aim(PartitionId),
     /// A rolling upgrade takes its next step.

@@ -10,6 +10,7 @@
 //! | [`fault`] | fault injection |
 //! | [`workload`], [`manners`], [`history`] | clients and their history |
 //! | [`conditional`] | clients of conditional writes |
+//! | [`typed`] | clients of counters, sets and maps |
 //! | [`administrators`] | concurrent ring changes |
 //! | [`check`] | safety checks on the history |
 //! | [`register`], [`platters`], [`witness`] | observation of metadata, disks and messages |
@@ -46,6 +47,7 @@ pub mod setup;
 pub mod sometimes;
 pub mod story;
 pub mod trace;
+pub mod typed;
 pub mod witness;
 mod words;
 pub mod workload;

@@ -33,6 +33,9 @@ struct Cli {
     /// Focus each seed on conditional writes.
     #[arg(long)]
     conditional: bool,
+    /// Focus each seed on counters, sets and maps.
+    #[arg(long)]
+    typed: bool,
     /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
@@ -94,6 +97,9 @@ fn run_one(cli: &Cli, seed: u64) -> Report {
     }
     if cli.conditional {
         options = options.focused_on_updates();
+    }
+    if cli.typed {
+        options = options.focused_on_types();
     }
     options.events_max = cli.events.unwrap_or(options.events_max);
     run(options, Trace::keeping(if cli.trace { usize::MAX } else { 0 }))

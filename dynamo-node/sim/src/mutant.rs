@@ -3,6 +3,7 @@
 //! Most mutants alter the core's inputs or effects, so the core needs no switch for them.
 
 mod consensus;
+mod typed;
 
 use std::sync::Arc;
 
@@ -29,6 +30,8 @@ use crate::administrators::Government;
 use crate::check::Check;
 use crate::fault::Class;
 use crate::options::Options;
+
+pub(crate) use typed::tamper;
 
 /// A mistake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -141,6 +144,26 @@ pub enum Mutant {
     ResendsAfterSilence,
     /// P17: a proposer judges expiry by its own clock.
     SingleClockExpiry,
+    /// P18: a convergent update is forwarded again after silence.
+    ResendsIncrements,
+    /// P18: an increment gives its actor's total a new stamp.
+    RestampsTotals,
+    /// P18: an update drops the clock entries of actors that own nothing.
+    CutsTypedClocks,
+    /// P18: a purge removes an expired record whose expiry is not stored yet.
+    ReapsEntries,
+    /// P18: a replica drops the entries that an incoming record lacks, even those that it has not seen.
+    RemovesUnseen,
+    /// P18: a coordinator applies an update without reading other replicas.
+    SkipsRead,
+    /// P18: an addition to an emptied collection keeps its TTL.
+    KeepsEmptiedTtl,
+    /// P18: an expired key is reset at the time of its next update.
+    ResetsAtNow,
+    /// P18: a replica expires what it merges.
+    ExpiresDuringMerge,
+    /// P18: a counter is restored by adding the difference.
+    RestoresByIncrement,
 }
 
 impl Mutant {
@@ -204,6 +227,16 @@ impl Mutant {
         (Self::FallbackVotes, "fallback-votes", &[Check::Linearizable]),
         (Self::ResendsAfterSilence, "resends-after-silence", &[Check::Linearizable]),
         (Self::SingleClockExpiry, "single-clock-expiry", &[Check::Linearizable]),
+        (Self::ResendsIncrements, "resends-increments", &[Check::AppliedOnce]),
+        (Self::RestampsTotals, "restamps-totals", &[Check::StaysRemoved]),
+        (Self::CutsTypedClocks, "cuts-typed-clocks", &[Check::StaysRemoved]),
+        (Self::ReapsEntries, "reaps-entries", &[Check::StaysRemoved]),
+        (Self::RemovesUnseen, "removes-unseen", &[Check::AdditionSurvives]),
+        (Self::SkipsRead, "skips-read", &[Check::Reference]),
+        (Self::KeepsEmptiedTtl, "keeps-emptied-ttl", &[Check::Reference]),
+        (Self::ResetsAtNow, "resets-at-now", &[Check::AfterExpiry]),
+        (Self::ExpiresDuringMerge, "expires-during-merge", &[Check::JoinLaws]),
+        (Self::RestoresByIncrement, "restores-by-increment", &[Check::Restore]),
     ];
 
     /// The mutant of that name.
@@ -233,11 +266,14 @@ pub(crate) fn run(
     mut op: LaneOp,
     contents: &mut MemoryStore,
     minters: &mut Minters,
-    run: impl FnOnce(LaneOp, &MemoryStore, &mut Minters) -> Done,
+    run: impl Fn(LaneOp, &MemoryStore, &mut Minters) -> Done,
 ) -> Done {
     let partition = op.partition;
     let minter = minters.get(&partition).copied();
     match (mutant, &mut op.kind) {
+        (Some(Mutant::CutsTypedClocks), OpKind::Update { .. }) => {
+            return typed::run_and_cut(op, contents, minters, run);
+        }
         (Some(Mutant::PlainVectors), OpKind::Coordinate { write, .. }) => {
             if let Some(Minter { actor, minted: counter @ 1.. }) = minter {
                 write.past.clock.insert(Dot { actor, counter }, write.wall);
@@ -430,7 +466,7 @@ fn decoded(encoded: &Encoded) -> Arc<Record> {
 
 impl Mutant {
     /// The rules that the core breaks for it.
-    fn flaws(self) -> Flaws {
+    pub(crate) fn flaws(self) -> Flaws {
         let mut flaws = Flaws::default();
         match self {
             Self::IgnoresAccepted => flaws.ignores_accepted = true,
@@ -446,7 +482,11 @@ impl Mutant {
             Self::IgnoresPending => flaws.ignores_pending = true,
             Self::PartitionActor => flaws.partition_actor = true,
             Self::FallbackVotes => flaws.fallback_votes = true,
-            Self::ResendsAfterSilence => flaws.resends_after_silence = true,
+            Self::ResendsAfterSilence | Self::ResendsIncrements => flaws.resends_after_silence = true,
+            Self::RestampsTotals => flaws.restamps_totals = true,
+            Self::SkipsRead => flaws.skips_read = true,
+            Self::KeepsEmptiedTtl => flaws.keeps_emptied_ttl = true,
+            Self::ResetsAtNow => flaws.resets_at_now = true,
             Self::SingleClockExpiry => flaws.single_clock_expiry = true,
             _ => {}
         }
@@ -477,6 +517,7 @@ impl Mutant {
                 | Self::StampsIgnored
                 | Self::RestoresUnnoticed
                 | Self::GarbageForgotten
+                | Self::ReapsEntries
         )
     }
 
@@ -566,6 +607,7 @@ impl Mutant {
             }
             _ => self.expose_consensus(options),
         }
+        self.expose_typed(options);
     }
 
     fn classes(self) -> &'static [Class] {
@@ -589,12 +631,20 @@ impl Mutant {
             }
             Self::ForgetsHintsOfLeavers => &[Class::OwnersAway, Class::Split, Class::Kill],
             Self::ResendsAfterSilence
+            | Self::ResendsIncrements
+            | Self::ReapsEntries
             | Self::RetryRenamed
             | Self::HidesHigherStamp
             | Self::TtlChangeIsAWrite => &[Class::Loss, Class::SlowNetwork],
             Self::RestampsDuplicates => &[Class::Freeze, Class::SlowDisk],
             Self::RetrySaidToBeSentOnce => &[Class::Split, Class::OneWay],
             Self::LeavesForgotten
+            | Self::RestampsTotals
+            | Self::CutsTypedClocks
+            | Self::RemovesUnseen
+            | Self::SkipsRead
+            | Self::ResetsAtNow
+            | Self::ExpiresDuringMerge
             | Self::RepliesNotMerged
             | Self::ScansOneReplica
             | Self::ScanOmitsTombstones => &[Class::Loss, Class::Split],
@@ -616,6 +666,8 @@ impl Mutant {
             | Self::CallsWaitingStalled
             | Self::ReadThenWrite
             | Self::PartitionActor
+            | Self::KeepsEmptiedTtl
+            | Self::RestoresByIncrement
             | Self::LeftUnsaid => &[],
             Self::IgnoresNewAddresses => &[Class::Move],
             Self::BootsForgotten | Self::StartsUncounted | Self::LackStaysNoted => {

@@ -10,9 +10,11 @@ use crate::manners::Manners;
 use crate::mutant::Mutant;
 use crate::rng::Rng;
 use crate::setup::Setup;
+use crate::typed;
 
 /// What a run is, in full. A seed stands for one of these.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own")]
 pub struct Options {
     /// All chance.
     pub seed: u64,
@@ -22,6 +24,8 @@ pub struct Options {
     pub manners: Manners,
     /// The clients of conditional writes, if there are any.
     pub conditional: Option<Profile>,
+    /// The clients of counters, sets and maps, if there are any.
+    pub typed: Option<typed::Profile>,
     /// Which misfortunes there are.
     pub classes: Vec<Class>,
     /// At most how often each class of them strikes.
@@ -36,6 +40,8 @@ pub struct Options {
     pub is_rough: bool,
     /// Whether it was focused on updates.
     pub is_focused: bool,
+    /// Whether it was focused on typed keys.
+    pub is_focused_on_types: bool,
     /// The mistake that the cluster makes.
     pub mutant: Option<Mutant>,
     /// After so many events the first phase ends, whatever the time.
@@ -45,6 +51,12 @@ pub struct Options {
 impl Options {
     /// The standard swarm: what this seed stands for.
     pub fn of_seed(seed: u64) -> Self {
+        let typed = typed::Profile::draw(&mut Rng::new(seed ^ 0x0c4d_7e55));
+        Self { typed: Some(typed), ..Self::without_types(seed) }
+    }
+
+    /// The same without the typed workload. Regression tests rely on these runs staying the same.
+    pub fn without_types(seed: u64) -> Self {
         let mut options = Self::without_updates(seed);
         let mut rng = Rng::new(seed ^ 0x0ca5_9a05);
         let mut profile = Profile::draw(&mut rng);
@@ -167,6 +179,7 @@ impl Options {
             setup,
             manners,
             conditional: None,
+            typed: None,
             classes,
             often: 4,
             government,
@@ -174,6 +187,7 @@ impl Options {
             is_thorough: false,
             is_rough: false,
             is_focused: false,
+            is_focused_on_types: false,
             mutant: None,
             events_max: u64::MAX,
         };
@@ -220,11 +234,29 @@ impl Options {
         if let Some(profile) = &mut self.conditional {
             (profile.pause_ms, profile.aimed_per_mille) = (rng.pick(&[100, 400]), 1_000);
         }
+        self.focus(&mut rng);
+        self.is_focused = true;
+        self
+    }
+
+    /// The same with few plain requests, many on typed keys and more faults.
+    #[must_use]
+    pub fn focused_on_types(mut self) -> Self {
+        let mut rng = Rng::new(self.seed ^ 0x00f0_c4d7);
+        if let Some(profile) = &mut self.typed {
+            (profile.pause_ms, profile.aimed_per_mille) = (rng.pick(&[100, 400]), 1_000);
+        }
+        // Mixed releases refuse typed keys until they are upgraded.
+        self.setup.mixes_releases &= rng.chance(300);
+        self.focus(&mut rng);
+        self.is_focused_on_types = true;
+        self
+    }
+
+    fn focus(&mut self, rng: &mut Rng) {
         let more = [Class::Loss, Class::Doubling, Class::Stragglers, Class::Rift, Class::PowerCut];
         self.classes.extend(more.into_iter().filter(|_| rng.chance(300)));
         (self.manners.clients, self.manners.think_ms) = (2, 1_000);
-        self.is_focused = true;
-        self
     }
 
     /// The runs in which a mutant has its chance: with the misfortunes that bring it out, and no others.

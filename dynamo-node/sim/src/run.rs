@@ -6,6 +6,7 @@ mod absence;
 mod conditional;
 mod listing;
 mod repose;
+mod typed;
 
 use std::fmt;
 
@@ -28,6 +29,7 @@ use crate::platters::{differences, unreaped, written};
 use crate::scanner::Scanner;
 use crate::sometimes::Sometimes;
 use crate::trace::Trace;
+use crate::typed::Command;
 use crate::workload::Workload;
 use crate::world::{Happening, World};
 
@@ -74,7 +76,12 @@ impl fmt::Display for Report {
         let mutant = options.mutant.map(|mutant| format!(" --mutant {}", mutant.name())).unwrap_or_default();
         let rough = if options.is_rough { " --rough" } else { "" };
         let focus = if options.is_focused { " --conditional" } else { "" };
-        write!(f, "\n{options:#?}\nreplay: dynamo-sim --seed {}{rough}{focus}{mutant} --trace", options.seed)
+        let typed = if options.is_focused_on_types { " --typed" } else { "" };
+        write!(
+            f,
+            "\n{options:#?}\nreplay: dynamo-sim --seed {}{rough}{focus}{typed}{mutant} --trace",
+            options.seed
+        )
     }
 }
 
@@ -89,6 +96,7 @@ pub fn run(options: Options, trace: Trace) -> Report {
         workload,
         commands: Commands::default(),
         conditional: options.conditional.as_ref().map(Clients::new).unwrap_or_default(),
+        typed: options.typed.as_ref().map(crate::typed::Clients::new).unwrap_or_default(),
         scanner: Scanner::default(),
         administrators,
         schedule,
@@ -118,6 +126,7 @@ struct Run {
     workload: Workload,
     commands: Commands,
     conditional: Clients,
+    typed: crate::typed::Clients,
     scanner: Scanner,
     administrators: Option<Administrators>,
     schedule: Schedule,
@@ -149,7 +158,11 @@ impl Run {
             // Equal disks are not enough: a node that lost data counts only once it has compared every partition.
             self.outlast(Check::Belief, World::member_that_distrusts_itself)?;
             self.world.machines.iter_mut().for_each(|machine| machine.may_lack_data = false);
+        }
+        self.finish_typed(&Command::Get)?;
+        if self.options.is_thorough {
             self.absence()?;
+            self.finish_typed(&Command::Put { value: None, ttl_ms: None, read: None })?;
             self.update_all(Some(Action::Delete), None)?;
             self.rest()?;
             self.converge()?;
@@ -194,6 +207,7 @@ impl Run {
             self.world.alarm(at_us, Alarm::Loss);
         }
         self.schedule_bursts();
+        self.schedule_typed_bursts();
         while self.world.now_us < self.options.duration_us && self.world.events < self.options.events_max {
             self.step()?;
         }
@@ -215,6 +229,7 @@ impl Run {
                 self.scanner.replied(world, &mut self.workload.history, call, &reply);
                 self.commands.replied(world, call, &reply);
                 self.conditional.replied(world, call, &reply);
+                self.typed.replied(world, call, &reply);
                 self.workload.replied(world, call, *reply);
             }
             Some(Happening::Alarm(alarm)) => self.alarm(alarm),
@@ -265,7 +280,12 @@ impl Run {
             Alarm::Command(alarm) => self.commands.alarm(&mut self.world, alarm, !self.is_over),
             Alarm::Conditional(alarm) => self.conditional.alarm(&mut self.world, alarm),
             Alarm::Burst(key) if !self.is_over => self.burst(key),
-            Alarm::Aim(partition) if !self.is_over => self.aim_at(partition),
+            Alarm::Typed(alarm) => self.typed.alarm(&mut self.world, alarm),
+            Alarm::TypedBurst if !self.is_over => self.typed_burst(),
+            Alarm::Aim(partition) if !self.is_over => {
+                self.aim_at(partition);
+                self.aim_typed_burst(partition);
+            }
             Alarm::Upgrade if !self.is_over => self.upgrade(),
             Alarm::Attempt(client, call) => self.workload.attempt_timed_out(&mut self.world, client, call),
             Alarm::Again(client, call) => self.workload.again_now(&mut self.world, client, call),
@@ -275,6 +295,7 @@ impl Run {
             Alarm::Client(_)
             | Alarm::Scanner(_)
             | Alarm::Burst(_)
+            | Alarm::TypedBurst
             | Alarm::Aim(_)
             | Alarm::Upgrade
             | Alarm::Begin(_)
@@ -460,6 +481,7 @@ impl Run {
         let data_lost_us = losses.map(|loss| loss.at_us).min().unwrap_or(u64::MAX);
         self.violations.extend(self.commands.check(&mut self.world, data_lost_us));
         self.judge_conditional(data_lost_us);
+        self.judge_typed(data_lost_us);
         self.workload.settle(&self.world);
         let judgement = check(&self.workload.history, self.circumstances(), &self.left_on_disks());
         self.world.sometimes.add("read checked against acknowledged writes", judgement.reads_held);

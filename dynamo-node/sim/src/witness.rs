@@ -55,6 +55,7 @@ impl Witness {
             | OpKind::ForgetUnreadable { .. }
             | OpKind::Reap { .. }
             | OpKind::Vote { .. }
+            | OpKind::Update { .. }
             | OpKind::Drop => Purpose::Other,
         };
         self.purposes.insert((at, ticket), purpose);

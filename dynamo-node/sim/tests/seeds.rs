@@ -129,27 +129,27 @@ fn a_comparison_before_a_quarantine_does_not_count() {
 /// A joiner quarantined one partition, and recorded that its whole store lacked data because it had stopped voting there.
 #[test]
 fn a_joiner_that_abstains_does_not_record_a_data_loss() {
-    let report = run(Options::of_seed(490_000_486).focused_on_updates(), Trace::default());
+    let report = run(Options::without_types(490_000_486).focused_on_updates(), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }
 
 /// A restarted node caught up with an old owner. The move then ended, and the new owners had an unacknowledged write.
 #[test]
 fn a_comparison_with_the_old_owners_counts_after_the_move_has_ended() {
-    let report = run_seed(491_001_766);
+    let report = run(Options::without_types(491_001_766), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }
 
 /// Two owners' clocks were an hour ahead when the third's was set ahead too, so they rightly purged an expired value.
 #[test]
 fn a_value_that_has_expired_on_every_owner_s_clock_is_not_owed() {
-    let report = run(Options::of_seed(494_000_204).rougher(), Trace::default());
+    let report = run(Options::without_types(494_000_204).rougher(), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }
 
 /// A wiped member gained a partition from three of its four old owners, while the fourth alone had a write.
 #[test]
 fn a_partition_that_a_wiped_member_gains_needs_only_its_transfer() {
-    let report = run_seed(493_004_439);
+    let report = run(Options::without_types(493_004_439), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }

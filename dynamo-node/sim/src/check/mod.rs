@@ -11,6 +11,7 @@ pub(crate) mod sequential;
 mod session;
 #[cfg(test)]
 mod tests;
+pub(crate) mod typed;
 
 use std::fmt;
 
@@ -53,6 +54,20 @@ pub enum Check {
     Progress,
     /// A deleted key leaves no acceptor state behind.
     Purged,
+    /// An increment or another addition takes effect at most once, and never if it was refused.
+    AppliedOnce,
+    /// An acknowledged addition stays until a removal that has seen it, a reset or an expiry.
+    AdditionSurvives,
+    /// The same for additions after an expiry, wherever they were coordinated.
+    AfterExpiry,
+    /// Nothing that a removal, a reset or an expiry has seen returns.
+    StaysRemoved,
+    /// Requests on a typed key that do not overlap give the results of a reference model.
+    Reference,
+    /// Merging typed records is commutative, associative and idempotent, and stores do nothing else when they merge.
+    JoinLaws,
+    /// Restoring a typed key twice equals restoring it once.
+    Restore,
     /// A value is not read after it has expired, where clocks are right.
     Expiry,
     /// A hint is forgotten only when its owner holds what it held, safely (H1). Judged from the disks.

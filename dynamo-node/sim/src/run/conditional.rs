@@ -29,13 +29,18 @@ const PROBE_TIMEOUT_US: u64 = 5_000_000;
 impl Run {
     pub(super) fn schedule_bursts(&mut self) {
         let Some(profile) = &self.options.conditional else { return };
-        let mut at_us = 0;
-        while at_us < self.options.duration_us {
-            at_us += self.world.rng.between(1_000, profile.pause_ms * 1_000);
-            self.world.alarm(at_us, Alarm::Burst(None));
-        }
         if let Some(at_us) = profile.upgrade_us.filter(|_| self.options.setup.mixes_releases) {
             self.world.alarm(at_us, Alarm::Upgrade);
+        }
+        self.schedule_alarms(profile.pause_ms, profile.aimed_per_mille, Alarm::Burst(None));
+    }
+
+    /// Sets an alarm for bursts at random pauses, and for some that overlap with faults.
+    pub(super) fn schedule_alarms(&mut self, pause_ms: u64, aimed_per_mille: u64, alarm: Alarm) {
+        let mut at_us = 0;
+        while at_us < self.options.duration_us {
+            at_us += self.world.rng.between(1_000, pause_ms * 1_000);
+            self.world.alarm(at_us, alarm);
         }
         let round_us = self.round_us();
         for fault in &self.schedule.scheduled {
@@ -43,9 +48,9 @@ impl Run {
             for (at_us, span_us) in
                 [(fault.at_us.saturating_sub(round_us), round_us), (fault.at_us + fault.for_us, 200_000)]
             {
-                if self.world.rng.chance(profile.aimed_per_mille) {
+                if self.world.rng.chance(aimed_per_mille) {
                     let at_us = at_us + self.world.rng.below(span_us);
-                    self.world.alarm(at_us, Alarm::Burst(None));
+                    self.world.alarm(at_us, alarm);
                 }
             }
         }
@@ -187,7 +192,8 @@ impl Run {
         {
             return;
         }
-        let mut rows = self.conditional.keys.iter().filter_map(|key| key.row(&self.world));
+        let conditional = self.conditional.keys.iter().filter_map(|key| key.row(&self.world));
+        let mut rows = conditional.chain(self.typed.keys.iter().map(|key| key.row.clone()));
         if let Some(what) = rows.find_map(|row| unpurged(&self.world, &row)) {
             self.violations.push(self.violation(Check::Purged, what));
         }

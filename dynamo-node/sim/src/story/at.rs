@@ -5,17 +5,16 @@ use dynamo_core::input::Input;
 use dynamo_core::store::change::{Change, leaf_of, leaf_share};
 use shared::context::Context;
 use shared::error::Failure;
-use shared::id::RequestId;
+use shared::id::{BucketId, RequestId};
 use shared::key::Value;
 use shared::level::Durability;
 use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::look::{Look, NodeStatus, Seen};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 
-use super::{Cluster, in_words, key_of, row, values};
+use super::{Cluster, in_words, key_of, values};
 use crate::clock::EPOCH_MS;
 use crate::disk::Stop;
-use crate::setup::SIBLINGS;
 
 /// How a request is to be carried out; the cluster's own settings unless it says otherwise.
 #[derive(Debug, Clone, Default)]
@@ -76,7 +75,7 @@ impl At<'_> {
 
     /// The reap epoch at which a key's partition stands on its disk.
     pub fn reap_epoch(&mut self, key: &str) -> u64 {
-        let partition = self.cluster.world.declared.state.partitions.of(row(key).token());
+        let partition = self.cluster.world.declared.state.partitions.of(self.cluster.row(key).token());
         let epochs = &self.cluster.world.machine(self.position).disk.live.epochs;
         epochs.get(&partition).map_or(0, |epoch| epoch.raised)
     }
@@ -93,7 +92,8 @@ impl At<'_> {
 
     /// Makes a key's record unreadable.
     pub fn damage(&mut self, key: &str) {
-        self.cluster.world.machine_mut(self.position).disk.live.damaged.insert(row(key));
+        let row = self.cluster.row(key);
+        self.cluster.world.machine_mut(self.position).disk.live.damaged.insert(row);
     }
 
     /// Makes the disk so many times slower.
@@ -109,7 +109,7 @@ impl At<'_> {
 
     /// Takes a key's record off the disk, as if the node had never had it.
     pub fn never_had(&mut self, key: &str) {
-        let row = row(key);
+        let row = self.cluster.row(key);
         let disk = &mut self.cluster.world.machine_mut(self.position).disk;
         for contents in [&mut disk.live, &mut disk.durable] {
             let Some(record) = contents.objects.remove(&row) else { continue };
@@ -137,7 +137,7 @@ impl At<'_> {
     /// Writes a value, or a tombstone.
     pub fn write(&mut self, key: &str, value: Option<&str>, wish: Wish) -> Result<Written, Failure> {
         let id = wish.id;
-        match self.request(id, Verb::Put(put(key, value, wish)))? {
+        match self.request(id, Verb::Put(put(self.cluster.bucket, key, value, wish)))? {
             Answer::Written(written) => Ok(written),
             other => panic!("a put was answered with {other:?}"),
         }
@@ -145,7 +145,7 @@ impl At<'_> {
 
     /// Reads a key.
     pub fn read(&mut self, key: &str, wish: &Wish) -> Result<Got, Failure> {
-        let get = Get { bucket: SIBLINGS, key: key_of(key), r: wish.r, strict: wish.strict };
+        let get = Get { bucket: self.cluster.bucket, key: key_of(key), r: wish.r, strict: wish.strict };
         match self.request(wish.id, Verb::Get(get))? {
             Answer::Got(got) => Ok(got),
             other => panic!("a get was answered with {other:?}"),
@@ -154,7 +154,7 @@ impl At<'_> {
 
     /// What this node's own disk holds of a key as an owner.
     pub fn holds(&mut self, key: &str) -> Vec<String> {
-        let record = self.cluster.world.machine(self.position).disk.object(&row(key));
+        let record = self.cluster.world.machine(self.position).disk.object(&self.cluster.row(key));
         let siblings = record.into_iter().flat_map(|record| record.siblings.values());
         let mut values: Vec<String> = siblings.map(|sibling| in_words(&sibling.content)).collect();
         values.sort();
@@ -177,11 +177,12 @@ impl At<'_> {
         }
     }
 
-    fn request(&mut self, id: Option<RequestId>, verb: Verb) -> Result<Answer, Failure> {
+    pub(super) fn request(&mut self, id: Option<RequestId>, verb: Verb) -> Result<Answer, Failure> {
         let world = &mut self.cluster.world;
         let id = id.unwrap_or(RequestId(world.rng.draw_u128()));
         let sent_ms = EPOCH_MS + world.now_us / 1_000;
-        let request = Request::new(id, sent_ms, 5_000, verb);
+        let mut request = Request::new(id, sent_ms, 5_000, verb);
+        request.options.reads_collections = true;
         match self.cluster.call(self.position, |call| Input::Client(call, request)) {
             Some(Reply::Client(Response { result, .. })) => result,
             None => Err(Failure::OutcomeUnknown { needed: 0, reached: 0 }),
@@ -191,9 +192,8 @@ impl At<'_> {
 }
 
 /// A put as it is wished for.
-pub(super) fn put(key: &str, value: Option<&str>, wish: Wish) -> Put {
+pub(super) fn put(bucket: BucketId, key: &str, value: Option<&str>, wish: Wish) -> Put {
     let Wish { w, strict, durability, context, .. } = wish;
     let value = value.map(|value| Value::from(value.to_owned()));
-    let (bucket, key) = (SIBLINGS, key_of(key));
-    Put { bucket, key, value, context, w, strict, durability, time_to_live_ms: None }
+    Put { bucket, key: key_of(key), value, context, w, strict, durability, time_to_live_ms: None }
 }

@@ -15,6 +15,7 @@ use dynamo_core::input::Input;
 use dynamo_core::record::Content;
 use dynamo_core::row::Row;
 use shared::error::Failure;
+use shared::id::BucketId;
 use shared::key::{Key, Value};
 use shared::wire::admin::{Admin, AdminResult, Init, InitMember};
 use shared::wire::client::Got;
@@ -40,6 +41,8 @@ const PATIENCE_MS: u64 = 20_000;
 pub struct Cluster {
     /// Everything behind it.
     pub world: World,
+    /// The bucket of all keys. At first it is the one that keeps siblings.
+    pub bucket: BucketId,
     /// Responses that arrived while the script was waiting for something else.
     responses: BTreeMap<CallId, Result<Answer, Failure>>,
 }
@@ -57,7 +60,7 @@ impl Cluster {
         let setup = Setup { founded, ..Setup::of(nodes) };
         let mut world = World::new(7, setup, None, Trace::default());
         (0..nodes).for_each(|position| world.start(position));
-        let mut cluster = Self { world, responses: BTreeMap::new() };
+        let mut cluster = Self { world, bucket: SIBLINGS, responses: BTreeMap::new() };
         cluster.pass(1_000);
         cluster
     }
@@ -71,7 +74,7 @@ impl Cluster {
     /// The nodes that own a key, in order.
     pub fn owners(&self, key: &str) -> Vec<usize> {
         let state = self.world.in_force();
-        let owners = state.ring.owners(state.partitions.of(row(key).token()));
+        let owners = state.ring.owners(state.partitions.of(self.row(key).token()));
         owners.iter().filter_map(|&owner| self.world.position_of(owner)).map(|at| at + 1).collect()
     }
 
@@ -150,6 +153,10 @@ impl Cluster {
         }
     }
 
+    fn row(&self, key: &str) -> Row {
+        Row::new(self.bucket, key_of(key))
+    }
+
     fn is_settled(&mut self) -> bool {
         // A member that has not heard of its being one yet is not settled.
         let running: Vec<usize> =
@@ -202,10 +209,6 @@ fn deleted() -> String {
 
 fn key_of(key: &str) -> Key {
     Key::new(key.to_owned()).expect("a short key")
-}
-
-fn row(key: &str) -> Row {
-    Row::new(SIBLINGS, key_of(key))
 }
 
 /// The administrator of every story.

@@ -14,10 +14,11 @@ use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 
-use super::{At, Cluster, PATIENCE_MS, Wish, row, somebody};
+use super::{At, Cluster, PATIENCE_MS, Wish, somebody};
 use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
-use crate::setup::Setup;
+use crate::mutant::Mutant;
+use crate::setup::{SIBLINGS, Setup};
 use crate::trace::Trace;
 use crate::world::{Happening, World};
 
@@ -29,9 +30,15 @@ impl Cluster {
 
     /// A cluster made of exactly this, all of its nodes up and compared.
     pub fn made_of(setup: Setup) -> Self {
-        let mut world = World::new(7, setup, None, Trace::default());
+        Self::with_mutant(setup, None)
+    }
+
+    /// The same with a deliberate bug.
+    pub fn with_mutant(mut setup: Setup, mutant: Option<Mutant>) -> Self {
+        setup.config.flaws = mutant.map_or(setup.config.flaws, Mutant::flaws);
+        let mut world = World::new(7, setup, mutant, Trace::default());
         (0..world.machines.len()).for_each(|position| world.start(position));
-        let mut cluster = Self { world, responses: BTreeMap::new() };
+        let mut cluster = Self { world, bucket: SIBLINGS, responses: BTreeMap::new() };
         cluster.settle();
         cluster
     }
@@ -50,12 +57,12 @@ impl Cluster {
         for (key, wait_us) in keys.iter().map(|key| (Some(key), 100)).chain([(None, 5_000_000)]) {
             if let Some(key) = key {
                 let wish = Wish { strict: Some(true), ..Wish::default() };
-                let verb = Verb::Put(super::at::put(key, Some(key), wish));
+                let verb = Verb::Put(super::at::put(self.bucket, key, Some(key), wish));
                 let id = RequestId(self.world.rng.draw_u128());
                 let sent_ms = EPOCH_MS + self.world.now_us / 1_000;
                 let request = Request::new(id, sent_ms, 1_000, verb);
                 let call = self.world.ask(number - 1, |call| input(call, request));
-                asked.insert(call, (row(key), id));
+                asked.insert(call, (self.row(key), id));
             }
             let until_us = self.world.now_us + wait_us;
             self.world.alarm(wait_us, Alarm::Pause);

@@ -7,13 +7,13 @@ use dynamo_core::message::Body;
 use dynamo_core::record::Record;
 use shared::error::Failure;
 use shared::id::RequestId;
+use shared::key::Value;
 use shared::wire::rpc::{Answer, Request, Verb};
-use shared::wire::update::{Operation, Update, Updated};
+use shared::wire::update::{Contents, Convergent, Operation, Update, Updated};
 
-use super::{At, Cluster, PATIENCE_MS, key_of, row};
+use super::{At, Cluster, PATIENCE_MS, Wish, key_of};
 use crate::clock::EPOCH_MS;
 use crate::network::Hold;
-use crate::setup::SIBLINGS;
 use crate::world::Happening;
 
 impl Cluster {
@@ -38,7 +38,7 @@ impl Cluster {
 
     /// A node's record of a key; an empty one if it has none.
     pub fn record(&self, number: usize, key: &str) -> Record {
-        self.world.machine(number - 1).disk.object(&row(key)).cloned().unwrap_or_default()
+        self.world.machine(number - 1).disk.object(&self.row(key)).cloned().unwrap_or_default()
     }
 
     /// Whether the response to [`At::begin_update`] has arrived.
@@ -72,8 +72,8 @@ impl Cluster {
 impl At<'_> {
     /// Sends an update without waiting for its response.
     pub fn begin_update(&mut self, key: &str, operation: Operation) -> CallId {
+        let verb = Verb::Update(Update::new(self.cluster.bucket, key_of(key), vec![operation]));
         let world = &mut self.cluster.world;
-        let verb = Verb::Update(Update::new(SIBLINGS, key_of(key), vec![operation]));
         let request =
             Request::new(RequestId(world.rng.draw_u128()), EPOCH_MS + world.now_us / 1_000, 60_000, verb);
         world.ask(self.position, |call| Input::Client(call, request))
@@ -83,5 +83,34 @@ impl At<'_> {
     pub fn update(&mut self, key: &str, operation: Operation) -> Result<Updated, Failure> {
         let call = self.begin_update(key, operation);
         self.cluster.updated(call)
+    }
+
+    /// Runs a convergent update that reads and writes so many replicas.
+    ///
+    /// # Panics
+    /// If it fails.
+    pub fn converge(&mut self, key: &str, replicas: u8, operations: impl Into<Vec<Operation>>) {
+        let mut quorums = Convergent::default();
+        (quorums.r, quorums.w) = (Some(replicas), Some(replicas));
+        let mut update = Update::new(self.cluster.bucket, key_of(key), operations.into());
+        update.convergent = Some(quorums);
+        match self.request(None, Verb::Update(update)) {
+            Ok(Answer::Updated(updated)) if updated.results.iter().all(Result::is_ok) => {}
+            other => panic!("a convergent update was answered with {other:?}"),
+        }
+    }
+
+    /// Reads the sum of a counter, or the names in a collection.
+    ///
+    /// # Panics
+    /// If the read fails.
+    pub fn elements(&mut self, key: &str) -> Vec<String> {
+        let text = |value: &Value| String::from_utf8_lossy(value.as_bytes()).into_owned();
+        match Contents::of(&self.read(key, &Wish::default()).expect("the get is answered").siblings) {
+            Contents::Absent => Vec::new(),
+            Contents::Value(value, _) => vec![text(&value)],
+            Contents::Collection(collection, _) => collection.iter().map(|(name, _)| text(name)).collect(),
+            other => panic!("a typed key holds {other:?}"),
+        }
     }
 }

@@ -19,6 +19,8 @@ pub(super) struct Rounds {
     proposals: BTreeMap<Ballot, Round>,
     /// The versions of decided proposals, by counter.
     versions: BTreeMap<u64, RequestId>,
+    /// The highest counter of each decided proposal. Typed entries have a dot, but no request id.
+    counters: BTreeSet<u64>,
     /// A new chain may begin after this proposal, because a replica has purged it.
     purged: Option<Ballot>,
 }
@@ -89,6 +91,7 @@ impl World {
             return self.breaks_consensus(Check::Undecided, row, &what);
         }
         round.is_decided = true;
+        rounds.counters.insert(round.counter);
         if let Some((counter, request)) = version_of(&record_of(proposal))
             && *rounds.versions.entry(counter).or_insert(request) != request
         {
@@ -126,11 +129,13 @@ impl World {
 
     /// A store has changed a row.
     pub(super) fn check_visible(&mut self, position: usize, row: &Row) {
-        let Some((counter, request)) = self.machine(position).disk.object(row).and_then(version_of) else {
-            return;
-        };
-        if self.ledger.get(row).and_then(|rounds| rounds.versions.get(&counter)) != Some(&request) {
-            let what = format!("{} shows the undecided {request:?}", self.machine(position).me.name);
+        let Some(record) = self.machine(position).disk.object(row) else { return };
+        let (rounds, latest) = (self.ledger.get(row), record.clock.get(Actor::CONSENSUS));
+        let is_decided =
+            |(counter, request)| rounds.and_then(|all| all.versions.get(&counter)) == Some(&request);
+        let has_decided_clock = latest == 0 || rounds.is_some_and(|all| all.counters.contains(&latest));
+        if !has_decided_clock || !version_of(record).is_none_or(is_decided) {
+            let what = format!("{} shows the undecided {record:?}", self.machine(position).me.name);
             self.breaks_consensus(Check::Undecided, row, &what);
         }
     }

@@ -7,6 +7,7 @@ mod addressing;
 mod comparing;
 mod exemptions;
 mod hearsay;
+mod joins;
 mod ledger;
 mod life;
 mod linking;
@@ -18,7 +19,8 @@ mod watching;
 pub(crate) use addressing::AddressBook;
 pub(crate) use comparing::Snapshot;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use dynamo_core::durable::{Kept, Recovery};
@@ -26,6 +28,7 @@ use dynamo_core::effect::{Effects, Reply};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::message::Envelope;
+use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use dynamo_core::state::Declared;
 use dynamo_core::store::Ticket;
@@ -123,6 +126,8 @@ pub struct World {
     pub(crate) is_upgraded: bool,
     /// What consensus on keys has decided.
     ledger: BTreeMap<Row, ledger::Rounds>,
+    /// The latest states of each row that has had a typed part.
+    typed_states: BTreeMap<Row, VecDeque<Arc<Record>>>,
     pub(crate) exemptions: exemptions::Exemptions,
     /// Rows whose clocks were ever cut short: who has seen what of them cannot be told from clocks any more.
     pub cut_rows: BTreeSet<Row>,
@@ -170,7 +175,7 @@ impl World {
         if setup.founded {
             for machine in machines.iter_mut().take(setup.nodes) {
                 machine.recovery = Recovery::Intact;
-                machine.disk.kept = Some(Kept::of(std::sync::Arc::new(declared.clone())));
+                machine.disk.kept = Some(Kept::of(Arc::new(declared.clone())));
             }
         }
         let mut network = Network::default();
@@ -202,6 +207,7 @@ impl World {
             was_disturbed: false,
             is_upgraded: false,
             ledger: BTreeMap::new(),
+            typed_states: BTreeMap::new(),
             exemptions: exemptions::Exemptions::default(),
             cut_rows: BTreeSet::new(),
             forgetful_rows: BTreeSet::new(),

@@ -78,6 +78,9 @@ impl World {
         let reaped = self.machine(position).disk.about_to_reap(lane);
         let motion = self.machine(position).disk.about_to_vote(lane);
         self.about_to_sweep(position, lane);
+        let typed = self.before_typed(position, lane);
+        let wall = self.machine(position).now(self.now_us).wall;
+        self.machine_mut(position).disk.tamper(lane, wall);
         let Some(executed) = self.machine_mut(position).disk.execute(lane) else { return };
         if let (Some((owner, row, Some(record))), Ok(Some(Outcome::Lane(Effected { forgot: true, .. })))) =
             (hint, &executed.result)
@@ -92,6 +95,11 @@ impl World {
                         self.note_motion(position, row, &motion);
                     }
                     self.check_visible(position, row);
+                    if let Some(pending) = typed {
+                        let has_removed =
+                            matches!(outcome, Some(Outcome::Lane(Effected { removed: true, .. })));
+                        self.after_typed(position, row, pending, has_removed);
+                    }
                 }
                 match (&outcome, reaped) {
                     (Some(Outcome::Lane(Effected { removed: true, record, .. })), Some((row, before))) => {

@@ -1,0 +1,73 @@
+//! Searches for an order of a key's requests in which the reference model gives their responses.
+
+use std::collections::BTreeSet;
+
+use shared::wire::update::{Expiry, Operation};
+
+use super::model::{Call, Model};
+use super::{Check, Finding, Limits, until};
+use crate::sometimes::Sometimes;
+use crate::typed::{Command, Entry, Response};
+
+/// Requests that do not overlap give Redis's results, given overlapping quorums and correct clocks.
+pub(super) fn check_sequential(entries: &[Entry], limits: &Limits, sometimes: &mut Sometimes) -> Finding {
+    // A write with an unknown outcome is concurrent with all later requests.
+    let unknown_us =
+        entries.iter().find(|entry| entry.is_unknown_write()).map_or(u64::MAX, |one| one.began_us);
+    // Clocks matter only once there is a TTL.
+    let ttl_us = entries.iter().find(|entry| sets_ttl(entry)).map_or(u64::MAX, |entry| entry.began_us);
+    let entries = until(entries, unknown_us.min(limits.data_lost_us).min(ttl_us.max(limits.clock_jumped_us)));
+    sometimes.add("typed request checked against the reference model", answered(&entries));
+    search(&entries, limits, Check::Reference)
+}
+
+pub(super) fn check_linearizable(entries: &[Entry], limits: &Limits, sometimes: &mut Sometimes) -> Finding {
+    sometimes.add("typed request checked for linearizability", answered(entries));
+    search(entries, limits, Check::Linearizable)
+}
+
+fn answered(entries: &[Entry]) -> u64 {
+    entries.iter().filter(|entry| entry.is_acknowledged()).count() as u64
+}
+
+fn sets_ttl(entry: &Entry) -> bool {
+    let has_ttl = |operation: &Operation| {
+        use Operation::{Expire, Put, Replace};
+        matches!(
+            operation,
+            Put(_, Expiry::After(_)) | Replace(_, Expiry::After(_)) | Expire(Expiry::After(_), _)
+        )
+    };
+    match &entry.command {
+        Command::Get => false,
+        Command::Put { ttl_ms, .. } => ttl_ms.is_some(),
+        Command::Update { operations, .. } => operations.iter().any(has_ttl),
+    }
+}
+
+fn search(entries: &[Entry], limits: &Limits, check: Check) -> Finding {
+    let matters = |(_, entry): &(usize, &Entry)| entry.is_acknowledged() || entry.is_unknown_write();
+    let requests: Vec<(usize, &Entry)> = entries.iter().enumerate().filter(matters).collect();
+    // Each order is the set of requests that it has placed, as bits, and the state after them.
+    let (mut orders, mut visited) = (vec![(0_u64, Model::default())], BTreeSet::new());
+    let mut furthest: Option<(usize, &Entry, Model)> = None;
+    while let Some((placed, state)) = orders.pop() {
+        let open = || requests.iter().copied().filter(|(position, _)| placed >> position & 1 == 0);
+        let answered = open().filter(|(_, entry)| !matches!(entry.response, Response::Unknown));
+        let (position, due) = answered.min_by_key(|(_, entry)| entry.ended_us)?;
+        for (position, entry) in open().filter(|(_, entry)| entry.began_us <= due.ended_us) {
+            let call = Call { entry, has_true_time: entry.ended_us <= limits.clock_jumped_us };
+            let next = state.after(call).into_iter().map(|state| (placed | 1 << position, state));
+            orders.extend(next.filter(|order| visited.insert(order.clone())));
+        }
+        if furthest.as_ref().is_none_or(|(_, entry, _)| entry.ended_us < due.ended_us) {
+            furthest = Some((position, due, state));
+        }
+    }
+    let (position, Entry { command, response, ended_us, .. }, state) = furthest?;
+    Some((
+        check,
+        *ended_us,
+        format!("request {position}, {command:?}, got {response:?}; the model has {state:?}"),
+    ))
+}

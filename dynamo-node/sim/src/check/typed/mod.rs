@@ -1,0 +1,153 @@
+//! Checks a key of the typed workload against what its usage guarantees (rule P18).
+
+mod exact;
+mod merged;
+mod model;
+mod step;
+
+use std::collections::BTreeMap;
+
+use shared::wire::update::{Contents, Version};
+
+use super::{Check, Circumstances, Violation};
+use crate::clock::EPOCH_MS;
+use crate::sometimes::Sometimes;
+use crate::typed::element::backup;
+use crate::typed::{Command, Entry, KeyHistory, Response, Usage};
+
+/// The events of a run that limit the guarantees. Times are in microseconds.
+#[derive(Debug)]
+pub(crate) struct Limits {
+    pub(crate) circumstances: Circumstances,
+    /// When a disk first lost data. After that, the owner that two quorums share may have forgotten a write.
+    pub(crate) data_lost_us: u64,
+    /// From when on consensus guarantees nothing.
+    pub(crate) void_us: u64,
+    /// When a clock first jumped.
+    pub(crate) clock_jumped_us: u64,
+}
+
+/// A failed check, when it failed, and why.
+type Finding = Option<(Check, u64, String)>;
+
+impl Limits {
+    /// Whether a request must have seen an earlier write, because their quorums share an owner.
+    fn precedes(&self, write: &Entry, later: &Entry) -> bool {
+        let Circumstances { n, quorum_least, .. } = self.circumstances;
+        // A put learns of what its replicas hold when they acknowledge it (rule P5).
+        let asked =
+            if matches!(later.command, Command::Put { .. }) { later.quorums.w } else { later.quorums.r };
+        let least = quorum_least.min(n / 2 + 1);
+        write.ended_us < later.began_us
+            && later.ended_us <= self.data_lost_us
+            && write.quorums.is_strict
+            && later.quorums.is_strict
+            && write.quorums.w + asked > n
+            && write.quorums.w.min(asked) >= least
+    }
+
+    /// The same, or the read is the final one and more disks had the write than lost data.
+    fn is_owed(&self, write: &Entry, read: &Entry) -> bool {
+        let lasts = write.ended_us < read.began_us && write.quorums.w > self.circumstances.wiped;
+        (read.is_final && lasts) || self.precedes(write, read)
+    }
+}
+
+/// The earliest and latest wall time of a deadline, in milliseconds since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Deadline {
+    earliest_ms: u64,
+    latest_ms: u64,
+}
+
+impl Deadline {
+    /// A TTL starts at some time during its request.
+    fn of(entry: &Entry, ttl_ms: u64) -> Self {
+        Self { earliest_ms: wall_ms(entry.began_us) + ttl_ms, latest_ms: wall_ms(entry.ended_us) + ttl_ms }
+    }
+
+    fn may_have_passed(self, at_us: u64) -> bool {
+        self.earliest_ms <= wall_ms(at_us)
+    }
+
+    fn has_passed(self, at_us: u64) -> bool {
+        self.latest_ms <= wall_ms(at_us)
+    }
+}
+
+fn wall_ms(at_us: u64) -> u64 {
+    EPOCH_MS + at_us / 1_000
+}
+
+pub(crate) fn check(history: &KeyHistory, limits: &Limits, sometimes: &mut Sometimes) -> Vec<Violation> {
+    let KeyHistory { row, usage, shape, entries } = history;
+    let uses_consensus = *usage == Usage::Linearizable || entries.iter().any(Entry::is_conditional);
+    let entries = until(entries, if uses_consensus { limits.void_us } else { u64::MAX });
+    entries.iter().for_each(|entry| sometimes.count(coverage(entry)));
+    let mut findings = match usage {
+        Usage::Edits | Usage::Resets | Usage::Window => merged::check(&entries, limits, sometimes),
+        Usage::Restore => vec![differs_from_backup(&entries, &backup(*shape), limits, sometimes)],
+        Usage::Sequential => vec![exact::check_sequential(&entries, limits, sometimes)],
+        Usage::Linearizable => vec![exact::check_linearizable(&entries, limits, sometimes)],
+    };
+    findings.push(repeated_version(&entries));
+    let violation = |(check, at_us, what)| Violation {
+        check,
+        at_us,
+        what: format!("{} ({usage:?}, {shape:?}): {what}", row.key()),
+    };
+    findings.into_iter().flatten().map(violation).collect()
+}
+
+/// The history as it was at a time.
+fn until(entries: &[Entry], end_us: u64) -> Vec<Entry> {
+    let mut entries: Vec<Entry> = entries.iter().filter(|entry| entry.began_us < end_us).cloned().collect();
+    for entry in entries.iter_mut().filter(|entry| entry.ended_us >= end_us) {
+        (entry.response, entry.ended_us) = (Response::Unknown, u64::MAX);
+    }
+    entries
+}
+
+fn coverage(entry: &Entry) -> &'static str {
+    match (&entry.command, &entry.response) {
+        (Command::Get, _) => "typed key read",
+        (Command::Put { .. }, _) => "typed key reset by a plain write",
+        (Command::Update { is_convergent: false, .. }, _) => "typed key updated by consensus",
+        (_, Response::Unknown) => "convergent update had an unknown outcome",
+        (_, Response::Refused) => "convergent update refused",
+        _ => "convergent update applied",
+    }
+}
+
+/// An ETag stands for one value.
+fn repeated_version(entries: &[Entry]) -> Finding {
+    let mut known = BTreeMap::new();
+    entries.iter().find_map(|entry| {
+        let got = entry.got()?;
+        let contents = Contents::of(&got.siblings);
+        let first = known.entry(Version::of(got).to_string()).or_insert_with(|| contents.clone());
+        let what = || format!("one version names {first:?} and {contents:?}");
+        (*first != contents).then(|| (Check::UniqueVersions, entry.ended_us, what()))
+    })
+}
+
+/// Once a restore is acknowledged, the key equals the backup, however many others ran before, beside or after it.
+fn differs_from_backup(
+    entries: &[Entry],
+    saved: &Contents,
+    limits: &Limits,
+    sometimes: &mut Sometimes,
+) -> Finding {
+    let (first, rest) = entries.split_first()?;
+    let is_restore = |entry: &&Entry| matches!(entry.response, Response::Written | Response::Updated(_));
+    let restores: Vec<&Entry> =
+        rest.iter().filter(is_restore).filter(|one| limits.precedes(first, one)).collect();
+    sometimes.add("typed key restored twice", (restores.len() > 1).into());
+    rest.iter().enumerate().find_map(|(position, read)| {
+        let found = Contents::of(&read.got()?.siblings);
+        restores.iter().find(|restore| limits.is_owed(restore, read))?;
+        sometimes.count("restored key compared with its backup");
+        let what = || format!("request {} found {found:?} after a restore of {saved:?}", position + 1);
+        (found != *saved).then(|| (Check::Restore, read.ended_us, what()))
+    })
+}

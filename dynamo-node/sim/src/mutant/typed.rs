@@ -1,0 +1,75 @@
+//! The mutants of counters, sets and maps (rule P18), and the runs that expose them.
+
+use std::sync::Arc;
+
+use dynamo_core::record::Record;
+use dynamo_core::store::op::Minters;
+use dynamo_core::store::{Effected, LaneOp, MemoryStore, OpKind, Reaped};
+use dynamo_core::time::Timestamp;
+
+use super::{Done, Mutant, decoded};
+use crate::options::Options;
+use crate::typed::{Profile, Shape, Usage};
+
+impl Mutant {
+    /// Replaces the plain workload by a typed one, if this mutant needs that.
+    pub(super) fn expose_typed(self, options: &mut Options) {
+        let kind = match self {
+            Self::ResendsIncrements => (Usage::Edits, Shape::Counter),
+            Self::RestampsTotals | Self::ExpiresDuringMerge => (Usage::Resets, Shape::Counter),
+            Self::CutsTypedClocks | Self::RemovesUnseen => (Usage::Edits, Shape::Set),
+            Self::SkipsRead | Self::KeepsEmptiedTtl => (Usage::Sequential, Shape::Set),
+            Self::ResetsAtNow | Self::ReapsEntries => (Usage::Window, Shape::Counter),
+            Self::RestoresByIncrement => (Usage::Restore, Shape::Counter),
+            _ => return,
+        };
+        options.setup.has_updates = true;
+        (options.manners.clients, options.manners.think_ms) = (1, 2_000);
+        options.typed = Some(Profile {
+            kinds: vec![kind],
+            turn_ms: 1_000,
+            pause_ms: 200,
+            aimed_per_mille: 1_000,
+            conditional_per_mille: 0,
+            changes_actors: false,
+        });
+    }
+}
+
+/// Changes the next operation of a lane whose clock shows this time.
+pub(crate) fn tamper(mutant: Mutant, kind: &mut OpKind, held: Option<&Record>, wall: Timestamp) {
+    let (mut record, stamped) = match kind {
+        OpKind::Reap { what: what @ Reaped::Expiry(()), .. } if mutant == Mutant::ReapsEntries => {
+            return *what = Reaped::Record;
+        }
+        OpKind::Merge { record, stamped } => (Arc::clone(record), *stamped),
+        OpKind::MergeEncoded { encoded, stamped } => (decoded(encoded), *stamped),
+        _ => return,
+    };
+    match (mutant, held) {
+        (Mutant::ExpiresDuringMerge, _) => _ = Arc::make_mut(&mut record).expire(wall),
+        (Mutant::RemovesUnseen, Some(held)) if record.typed.is_some() => {
+            Arc::make_mut(&mut record).clock.merge(&held.clock);
+        }
+        _ => return,
+    }
+    *kind = OpKind::Merge { record, stamped };
+}
+
+/// Runs an update, and drops the clock entries of actors that own nothing in its result.
+pub(super) fn run_and_cut(
+    op: LaneOp,
+    contents: &MemoryStore,
+    minters: &mut Minters,
+    run: impl Fn(LaneOp, &MemoryStore, &mut Minters) -> Done,
+) -> Done {
+    let (effected, mut changes) = run(op.clone(), contents, minters)?;
+    let mut updated = contents.clone();
+    changes.iter().for_each(|change| updated.apply(change));
+    let Some(record) = updated.objects.get(&op.row) else { return Ok((effected, changes)) };
+    let what = Reaped::Entries(record.spare_entries().collect());
+    let (cut, more) =
+        run(LaneOp { kind: OpKind::Reap { hash: record.hash(), what, epoch: 0 }, ..op }, &updated, minters)?;
+    changes.extend(more);
+    Ok((Effected { record: cut.record, encoded: None, ..effected }, changes))
+}

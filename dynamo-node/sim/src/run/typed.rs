@@ -1,0 +1,86 @@
+//! Schedules the typed workload, and reads and deletes its keys after healing.
+
+use shared::token::PartitionId;
+use shared::wire::protocol::Protocol;
+
+use super::Run;
+use crate::check::typed::{Limits, check};
+use crate::check::{Check, Violation};
+use crate::event::Alarm;
+use crate::typed::{Command, Entry};
+
+/// How often a final request is sent before its key counts as unavailable.
+const ATTEMPTS_MAX: usize = 8;
+
+impl Run {
+    pub(super) fn schedule_typed_bursts(&mut self) {
+        let Some(profile) = &self.options.typed else { return };
+        self.schedule_alarms(profile.pause_ms, profile.aimed_per_mille, Alarm::TypedBurst);
+    }
+
+    pub(super) fn typed_burst(&mut self) {
+        let is_enabled = self.world.in_force().protocol >= Protocol::NEWEST;
+        let Some(profile) = self.options.typed.as_ref().filter(|_| is_enabled) else { return };
+        let turn = usize::try_from(self.world.now_us / 1_000 / profile.turn_ms).unwrap_or(0);
+        if let Some(key) = self.typed.key_of(&self.world, profile, turn % profile.kinds.len()) {
+            self.typed.burst(&mut self.world, key);
+        }
+    }
+
+    /// A partition is being purged or has entered another phase of a move.
+    pub(super) fn aim_typed_burst(&mut self, partition: PartitionId) {
+        let Some(profile) = &self.options.typed else { return };
+        let partitions = self.world.in_force().partitions;
+        for key in 0..self.typed.keys.len() {
+            if self.typed.keys.get(key).is_some_and(|key| partitions.of(key.row.token()) == partition)
+                && self.world.rng.chance(profile.aimed_per_mille)
+            {
+                self.typed.burst(&mut self.world, key);
+            }
+        }
+    }
+
+    /// Sends a request on every typed key to all its owners.
+    pub(super) fn finish_typed(&mut self, command: &Command) -> Result<(), Violation> {
+        for key in 0..self.typed.keys.len() {
+            if !self.is_finished(key, command)? {
+                let what = format!("typed-{key} does not answer {command:?} after healing");
+                return Err(self.violation(Check::Availability, what));
+            }
+        }
+        Ok(())
+    }
+
+    fn is_finished(&mut self, key: usize, command: &Command) -> Result<bool, Violation> {
+        for _ in 0..ATTEMPTS_MAX {
+            self.await_typed_clients()?;
+            self.typed.finish(&mut self.world, key, command.clone());
+            self.await_typed_clients()?;
+            if self.typed.keys.get(key).and_then(|key| key.entries.last()).is_some_and(Entry::is_acknowledged)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn await_typed_clients(&mut self) -> Result<(), Violation> {
+        while !self.typed.is_idle() {
+            self.step()?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn judge_typed(&mut self, data_lost_us: u64) {
+        let exemptions = &self.world.exemptions;
+        let limits = Limits {
+            circumstances: self.circumstances(),
+            data_lost_us,
+            void_us: exemptions.void_us.unwrap_or(u64::MAX),
+            clock_jumped_us: exemptions.clock_changes_us.first().copied().unwrap_or(u64::MAX),
+        };
+        for key in &self.typed.keys {
+            self.violations.extend(check(key, &limits, &mut self.world.sometimes));
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! The requests on one typed key, and their responses.
+
+use dynamo_core::row::Row;
+use shared::key::Value;
+use shared::wire::client::Got;
+use shared::wire::update::{Operation, OperationError, Output, Version};
+
+use super::{Shape, Usage};
+
+/// What a client asks for.
+#[derive(Debug, Clone)]
+pub(crate) enum Command {
+    Get,
+    /// A plain SET or DEL, with the context of the get at this position.
+    Put {
+        value: Option<Value>,
+        ttl_ms: Option<u64>,
+        read: Option<usize>,
+    },
+    Update {
+        operations: Vec<Operation>,
+        is_convergent: bool,
+        version: Option<Version>,
+    },
+}
+
+/// The quorums of a request. Those of consensus are a strict majority.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Quorums {
+    pub(crate) r: u8,
+    pub(crate) w: u8,
+    pub(crate) is_strict: bool,
+}
+
+impl Quorums {
+    pub(crate) fn strict(replicas: u8) -> Self {
+        Self { r: replicas, w: replicas, is_strict: true }
+    }
+}
+
+/// What the client was told.
+#[derive(Debug, Clone)]
+pub(crate) enum Response {
+    /// The request may take effect once, at any time after it began.
+    Unknown,
+    /// It must never take effect.
+    Refused,
+    Got(Got),
+    Written,
+    Updated(Vec<Result<Output, OperationError>>),
+}
+
+/// A request, including its retries.
+#[derive(Debug, Clone)]
+pub(crate) struct Entry {
+    pub(crate) command: Command,
+    pub(crate) quorums: Quorums,
+    pub(crate) began_us: u64,
+    /// `u64::MAX` if the outcome is unknown.
+    pub(crate) ended_us: u64,
+    pub(crate) response: Response,
+    /// Whether it began after the replicas had converged.
+    pub(crate) is_final: bool,
+}
+
+impl Entry {
+    pub(crate) fn is_acknowledged(&self) -> bool {
+        !matches!(self.response, Response::Unknown | Response::Refused)
+    }
+
+    pub(crate) fn is_unknown_write(&self) -> bool {
+        matches!(self.response, Response::Unknown) && !matches!(self.command, Command::Get)
+    }
+
+    pub(crate) fn is_conditional(&self) -> bool {
+        matches!(self.command, Command::Update { is_convergent: false, .. })
+    }
+
+    pub(crate) fn got(&self) -> Option<&Got> {
+        if let Response::Got(got) = &self.response { Some(got) } else { None }
+    }
+}
+
+/// A key and all its requests, in the order in which they began.
+#[derive(Debug)]
+pub(crate) struct KeyHistory {
+    pub(crate) row: Row,
+    pub(crate) usage: Usage,
+    pub(crate) shape: Shape,
+    pub(crate) entries: Vec<Entry>,
+}
+
+impl KeyHistory {
+    /// Whether it takes another request without having more than so many.
+    pub(super) fn is_open(&self, requests_max: usize) -> bool {
+        let failed_first = self.entries.first().is_some_and(|first| !first.is_acknowledged());
+        let unknown = self.entries.iter().filter(|entry| entry.is_unknown_write()).count();
+        self.entries.len() < requests_max
+            && match self.usage {
+                Usage::Edits | Usage::Resets => true,
+                Usage::Window | Usage::Restore => !failed_first && self.entries.len() < requests_max / 2,
+                // Whatever follows would be concurrent with that write.
+                Usage::Sequential => unknown == 0,
+                // The search for an order is exponential in them.
+                Usage::Linearizable => unknown < 6,
+            }
+    }
+}

@@ -1,0 +1,279 @@
+//! Clients of counters, sets and maps (rule P18).
+//!
+//! They come in short bursts on one key, like those of conditional writes. A key takes a bounded number of
+//! requests, and is then followed by another of its kind.
+
+mod choice;
+pub(crate) mod element;
+mod history;
+mod profile;
+
+use std::collections::BTreeMap;
+
+use dynamo_core::effect::Reply;
+use dynamo_core::gateway::{Next, Retries};
+use dynamo_core::ids::CallId;
+use dynamo_core::input::Input;
+use dynamo_core::row::Row;
+use shared::error::{Failure, Outcome};
+use shared::id::RequestId;
+use shared::key::Key;
+use shared::wire::client::{Get, Put};
+use shared::wire::rpc::{Answer, Request, Stamping, Verb};
+use shared::wire::update::{Convergent, Update};
+
+use crate::commands::{any_member, cluster_time, skewed_time};
+use crate::event::Alarm;
+use crate::mutant::Mutant;
+use crate::setup::LWW;
+use crate::world::World;
+
+use choice::Chooser;
+use element::REQUESTS_MAX;
+pub(crate) use history::{Command, Entry, KeyHistory, Quorums, Response};
+pub use profile::{Profile, Shape, Usage};
+
+/// The most clients on one key.
+const CLIENTS_MAX: usize = 4;
+
+/// A key is followed by another after so many requests. It keeps the rest for bursts during its purge or move.
+const REQUESTS_PER_KEY: usize = 22;
+
+/// Below the time for which simulated clusters keep request ids (rule P9).
+const TIMEOUT_US: u64 = 1_200_000;
+
+#[derive(Debug)]
+struct Client {
+    key: usize,
+    /// The position of its latest request in the key's history.
+    entry: Option<usize>,
+    /// How many requests follow.
+    left: u64,
+    /// `None` between two requests.
+    request: Option<Sending>,
+}
+
+#[derive(Debug)]
+struct Sending {
+    machine: usize,
+    deadline_us: u64,
+    retries: Retries,
+    /// `None` during a pause.
+    call: Option<CallId>,
+}
+
+/// The clients, and what they were told.
+#[derive(Debug, Default)]
+pub(crate) struct Clients {
+    pub(crate) keys: Vec<KeyHistory>,
+    /// The latest key of each kind.
+    current: BTreeMap<usize, usize>,
+    /// By the number of the alarm that each waits for.
+    running: BTreeMap<u64, Client>,
+    alarms: u64,
+    conditional_per_mille: u64,
+    changes_actors: bool,
+}
+
+impl Clients {
+    pub(crate) fn new(profile: &Profile) -> Self {
+        let Profile { conditional_per_mille, changes_actors, .. } = *profile;
+        Self { conditional_per_mille, changes_actors, ..Self::default() }
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.running.is_empty()
+    }
+
+    /// The key on which the clients of this kind go on. `None` until its bucket exists.
+    pub(crate) fn key_of(&mut self, world: &World, profile: &Profile, kind: usize) -> Option<usize> {
+        let is_usable =
+            |&key: &usize| self.clients_on(key) > 0 || self.history(key).is_open(REQUESTS_PER_KEY);
+        if let Some(key) = self.current.get(&kind).copied().filter(is_usable) {
+            return Some(key);
+        }
+        let (&(usage, shape), key) = (profile.kinds.get(kind)?, self.keys.len());
+        let bucket = if usage == Usage::Linearizable { world.linearizable_bucket()? } else { LWW };
+        let row = Row::new(bucket, Key::new(format!("typed-{key}")).expect("a short key"));
+        self.keys.push(KeyHistory { row, usage, shape, entries: Vec::new() });
+        self.current.insert(kind, key);
+        Some(key)
+    }
+
+    /// Starts a few clients on one key.
+    pub(crate) fn burst(&mut self, world: &mut World, key: usize) {
+        let KeyHistory { usage, entries, .. } = self.history(key);
+        let is_alone = *usage == Usage::Sequential
+            || (matches!(usage, Usage::Window | Usage::Restore) && entries.is_empty());
+        let (clients, most, requests) =
+            if is_alone { (1, 1, 8) } else { (world.rng.pick(&[1, 2, 3]), CLIENTS_MAX, 4) };
+        for _ in 0..clients.min(most - self.clients_on(key)) {
+            let left = world.rng.between(1, requests);
+            self.proceed(world, Client { key, entry: None, left, request: None });
+        }
+    }
+
+    /// Sends one request to all owners of a key, after the replicas have converged.
+    pub(crate) fn finish(&mut self, world: &mut World, key: usize, command: Command) {
+        let client = Client { key, entry: None, left: 0, request: None };
+        self.begin(world, client, command, Quorums::strict(world.setup.quorum.n()), true);
+    }
+
+    pub(crate) fn alarm(&mut self, world: &mut World, alarm: u64) {
+        let Some(mut client) = self.running.remove(&alarm) else { return };
+        match &mut client.request {
+            None => self.proceed(world, client),
+            Some(Sending { call: None, .. }) => self.attempt(world, client),
+            Some(sending) => {
+                sending.machine = any_member(world);
+                self.answered(world, client, Err(Failure::OutcomeUnknown { needed: 1, reached: 0 }));
+            }
+        }
+    }
+
+    pub(crate) fn replied(&mut self, world: &mut World, call: CallId, reply: &Reply) {
+        let awaits = |client: &Client| client.request.as_ref().is_some_and(|sent| sent.call == Some(call));
+        let waiting = self.running.extract_if(.., |_, client| awaits(client)).next();
+        if let (Some((_, client)), Reply::Client(response)) = (waiting, reply) {
+            self.answered(world, client, response.result.clone());
+        }
+    }
+
+    fn history(&self, key: usize) -> &KeyHistory {
+        self.keys.get(key).expect("the position of a key")
+    }
+
+    fn clients_on(&self, key: usize) -> usize {
+        self.running.values().filter(|client| client.key == key).count()
+    }
+
+    fn proceed(&mut self, world: &mut World, client: Client) {
+        let key = self.history(client.key);
+        let Some(left) = client.left.checked_sub(1).filter(|_| key.is_open(REQUESTS_MAX)) else { return };
+        if self.changes_actors {
+            let partition = world.in_force().partitions.of(key.row.token());
+            world.machines.iter_mut().for_each(|machine| _ = machine.disk.minters.remove(&partition));
+        }
+        let mut chooser = Chooser {
+            key,
+            previous: client.entry,
+            quorum: world.setup.quorum,
+            conditional_per_mille: self.conditional_per_mille,
+            restores_by_increment: world.mutant == Some(Mutant::RestoresByIncrement),
+            rng: &mut world.rng,
+        };
+        let (command, quorums) = chooser.next();
+        self.begin(world, Client { left, ..client }, command, quorums, false);
+    }
+
+    fn begin(
+        &mut self,
+        world: &mut World,
+        mut client: Client,
+        command: Command,
+        quorums: Quorums,
+        is_final: bool,
+    ) {
+        let Some(key) = self.keys.get_mut(client.key) else { return };
+        let machine = any_member(world);
+        // The checks must know when a TTL starts.
+        let is_skewed = matches!(command, Command::Put { ttl_ms: None, .. });
+        let sent_ms = if is_skewed { skewed_time(world, machine) } else { cluster_time(world, machine) };
+        let mut request =
+            Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb(key, &command, quorums));
+        request.options.reads_collections = true;
+        if matches!(command, Command::Put { .. }) {
+            request.options.stamping = Stamping::At(sent_ms * 1_000);
+        }
+        let (entry, began_us) = (Some(key.entries.len()), world.now_us);
+        let response = Response::Unknown;
+        key.entries.push(Entry { command, quorums, began_us, ended_us: u64::MAX, response, is_final });
+        let retries = Retries::new(request);
+        let request = Some(Sending { machine, deadline_us: began_us + TIMEOUT_US, retries, call: None });
+        (client.entry, client.request) = (entry, request);
+        self.attempt(world, client);
+    }
+
+    fn attempt(&mut self, world: &mut World, mut client: Client) {
+        let Client { key, entry: Some(entry), request: Some(sending), .. } = &mut client else { return };
+        let (machine, left_ms) = (sending.machine, sending.left_ms(world));
+        let request = sending.retries.request(left_ms);
+        world.trace.line(world.now_us, Some(machine), || format!("typed-{key} request {entry}: {request:?}"));
+        // Gets and puts are retried elsewhere after a silence, which leaves late duplicates behind.
+        let is_update = matches!(request.verb, Verb::Update(_));
+        let timeout_ms = if is_update { left_ms + 50 } else { world.rng.between(100, 1_200) };
+        // A relayed update gets another coordinator than the usual one.
+        let is_relayed = sending.retries.is_relayed() || (is_update && world.rng.chance(300));
+        let input = if is_relayed { Input::Relay } else { Input::Client };
+        sending.call = Some(world.ask(machine, |call| input(call, request)));
+        self.wait(world, timeout_ms * 1_000, client);
+    }
+
+    fn answered(&mut self, world: &mut World, mut client: Client, result: Result<Answer, Failure>) {
+        let Client { key, entry: Some(entry), request: Some(sending), .. } = &mut client else { return };
+        world.trace.line(world.now_us, None, || format!("typed-{key} request {entry}: {result:?}"));
+        let Some(entry) = self.keys.get_mut(*key).and_then(|key| key.entries.get_mut(*entry)) else { return };
+        entry.response = match sending.retries.next(result, sending.left_ms(world)) {
+            Next::Again(pause_ms) => {
+                sending.call = None;
+                return self.wait(world, pause_ms * 1_000, client);
+            }
+            Next::Done(Ok(Answer::Got(got))) => Response::Got(got),
+            Next::Done(Ok(Answer::Updated(updated))) if updated.is_applied => {
+                Response::Updated(updated.results)
+            }
+            Next::Done(Ok(Answer::Updated(_))) => Response::Refused,
+            Next::Done(Ok(_)) => Response::Written,
+            Next::Done(Err(failure)) if failure.outcome() == Outcome::Unchanged => Response::Refused,
+            Next::Done(Err(_)) => Response::Unknown,
+        };
+        if !matches!(entry.response, Response::Unknown) {
+            entry.ended_us = world.now_us;
+        }
+        let longest_us = if client.left == 0 { 1 } else { world.rng.pick(&[10, 10, 3_000, 60_000]) };
+        let think_us = world.rng.between(1, longest_us);
+        self.wait(world, think_us, Client { request: None, ..client });
+    }
+
+    fn wait(&mut self, world: &mut World, for_us: u64, client: Client) {
+        self.alarms += 1;
+        self.running.insert(self.alarms, client);
+        world.alarm(for_us, Alarm::Typed(self.alarms));
+    }
+}
+
+impl Sending {
+    fn left_ms(&self, world: &World) -> u64 {
+        self.deadline_us.saturating_sub(world.now_us) / 1_000
+    }
+}
+
+fn verb(history: &KeyHistory, command: &Command, quorums: Quorums) -> Verb {
+    let (bucket, key) = (history.row.bucket(), history.row.key().clone());
+    let (r, w, strict) = (Some(quorums.r), Some(quorums.w), Some(quorums.is_strict));
+    match command.clone() {
+        Command::Get => Verb::Get(Get { bucket, key, r, strict }),
+        Command::Put { value, ttl_ms, read } => {
+            let context =
+                read.and_then(|read| history.entries.get(read)?.got()).map(|got| got.context.clone());
+            Verb::Put(Put {
+                bucket,
+                key,
+                value,
+                context,
+                w,
+                strict,
+                durability: None,
+                time_to_live_ms: ttl_ms,
+            })
+        }
+        Command::Update { operations, is_convergent, version } => {
+            let mut convergent = Convergent::default();
+            (convergent.r, convergent.w, convergent.strict) = (r, w, strict);
+            let mut update = Update::new(bucket, key, operations);
+            update.convergent = is_convergent.then_some(convergent);
+            update.preconditions.extend(version.map(Into::into));
+            Verb::Update(update)
+        }
+    }
+}
