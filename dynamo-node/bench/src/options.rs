@@ -13,7 +13,8 @@ use crate::workload::{Cell, Workload};
 ///
 /// Starts three nodes of each system on loopback, puts the same load on one after the other, round by round, and prints what an operation
 /// costs all three nodes together. Without --workload, --value-size and --in-flight it measures a standard set;
-/// with any of them, every combination of what is named. The cas workloads run only on dynamo, unshared and etcd.
+/// with any of them, every combination of what is named. The cas workloads run only on dynamo, unshared and etcd;
+/// the counter and set workloads only on dynamo, unshared, resp and redis.
 #[derive(Debug, Parser)]
 #[command(version, args_conflicts_with_subcommands = true)]
 pub(crate) struct Cli {

@@ -23,6 +23,21 @@ pub(crate) enum Workload {
     CasOverwritten,
     /// Compare-and-swap, by all clients on one key. Each retries at once until it succeeds.
     CasHot,
+    /// Puts without a context, by each client on its own key; the last writer wins.
+    Lww,
+    /// Increments, by each client on its own counter.
+    Counter,
+    /// Increments, by all clients on one counter.
+    CounterHot,
+    /// Each client adds a member to its own set of 10, and removes it again.
+    #[value(name = "set-10")]
+    Set10,
+    /// The same with 100 members.
+    #[value(name = "set-100")]
+    Set100,
+    /// The same with 4,000 members.
+    #[value(name = "set-4000")]
+    Set4000,
 }
 
 /// One line of the table.
@@ -39,6 +54,20 @@ impl Workload {
         matches!(self, Self::CasNew | Self::CasOverwritten | Self::CasHot)
     }
 
+    pub(crate) fn is_typed(self) -> bool {
+        matches!(self, Self::Counter | Self::CounterHot) || self.members().is_some()
+    }
+
+    /// The size of its sets.
+    pub(crate) fn members(self) -> Option<u32> {
+        match self {
+            Self::Set10 => Some(10),
+            Self::Set100 => Some(100),
+            Self::Set4000 => Some(4_000),
+            _ => None,
+        }
+    }
+
     /// As the table has it.
     pub(crate) fn words(self) -> &'static str {
         match self {
@@ -50,12 +79,21 @@ impl Workload {
             Self::CasNew => "compare-and-swap, new keys",
             Self::CasOverwritten => "compare-and-swap, overwritten keys",
             Self::CasHot => "compare-and-swap, one hot key",
+            Self::Lww => "puts, last writer wins",
+            Self::Counter => "increments",
+            Self::CounterHot => "increments, one hot counter",
+            Self::Set10 => "add and remove, sets of 10",
+            Self::Set100 => "add and remove, sets of 100",
+            Self::Set4000 => "add and remove, sets of 4,000",
         }
     }
 }
 
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.workload.is_typed() {
+            return write!(f, "{}, {} in flight", self.workload.words(), self.in_flight);
+        }
         let size = match self.value_bytes {
             bytes if bytes >= 1024 && bytes % 1024 == 0 => format!("{} KiB", bytes / 1024),
             bytes => format!("{bytes} B"),
@@ -70,6 +108,15 @@ pub(crate) enum Operation {
     Put { key: String, how: How },
     Get { key: String, how: How },
     Swap { key: String, how: How },
+    Update { key: String, change: Change },
+}
+
+/// A change to a counter or a set.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Change {
+    Increment,
+    Add(Vec<String>),
+    Remove(String),
 }
 
 /// What a key is to those who write it.
@@ -79,7 +126,7 @@ pub(crate) enum How {
     New,
     /// One writes it, in the place of what that one wrote last.
     Again,
-    /// Many write it. Of plain puts, the last one wins.
+    /// Many may write it. Of plain puts, the last one wins.
     Shared,
 }
 
@@ -99,6 +146,16 @@ pub(crate) fn read_keys(value_bytes: u64) -> u64 {
 /// One of the keys that are read.
 pub(crate) fn read_key(value_bytes: u64, number: u64) -> String {
     format!("read:{value_bytes}:{number}")
+}
+
+/// The set that this worker alone changes.
+pub(crate) fn set_key(workload: Workload, worker: u32) -> String {
+    format!("set:{}:{worker}", workload.members().unwrap_or_default())
+}
+
+/// A member of 16 bytes.
+pub(crate) fn member(number: u32) -> String {
+    format!("{:016x}", u64::from(number).wrapping_mul(0x9e37_79b9_7f4a_7c15))
 }
 
 /// What one worker does, one operation after the other.
@@ -137,7 +194,22 @@ impl Worker {
                 Operation::Swap { key: format!("cas:{}", self.number), how: How::Again }
             }
             (Workload::CasHot, _) => Operation::Swap { key: "cas:hot".into(), how: How::Shared },
+            (Workload::Lww, _) => Operation::Put { key: format!("lww:{}", self.number), how: How::Shared },
+            (Workload::Counter, _) => {
+                Operation::Update { key: format!("counter:{}", self.number), change: Change::Increment }
+            }
+            (Workload::CounterHot, _) => {
+                Operation::Update { key: "counter:hot".into(), change: Change::Increment }
+            }
+            (Workload::Set10 | Workload::Set100 | Workload::Set4000, _) => self.toggle(),
         }
+    }
+
+    /// Adds first, because removing a member that is absent writes nothing.
+    fn toggle(&self) -> Operation {
+        let extra = member(u32::MAX);
+        let change = if self.count % 2 == 1 { Change::Add(vec![extra]) } else { Change::Remove(extra) };
+        Operation::Update { key: set_key(self.cell.workload, self.number), change }
     }
 
     fn new_key(&self) -> String {

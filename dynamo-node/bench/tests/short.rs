@@ -14,7 +14,7 @@ fn the_baseline_and_this_store_do_everything_that_they_are_asked() {
     let ran = bench.output().unwrap();
     let (told, complaints) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
     assert!(ran.status.success() && complaints.is_empty(), "{complaints}\n{told}");
-    for (name, workloads) in [("| baseline ", 5), ("| this store ", 8)] {
+    for (name, workloads) in [("| baseline ", 6), ("| this store ", 14)] {
         let rows: Vec<&str> = told.lines().filter(|line| line.starts_with(name)).collect();
         assert_eq!(rows.len(), workloads, "one for each workload: {told}");
         assert!(rows.iter().all(|row| !row.contains(" 0 ")), "something was done each time: {told}");

@@ -20,7 +20,7 @@ use shared::wire::update::{Expiry, Operation, Version};
 use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
 use crate::Problem;
 use crate::options::Options;
-use crate::workload::How;
+use crate::workload::{Change, How};
 
 /// What the cluster is called.
 const CLUSTER: &str = "bench";
@@ -157,6 +157,16 @@ impl Hand {
             return Err("a new key already exists".into());
         }
         Ok(updated.is_applied)
+    }
+
+    pub(super) async fn update(&self, key: &str, change: &Change) -> Result<(), Problem> {
+        let (Connections { client, last_wins, .. }, key) = (&self.connections, Key::new(key.to_owned())?);
+        match change {
+            Change::Increment => client.counter_at(last_wins, &key).increment(1).await.map(drop),
+            Change::Add(members) => client.set_at(last_wins, &key).add(members).await.map(drop),
+            Change::Remove(member) => client.set_at(last_wins, &key).remove([member]).await.map(drop),
+        }?;
+        Ok(())
     }
 
     pub(super) async fn get(&self, key: &str, how: How) -> Result<usize, Problem> {

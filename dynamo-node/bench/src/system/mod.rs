@@ -17,7 +17,9 @@ use crate::Problem;
 use crate::cost::Cost;
 use crate::options::{Choice, Options};
 use crate::report;
-use crate::workload::{Cell, How, OVERWRITES, Operation, Workload, overwritten_key, read_key, read_keys};
+use crate::workload::{
+    Cell, Change, How, OVERWRITES, Operation, Workload, member, overwritten_key, read_key, read_keys, set_key,
+};
 
 /// Hands that write what the measured ones need, at the same time.
 const PREPARING: u32 = 64;
@@ -111,10 +113,14 @@ impl System {
         Self { name: name.to_owned(), servers, connections, hands, filled, overwritten: 0 }
     }
 
-    /// Whether it takes part in a workload. An earlier build may lack conditional writes.
+    /// Whether it takes part in a workload. An earlier build may lack conditional writes and types.
     pub(crate) fn runs(&self, workload: Workload) -> bool {
-        let is_plain = matches!(self.connections, Connections::Baseline(_) | Connections::Redis(_));
-        !(workload.is_conditional() && (is_plain || self.name == report::BEFORE))
+        match self.connections {
+            Connections::Redis(_) => !workload.is_conditional(),
+            Connections::Etcd(_) => !workload.is_typed(),
+            Connections::Dynamo(_) | Connections::Unshared(_) if self.name != report::BEFORE => true,
+            _ => !workload.is_conditional() && !workload.is_typed(),
+        }
     }
 
     /// What its servers have used so far.
@@ -144,7 +150,23 @@ impl System {
     /// Writes whatever has to be there before a cell can be measured.
     pub(crate) async fn prepare(&mut self, cell: Cell) -> Result<(), Problem> {
         match cell.workload {
-            Workload::New | Workload::CasNew | Workload::CasOverwritten | Workload::CasHot => Ok(()),
+            Workload::New
+            | Workload::CasNew
+            | Workload::CasOverwritten
+            | Workload::CasHot
+            | Workload::Lww
+            | Workload::Counter
+            | Workload::CounterHot => Ok(()),
+            Workload::Set10 | Workload::Set100 | Workload::Set4000 => {
+                let members: Vec<_> = (0..cell.workload.members().unwrap_or_default()).map(member).collect();
+                let fill = |worker| {
+                    vec![Operation::Update {
+                        key: set_key(cell.workload, worker),
+                        change: Change::Add(members.clone()),
+                    }]
+                };
+                self.each(cell.in_flight, Bytes::new(), fill).await
+            }
             Workload::Get | Workload::Mixed => self.fill(cell.value_bytes).await,
             Workload::Overwritten => self.overwrite(cell.in_flight).await,
             Workload::Hot => {
@@ -233,6 +255,13 @@ impl Hand {
             (Operation::Swap { key, how }, Self::Dynamo(hand)) => return hand.swap(key, value, *how).await,
             (Operation::Swap { key, how }, Self::Etcd(hand)) => return hand.swap(key, value, *how).await,
             (Operation::Swap { .. }, _) => return Err("compare-and-swap is not supported".into()),
+            (Operation::Update { key, change }, Self::Dynamo(hand)) => {
+                return hand.update(key, change).await.map(|()| true);
+            }
+            (Operation::Update { key, change }, Self::Redis(hand)) => {
+                return hand.update(key, change).await.map(|()| true);
+            }
+            (Operation::Update { .. }, _) => return Err("counters and sets are not supported".into()),
             (Operation::Put { key, .. }, Self::Baseline(hand)) => {
                 return hand.put(key, value).await.map(|()| true);
             }

@@ -10,6 +10,7 @@ use tokio::net::TcpStream;
 
 use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
 use crate::Problem;
+use crate::workload::Change;
 
 pub(super) struct Connections {
     pub(super) address: SocketAddr,
@@ -88,15 +89,28 @@ enum Reply {
 
 impl Hand {
     pub(super) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), Problem> {
+        self.write(&[b"SET", key.as_bytes(), value]).await
+    }
+
+    pub(super) async fn update(&mut self, key: &str, change: &Change) -> Result<(), Problem> {
+        let (name, members) = match change {
+            Change::Increment => ("INCR", [].as_slice()),
+            Change::Add(members) => ("SADD", members.as_slice()),
+            Change::Remove(member) => ("SREM", std::slice::from_ref(member)),
+        };
+        let words = [name.as_bytes(), key.as_bytes()].into_iter().chain(members.iter().map(String::as_bytes));
+        self.write(&words.collect::<Vec<_>>()).await
+    }
+
+    async fn write(&mut self, words: &[&[u8]]) -> Result<(), Problem> {
         if !self.asks_to_wait {
-            return self.ask(&[b"SET", key.as_bytes(), value]).await.map(drop);
+            return self.ask(words).await.map(drop);
         }
-        let set = command(&[b"SET", key.as_bytes(), value]);
         let wait = command(&[b"WAIT", b"1", b"10000"]);
-        self.stream.get_mut().write_all(&[set, wait].concat()).await?;
+        self.stream.get_mut().write_all(&[command(words), wait].concat()).await?;
         match (self.reply().await?, self.reply().await?) {
-            (Reply::Done, Reply::Number(1..)) => Ok(()),
-            other => Err(format!("Redis has not replicated a put: {other:?}").into()),
+            (Reply::Done | Reply::Number(_), Reply::Number(1..)) => Ok(()),
+            other => Err(format!("Redis has not replicated a write: {other:?}").into()),
         }
     }
 
